@@ -69,12 +69,16 @@ inline constexpr std::string_view kBackendsTag = "shoal_backends";
 /// In that tag, each sidecar's haproxy.backend.
 inline constexpr std::string_view kDefaultBackend = "(default)";
 
+/// Says how a task's last worker has failed, and when in Unix milliseconds: "exited with status 3 @1700000000000".
+inline constexpr std::string_view kFailureTag = "shoal_failure";
+
 /// How tasks of every release refuse a command while they stop.
 inline constexpr std::string_view kTaskIsStopping = "the task is stopping";
 
 /// Whether shoal sets this tag of a task, and not the operator.
 [[nodiscard]] inline bool is_own_tag(std::string_view name) {
-  return name == "role" || name == "state" || name == "shoal" || name == "wish" || name == kBackendsTag;
+  return name == "role" || name == "state" || name == "shoal" || name == "wish" || name == kBackendsTag ||
+         name == kFailureTag;
 }
 
 [[nodiscard]] std::string to_json(const std::vector<Server>& servers);

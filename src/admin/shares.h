@@ -96,7 +96,7 @@ struct ShareAnswer {
   std::vector<SidecarShares> sidecars;  // Sorted by name.
   std::vector<std::string> notes;       // For instance, why the list of sidecars may be incomplete.
   std::vector<std::string> lost;        // Sidecars that gossip has lately declared failed. Their HAProxy may serve on.
-  /// The rule's memory (share/rule_memory.h). Only a sidecar's report to another member has it.
+  /// The rule's memory (share/rule_memory.h). An older member leaves it out of its answer to a command.
   std::optional<std::string> memory{};
 };
 

@@ -193,6 +193,7 @@ std::string percent_text(std::uint64_t part, std::uint64_t all) {
 Outcome share_report(const admin::ShareAnswer& answer, const std::vector<PendingSidecar>& pending, bool json) {
   admin::ShareAnswer told = answer;
   told.notes.clear();
+  told.memory.reset();
   for (const std::string& note : answer.notes) add_note(told.notes, note);
   if (answer.sidecars.empty()) {
     add_note(told.notes, "no sidecar is known" + (answer.rule.empty() ? "" : "; the rule is " + answer.rule));

@@ -14,7 +14,9 @@ void Core::observe_node(const wire::NodeState& node) {
   if (node.name == options_.name.view()) return;
   const auto state = static_cast<State>(node.state);
   const bool is_gone = state == State::kDead || state == State::kLeft;
-  if (!is_gone || members_.find(node.name) == kNoSlot) {
+  // A member may have changed its tags and left between two push/pulls.
+  const Slot known = members_.find(node.name);
+  if (!is_gone || known == kNoSlot || node.incarnation > members_[known].incarnation) {
     apply_alive(AliveNews{.message = {node.incarnation, node.name, node.addr, node.port, node.meta, node.vsn},
                           .from_datagram = false,
                           .local = false});

@@ -3,6 +3,7 @@ app_task_sources = files(
   'announcements.cc',
   'etcd_keys.cc',
   'etcd_registrar.cc',
+  'failure_trace.cc',
   'held_lifelines.cc',
   'renew_desk.cc',
   'service_binds.cc',

@@ -3,6 +3,7 @@ unit_cli_sources = files(
   'command_test.cc',
   'consent_text_test.cc',
   'control_answer_test.cc',
+  'deployment_test.cc',
   'event_text_test.cc',
   'explanation_test.cc',
   'findings_test.cc',
