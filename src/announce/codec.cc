@@ -170,7 +170,9 @@ Bytes encode(const Announcement& message, MutableBytes memory) {
   raw.seq = message.generation.seq;
   raw.nonce = message.nonce;
   raw.further = message.further;
-  raw.bound_port = message.bound_port;
+  raw.has_moved = message.has_moved;
+  // A task that has moved has a port, and the longest announcement has no room for both fields.
+  raw.bound_port = message.has_moved ? 0 : message.bound_port;
   raw.backends = message.backends;
   raw.worker = static_cast<shoal_v1_WorkerKind>(message.worker);
   return encode(memory, shoal_v1_AnnounceRequest_fields, raw);
@@ -191,11 +193,12 @@ std::optional<Announcement> decode_announcement(Bytes payload) {
   out.weight = static_cast<std::uint16_t>(raw.weight == 0 ? kWeightDefault : raw.weight);
   out.generation = {raw.start_id, raw.seq};
   out.nonce = raw.nonce;
+  out.has_moved = raw.has_moved;
   out.role = {raw.backup || text_in(raw.state) == kReadyBackup, raw.alternative, raw.has_routes, raw.http2};
   out.role.warm_up = {static_cast<std::uint16_t>(std::min<std::uint32_t>(raw.warm_up_seconds, WarmUp::kSecondsMax)),
                       static_cast<std::uint16_t>(raw.worker_id % WarmUp::kWorkerIds)};
   out.further = raw.further;
-  out.bound_port = static_cast<std::uint16_t>(raw.bound_port);
+  out.bound_port = static_cast<std::uint16_t>(raw.has_moved ? 0 : raw.bound_port);
   out.backends = static_cast<std::uint16_t>(raw.backends);
   if (number_of(raw.worker) <= shoal_v1_WorkerKind_WORKER_ATTACHED) out.worker = static_cast<WorkerKind>(raw.worker);
   return out;
@@ -214,6 +217,8 @@ Bytes encode(const AnnounceAnswer& message, MutableBytes memory) {
   raw.processes = message.watch.processes;
   raw.proxies_in_rotation = message.proxies_in_rotation;
   raw.takes_lifelines = message.takes_lifelines;
+  raw.move = static_cast<shoal_v1_MoveStage>(message.move);
+  raw.holds = message.holds;
   return encode(memory, shoal_v1_AnnounceResponse_fields, raw);
 }
 
@@ -233,6 +238,8 @@ std::optional<AnnounceAnswer> decode_announce_answer(Bytes payload) {
   out.watch = {raw.watch_id, raw.processes};
   out.proxies_in_rotation = raw.proxies_in_rotation;
   out.takes_lifelines = raw.takes_lifelines;
+  if (number_of(raw.move) <= shoal_v1_MoveStage_MOVE_DONE) out.move = static_cast<MoveStage>(raw.move);
+  out.holds = raw.holds;
   out.is_state_unknown = refuses_unknown_state(out.reason_text);
   return out;
 }
@@ -245,6 +252,8 @@ Bytes encode(const Departure& message, MutableBytes memory) {
   raw.seq = message.generation.seq;
   set_text(raw.backend, message.pool);
   raw.returns = message.returns;
+  raw.has_moved = message.has_moved;
+  raw.holds_requests = message.holds_requests;
   raw.backup = message.is_backup;
   raw.further = message.further;
   return encode(memory, shoal_v1_DepartRequest_fields, raw);
@@ -262,6 +271,8 @@ std::optional<Departure> decode_departure(Bytes payload) {
   if (!read_pool(raw.backend, out.pool)) return std::nullopt;
   out.timeout_seconds = raw.timeout_seconds;
   out.returns = raw.returns;
+  out.has_moved = raw.has_moved;
+  out.holds_requests = raw.holds_requests;
   out.is_backup = raw.backup;
   out.further = raw.further;
   out.generation = {raw.start_id, raw.seq};
@@ -277,6 +288,7 @@ Bytes encode(const DepartAnswer& message, MutableBytes memory) {
   set_text(raw.server, message.server);
   raw.drained = message.drained;
   raw.in_flight = message.in_flight;
+  raw.others = static_cast<shoal_v1_Others>(message.others);
   raw.proxies_up = message.proxies_up;
   raw.proxies_total = message.proxies_total;
   raw.watch_id = message.watch.id;
@@ -293,6 +305,7 @@ std::optional<DepartAnswer> decode_depart_answer(Bytes payload) {
   out.pending = raw.pending;
   out.drained = raw.drained;
   out.in_flight = raw.in_flight;
+  if (number_of(raw.others) <= shoal_v1_Others_OTHERS_NONE) out.others = static_cast<Others>(raw.others);
   out.reason = reason_of(raw.code);
   out.reason_text = reason_text_of(raw.reason);
   out.by_operator = out.reason_text.view().starts_with(kOperatorPrefix);

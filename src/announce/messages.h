@@ -64,6 +64,7 @@ struct Announcement {
   WorkerKind worker = WorkerKind::kUnknown;
 
   BackendRole role{};
+  bool has_moved = false;  // This start has announced another port before, so the server's name includes the port.
 };
 
 struct Departure {
@@ -74,7 +75,21 @@ struct Departure {
   bool returns = false;  // Not final for its start: a later announce of it, with a higher seq, counts again.
   bool further = false;  // As in Announcement.
   bool is_backup = false;
+  bool has_moved = false;       // As in Announcement.
+  bool holds_requests = false;  // The worker is being renewed, so requests may wait longer for this task.
 };
+
+/// How far a sidecar's HAProxies have followed a task to its new port, from worst to best. The wire has these numbers.
+enum class MoveStage : std::uint8_t {
+  kUnsupported,  // The sidecar is too old, or has sent a value that this version does not know.
+  kBlocked,      // The new port cannot get requests, and the answer's reason says why.
+  kMoving,       // A server at an earlier port may still get new requests.
+  kDraining,     // It gets no new requests, but some are in flight.
+  kDone,         // A task that has never moved is told this too.
+};
+
+/// Whether other servers can take the requests of a departing task's backend. kNone means that some HAProxy has none.
+enum class Others : std::uint8_t { kUnknown, kServe, kNone };
 
 enum class Reason : std::uint8_t { kNone, kRetry, kFix };
 
@@ -110,6 +125,9 @@ struct Standing {
   ProcessWatch watch;
   bool lacks_route = false;  // A route of its task does not work, whatever HAProxy shows of the server.
   bool by_operator = false;  // The reason is that an operator has taken the server out on purpose.
+  MoveStage move = MoveStage::kDone;
+  Others others = Others::kUnknown;
+  bool holds = false;  // Every HAProxy lets requests wait while this backend is empty.
 };
 
 struct AnnounceAnswer {
@@ -126,6 +144,9 @@ struct AnnounceAnswer {
   // The decoder derives these two from `reason_text`, and the encoder ignores them.
   bool by_operator = false;
   bool is_state_unknown = false;  // The sidecar is too old for the announced state.
+
+  MoveStage move = MoveStage::kUnsupported;
+  bool holds = false;  // Every HAProxy lets requests wait while this backend is empty.
 };
 
 struct DepartAnswer {
@@ -140,6 +161,7 @@ struct DepartAnswer {
   std::uint32_t proxies_total = 0;
   ProcessWatch watch;
   bool by_operator = false;  // The decoder derives this from `reason_text`, and the encoder ignores it.
+  Others others = Others::kUnknown;
 };
 
 /// What an operator wants of a task's server in every HAProxy, until it is undone. The task keeps it as a tag.
