@@ -18,7 +18,8 @@ bool take_shape(std::string_view& text, std::string_view shape) {
 
 bool is_from_own_log(std::string_view line) {
   const bool is_json = take_shape(line, R"({"time":")");
-  if (!take_shape(line, "0000-00-00T00:00:00.000Z") || !take_shape(line, is_json ? R"(","level":")" : " ")) return false;
+  if (!take_shape(line, "0000-00-00T00:00:00.000Z") || !take_shape(line, is_json ? R"(","level":")" : " "))
+    return false;
   for (const std::string_view level : {"debug", "info", "warn", "error"}) {
     if (!take_shape(line, level)) continue;
     return is_json ? line.starts_with(R"(","event":)") : line.starts_with(' ') && line.find('=') != line.npos;

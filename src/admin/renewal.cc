@@ -12,8 +12,8 @@ std::span<const std::string_view> words_of(RenewAction) {
 }
 
 std::span<const std::string_view> words_of(RenewState) {
-  static constexpr auto kWords =
-      std::to_array<std::string_view>({"possible", "refused", "running", "renewed", "failed", "reloaded", "forgotten"});
+  static constexpr auto kWords = std::to_array<std::string_view>(
+      {"possible", "refused", "stopping", "running", "renewed", "failed", "reloaded", "forgotten"});
   return kWords;
 }
 

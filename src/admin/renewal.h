@@ -30,6 +30,7 @@ struct RenewRequest {
 enum class RenewState : std::uint8_t {
   kPossible,  // This answers a check.
   kRefused,   // Nothing was changed.
+  kStopping,  // Nothing was changed, because the task is stopping.
   kRunning,
   kRenewed,
   kFailed,

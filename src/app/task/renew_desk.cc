@@ -1,0 +1,124 @@
+#include "app/task/renew_desk.h"
+
+#include <string>
+#include <utility>
+
+#include "admin/servers.h"
+#include "config/values.h"
+
+namespace shoal::app {
+namespace {
+
+constexpr std::size_t kRenewRequestsKept = 256;
+constexpr std::size_t kRenewReportsKept = 8;
+
+std::string renewal_step_text(task::RenewalStage stage) {
+  switch (stage) {
+    case task::RenewalStage::kQueued: return "waiting for an earlier worker to start or to finish its requests";
+    case task::RenewalStage::kStoppingOld: return "stopping the old worker first";
+    case task::RenewalStage::kStarting: return "starting the new worker";
+    default: return "moving requests to the new worker";
+  }
+}
+
+std::string renewal_fault_text(const task::RenewalProgress& progress, const config::Worker& worker) {
+  using Fault = task::RenewalFault;
+  const std::string number = std::to_string(progress.number);
+  switch (progress.fault) {
+    case Fault::kExited: return "the new worker exited with status " + number;
+    case Fault::kSignalled: return "the new worker was killed by signal " + number;
+    case Fault::kNotExecutable:
+      if (progress.number == 127) return "the new worker could not be started: its program or directory is missing";
+      if (progress.number == 126) return "the new worker could not be started: its program cannot be executed";
+      return "the new worker could not be started: the system lacks resources";
+    case Fault::kNotReady:
+      return "the new worker was not ready after " + config::duration_text(worker.ready_timeout) +
+             " (worker.ready_timeout)";
+    case Fault::kUnhealthy: return "the new worker failed its health check (worker.health)";
+    case Fault::kNotInRotation: return "HAProxy did not take the new worker into rotation";
+    case Fault::kTaskStops: return std::string(admin::kTaskIsStopping);
+    case Fault::kNone: break;
+  }
+  return {};
+}
+
+/// A worker that finds its lock or pid file taken by the old one either exits or waits.
+bool may_have_met_a_lock(const task::RenewalProgress& progress) {
+  return progress.old_serves &&
+         (progress.fault == task::RenewalFault::kExited || progress.fault == task::RenewalFault::kNotReady);
+}
+
+}  // namespace
+
+RenewDesk::RenewDesk(const config::Config& config, Log& log, RenewApi& api, Task task)
+    : config_(config), log_(log), task_(std::move(task)) {
+  api.set_handler([this](const admin::RenewRequest& request, std::string_view from) { return answer(request, from); });
+}
+
+admin::RenewReport RenewDesk::answer(const admin::RenewRequest& request, std::string_view from) {
+  using admin::RenewAction;
+  using admin::RenewState;
+  for (const Request& known : requests_) {
+    if (known.id == request.id && request.action != RenewAction::kCheck) return report_on(known.generation);
+  }
+  if (request.action == RenewAction::kPoll) return {RenewState::kForgotten};
+  if (task_.is_stopping()) return {RenewState::kStopping, std::string(admin::kTaskIsStopping)};
+  const bool is_reload = request.action == RenewAction::kReload;
+  if (config_.task.attach && !is_reload) {
+    return {RenewState::kRefused, "it is attached to a server that shoal did not start (task.attach)",
+            "run `shoal drain NAME --wait`, restart the server yourself, and run `shoal ready NAME`"};
+  }
+  if (request.action == RenewAction::kCheck) return {RenewState::kPossible};
+  if (requests_.size() == kRenewRequestsKept) requests_.erase(requests_.begin());
+  requests_.push_back({request.id, begin(is_reload, from)});
+  return report_on(requests_.back().generation);
+}
+
+std::uint32_t RenewDesk::begin(bool is_reload, std::string_view from) {
+  if (is_reload) task_.reread();
+  if (config_.task.attach) return 0;
+  if (is_reload && config_.worker.forwards_hup_by_choice) {
+    task_.forward_hup();
+    return 0;
+  }
+  log_.info("an operator wants a new worker", {{"asked_by", from}});
+  return task_.request();
+}
+
+admin::RenewReport RenewDesk::report_on(std::uint32_t generation) const {
+  if (generation == 0) {
+    return {admin::RenewState::kReloaded, config_.task.attach
+                                              ? "the attached server was left as it is"
+                                              : "the worker got SIGHUP, because worker.on_hup is \"forward\""};
+  }
+  for (const Ended& ended : ended_) {
+    if (ended.generation == generation) return ended.report;
+  }
+  const task::RenewalProgress progress = task_.progress(generation);
+  if (progress.is_over()) return {admin::RenewState::kForgotten};
+  return {admin::RenewState::kRunning, renewal_step_text(progress.stage)};
+}
+
+void RenewDesk::on_ended(const task::RenewalProgress& progress, const diagnosis::WorkerTrouble& trouble) {
+  if (ended_.size() == kRenewReportsKept) ended_.erase(ended_.begin());
+  ended_.push_back({progress.generation, {admin::RenewState::kRenewed}});
+  admin::RenewReport& report = ended_.back().report;
+  if (progress.stage == task::RenewalStage::kDone) {
+    for (std::size_t i = 0; i < config_.task.services.size(); ++i) report.ports.push_back(task_.port(i));
+    return;
+  }
+  report.state = admin::RenewState::kFailed;
+  report.reason = renewal_fault_text(progress, config_.worker);
+  if (progress.fault == task::RenewalFault::kTaskStops) return;
+  report.old_worker_serves = progress.old_serves;
+  if (!trouble.seen.empty()) report.reason.append(": ").append(trouble.seen);
+  report.fix = trouble.fix;
+  if (may_have_met_a_lock(progress) && report.fix.find("stop-first") == std::string::npos) {
+    report.fix.append(report.fix.empty() ? "" : "; ");
+    report.fix.append("if a lock or a pid file keeps the application from running twice, restart the task with ");
+    report.fix.append("worker.renewal = \"stop-first\"");
+  }
+  if (progress.fault != task::RenewalFault::kNotExecutable) report.output = task_.last_output();
+}
+
+}  // namespace shoal::app
