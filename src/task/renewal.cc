@@ -1,5 +1,7 @@
 #include "task/renewal.h"
 
+#include <utility>
+
 namespace shoal::task {
 
 using Kind = Note::Kind;
@@ -45,8 +47,9 @@ void Renewal::on_exit(Instant now, std::uint32_t generation, WorkerExit exit, Su
     state_ = State::kEnding;
     return kill(now, out);
   }
-  // What is left of its group has the rest of the time.
   out.note(Kind::kOldExited, elapsed(now), exit.shell_code());
+  // If it was told to stop, what is left of its group has the rest of the time.
+  if (std::exchange(state_, State::kEnding) != State::kEnding) kill(now, out);
 }
 
 void Renewal::on_gone(Instant now, std::uint32_t generation, SupervisorOutbox& out) {
@@ -62,7 +65,9 @@ void Renewal::on_deadline(Instant now, SupervisorOutbox& out) {
     return;
   }
   switch (state_) {
-    case State::kNone: next_ = kNever; return;
+    case State::kNone:
+    case State::kStandingBy: next_ = kNever; return;
+    case State::kRetiring: out.note(Kind::kFormerCutShort, options_.drain_share); return on_drained(now, out);
     case State::kSpawning:
     case State::kStarting:
       out.note(Kind::kNewNotReady, elapsed(now), static_cast<std::int32_t>(generation_));
@@ -95,8 +100,25 @@ Renewal::NewServing Renewal::take_over(Instant now, std::uint32_t old, bool old_
   return serving;
 }
 
+std::uint32_t Renewal::swap(std::uint32_t serving) {
+  SHOAL_ASSERT(state_ == State::kStarting || state_ == State::kStandingBy);
+  state_ = State::kStandingBy;
+  next_ = kNever;
+  return std::exchange(generation_, serving);
+}
+
+void Renewal::retire(Instant now) {
+  SHOAL_ASSERT(state_ == State::kStandingBy);
+  state_ = State::kRetiring;
+  next_ = now + options_.drain_share;
+}
+
+void Renewal::on_drained(Instant now, SupervisorOutbox& out) {
+  if (state_ == State::kRetiring) stop(now, next_ - options_.drain_share + options_.end_grace, out);
+}
+
 void Renewal::stop(Instant now, Instant kill_at, SupervisorOutbox& out) {
-  if (!is_coming()) return;  // One that ends was told earlier, so its time is over before the stop's.
+  if (!is_coming() && !is_former()) return;  // One that ends was told earlier, so its time is over first.
   state_ = State::kEnding;
   tell_to_stop(now, kill_at, out);
 }

@@ -5,6 +5,8 @@
 //   None       the serving generation is the only one
 //   Spawning   a new one is being started
 //   Starting   it runs and is not ready
+//   StandingBy the old one, while HAProxy moves to the new one's port; it serves again if that fails
+//   Retiring   HAProxy has moved away from its port, and it finishes its requests, for `drain_share` at most
 //   Ending     a generation that nothing is expected of any more but its end: the old one after the change, or a new
 //              one that has failed or is not wanted any more
 //
@@ -25,11 +27,12 @@ class Renewal final {
  public:
   struct Options {
     Duration ready_timeout{};  // 0 = none.
+    Duration drain_share{};
     Duration end_grace{};
     std::int32_t stop_signal = kSigTerm;
     bool signals_leader_only = false;
   };
-  enum class State : std::uint8_t { kNone, kSpawning, kStarting, kEnding };
+  enum class State : std::uint8_t { kNone, kSpawning, kStarting, kStandingBy, kRetiring, kEnding };
 
   explicit Renewal(const Options& options) : options_(options) {}
 
@@ -53,7 +56,14 @@ class Renewal final {
   };
   [[nodiscard]] NewServing take_over(Instant now, std::uint32_t old, bool old_has_exited, SupervisorOutbox& out);
 
-  /// The whole task stops: a generation that comes is told to stop, and is killed at `kill_at`.
+  /// Takes `serving` to stand by, and returns the generation that serves in its place.
+  [[nodiscard]] std::uint32_t swap(std::uint32_t serving);
+  /// The generation that stands by is not needed any more.
+  void retire(Instant now);
+  /// The retiring generation has no request left.
+  void on_drained(Instant now, SupervisorOutbox& out);
+
+  /// Tells the generation to stop unless that has been done, and kills it at `kill_at`.
   void stop(Instant now, Instant kill_at, SupervisorOutbox& out);
   void pass_on(std::int32_t signal, SupervisorOutbox& out) const;
   /// At the budget's end.
@@ -63,6 +73,8 @@ class Renewal final {
   [[nodiscard]] State state() const { return state_; }
   [[nodiscard]] bool is_over() const { return state_ == State::kNone; }
   [[nodiscard]] bool is_coming() const { return state_ == State::kSpawning || state_ == State::kStarting; }
+  [[nodiscard]] bool is_former() const { return state_ == State::kStandingBy || state_ == State::kRetiring; }
+  [[nodiscard]] Duration elapsed(Instant now) const { return now - began_; }
   /// 0 when there is none.
   [[nodiscard]] std::uint32_t generation() const { return generation_; }
 
@@ -74,7 +86,6 @@ class Renewal final {
   [[nodiscard]] bool is_this(std::uint32_t generation) const {
     return state_ != State::kNone && generation == generation_;
   }
-  [[nodiscard]] Duration elapsed(Instant now) const { return now - began_; }
 
   Options options_;
   State state_ = State::kNone;
@@ -83,7 +94,7 @@ class Renewal final {
   bool has_exited_ = false;
   Told told_ = Told::kNothing;
   Instant began_{};
-  Instant next_ = kNever;  // Ready by; in Ending: killed at, then given up at.
+  Instant next_ = kNever;  // Ready by; in Retiring: told at; in Ending: killed at, then given up at.
 };
 
 }  // namespace shoal::task

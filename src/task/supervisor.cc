@@ -7,19 +7,18 @@
 namespace shoal::task {
 namespace {
 
-// See the header.
-constexpr Duration kReturnMost = 1s;
-// For HAProxy to see that the old generation's connections are closed: it keeps them over a maintenance, and would send
-// the first requests after it there.
-constexpr Duration kReturnAfter = 100ms;
 // A worker that takes a signal for its stop ends its requests first. Platforms give 10 to 30 s for all of it.
 constexpr Duration kEndsAfterSignal = 30s;
+// A worker that has been ready for this long after a stop-first renewal is subject to the restart policy again.
+constexpr Duration kProvenAfter = 10s;
 constexpr std::int32_t kExitTemporary = 75;  // EX_TEMPFAIL
 
 Renewal::Options renewal_options(const Supervisor::Options& options) {
   Renewal::Options out;
   out.ready_timeout = options.ready_timeout;
-  out.end_grace = stop_budget(options.drain_timeout, options.stop_timeout).kill_at;
+  const StopBudget budget = stop_budget(options.drain_timeout, options.stop_timeout);
+  out.drain_share = budget.drain_share;
+  out.end_grace = budget.kill_at;
   out.stop_signal = options.stop_signal;
   out.signals_leader_only = options.signals_leader_only;
   return out;
@@ -76,6 +75,10 @@ void Supervisor::on_worker_ready(Instant now, std::uint32_t generation, Supervis
 void Supervisor::on_worker_exit(Instant now, std::uint32_t generation, WorkerExit exit, SupervisorOutbox& out) {
   tick(now, out);
   input_.exit = exit;
+  if (generation == worker_.generation && has_fallback()) {
+    out.note(Kind::kNewExited, renewal_.elapsed(now), exit.shell_code());
+    swap_generations(now, out);
+  }
   if (generation == worker_.generation) return happen(now, Event::kWorkerExited, out);
   renewal_.on_exit(now, generation, exit, out);
 }
@@ -221,7 +224,9 @@ void Supervisor::spawn_first(Instant now, SupervisorOutbox& out) {
 }
 
 void Supervisor::spawn(Instant now, SupervisorOutbox& out) {
+  const Sequel sequel = worker_.sequel == Sequel::kByPolicy ? Sequel::kByPolicy : Sequel::kRetry;
   worker_ = {};
+  worker_.sequel = sequel;
   worker_.generation = ++last_generation_;
   worker_.life = options_.is_attached ? Life::kNone : Life::kSpawning;
   worker_.since = now;
@@ -250,7 +255,7 @@ void Supervisor::announce(Instant now, SupervisorOutbox& out) {
 
 void Supervisor::give_up_starting(Instant now, SupervisorOutbox& out) {
   out.note(Kind::kNotReadyInTime, now - worker_.since);
-  if (options_.restart != Restart::kNever) return end_worker_by_force(now, out);
+  if (retries_starts()) return end_worker_by_force(now, out);
   own_code_ = kExitTemporary;
   begin_stop(now);
   depart_at_once(out);
@@ -262,6 +267,7 @@ void Supervisor::give_up_starting(Instant now, SupervisorOutbox& out) {
 void Supervisor::lose_worker(Instant now, SupervisorOutbox& out) {
   explain_end_after_signal(now, out);
   if (input_.exit.in_background) out.note(Kind::kInBackground, now - worker_.since);
+  if (worker_.ready_at != kNever && now - worker_.ready_at >= kProvenAfter) worker_.sequel = Sequel::kByPolicy;
   if (!is_restarted_after(input_.exit)) return end_task_with_worker(now, out);
   if (input_.exit.is_failure()) ++crashes_;
   take_exit(now, out);
@@ -283,6 +289,7 @@ void Supervisor::lose_worker(Instant now, SupervisorOutbox& out) {
 }
 
 bool Supervisor::is_restarted_after(WorkerExit exit) const {
+  if (worker_.sequel == Sequel::kRetry) return true;
   switch (options_.restart) {
     case Restart::kNever: return false;
     case Restart::kOnFailure: return exit.is_failure();
@@ -295,7 +302,7 @@ bool Supervisor::is_restarted_after(WorkerExit exit) const {
 void Supervisor::not_started(Instant now, SupervisorOutbox& out) {
   out.note(Kind::kWorkerNotStarted, now - worker_.since, input_.number);
   deadline(Timer::kReady) = kNever;
-  if (has_run_ && options_.restart != Restart::kNever) return back_off(now, out);
+  if (has_run_ && retries_starts()) return back_off(now, out);
   begin_stop(now);
   worker_is_gone();
   worker_code_ = input_.number;
@@ -313,13 +320,16 @@ void Supervisor::end_worker_by_force(Instant now, SupervisorOutbox& out) {
 }
 
 void Supervisor::back_off(Instant now, SupervisorOutbox& out) {
+  deadline(Timer::kDrainShare) = deadline(Timer::kWorkerKill) = kNever;
+  if (worker_.sequel == Sequel::kRenewal) {
+    backoff_ = {};
+    return spawn(now, out);
+  }
   const Duration was_ready = worker_.ready_at == kNever ? Duration{} : now - worker_.ready_at;
   restarts_in_a_row_ = was_ready >= Backoff::kSteadyAfter ? 1 : restarts_in_a_row_ + 1;
   const Duration wait = backoff_.next(was_ready, rng_);
   worker_is_gone();
   state_ = State::kBackingOff;
-  deadline(Timer::kDrainShare) = kNever;
-  deadline(Timer::kWorkerKill) = kNever;
   deadline(Timer::kBackoff) = now + wait;
   out.note(Kind::kRestartDue, wait, static_cast<std::int32_t>(++restarts_));
 }
@@ -359,7 +369,8 @@ void Supervisor::replace(Instant now, SupervisorOutbox& out) {
   worker_.health = Event::kReplace;
   out.note(Kind::kRestartWanted, now - worker_.since);
   withdraw(now, out);
-  if (renewal_.is_coming()) {  // A replacement is on its way; should it fail, `other_gone` returns here.
+  // A replacement is on its way or stands by; should it fail, `other_gone` returns here.
+  if (renewal_.is_coming() || has_fallback()) {
     state_ = State::kUnhealthy;
     return;
   }
@@ -368,8 +379,11 @@ void Supervisor::replace(Instant now, SupervisorOutbox& out) {
 }
 
 void Supervisor::cut_ending(Instant now, SupervisorOutbox& out) {
-  if (!worker_.told) note_cut(now, out);
+  if (worker_.told) return;
+  note_cut(now, out);
   tell_ending(now, out);
+  // Requests wait for the next worker, so this one gets only what a stop would have left of its budget.
+  if (worker_.sequel == Sequel::kRenewal) deadline(Timer::kWorkerKill) = now + budget_.kill_at - budget_.drain_share;
 }
 
 void Supervisor::tell_ending(Instant now, SupervisorOutbox& out) {
@@ -393,97 +407,6 @@ void Supervisor::kill_ending(Instant now, SupervisorOutbox& out) {
   }
   out.note(Kind::kEndedByForce, now - worker_.since);
   end_worker_by_force(now, out);
-}
-
-// --- cells: renewal ----------------------------------------------------------------------------------------------
-
-void Supervisor::remember_renewal(Instant now, SupervisorOutbox& out) {
-  renewal_wanted_ = true;
-  out.note(Kind::kRenewalRemembered, now - worker_.since);
-}
-
-void Supervisor::begin_renewal(Instant now, SupervisorOutbox& out) {
-  if (!renewal_.is_over()) return remember_renewal(now, out);
-  renewal_wanted_ = false;
-  renewal_.begin(now, ++last_generation_, out);
-}
-
-void Supervisor::begin_remembered(Instant now, SupervisorOutbox& out) {
-  if (renewal_wanted_ && renewal_.is_over()) begin_renewal(now, out);
-}
-
-void Supervisor::step_aside(Instant now, SupervisorOutbox& out) {
-  renewal_.on_ready();
-  state_ = State::kChanging;
-  deadline(Timer::kReturn) = kNever;
-  if (said_ == Said::kWithdrawn) return limit_drain(now, budget_.drain_share);
-  limit_drain(now, options_.aside_most + budget_.drain_share);
-  deadline(Timer::kAside) = now + options_.aside_most;
-  if (std::exchange(said_, Said::kUnready) == Said::kReady) out.add(SayUnready{});
-}
-
-void Supervisor::wait_until_empty(Instant now, SupervisorOutbox& out) {
-  deadline(Timer::kAside) = kNever;
-  withdraw(now, out);
-}
-
-void Supervisor::remember_health(Instant /*now*/, SupervisorOutbox& /*out*/) { worker_.health = input_.event; }
-
-void Supervisor::hand_over(Instant now, SupervisorOutbox& out) {
-  if (renewal_.is_coming()) return change(now, false, out);
-  // It has exited meanwhile. Health reports each change once, and the worker that it is about stays.
-  deadline(Timer::kAside) = deadline(Timer::kDrainShare) = kNever;
-  state_ = State::kReady;
-  if (worker_.health == Event::kHealthy) return return_to_ready(now, out);
-  begin_remembered(now, out);
-  happen(now, worker_.health, out);
-}
-
-void Supervisor::cut_change(Instant now, SupervisorOutbox& out) {
-  if (renewal_.is_coming()) note_cut(now, out);
-  hand_over(now, out);
-}
-
-/// The new generation becomes the serving one. It is announced again when the old one is gone.
-void Supervisor::change(Instant now, bool old_has_exited, SupervisorOutbox& out) {
-  deadline(Timer::kAside) = deadline(Timer::kDrainShare) = kNever;
-  const Renewal::NewServing next = renewal_.take_over(now, worker_.generation, old_has_exited, out);
-  worker_ = {};
-  worker_.generation = next.generation;
-  worker_.life = Life::kRuns;
-  worker_.since = worker_.ready_at = now;
-  state_ = State::kReady;
-  deadline(Timer::kReturn) = now + kReturnMost;
-}
-
-void Supervisor::other_gone(Instant now, SupervisorOutbox& out) {
-  if (state_ == State::kChanging) return hand_over(now, out);
-  if (state_ == State::kReady && said_ != Said::kReady) {
-    deadline(Timer::kReturn) = now + kReturnAfter;
-    return;
-  }
-  begin_remembered(now, out);
-  const bool awaits_restart = state_ == State::kUnhealthy && worker_.health == Event::kReplace;
-  if (awaits_restart && !renewal_.is_coming()) replace(now, out);
-}
-
-void Supervisor::return_to_ready(Instant now, SupervisorOutbox& out) {
-  if (said_ != Said::kReady) say_ready(out);
-  begin_remembered(now, out);
-}
-
-void Supervisor::say_ready(SupervisorOutbox& out) {
-  deadline(Timer::kBacklogWait) = kNever;
-  deadline(Timer::kReturn) = kNever;
-  said_ = Said::kReady;
-  out.add(AnnounceReady{});
-}
-
-// The new one is ready: nothing is lost, whatever the restart policy says.
-void Supervisor::old_died_in_change(Instant now, SupervisorOutbox& out) {
-  if (!renewal_.is_coming()) return lose_worker(now, out);
-  out.note(Kind::kWorkerExited, now - worker_.since, input_.exit.shell_code());
-  change(now, true, out);
 }
 
 // --- what the cells are made of ----------------------------------------------------------------------------------

@@ -34,6 +34,9 @@
 // The change is made when the drain (drain.h) says so, or its share of a stop's budget is over, as for a worker that is
 // replaced. The task returns shortly after the old generation has ended, at most kReturnMost after the change.
 //
+// A renewal on a new port needs no such change: the task stays Ready and announces the other port. A stop-first renewal
+// goes through Ending, and its workers are restarted whatever `restart` says until one has proved good (renewer.h).
+//
 // An attached server has no process here. SpawnWorker asks only that it be watched, on_worker_paused says that it has
 // gone away, and a stop ends with the drain and the leave.
 //
@@ -176,6 +179,30 @@ class Supervisor final {
   /// soon as one does, or at once where one is waited for. While one is under way it is remembered, once.
   void renew(Instant now, SupervisorOutbox& out);
 
+  // The steps that a Renewer takes. The newcomer is a generation that has started beside the serving one. The former
+  // generation has served at another port, and has not been told to stop.
+  /// Drains and stops the worker, and then starts the next one. REQUIRES: can_renew().
+  void renew_stop_first(Instant now, SupervisorOutbox& out);
+  /// The newcomer is ready, so ready_timeout does not apply to it any more.
+  void keep_newcomer_waiting() { renewal_.on_ready(); }
+  /// Announces the ready newcomer. The former generation takes over again if it exits before `retire_former`.
+  void move_to_newcomer(Instant now, SupervisorOutbox& out);
+  /// Gives the former generation the time of a drain for its requests. REQUIRES: has_fallback().
+  void retire_former(Instant now, SupervisorOutbox& out);
+  void stop_former(Instant now, SupervisorOutbox& out);
+  /// Ends the new generation, if the old one can still serve.
+  void give_up_renewal(Instant now, Note::Kind why, SupervisorOutbox& out);
+  /// The serving worker has exited, and the newcomer takes over at once.
+  void on_exit_beside_ready_newcomer(Instant now, WorkerExit exit, SupervisorOutbox& out);
+  [[nodiscard]] bool can_renew() const;
+  [[nodiscard]] std::uint32_t next_generation() const { return last_generation_ + 1; }
+  [[nodiscard]] std::uint32_t newcomer() const { return renewal_.is_coming() ? renewal_.generation() : 0; }
+  [[nodiscard]] std::uint32_t former() const { return renewal_.is_former() ? renewal_.generation() : 0; }
+  [[nodiscard]] bool has_fallback() const {
+    return has_ready_worker() && renewal_.state() == Renewal::State::kStandingBy;
+  }
+  [[nodiscard]] bool is_former_retiring() const { return renewal_.state() == Renewal::State::kRetiring; }
+
   /// SIGTERM, SIGINT; `fast`: SIGQUIT.
   void on_stop_signal(Instant now, bool fast, SupervisorOutbox& out);
   /// An operator's command. Unlike a second signal, it does not hurry a stop that has begun.
@@ -202,6 +229,8 @@ class Supervisor final {
   [[nodiscard]] bool is_stopping() const { return stop_began_ != kNever; }
   /// What the drain is to judge now.
   [[nodiscard]] Drain::Phase drain_phase() const;
+  /// Returns when the present drain is cut short.
+  [[nodiscard]] Instant drain_ends_at() const { return deadlines_[static_cast<std::size_t>(Timer::kDrainShare)]; }
   /// The task has withdrawn, and the worker that it has told to stop is still there.
   [[nodiscard]] bool awaits_old_workers_end() const;
   [[nodiscard]] std::uint32_t restarts() const { return restarts_; }
@@ -237,6 +266,12 @@ class Supervisor final {
   enum class Leave : std::uint8_t { kNotYet, kUnderWay, kOver };
   enum class Said : std::uint8_t { kNothing, kReady, kUnready, kWithdrawn };  // To the sidecars, before a stop.
   enum class Life : std::uint8_t { kNone, kSpawning, kRuns, kExited };        // kExited: its group is not gone yet.
+  /// What follows the worker's end.
+  enum class Sequel : std::uint8_t {
+    kByPolicy,
+    kRenewal,  // The next worker starts at once.
+    kRetry,    // A stop-first renewal has started this worker, so its failure must not end the task.
+  };
 
   void happen(Instant now, Event event, SupervisorOutbox& out);
 
@@ -307,6 +342,8 @@ class Supervisor final {
   void note_cut(Instant now, SupervisorOutbox& out);
   void say_ready(SupervisorOutbox& out);
   void change(Instant now, bool old_has_exited, SupervisorOutbox& out);
+  void swap_generations(Instant now, SupervisorOutbox& out);
+  void serve_with(Instant now, std::uint32_t generation);
   void end_worker_by_force(Instant now, SupervisorOutbox& out);
   void end_task_with_worker(Instant now, SupervisorOutbox& out);
   void begin_stop(Instant now);
@@ -324,6 +361,9 @@ class Supervisor final {
   void give_time_after_standstill(Instant now);
   void done(SupervisorOutbox& out);
   [[nodiscard]] bool is_restarted_after(WorkerExit exit) const;
+  [[nodiscard]] bool retries_starts() const {
+    return options_.restart != Restart::kNever || worker_.sequel == Sequel::kRetry;
+  }
   [[nodiscard]] Duration since_stop(Instant now) const { return now - (is_stopping() ? stop_began_ : started_); }
   [[nodiscard]] std::int32_t exit_code() const;
   [[nodiscard]] bool is_set(Timer t) const { return deadlines_[static_cast<std::size_t>(t)] != kNever; }
@@ -344,6 +384,7 @@ class Supervisor final {
     Life life = Life::kNone;
     bool told = false;  // To stop.
     bool killed = false;
+    Sequel sequel = Sequel::kByPolicy;
     Instant since{};  // Its start.
     Instant ready_at = kNever;
     Event health = Event::kHealthy;  // What health has said last: kHealthy, kUnhealthy or kReplace.

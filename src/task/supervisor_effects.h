@@ -67,6 +67,11 @@ struct Note {
     kNewNotStarted,      // number: 126 or 127; the present worker goes on
     kNewExited,          // number: as with kWorkerExited; the present worker goes on
     kNewNotReady,        // the present worker goes on
+    kNewUnhealthy,       // the present worker goes on
+    kNotMoved,           // a HAProxy has not moved to the new generation's port; the present worker goes on
+    kMoving,             // number: the new generation, whose port is announced
+    kStopsFirst,         // number: the old generation, which ends before the new one starts
+    kFormerCutShort,     // the old generation's requests have had their time
     kNewTakesOver,       // the present worker ended while the new one was being started
     kOldTold,            // number: the signal
     kOldKilled,          // it did not end in time

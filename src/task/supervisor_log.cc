@@ -89,6 +89,12 @@ void log_note(Log& log, const Note& note, const NoteContext& context) {
                   "renewal given up: the new generation was not ready within worker.ready_timeout; the present worker "
                   "goes on",
                   "generation");
+    case Note::Kind::kNewUnhealthy:
+      return line(LogLevel::kError, "renewal given up: the new generation is unhealthy", "generation");
+    case Note::Kind::kNotMoved:
+      return line(LogLevel::kError, "renewal given up: a HAProxy has not moved to the new port", "generation");
+    case Note::Kind::kMoving: return line(LogLevel::kInfo, "renewal: the new port is announced", "generation");
+    case Note::Kind::kStopsFirst: return line(LogLevel::kInfo, "renewal: the worker is stopped first", "generation");
     case Note::Kind::kNewTakesOver:
       return line(LogLevel::kWarn, "the worker ended during its renewal; the new generation takes over", "generation");
     case Note::Kind::kOldTold: return line(LogLevel::kInfo, "a generation of the worker is told to stop", "signal");
@@ -99,6 +105,7 @@ void log_note(Log& log, const Note& note, const NoteContext& context) {
     case Note::Kind::kDrained: return line(LogLevel::kInfo, "drained");
     case Note::Kind::kDrainedWithoutConfirmation:
       return line(LogLevel::kInfo, "departed; not every sidecar confirmed the drain");
+    case Note::Kind::kFormerCutShort:
     case Note::Kind::kDrainCutShort:
       return log.warn("drain cut short; requests may still be in flight", {{"in_flight", context.in_flight},
                                                                            {"sidecars_silent", context.sidecars_silent},

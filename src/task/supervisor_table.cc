@@ -1,5 +1,5 @@
-// The table of states by events. What the cells do stands in supervisor.cc (start, restart, renewal) and
-// supervisor_stop.cc.
+// The table of states by events. What the cells do stands in supervisor.cc (start, restart), supervisor_renewal.cc
+// and supervisor_stop.cc.
 #include "task/supervisor.h"
 
 namespace shoal::task {

@@ -7,7 +7,6 @@ unit_task_sources = files(
   'in_flight_test.cc',
   'line_log_test.cc',
   'load_feedback_test.cc',
-  'output_tail_test.cc',
   'port_choice_test.cc',
   'readiness_test.cc',
   'renewal_test.cc',

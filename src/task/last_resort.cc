@@ -1,0 +1,66 @@
+#include "task/last_resort.h"
+
+#include <utility>
+
+namespace shoal::task {
+namespace {
+
+// Ordinary requests have ended by then, and tasks that are stopped together have all withdrawn.
+constexpr Duration kFirstPatience = 1s;
+// A later withdrawal lasts longer, so that a steady flow of slow requests can end too. HAProxy holds a request for 5 s.
+constexpr Duration kLaterPatience = 3s;
+// Readers of etcd confirm nothing. They have put a new key's server into rotation by then.
+constexpr Duration kKeyServesAfter = 2s;
+// The task leaves rotation this long before its drain is cut short. A stop then waits another second for its leave.
+constexpr Duration kLastMomentOfRestart = 1s;
+constexpr Duration kLastMomentOfStop = 250ms;
+constexpr Duration kShortestReturn = 500ms;
+
+}  // namespace
+
+void LastResort::begin(Instant now, Instant ends_at, bool is_stop) {
+  stage_ = Stage::kWithdrawn;
+  since_ = now;
+  last_moment_ = ends_at - (is_stop ? kLastMomentOfStop : kLastMomentOfRestart);
+  is_stop_ = is_stop;
+  returns_ = 0;
+}
+
+std::optional<LastResort::Statement> LastResort::end() {
+  const Stage stage = std::exchange(stage_, Stage::kOff);
+  if (stage == Stage::kOff || (stage == Stage::kWithdrawn && !is_stop_)) return std::nullopt;
+  return is_stop_ ? Statement::kDepart : Statement::kWithdraw;
+}
+
+std::optional<LastResort::Statement> LastResort::poll(Instant now, const Facts& facts) {
+  if (!is_active() || now >= last_moment_) return end();
+  if (stage_ == Stage::kWithdrawn) return poll_withdrawn(now, facts);
+  const bool is_relieved = stage_ == Stage::kHeld && facts.has_sidecars && facts.is_accepted;
+  // Close to the end, the waits of this withdrawal and of the restart would add up to more than HAProxy holds a
+  // request.
+  const bool may_try = facts.long_requests_ended && now + kLaterPatience + 2 * kShortestReturn < last_moment_;
+  if (is_relieved || may_try) return enter(now, Stage::kWithdrawn, Statement::kWithdraw);
+  const bool is_in_rotation = facts.is_accepted && (!facts.uses_etcd || now - since_ >= kKeyServesAfter);
+  if (stage_ == Stage::kReturning && is_in_rotation) return enter(now, Stage::kHeld, Statement::kUnready);
+  return std::nullopt;
+}
+
+std::optional<LastResort::Statement> LastResort::poll_withdrawn(Instant now, const Facts& facts) {
+  if (now - since_ < (returns_ == 0 ? kFirstPatience : kLaterPatience)) return std::nullopt;
+  if (facts.is_last_server && facts.has_requests && now + kShortestReturn < last_moment_) {
+    ++returns_;
+    return enter(now, Stage::kReturning, Statement::kReady);
+  }
+  // A task that was relieved stays at hand, because the task that relieved it may be stopping too. Without sidecars in
+  // gossip there is nobody to whom a final departure would say more.
+  const bool stays_at_hand = !is_stop_ || !facts.has_sidecars || (returns_ > 0 && facts.has_requests);
+  return stays_at_hand ? std::nullopt : end();
+}
+
+LastResort::Statement LastResort::enter(Instant now, Stage stage, Statement statement) {
+  stage_ = stage;
+  since_ = now;
+  return statement;
+}
+
+}  // namespace shoal::task

@@ -1,0 +1,32 @@
+#include "task/long_requests.h"
+
+#include <algorithm>
+
+namespace shoal::task {
+namespace {
+
+/// Returns true if the connection had a slow request, has answered, and is idle or carries the next request.
+bool was_answered(const Conversation& before, const Conversation& now) {
+  if (!has_request(before) || is_fresh(before) || now.packets_sent == before.packets_sent) return false;
+  return now.received != before.received || !has_request(now);
+}
+
+}  // namespace
+
+void LongRequests::begin(std::span<const Connection> open, std::uint64_t requests, std::uint32_t guess) {
+  open = open.first(std::min(open.size(), kFollowedMax));
+  followed_.assign(open.begin(), open.end());
+  idle_ = guess <= 2 && requests < open.size() ? open.size() - requests : 0;
+  trusts_answers_ = guess == 1;
+  have_ended_ = false;
+}
+
+void LongRequests::update(std::span<const Connection> open) {
+  const std::size_t ended = std::erase_if(followed_, [&](const Connection& before) {
+    const auto now = std::find_if(open.begin(), open.end(), [&](const Connection& it) { return it.id == before.id; });
+    return now == open.end() || (trusts_answers_ && was_answered(before.conversation, now->conversation));
+  });
+  if (ended > 0) have_ended_ = followed_.size() <= idle_;
+}
+
+}  // namespace shoal::task
