@@ -46,7 +46,8 @@ template <typename Request>
 }
 
 inline constexpr std::string_view kKeepsNoRoutes =
-    "this shoal keeps no routes; run the command where `shoal proxy` runs, or a sidecar with haproxy.route_map, or "
+    "this shoal keeps no routes; run the command as the user of `shoal proxy` on its host, or at a sidecar with "
+    "haproxy.route_map, or "
     "name a member of their cluster with --join";
 
 inline constexpr auto kEndpoints = std::to_array<ApiEndpoint>({

@@ -165,7 +165,8 @@ std::optional<ControlPlace> any_member(std::vector<ControlPlace> places, std::st
 }
 
 /// Those that may be asked, out of all that listen at default places. `refused`: why some may not.
-std::vector<ControlPlace> running_here(const config::Loaded& loaded, std::vector<std::string>& refused) {
+std::vector<ControlPlace> running_here(const config::Loaded& loaded, std::vector<std::string>& refused,
+                                       std::vector<ControlPlace>* denied = nullptr) {
   std::vector<std::string> sockets = reactor::sockets_in(std::string(kControlDirectory));
   const std::vector<std::string> abstract = reactor::listening_abstract_names("@shoal/");
   sockets.insert(sockets.end(), abstract.begin(), abstract.end());
@@ -175,6 +176,7 @@ std::vector<ControlPlace> running_here(const config::Loaded& loaded, std::vector
   for (const ControlPlace& place : fitting_places(sockets, loaded)) {
     Exchange exchange(loop, kLookWait, [] {});
     const Result<void> connected = exchange.connect(place.socket);
+    if (denied != nullptr && !connected.ok() && connected.error().code == EACCES) denied->push_back(place);
     if (connected.ok()) {
       alive.push_back(place);
       seen.push_back(exchange.sees_peer());
@@ -216,7 +218,8 @@ ControlChoice choose_control_socket(const config::Loaded& loaded, bool any_membe
     case config::Control::Kind::kAuto: break;
   }
   std::vector<std::string> refused;
-  const std::vector<ControlPlace> alive = running_here(loaded, refused);
+  std::vector<ControlPlace> denied;
+  const std::vector<ControlPlace> alive = running_here(loaded, refused, &denied);
   if (alive.size() == 1) return {alive[0].socket, {}};
   if (any_member_will_do && !alive.empty()) {
     if (const auto place = any_member(alive, task)) return {place->socket, {}};
@@ -226,6 +229,10 @@ ControlChoice choose_control_socket(const config::Loaded& loaded, bool any_membe
         cli::failed(kExitUnavailable,
                     "no shoal runs here (looked in /run/shoal and for @shoal/...); name its socket with "
                     "--control-socket, or its settings with -c");
+    if (!denied.empty()) {
+      none.errors = {
+          "the shoal on this host belongs to another user; run this command as that user, with sudo or `sudo -u USER`"};
+    }
     none.errors.insert(none.errors.begin(), refused.begin(), refused.end());
     return {{}, none};
   }
@@ -246,6 +253,13 @@ std::vector<std::string> control_sockets_here(const config::Loaded& loaded) {
   if (control.kind == config::Control::Kind::kOff) return out;
   for (const ControlPlace& place : running_here(loaded, refused)) out.push_back(place.socket);
   return out;
+}
+
+std::vector<ControlPlace> other_users_places(const config::Loaded& loaded) {
+  std::vector<std::string> refused;
+  std::vector<ControlPlace> denied;
+  if (loaded.config.control.kind == config::Control::Kind::kAuto) running_here(loaded, refused, &denied);
+  return denied;
 }
 
 Result<cli::ControlReply> ask_control(const std::string& socket, admin::ApiPath path, std::string_view body,

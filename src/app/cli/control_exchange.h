@@ -40,6 +40,9 @@ struct ControlChoice {
 /// Those of all shoals that run here and fit the settings; where these name one, that one.
 [[nodiscard]] std::vector<std::string> control_sockets_here(const config::Loaded& loaded);
 
+/// Returns the shoals at default places that this user may not ask, because they belong to another user.
+[[nodiscard]] std::vector<ControlPlace> other_users_places(const config::Loaded& loaded);
+
 /// The process that listens there; 0 if it cannot be seen from here.
 [[nodiscard]] pid_t process_at(const std::string& socket);
 
