@@ -144,8 +144,10 @@ void put_key(Line& line, bool json, std::string_view key) {
   line.put(json ? ':' : '=');
 }
 
-void put_fields(Line& line, bool json, std::initializer_list<Field> fields) {
-  for (const Field& field : fields) {
+void put_fields(Line& line, bool json, std::initializer_list<Field> fields, Log::Editor editor) {
+  for (Field field : fields) {
+    char edited[kValueBytesMax];
+    if (editor != nullptr && field.kind == Field::Kind::kText) field.text = editor(field.key, field.text, edited);
     const bool fits = line.whole([&] {
       put_key(line, json, field.key);
       put_value(line, field, json);
@@ -170,7 +172,7 @@ void Log::write(LogLevel level, std::string_view event, std::initializer_list<Fi
   if (const Tap tap = std::exchange(tap_, nullptr)) {
     Line line;
     line.plain(event);
-    put_fields(line, false, fields);
+    put_fields(line, false, fields, editor_);
     const std::string_view text = line.finish(false);
     tap(tap_context_, level, text.substr(0, text.size() - 1));
     tap_ = tap;
@@ -181,7 +183,7 @@ void Log::write(LogLevel level, std::string_view event, std::initializer_list<Fi
   const auto give = [&](bool json, auto&& to) {
     Line line;
     put_start(line, json, wall_ms, level, event);
-    put_fields(line, json, fields);
+    put_fields(line, json, fields, editor_);
     to(line.finish(json));
   };
   const bool json = format_ == LogFormat::kJson;
@@ -201,7 +203,7 @@ std::size_t Log::write_text(std::string_view event, std::initializer_list<Field>
   Line line;
   const bool json = format_ == LogFormat::kJson;
   put_start(line, json, wall_clock_(), LogLevel::kInfo, event);
-  put_fields(line, json, fields);
+  put_fields(line, json, fields, nullptr);
   put_key(line, json, "line");
   const std::size_t taken = line.quoted_piece(text, kForPartial);
   if (partial || taken < text.size()) {

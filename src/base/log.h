@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <initializer_list>
+#include <span>
 #include <string_view>
 
 #include "base/endpoint.h"
@@ -51,6 +52,8 @@ class Log {
   /// Gets every line of level info and above as it stands in a JSON log, without its newline: whatever the level and
   /// format of the log are. Logs nothing itself.
   using Keeper = void (*)(void* context, std::string_view json);
+  /// Returns the text to log for a field: either `text`, or another that it has written into `memory`.
+  using Editor = std::string_view (*)(std::string_view key, std::string_view text, std::span<char> memory);
   static constexpr std::size_t kLineBytesMax = 4096;
 
   Log(LogLevel level, LogFormat format, Sink sink, void* context, WallClock wall_clock)
@@ -84,6 +87,7 @@ class Log {
     keeper_context_ = context;
   }
 
+  void set_editor(Editor editor) { editor_ = editor; }
   void set_level(LogLevel level) { level_ = level; }
   [[nodiscard]] bool enabled(LogLevel level) const { return level >= level_; }
 
@@ -93,6 +97,7 @@ class Log {
   Sink sink_;
   void* context_;
   WallClock wall_clock_;
+  Editor editor_ = nullptr;
   Tap tap_ = nullptr;
   void* tap_context_ = nullptr;
   Keeper keeper_ = nullptr;
