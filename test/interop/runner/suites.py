@@ -30,7 +30,8 @@ SUBJECTS = {
 # What `test/run --all` runs, with whatever is installed.
 ORDINARY_HOMES = ("main", "extra", "newest", "sanitized", "release")
 CI_HOMES = (*ORDINARY_HOMES, "experimental", "platforms")
-LONG_HOMES = ("long-pairs", "long-platforms", "long-rollouts", "long-twin", "long-variations", "long-zoo")
+LONG_HOMES = ("long-deploys", "long-pairs", "long-platforms", "long-rollouts", "long-twin", "long-variations",
+              "long-zoo")
 
 # test/run runs these on the quick build. They cover shoal's main job: a server enters HAProxy's rotation when it is
 # ready, and leaves it without a failed request, by gossip and by etcd, behind a sidecar and behind `shoal proxy`.
