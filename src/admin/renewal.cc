@@ -36,6 +36,12 @@ void visit(V& v, RenewReport& x) {
   v("output_in", x.output.where);
   v("invocation_id", x.output.invocation_id);
   v("since_ms", x.output.since_ms);
+  v("backends", x.backends);
+}
+
+RenewReport too_old_to_renew() {
+  return {RenewState::kRefused, "its shoal is too old for `shoal renew`",
+          "restart the task with this version of shoal"};
 }
 
 std::string to_json(const RenewRequest& request) { return object_json(request); }

@@ -58,10 +58,11 @@ struct RenewReport {
   bool old_worker_serves = false;      // This counts after a failure.
   std::vector<std::uint32_t> ports{};  // After a success, HAProxy reaches the new worker at these ports.
   LastOutput output{};
+  std::string backends{};  // A check returns the task's backends, in the form of the tag kBackendsTag.
 };
 
-inline constexpr std::string_view kTooOldToRenew = "its shoal is too old for `shoal renew`";
-inline constexpr std::string_view kFixForTooOld = "restart the task with this version of shoal";
+/// Returns the refusal that stands for the answer of a task from before `shoal renew`.
+[[nodiscard]] RenewReport too_old_to_renew();
 
 [[nodiscard]] std::string to_json(const RenewRequest& request);
 /// Returns what is wrong with the request, or an empty text.

@@ -14,6 +14,7 @@
 #include "app/commands/keygen.h"
 #include "app/commands/keys.h"
 #include "app/commands/members.h"
+#include "app/commands/renew.h"
 #include "app/commands/role.h"
 #include "app/commands/rollout.h"
 #include "app/commands/routes.h"
@@ -54,6 +55,7 @@ constexpr std::array kCommands = {
     &steer_command::kMaint,
     &steer_command::kReady,
     &weight_command::kCommand,
+    &renew_command::kCommand,
     &wait_command::kCommand,
     &share_command::kCommand,
     &rollout_command::kCommand,

@@ -203,7 +203,7 @@ TaskChoice choose_tasks(const SteerOptions& command, const std::vector<admin::Me
   std::sort(out.tasks.begin(), out.tasks.end());
   out.tasks.erase(std::unique(out.tasks.begin(), out.tasks.end()), out.tasks.end());
   if (!command.backend.empty()) keep_those_of_backend(command, members, servers, shares, out);
-  if (command.names.empty() && !command.tags.empty() && command.wish != "ready") {
+  if (command.names.empty() && !command.tags.empty() && command.wish != "ready" && command.wish != "renew") {
     refuse_last_standby(command, servers, shares, out);
   }
   if (out.tasks.empty() && out.errors.empty()) {

@@ -116,7 +116,7 @@ std::string etcd_server_error(const SteerCommand& command, std::span<const admin
         .append(" on its task's host or in its container (")
         .append(server.address)
         .append("), and every sidecar follows");
-    if (command.stop || command.weight > 0) return out;
+    if (command.stop || command.weight > 0 || command.verb == "renew") return out;
     // Each HAProxy assigns the slots of a server-template by itself.
     const bool is_same_everywhere = server.server.find("etcd:") != std::string::npos;
     out.append(". If it is not a shoal task, send `set server ").append(server.pool).append("/");

@@ -1,0 +1,84 @@
+#include "app/cli/reload_driver.h"
+
+#include <algorithm>
+#include <csignal>
+#include <string>
+#include <vector>
+
+#include "app/cli/control_exchange.h"
+#include "app/cli/renew_targets.h"
+#include "app/common/process.h"
+#include "reactor/process/process.h"
+#include "reactor/process/process_info.h"
+#include "reactor/process/worker_sockets.h"
+
+namespace shoal::app {
+namespace {
+
+/// Returns an empty text if the process has no control socket. It is the only unix socket on which a task listens.
+std::string control_socket_of(pid_t pid, const reactor::WorkerSockets& sockets) {
+  const std::string process = "/proc/" + std::to_string(pid);
+  for (const reactor::ListeningSocket& socket : sockets.unix_listeners(process + "/net")) {
+    if (socket.path[0] == '@' || process_at(socket.path) == pid) return socket.path;
+    return process + (socket.path[0] == '/' ? "/root" : "/cwd/") + socket.path;  // The task may have a private /tmp.
+  }
+  // /proc hides the descriptors of a process that has more capabilities than this one.
+  for (const std::string& socket : control_sockets_here({})) {
+    if (process_at(socket) == pid) return socket;
+  }
+  return {};
+}
+
+/// A task that passes no socket forwards SIGHUP, which kills a worker that has no handler for it.
+bool hup_would_kill_worker(pid_t task) {
+  const std::vector<pid_t> children = reactor::children_of(task);
+  return !children.empty() && std::all_of(children.begin(), children.end(), [](pid_t child) {
+    const std::string environment = reactor::text_of(child, "environ");
+    // A worker that sets its process title may have overwritten these variables.
+    return environment.find("SHOAL_") != environment.npos && environment.find("LISTEN_FDS=") == environment.npos &&
+           reactor::would_miss_signal(child, SIGHUP);
+  });
+}
+
+cli::Outcome reload_by_signal(cli::Format format, pid_t pid, cli::TaskRenewal task) {
+  task.result = cli::TaskRenewal::Result::kRefused;
+  if (hup_would_kill_worker(pid)) {
+    task.report.reason += ", and SIGHUP might kill its worker";
+  } else if (const Result<void> sent = reactor::signal_process(pid, SIGHUP); !sent.ok()) {
+    return cli::failed(cli::kExitFailed, sent.error().message);
+  } else {
+    task.result = cli::TaskRenewal::Result::kReloaded;
+    task.report.reason += ", so it got SIGHUP, and only its log shows the result";
+  }
+  cli::Outcome out = cli::tell_renewals({task}, format);
+  if (task.went_well())
+    out.errors.push_back("warning: " + task.name + ": " + task.report.reason + "; " + task.report.fix);
+  return out;
+}
+
+}  // namespace
+
+cli::Outcome run_reload(const RenewRun& run, pid_t pid) {
+  const std::string process = "process " + std::to_string(pid);
+  if (!reactor::text_of(pid, "comm").starts_with("shoal")) {
+    return cli::failed(kExitUnavailable, process + " is not a running shoal; --reload takes the pid of `shoal task`");
+  }
+  const reactor::WorkerSockets sockets({pid});
+  const std::string socket = control_socket_of(pid, sockets);
+  if (socket.empty()) {
+    if (!sockets.are_all_seen()) {
+      return cli::failed(kExitUnavailable,
+                         "the control socket of " + process + " cannot be found; run this as its user");
+    }
+    cli::TaskRenewal task{process, {}};
+    task.report = {{}, "it has no control socket", "restart the task with control.socket = \"auto\""};
+    return reload_by_signal(run.format, pid, task);
+  }
+  std::optional<cli::TaskRenewal> task = task_at(socket);
+  if (!task) return cli::failed(cli::kExitFailed, process + " is not a task, or does not answer at " + socket);
+  if (!lacks_renew(socket)) return run_renew(run, {*task});
+  task->report = admin::too_old_to_renew();
+  return reload_by_signal(run.format, pid, *task);
+}
+
+}  // namespace shoal::app

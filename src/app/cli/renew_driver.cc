@@ -1,0 +1,194 @@
+#include "app/cli/renew_driver.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "admin/output_lines.h"
+#include "app/cli/cluster_look.h"
+#include "app/cli/control_exchange.h"
+#include "app/cli/output.h"
+#include "app/cli/renew_targets.h"
+#include "base/safe_text.h"
+#include "cli/renew_rotation.h"
+#include "config/text.h"
+#include "config/values.h"
+#include "reactor/process/subprocess.h"
+#include "reactor/signals.h"
+#include "reactor/system.h"
+
+namespace shoal::app {
+namespace {
+
+using admin::RenewAction;
+using admin::RenewState;
+using RenewResult = cli::TaskRenewal::Result;
+
+constexpr Duration kRenewPollFirst = 50ms;
+constexpr Duration kRenewPollMost = 300ms;
+constexpr Duration kRenewSilenceMost = 15s;  // The member that passes the requests on can restart in this time.
+constexpr Duration kRotationLookWait = 6s;
+constexpr Duration kLostRotationWait = 1min;  // HAProxy's own checks may have to pass several times.
+constexpr Duration kAbsentRotationWait = 5s;
+constexpr Duration kJournalWait = 3s;
+
+/// A task under systemd may not read the journal, but the operator on its host usually may.
+void add_lines_from_journal(admin::LastOutput& output) {
+  reactor::SpawnOptions command;
+  command.argv = cli::journal_command(output);
+  if (command.argv.empty() || !output.lines.empty()) return;
+  for (const char* flag : {"--output=cat", "--quiet", "--no-pager", "--all", "--reverse"})
+    command.argv.emplace_back(flag);
+  command.env = {"PATH=" + std::string(reactor::environment_variable("PATH").value_or("/usr/bin:/bin"))};
+  command.without_stdin = true;
+  pause_command(kRenewPollMost);  // journald may not have stored the last lines yet.
+  const reactor::ProcessResult result = reactor::run_to_end(std::move(command), kJournalWait);
+  if (!result.succeeded()) return;
+  // Only the beginning of a long output is kept, so the newest line was asked for first.
+  std::string text;
+  for (const std::string_view line : config::split(result.output, '\n')) text.insert(0, "\n").insert(0, line);
+  output.lines = admin::last_output_lines(text);
+}
+
+class OneRenewal {
+ public:
+  OneRenewal(const RenewRun& run, cli::TaskRenewal& task) : run_(run), task_(task) {}
+
+  /// Asks whether the task can renew. The task stays untouched if so.
+  void check() {
+    const Result<admin::RenewReport> report = ask_about_renewal(task_, RenewAction::kCheck);
+    if (!report.ok()) return end(RenewResult::kRefused, report.error().message);
+    if (report.value().state == RenewState::kPossible) return;
+    task_.report = report.value();
+    take_refusal();
+  }
+
+  void renew() {
+    cli::ClusterLook before;
+    if (auto look = look_at_cluster_afresh(task_.socket, kRotationLookWait); look.ok())
+      before = std::move(look.value());
+    if (!follow_task()) return;
+    switch (task_.report.state.value()) {
+      case RenewState::kRenewed: return await_rotation(before);
+      case RenewState::kReloaded: task_.result = RenewResult::kReloaded; return say("reloaded; " + task_.report.reason);
+      case RenewState::kFailed:
+        task_.result = RenewResult::kFailed;
+        // What a reload prints goes into the same journal, right below the worker's lines.
+        if (!run_.is_reload) add_lines_from_journal(task_.report.output);
+        return;
+      case RenewState::kStopping:
+        if (!has_begun_) return take_refusal();
+        return end(RenewResult::kFailed, "the task has exited during the renewal; its log says why");
+      case RenewState::kRefused: return take_refusal();
+      case RenewState::kPossible:
+      case RenewState::kRunning:
+      case RenewState::kForgotten:
+      case RenewState::kUnknown:
+        return end(RenewResult::kUnknown, "the task has forgotten the renewal; its log shows whether it restarted");
+    }
+  }
+
+ private:
+  /// Returns true when the task has given its final report.
+  bool follow_task() {
+    const std::uint64_t id = (reactor::entropy_u64() >> 1U) | 1U;  // JSON's numbers are signed.
+    const RenewAction first = run_.is_reload ? RenewAction::kReload : RenewAction::kBegin;
+    Instant heard_at = time_now();
+    do {
+      const auto report = ask_about_renewal(task_, has_begun_ ? RenewAction::kPoll : first, id);
+      if (report.ok()) {
+        task_.report = report.value();
+        if (task_.report.state != RenewState::kRunning) return true;
+        has_begun_ = true;
+        heard_at = time_now();
+        say(task_.report.reason);
+      } else if (report.error().code == cli::kExitFailed || time_now() - heard_at >= kRenewSilenceMost) {
+        end(RenewResult::kUnknown, "the result is not known: " + report.error().message);
+        return false;
+      }
+    } while (pause_before(deadline_));
+    end(RenewResult::kUnknown,
+        "timed out after " + config::duration_text(run_.timeout) +
+            " (--timeout); the renewal is not cancelled, and the task's log will show its result");
+    return false;
+  }
+
+  void await_rotation(const cli::ClusterLook& before) {
+    using Kind = cli::RenewedRotation::Kind;
+    const Instant since = time_now();
+    cli::RenewedRotation rotation;
+    bool has_looked = false;
+    pause_ = kRenewPollFirst;
+    while (true) {
+      const auto look = look_at_cluster_afresh(task_.socket, kRotationLookWait);
+      has_looked = look.ok();
+      rotation = has_looked ? cli::judge_renewed(task_.name, task_.report.ports, before, look.value())
+                            : cli::RenewedRotation{Kind::kLost, "HAProxy was not checked: " + look.error().message};
+      if (rotation.kind == Kind::kSettled) break;
+      say("waiting for HAProxy to use the new worker");
+      const Duration patience = rotation.kind == Kind::kLost ? kLostRotationWait : kAbsentRotationWait;
+      if (!pause_before(std::min(deadline_, since + patience))) break;
+    }
+    if (rotation.kind == Kind::kLost) {
+      return end(has_looked ? RenewResult::kFailed : RenewResult::kUnknown,
+                 "the new worker has replaced the old one, but " + rotation.note);
+    }
+    end(RenewResult::kRenewed, rotation.note);
+    say(rotation.note.empty() ? "renewed" : "renewed; " + rotation.note);
+  }
+
+  void take_refusal() {
+    const bool is_skipped = task_.report.state == RenewState::kStopping && !run_.are_named;
+    task_.result = is_skipped ? RenewResult::kSkipped : RenewResult::kRefused;
+    if (is_skipped) say("skipped; " + task_.report.reason);
+  }
+
+  void end(RenewResult result, std::string reason) {
+    task_.result = result;
+    task_.report.reason = std::move(reason);
+  }
+
+  /// Returns false at once if the deadline has passed.
+  bool pause_before(Instant deadline) {
+    if (time_now() >= deadline) return false;
+    pause_command(pause_);
+    pause_ = std::min(pause_ * 3 / 2, kRenewPollMost);
+    return true;
+  }
+
+  void say(const std::string& step) {
+    if (run_.format.json || std::exchange(last_step_, step) == step) return;
+    static_cast<void>(print(plain_text(task_.name + ": " + step) + "\n"));
+  }
+
+  const RenewRun& run_;
+  cli::TaskRenewal& task_;
+  const Instant deadline_ = time_now() + run_.timeout;
+  Duration pause_ = kRenewPollFirst;
+  std::string last_step_;
+  bool has_begun_ = false;
+};
+
+}  // namespace
+
+cli::Outcome run_renew(const RenewRun& run, std::vector<cli::TaskRenewal> tasks) {
+  reactor::ignore_sigpipe();  // A reader of the progress lines that goes away must not leave half of the tasks renewed.
+  bool goes_on = true;
+  for (cli::TaskRenewal& task : tasks) {
+    if (task.socket.empty()) {
+      // With etcd alone no host reaches all tasks, so this does not hold up the others.
+      task.result = RenewResult::kRefused;
+      task.report.reason = "it is known only from etcd; run `shoal renew` on its host or in its container";
+    } else if (!run.is_reload) {
+      OneRenewal(run, task).check();
+      goes_on = goes_on && task.result != RenewResult::kRefused;
+    }
+  }
+  for (cli::TaskRenewal& task : tasks) {
+    if (!goes_on || task.result != RenewResult::kUntouched) continue;
+    OneRenewal(run, task).renew();
+    goes_on = task.went_well();
+  }
+  return cli::tell_renewals(tasks, run.format);
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,154 @@
+#include "app/cli/renew_targets.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "admin/status.h"
+#include "app/cli/cluster_look.h"
+#include "app/cli/control_exchange.h"
+#include "app/cli/output.h"
+#include "app/cli/share_client.h"
+#include "cli/control_text.h"
+#include "cli/member_views.h"
+#include "cli/task_choice.h"
+#include "config/exit_codes.h"
+
+namespace shoal::app {
+namespace {
+
+constexpr Duration kRenewAnswerWait = 7s;  // The shoal that is asked gives up after 5 s.
+
+Result<cli::ControlReply> post_renew(const std::string& socket, const admin::RenewRequest& request) {
+  return ask_control(socket, "/v1/renew", to_json(request), 0, kRenewAnswerWait);
+}
+
+/// The tasks that a command can reach, and their servers.
+struct ReachableTasks {
+  std::string socket;  // This shoal is asked about the sidecars.
+  std::vector<admin::Member> members;
+  std::map<std::string, std::string> sockets;  // This maps each member's name to the socket that leads to it.
+  std::vector<admin::Server> servers;
+};
+
+/// Without gossip nobody passes a request on, so each task of this host is asked at its own socket. The result has no
+/// members if some shoal here gossips.
+ReachableTasks tasks_without_gossip(const std::vector<std::string>& sockets) {
+  ReachableTasks out;
+  for (const std::string& socket : sockets) {
+    const std::vector<admin::Member> members = members_at(socket);
+    if (members.empty()) {
+      print_problem("warning: ", "the shoal at " + socket + " does not answer");
+      continue;
+    }
+    if (!cli::is_without_gossip(members)) return {};
+    const bool is_task = members[0].role() == MemberRole::kTask;
+    if (out.socket.empty() || !is_task) out.socket = socket;
+    if (!is_task) continue;
+    out.members.push_back(members[0]);
+    out.sockets[members[0].name] = socket;
+  }
+  return out;
+}
+
+std::optional<cli::Outcome> find_reachable(const config::Loaded& loaded, std::string_view name, ReachableTasks& out) {
+  const std::vector<std::string> here = control_sockets_here(loaded);
+  if (here.size() > 1) out = tasks_without_gossip(here);
+  if (out.members.empty()) {
+    const ControlChoice choice = choose_control_socket(loaded, true, name);
+    if (choice.failure) return choice.failure;
+    out.socket = choice.socket;
+    const auto body = ask_for(out.socket, "/v1/members");
+    if (!body.ok()) return no_answer(body.error());
+    if (!from_json(body.value(), out.members)) return cli::failed(cli::kExitFailed, cli::kNoShoalAnswers);
+    // After an upgrade, the sidecar may still be the old program while the tasks beside it have been restarted.
+    if (!cli::is_without_gossip(out.members) && lacks_renew(out.socket)) {
+      const auto newer = std::find_if_not(here.begin(), here.end(), lacks_renew);
+      if (newer == here.end()) {
+        return cli::failed(cli::kExitFailed,
+                           "the running shoal is too old for `shoal renew`; restart it, or use --join");
+      }
+      out.socket = *newer;
+    }
+    for (const admin::Member& member : out.members) out.sockets[member.name] = out.socket;
+  }
+  // A task has to stay within reach while no sidecar answers.
+  if (const auto look = look_at_cluster_afresh(out.socket, kRenewAnswerWait); look.ok()) {
+    out.servers = all_servers(look.value());
+  }
+  for (const admin::Member& member : out.members) cli::set_node_of_keys(out.servers, member.name);
+  return std::nullopt;
+}
+
+/// A ready task has no tag for its backend. If no sidecar knows the task either, it is asked itself.
+void ask_for_unknown_backends(const cli::SteerOptions& choice, ReachableTasks& reach) {
+  for (admin::Member& member : reach.members) {
+    if (!cli::is_living_task(member) || !cli::has_all_tags(member.tags, choice.tags)) continue;
+    const auto is_its = [&member](const admin::Server& server) { return server.node == member.name; };
+    if (!cli::tag_of(member, admin::kBackendsTag).empty()) continue;
+    if (std::any_of(reach.servers.begin(), reach.servers.end(), is_its)) continue;
+    const auto report = ask_about_renewal({member.name, reach.sockets[member.name]}, admin::RenewAction::kCheck);
+    if (report.ok()) member.tags.emplace_back(admin::kBackendsTag, report.value().backends);
+  }
+}
+
+std::optional<cli::Outcome> find_own_task(const ControlClient& client, std::vector<cli::TaskRenewal>& tasks) {
+  const ControlChoice choice = choose_control_socket(client.loaded, false);
+  if (choice.failure && choice.candidates.empty()) return choice.failure;
+  if (!choice.failure && !client.has_observer) {
+    if (const auto body = ask_for(choice.socket, "/v1/members"); !body.ok()) return no_answer(body.error());
+    if (auto task = task_at(choice.socket)) {
+      tasks.push_back(*std::move(task));
+      return std::nullopt;
+    }
+  }
+  return cli::failed(config::kExitUsage,
+                     "name the tasks to renew, or write --backend BACKEND; `shoal servers` lists both");
+}
+
+}  // namespace
+
+bool lacks_renew(const std::string& socket) {
+  const auto reply = post_renew(socket, {{}, admin::RenewAction::kCheck});
+  return reply.ok() && reply.value().status == 404;
+}
+
+Result<admin::RenewReport> ask_about_renewal(const cli::TaskRenewal& task, admin::RenewAction action,
+                                             std::uint64_t id) {
+  const auto reply = post_renew(task.socket, {task.name, action, id});
+  if (!reply.ok()) return Error{exit_code_without_reply(reply.error()), reply.error().message};
+  if (reply.value().status == 404) return admin::too_old_to_renew();
+  admin::RenewReport report;
+  if (cli::read_answer(reply.value(), report)) return report;
+  const cli::Outcome failure = cli::tell_failure(reply.value());
+  return Error{failure.exit_code, failure.errors[0]};
+}
+
+std::optional<cli::TaskRenewal> task_at(const std::string& socket) {
+  const auto body = ask_for(socket, "/v1/status");
+  admin::Status status;
+  if (!body.ok() || !from_json(body.value(), status) || !status.task) return std::nullopt;
+  return cli::TaskRenewal{status.name, socket};
+}
+
+std::optional<cli::Outcome> find_tasks_to_renew(const cli::SteerOptions& choice, const ControlClient& client,
+                                                std::vector<cli::TaskRenewal>& tasks) {
+  if (choice.names.empty() && choice.tags.empty() && choice.backend.empty()) return find_own_task(client, tasks);
+  ReachableTasks reach;
+  if (auto failure = find_reachable(client.loaded, choice.names.empty() ? "" : choice.names[0], reach)) return failure;
+  std::vector<admin::SidecarShares> shares;  // These name each sidecar's default backend.
+  if (!choice.backend.empty()) {
+    ask_for_unknown_backends(choice, reach);
+    if (auto answer = ShareClient(reach.socket, {}).look(); answer.ok()) shares = std::move(answer.value().sidecars);
+  }
+  cli::TaskChoice chosen = cli::choose_tasks(choice, reach.members, reach.servers, shares);
+  for (const std::string& warning : chosen.warnings) print_problem("warning: ", warning);
+  if (!chosen.errors.empty()) {
+    chosen.errors.emplace_back("nothing was changed");
+    return cli::Outcome{cli::kExitFailed, {}, chosen.errors};
+  }
+  for (const std::string& name : chosen.tasks) tasks.push_back({name, reach.sockets[name]});
+  return std::nullopt;
+}
+
+}  // namespace shoal::app

@@ -14,14 +14,6 @@ constexpr std::array<Duration, 3> kRenewWaits = {1s, 1s, 3s};
 constexpr std::size_t kRenewsPendingMax = 6;  // SteerApi and ServersApi leave this much of their QueryClient.
 constexpr std::size_t kRenewReportBytesMax = 32'768;
 
-void refuse_renewal(admin::ApiReply reply, std::string reason, std::string fix) {
-  reply.json(to_json(admin::RenewReport{admin::RenewState::kRefused, std::move(reason), std::move(fix)}));
-}
-
-void refuse_as_too_old(admin::ApiReply reply) {
-  refuse_renewal(reply, std::string(admin::kTooOldToRenew), std::string(admin::kFixForTooOld));
-}
-
 }  // namespace
 
 RenewApi::RenewApi(const config::Config& config, GossipDriver& gossip, QueryClient& queries, admin::ApiDispatcher& api)
@@ -33,7 +25,7 @@ RenewApi::RenewApi(const config::Config& config, GossipDriver& gossip, QueryClie
 
 void RenewApi::on_request(const admin::RenewRequest& request, admin::ApiReply reply) {
   if (!request.name.empty() && request.name != gossip_.name()) return fetch(request, {}, reply);
-  if (handler_ == nullptr) return refuse_renewal(reply, "it is not a task", "`shoal members` shows each role");
+  if (handler_ == nullptr) return reply.fail(409, "this member is not a task");
   reply.json(to_json(handler_(request, gossip_.name())));
 }
 
@@ -42,15 +34,17 @@ void RenewApi::fetch(const admin::RenewRequest& request, const std::string& rece
   const serf::Member* const member = gossip_.node().members().get(request.name);
   // A member that has just restarted does not know the task yet, and a task that is called failed may still answer.
   if (member == nullptr) return reply.fail(503, "the task is not in the member list");
-  if (member->status == serf::Status::kLeft) return reply.fail(409, "the task has exited; its log says why");
+  if (member->status == serf::Status::kLeft) {
+    return reply.json(to_json(admin::RenewReport{admin::RenewState::kStopping, "the task has exited"}));
+  }
   if (member->role() != MemberRole::kTask) return reply.fail(409, "this member is not a task");
-  if (wire::tag_value(member->meta(), kShoalTag).empty()) return refuse_as_too_old(reply);
+  if (wire::tag_value(member->meta(), kShoalTag).empty()) return reply.json(to_json(admin::too_old_to_renew()));
 
   const auto done = [this, request, received, reply](std::optional<Bytes> payload) {
     --pending_;
     if (!payload) return reply.fail(504, "the task does not answer; `shoal members` shows its status");
     const auto part = announce::decode_report_part(*payload);
-    if (part && !part->is_report) return refuse_as_too_old(reply);
+    if (part && !part->is_report) return reply.json(to_json(admin::too_old_to_renew()));
     if (!part || part->text.empty() || part->size > kRenewReportBytesMax) {
       return reply.fail(503, "the task's answer is malformed");
     }

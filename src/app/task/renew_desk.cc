@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "admin/servers.h"
+#include "app/task/backends_tag.h"
 #include "config/values.h"
 
 namespace shoal::app {
@@ -17,8 +18,11 @@ std::string renewal_step_text(task::RenewalStage stage) {
     case task::RenewalStage::kQueued: return "waiting for an earlier worker to start or to finish its requests";
     case task::RenewalStage::kStoppingOld: return "stopping the old worker first";
     case task::RenewalStage::kStarting: return "starting the new worker";
-    default: return "moving requests to the new worker";
+    case task::RenewalStage::kSwitching:
+    case task::RenewalStage::kDone:
+    case task::RenewalStage::kFailed: break;
   }
+  return "moving requests to the new worker";
 }
 
 std::string renewal_fault_text(const task::RenewalProgress& progress, const config::Worker& worker) {
@@ -68,7 +72,8 @@ admin::RenewReport RenewDesk::answer(const admin::RenewRequest& request, std::st
     return {RenewState::kRefused, "it is attached to a server that shoal did not start (task.attach)",
             "run `shoal drain NAME --wait`, restart the server yourself, and run `shoal ready NAME`"};
   }
-  if (request.action == RenewAction::kCheck) return {RenewState::kPossible};
+  if (request.action == RenewAction::kCheck)
+    return {.state = RenewState::kPossible, .backends = backends_tag_of(config_.task)};
   if (requests_.size() == kRenewRequestsKept) requests_.erase(requests_.begin());
   requests_.push_back({request.id, begin(is_reload, from)});
   return report_on(requests_.back().generation);

@@ -47,6 +47,8 @@ class WorkerSockets {
   /// The TCP sockets on which they listen, each once, except the one with the inode `ours` (0 = none); where there are
   /// none, the unix sockets. Of a process that hides what it has: those that its user has made.
   [[nodiscard]] std::vector<ListeningSocket> listeners(std::uint64_t ours) const;
+  /// Returns the unix sockets on which they listen. `net` is /proc/PID/net of one of them.
+  [[nodiscard]] std::vector<ListeningSocket> unix_listeners(const std::string& net) const;
 
  private:
   struct Held {
@@ -56,7 +58,6 @@ class WorkerSockets {
   };
   [[nodiscard]] const Held* holder_of(std::uint64_t inode) const;
   [[nodiscard]] pid_t listener_of(const TcpSocket& socket) const;
-  [[nodiscard]] std::vector<ListeningSocket> unix_listeners(const std::string& net) const;
 
   std::vector<Held> held_;
   std::vector<std::string> epolls_;  // What /proc says of each epoll instance.

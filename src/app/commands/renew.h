@@ -1,0 +1,103 @@
+// `shoal renew` replaces the workers of running tasks.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "app/cli/output.h"
+#include "app/cli/reload_driver.h"
+#include "app/cli/renew_driver.h"
+#include "app/cli/renew_targets.h"
+#include "app/command_context.h"
+#include "cli/command.h"
+#include "cli/flag_values.h"
+
+namespace shoal::app::renew_command {
+
+inline constexpr std::string_view kHelp =
+    "Usage: shoal renew NAME...\n"
+    "       shoal renew --backend BACKEND [--tag NAME=VALUE]\n\n"
+    "Replaces the workers of running tasks, after you have changed their program on disk. It renews one\n"
+    "task at a time, and returns when HAProxy uses all new workers. At the first failure it stops, and\n"
+    "shows why the new worker failed.\n\n"
+    "Examples:\n"
+    "  shoal renew --backend web\n"
+    "  shoal renew web-1 web-2\n"
+    "  shoal renew                 # In a task's container, this renews that task.\n\n"
+    "Flags:\n"
+    "  --backend BACKEND         Renew the tasks of this backend.\n"
+    "  --tag NAME=VALUE          Renew the tasks that have this tag. Repeatable: all must match.\n"
+    "  --timeout TIME            Stop waiting for a task after this time. Default: 10m\n\n";
+
+inline constexpr std::string_view kDetails =
+    "Choosing tasks:\n"
+    "  NAME is a task's node name, or its server's name in HAProxy. If one task is unknown, attached or\n"
+    "  too old, nothing is changed. With etcd alone, the command reaches only the tasks of this host.\n\n"
+    "The old worker:\n"
+    "  It serves until the new one is ready, and stays if the new one fails. It is stopped first if its\n"
+    "  port cannot change, or with worker.renewal = \"stop-first\".\n\n"
+    "For a service manager:\n"
+    "  --reload PID              The task with this process id rereads its settings and keyring, and\n"
+    "                            renews its worker. If you have set worker.on_hup = \"forward\", the\n"
+    "                            worker gets SIGHUP instead.\n\n";
+
+struct Options {
+  std::vector<std::string> names;
+  std::vector<std::string> tags;
+  std::string backend;
+  Duration timeout = 10min;
+  std::uint32_t reload_pid = 0;
+};
+
+inline std::string read_pid(const std::string& value, std::uint32_t& pid) {
+  return cli::read_whole_number(value, 1, INT32_MAX, pid) ? "" : " is not a process id";
+}
+
+inline constexpr std::array kFlags = {
+    cli::value_flag<&Options::backend, cli::read_one_backend>("--backend"),
+    cli::value_flag<&Options::tags, cli::read_tag_choice>("--tag"),
+    cli::value_flag<&Options::timeout, cli::read_up_to_a_day>("--timeout"),
+    cli::value_flag<&Options::reload_pid, read_pid>("--reload"),
+};
+
+inline std::string read_operands(const cli::Invocation& invocation, Options& options) {
+  options.names = invocation.operands;
+  if (std::count(options.names.begin(), options.names.end(), "") > 0) return "an empty argument; name a task";
+  if (!options.names.empty() && !options.tags.empty()) return "write names or --tag, not both";
+  const bool chooses = !options.names.empty() || !options.tags.empty() || !options.backend.empty() ||
+                       !invocation.flags.empty() || !invocation.file.empty();
+  return options.reload_pid != 0 && chooses ? "--reload names its task, and goes only with --timeout and -o" : "";
+}
+
+inline int run(const Options& options, CommandContext& context) {
+  const RenewRun how{context.format(), options.timeout,
+                     !options.names.empty() || (options.tags.empty() && options.backend.empty()),
+                     options.reload_pid != 0};
+  if (how.is_reload) return print_outcome(run_reload(how, static_cast<pid_t>(options.reload_pid)));
+  return context.with_client([&](const ControlClient& client) {
+    std::vector<cli::TaskRenewal> tasks;
+    const auto failure = find_tasks_to_renew({"renew", options.names, options.tags, options.backend}, client, tasks);
+    return failure ? *failure : run_renew(how, std::move(tasks));
+  });
+}
+
+inline constexpr cli::Command kCommand{
+    .name = "renew",
+    .scope = cli::Scope::kCluster,
+    .reach = cli::Reach::kMembersAndSidecars,
+    .overview = "  shoal renew NAME...|--backend B       Replace the workers of running tasks, one task at a time.\n",
+    .help = kHelp,
+    .details = kDetails,
+    .completion = {.summary = "replace the workers of running tasks", .operands = cli::Completion::Offer::kMembers},
+    .usage = "shoal renew NAME...|--backend BACKEND",
+    .flags = kFlags,
+    .operands = {.max = cli::Operands::kMany, .read = cli::operands_by<read_operands>},
+    .run = runs<run>,
+};
+
+}  // namespace shoal::app::renew_command

@@ -1,0 +1,20 @@
+// How a task names its backends to commands.
+#pragma once
+
+#include <string>
+
+#include "admin/servers.h"
+#include "config/task_backends.h"
+
+namespace shoal::app {
+
+/// Returns the value of the tag admin::kBackendsTag.
+[[nodiscard]] inline std::string backends_tag_of(const config::Task& task) {
+  std::string out;
+  for (const config::TaskBackend& backend : backends_of(task)) {
+    out.append(out.empty() ? "" : " ").append(backend.pool.empty() ? admin::kDefaultBackend : backend.pool);
+  }
+  return out;
+}
+
+}  // namespace shoal::app
