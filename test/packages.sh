@@ -1,8 +1,8 @@
 # Sourced by test/run, packaging/demo/run and .ci/run: what Debian 12 must have, and how it gets it.
 BUILD_PACKAGES="g++ meson ninja-build pkg-config libuv1-dev libc-ares-dev libnanopb-dev nanopb protobuf-compiler
   nettle-dev libtomlplusplus-dev libnghttp2-dev libmbedtls-dev libre2-dev python3"
-# What the workers of packaging/examples are made of.
-EXAMPLE_PACKAGES="gunicorn uvicorn nodejs gccgo-12 nginx-light"
+# What the workers of packaging/examples, and the one real application that CI deploys, are made of.
+EXAMPLE_PACKAGES="gunicorn uvicorn nodejs gccgo-12 nginx-light busybox node-express node-ws"
 # What looks at the image.
 IMAGE_PACKAGES="umoci"
 # The servers of the zoo. MB on disk: Java's runtime and a compiler 200, PostgreSQL 170 with its LLVM,
@@ -11,6 +11,9 @@ IMAGE_PACKAGES="umoci"
 ZOO_PACKAGES="python3-hypercorn python3-waitress puma unicorn caddy apache2 lighttpd php8.2-fpm uwsgi-core
   uwsgi-plugin-python3 redis-server postgresql-15 ecj tini dumb-init supervisor openssl"
 command -v npm >/dev/null || ZOO_PACKAGES="$ZOO_PACKAGES npm"
+# The applications of `test/long deploys` run on these packages.
+APPLICATION_PACKAGES="node-express node-ws gunicorn python3-aiohttp puma ruby-rack ruby-websocket-driver
+  default-jre-headless libtomcat10-embed-java libtomcat10-java"
 # What looks at the page and at the metrics, 290 and 96 MB on disk, and shells that complete.
 LOOK_PACKAGES="chromium prometheus fish zsh"
 PROXY_PACKAGES="haproxy python3"

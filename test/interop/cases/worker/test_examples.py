@@ -5,8 +5,9 @@ import shutil
 import signal
 import subprocess
 
-from rig import ROOT, SHOAL, Log, as_user, check, free_port, test, wait_until
+from rig import ROOT, SHOAL, Log, accepts_tcp, as_user, check, free_port, test, wait_until
 from rig.clients import Load
+from rig.proxy.client import Client
 
 EXAMPLES = os.path.join(ROOT, "packaging", "examples")
 
@@ -14,12 +15,13 @@ EXAMPLES = os.path.join(ROOT, "packaging", "examples")
 class Example:
     """`shoal task -c shoal.toml` in a copy of an example's folder; only what must differ here comes from outside."""
 
-    def __init__(self, scene, folder, name, proxy):
+    def __init__(self, scene, folder, name, proxy, **variables):
         control = scene.path(f"{name}.control")
         env = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "PYTHONDONTWRITEBYTECODE": "1", "SHOAL_NODE_NAME": name,
                "SHOAL_GOSSIP_JOIN": proxy.gossip, "SHOAL_GOSSIP_BIND": f"127.0.0.1:{free_port()}",
                "SHOAL_GOSSIP_PROFILE": "local", "SHOAL_TASK_LISTEN": "127.0.0.1:0", "SHOAL_CONTROL_SOCKET": control,
-               "SHOAL_LOG_FORMAT": "json", "SHOAL_LOG_LEVEL": "debug"}
+               "SHOAL_LOG_FORMAT": "json", "SHOAL_LOG_LEVEL": "debug", "npm_config_update_notifier": "false",
+               **variables}
         self.name = name
         user = as_user() if os.getuid() == 0 else []  # As root, nginx needs capabilities to become another.
         command = [*user, scene.public_copy(SHOAL), "task", "-c", "shoal.toml"]
@@ -70,6 +72,38 @@ def test_example_uvicorn(scene):
 @test(seconds=60)
 def test_example_node(scene):
     run_example(scene, "node")
+
+
+@test(seconds=60)
+def test_example_npm(scene):
+    run_example(scene, "npm")
+
+
+@test(seconds=120)
+def test_example_npm_finishes_its_job_at_a_stop_with_each_shell_but_not_without_its_signal_scope(scene):
+    folder = shutil.copytree(os.path.join(EXAMPLES, "npm"), scene.path("npm.example"))
+    # The job's `sleep` lasts until the test ends it, so that it is running at the stop on a slow machine too.
+    with open(scene.path("sleep"), "w", encoding="ascii") as f:
+        f.write('#!/bin/sh\nuntil [ -e "$END_OF_JOB" ]; do /bin/sleep 0.1; done\n')
+    os.chmod(scene.path("sleep"), 0o755)
+    os.symlink(shutil.which("busybox"), scene.path("ash"))
+    haproxy = scene.haproxy(bare=True)
+    proxy = scene.sidecar(haproxy)
+
+    def finishes_job(name, shell, **variables):
+        end = scene.path(f"{name}.end")
+        task = Example(scene, folder, name, proxy, npm_config_script_shell=shell, END_OF_JOB=end,
+                       PATH=f"{scene.dir}:/usr/bin", **variables)
+        haproxy.wait_in_rotation(name, timeout=30)
+        port = Client(haproxy.http_port).get("localhost/jobs", method="POST").worker
+        task.program.signal(signal.SIGTERM)
+        wait_until(lambda: not accepts_tcp(f"127.0.0.1:{port}"), 20, f"the signal to reach Node with {name}", every=0.3)
+        os.mkdir(end)
+        check(task.program.wait(20) == 0, f"the task did not exit with 0 with {name}")
+        return task.log.find("the job ended with 0")
+    for name, shell in (("busybox", scene.path("ash")), ("dash", "/bin/dash"), ("bash", "/bin/bash")):
+        check(finishes_job(name, shell), f"the job was cut short with {name}")
+    check(not finishes_job("group", "/bin/dash", SHOAL_WORKER_SIGNAL_SCOPE="group"), "the setting is not needed")
 
 
 @test(seconds=60)
