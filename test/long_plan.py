@@ -79,6 +79,8 @@ GROUPS = {
     "fuzz": Group(10, "src/ test/fuzz/", "fuzzers", weekly=3),
     "laws": Group(1, "src/sidecar/policy/ src/sidecar/tasks/ test/sim/laws/", "simulators", minutes_min=PART_MINUTES),
     "rollouts": Group(1, "src/share/ src/*rollout test/interop/*/shares/", minutes_min=6),
+    "deploys": Group(1, f"""{TASK_APP} src/*deploy src/*renew packaging/systemd/ packaging/compose/versions.yaml
+        test/interop/*applications""", minutes_min=10),
     "sanitized-sims": Group(1, "src/base/ test/sim/ test/support/", "sanitized", minutes_min=PART_MINUTES),
     "release": Group(1, "meson src/release/ packaging/release/ test/bench/order", "", minutes_min=PART_MINUTES),
     "quick": Group(1, "test/run test/quick test/packages.sh test/parts.sh", "", minutes_min=PART_MINUTES),

@@ -55,6 +55,16 @@ def announce_new_mac_addresses():
     pathlib.Path("/proc/sys/net/ipv4/conf/all/arp_notify").write_text("1", encoding="ascii")
 
 
+def online():
+    """Returns the words that run a command in the runner's network, which is the machine's."""
+    return [*AS_ROOT, "nsenter", f"--net=/proc/{os.getppid()}/ns/net"]
+
+
+def base_images(*names):
+    """Has test/base-images make those that are missing, and returns their folder."""
+    return subprocess.check_output([*online(), os.path.join(ROOT, "test", "base-images"), *names], text=True).strip()
+
+
 class Engine:
     """For `with`. `docker` on its PATH is podman, and `docker compose` docker-compose."""
 
@@ -73,10 +83,7 @@ class Engine:
                     "HOME": str(self.folder), "CONTAINERS_CONF": f"{self.folder}/containers.conf",
                     "CONTAINERS_STORAGE_CONF": f"{self.folder}/storage.conf", "DOCKER_HOST": "unix:///run/podman.sock",
                     "DOCKER_BUILDKIT": "0", "BUILDAH_FORMAT": "docker", "DISABLE_HC_SYSTEMD": "true"}
-        # Of the runner, which has the machine's network.
-        self._online = [*AS_ROOT, "nsenter", f"--net=/proc/{os.getppid()}/ns/net"]
-        images = subprocess.run([*self._online, os.path.join(ROOT, "test", "base-images"), *bases], check=True,
-                                stdout=subprocess.PIPE, text=True).stdout.strip()
+        images = base_images(*bases)
         for image, (name, changes) in STAND_INS.items():
             if name in bases:
                 changes = [*changes, "ENV=PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"]
@@ -110,7 +117,7 @@ class Engine:
         return self.run("docker-compose", "-f", os.path.join(PACKAGING, file), *words).stdout
 
     def build(self, *words, timeout=300):
-        self.run(*self._online, "podman", "build", "--network=host", "--pull-never", "--layers", *words,
+        self.run(*online(), "podman", "build", "--network=host", "--pull-never", "--layers", *words,
                  timeout=timeout)
 
     def load_release(self):

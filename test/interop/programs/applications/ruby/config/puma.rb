@@ -1,0 +1,2 @@
+# Rails generates this line.
+port ENV.fetch("PORT", 3000)
