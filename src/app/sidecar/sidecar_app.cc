@@ -544,9 +544,14 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
 
   /// Once for each time that it goes away, also when it was never there.
   void tell_haproxy_away(std::size_t proxy, std::string_view reason, bool is_taken) {
+    // The parent of `shoal proxy` reports a crash of HAProxy. If HAProxy stays away, the next attempt has another
+    // reason.
+    if (config_.proxy.is_on && reason == "HAProxy closed the connection") return;
     if (std::exchange(away_told_[proxy], true)) return;
-    log_.warn(is_taken ? "waiting for the socket" : "HAProxy is away; tried again for ever",
-              {{"socket", socket_text(proxy)}, {"reason", reason}});
+    const bool is_ordered = config_.proxy.is_on && reason.find("stopping") != std::string_view::npos;
+    log_.write(is_ordered ? LogLevel::kInfo : LogLevel::kWarn,
+               is_taken ? "waiting for the socket" : "HAProxy is away; tried again for ever",
+               {{"socket", socket_text(proxy)}, {"reason", reason}});
   }
 
   void note(const sidecar::Event& e) {
@@ -557,6 +562,10 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     if (e.kind == Kind::kHaproxyDown && !is_own_reload) tell_haproxy_away(e.proxy, e.text.view(), false);
     if (e.kind == Kind::kServerEjected && failures_ != nullptr) failures_->on_server_ejected();
     if (e.kind == Kind::kShareLapsed || e.kind == Kind::kCensusTaken) shares_.on_rule_event();
+    // The proxy's own configuration already has this remedy.
+    if (e.kind == Kind::kHaproxyFault && config_.proxy.is_on &&
+        e.text.view().find("option redispatch 1") != std::string_view::npos)
+      return;
     status::log_event(log_, e, socket_text(e.proxy), core_->session(e.proxy).info().version.view());
     if (e.kind == Kind::kHaproxyDown || e.kind == Kind::kOldProcessEnded || e.kind == Kind::kOldProcessGivenUp) {
       if (!any_haproxy()) stop(Stop::Event::kAlone);
