@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "announce/idle_reasons.h"
 #include "base/backoff.h"
 #include "base/check.h"
 #include "base/hash.h"
@@ -124,6 +125,7 @@ void Announcer::on_sidecar(Instant now, std::string_view name, const Endpoint& g
     if (moved) sidecar->had_us = false;
     sidecar->starts_with_tcp = false;
     sidecar->answered_at = kNever;
+    if (move_progress().stage < MoveStage::kDraining) sidecar->move = MoveStage::kMoving;
     sidecar->proxies_in_rotation = 0;
     begin(now, *sidecar, out);
   } else if (!is_here(status) && was_here) {
@@ -151,6 +153,7 @@ void Announcer::set_ready(Instant now, const Announcement& what, AnnouncerOutbox
   const bool same = statement_ == Statement::kReady && what_.port == what.port && what_.pool == what.pool &&
                     what_.weight == what.weight && what_.role.warm_up == what.role.warm_up;
   if (same) return;
+  if (what_.port != what.port) begin_move(now, what.port);
   what_.port = what.port;
   what_.pool = what.pool;
   what_.weight = what.weight;
@@ -189,6 +192,13 @@ void Announcer::depart(Instant now, Duration timeout, AnnouncerOutbox& out, bool
   judge_drain(now, out);
 }
 
+void Announcer::hold_requests(Instant now, bool holds, AnnouncerOutbox& out) {
+  tick(now, out);
+  if (holds_requests_ == holds) return;
+  holds_requests_ = holds;
+  if (statement_ == Statement::kDeparting && returns_) say(now, out);
+}
+
 void Announcer::say(Instant now, AnnouncerOutbox& out) {
   ++what_.generation.seq;
   for (Sidecar& sidecar : sidecars_) {
@@ -206,6 +216,7 @@ void Announcer::begin(Instant now, Sidecar& sidecar, AnnouncerOutbox& out) {
   sidecar.drained = false;
   sidecar.gave_up = false;
   sidecar.in_flight.reset();
+  sidecar.others = Others::kUnknown;
   sidecar.unanswered = 0;
   sidecar.tries = 0;
   sidecar.backoff_steps = 0;
@@ -276,6 +287,8 @@ void Announcer::ask(Instant now, Sidecar& sidecar, AnnouncerOutbox& out) {
     if (departure.timeout_seconds == 0 && depart_timeout_ > Duration{}) departure.timeout_seconds = 1;  // 0: no drain.
     departure.generation = what_.generation;
     departure.returns = returns_;
+    departure.holds_requests = returns_ && holds_requests_;
+    departure.has_moved = what_.has_moved;
     departure.further = options_.further;
     departure.is_backup = options_.role.is_backup;
     query.query = kDepartQuery;
@@ -335,6 +348,7 @@ Instant Announcer::next_deadline() const {
     const bool is_counted_out =
         statement_ == Statement::kDeparting && !all_drained_ && !is_here(sidecar.status) && still_counts(now_, sidecar);
     if (is_counted_out) next = earlier(next, counts_until(sidecar));
+    if (now_ < move_waits_until(sidecar)) next = earlier(next, move_waits_until(sidecar));
   }
   return next;
 }
@@ -376,6 +390,7 @@ void Announcer::on_response(Instant now, std::uint64_t token, std::string_view f
     sidecar->unanswered = 0;
     if (options_.role.is_backup && is_ready()) explain_unknown_backup(sidecar->is_shoal, *answer);
     on_announce_answer(now, *sidecar, *answer, out);
+    follow_move(now, *sidecar, *answer);
   }
 }
 
@@ -402,7 +417,8 @@ void Announcer::keep(Instant now, Sidecar& sidecar, const AnyAnswer& answer) {
   sidecar.answered_at = now;
   sidecar.answered = answer.accepted ? Answered::kAccepted : answer.pending ? Answered::kPending : Answered::kRefused;
   sidecar.reason = answer.accepted ? Reason::kNone : answer.reason;
-  sidecar.reason_text = answer.accepted ? ReasonText() : answer.reason_text;
+  sidecar.reason_text =
+      answer.accepted && !is_idle_reason(answer.reason_text.view()) ? ReasonText() : answer.reason_text;
   sidecar.by_operator = !answer.accepted && answer.by_operator;
   if (!answer.server.empty()) sidecar.server = answer.server;
   sidecar.proxies_up = answer.proxies_up;
@@ -412,6 +428,7 @@ void Announcer::keep(Instant now, Sidecar& sidecar, const AnyAnswer& answer) {
 
 void Announcer::on_announce_answer(Instant now, Sidecar& sidecar, const AnnounceAnswer& answer, AnnouncerOutbox& out) {
   keep(now, sidecar, answer);
+  sidecar.holds = answer.holds;
   if (answer.takes_lifelines) out.add(LifelineOffered{sidecar.name, sidecar.gossip});
   // One that tells no number: all that are up, when it has accepted; a Go sidecar has one.
   const std::uint32_t untold = answer.accepted ? std::max(answer.proxies_up, 1U) : 0;
@@ -448,6 +465,8 @@ void Announcer::on_depart_answer(Instant now, Sidecar& sidecar, const DepartAnsw
   if (sidecar.drained) return;
   keep(now, sidecar, answer);
   sidecar.in_flight = answer.in_flight;
+  sidecar.others = answer.others == Others::kNone ? Others::kNone : Others::kServe;
+  if (answer.accepted) sidecar.move = std::max(sidecar.move, answer.drained ? MoveStage::kDone : MoveStage::kDraining);
   if (answer.drained) sidecar.answered = Answered::kDrained;
   if (answer.accepted && !sidecar.accepted) {
     sidecar.accepted = true;

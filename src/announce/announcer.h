@@ -10,6 +10,7 @@
 // `pending`:   asked again after 250 ms, growing to 2 s.
 // Refused:     1 s growing to 10 s; 30 s when somebody has to mend something first. It never ends.
 // Departing:   asked again after 50 ms, growing to 500 ms, until `drained`.
+// New port:    asked again after 50 ms, growing to 500 ms, until no request is left at the old port.
 // All with jitter. A route that has brought an answer is where the next question to that sidecar begins.
 //
 // A sidecar says nothing by itself when HAProxy's table changes under it. Who has to know what is so now (`shoal health
@@ -34,6 +35,7 @@
 #include "announce/codec.h"
 #include "announce/member.h"
 #include "announce/messages.h"
+#include "announce/move_progress.h"
 #include "base/containers.h"
 #include "base/endpoint.h"
 #include "base/rng.h"
@@ -119,6 +121,17 @@ class Announcer final {
   /// announced, or nobody is there and nobody can have added us, AllDrained comes with this very call. With
   /// `returns` (a worker's renewal, another pool) the next set_ready announces this start again.
   void depart(Instant now, Duration timeout, AnnouncerOutbox& out, bool returns = false);
+  /// Sets whether a departure that returns asks the sidecars to let requests wait longer for this task.
+  void hold_requests(Instant now, bool holds, AnnouncerOutbox& out);
+
+  /// Returns false if a change of the port would interrupt the service, because a sidecar is too old or all are gone.
+  [[nodiscard]] bool can_move() const;
+  /// Returns how far the slowest sidecar has followed the last change of the port.
+  [[nodiscard]] MoveProgress move_progress() const;
+  /// Returns whether other servers take the backend's requests, by the answers to the present departure.
+  [[nodiscard]] Others others() const;
+  /// Returns true if there is a sidecar, and all HAProxies let requests wait while the backend is empty.
+  [[nodiscard]] bool holds_requests() const;
 
   /// Ready: asks every sidecar once more that has not answered since `since` and is not being asked already.
   void confirm(Instant now, Instant since, AnnouncerOutbox& out);
@@ -189,6 +202,10 @@ class Announcer final {
     std::uint32_t proxies_in_rotation = 0;
     ProcessWatch watch;
     std::optional<std::uint32_t> in_flight;  // From the last answer to the present depart.
+    Others others = Others::kUnknown;
+    MoveStage move = MoveStage::kDone;
+    bool is_too_old_to_move = false;
+    bool holds = false;
   };
 
   void say(Instant now, AnnouncerOutbox& out);
@@ -201,6 +218,11 @@ class Announcer final {
   void keep(Instant now, Sidecar& sidecar, const AnyAnswer& answer);
   [[nodiscard]] static SidecarView view_of(const Sidecar& sidecar);
   void refused(Instant now, Sidecar& sidecar, Reason reason, const ReasonText& text, AnnouncerOutbox& out);
+  void begin_move(Instant now, std::uint16_t port);
+  void follow_move(Instant now, Sidecar& sidecar, const AnnounceAnswer& answer);
+  [[nodiscard]] bool has_lost_all_sidecars() const;
+  /// Returns until when a move waits for a sidecar that has gone, since it may only be restarting.
+  [[nodiscard]] static Instant move_waits_until(const Sidecar& sidecar);
   Sidecar* forget_predecessors(const Sidecar& sidecar, Instant asked_at);
   void judge_drain(Instant now, AnnouncerOutbox& out);
   void notice_no_sidecar(AnnouncerOutbox& out);
@@ -226,6 +248,9 @@ class Announcer final {
   Instant departing_since_{};
   Duration depart_timeout_{};
   bool returns_ = false;  // With kDeparting: not for good.
+  bool holds_requests_ = false;
+  std::uint16_t first_port_ = 0;
+  Instant moved_at_ = kNever;
   std::uint64_t next_token_ = 1;
   FixedVector<Sidecar> sidecars_;
   Counters counters_;

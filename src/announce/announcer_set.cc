@@ -130,6 +130,11 @@ AnnouncerSet::Effects AnnouncerSet::depart(Instant now, Duration timeout, bool r
   });
 }
 
+AnnouncerSet::Effects AnnouncerSet::hold_requests(Instant now, bool holds) {
+  return for_each_backend(
+      [&](std::size_t, Announcer& announcer, AnnouncerOutbox& out) { announcer.hold_requests(now, holds, out); });
+}
+
 AnnouncerSet::Effects AnnouncerSet::repeat(Instant now) {
   return for_each_backend([&](std::size_t, Announcer& announcer, AnnouncerOutbox& out) { announcer.repeat(now, out); });
 }
@@ -179,6 +184,30 @@ bool AnnouncerSet::is_accepted_everywhere() const {
 bool AnnouncerSet::is_confirmed(Instant since) const {
   return std::all_of(backends_.begin(), backends_.end(),
                      [since](const Backend& backend) { return backend.announcer->is_confirmed(since); });
+}
+
+bool AnnouncerSet::can_move() const {
+  return std::all_of(backends_.begin(), backends_.end(), [](const Backend& one) { return one.announcer->can_move(); });
+}
+
+MoveProgress AnnouncerSet::move_progress() const {
+  MoveProgress progress;
+  for (const Backend& backend : backends_) progress.add(backend.announcer->move_progress());
+  return progress;
+}
+
+Others AnnouncerSet::others() const {
+  Others result = Others::kServe;
+  for (const Backend& backend : backends_) {
+    const Others others = backend.announcer->others();
+    if (result != Others::kNone && others != Others::kServe) result = others;
+  }
+  return result;
+}
+
+bool AnnouncerSet::holds_requests() const {
+  return std::all_of(backends_.begin(), backends_.end(),
+                     [](const Backend& backend) { return backend.announcer->holds_requests(); });
 }
 
 std::uint32_t AnnouncerSet::proxies_in_rotation(Instant since) const {

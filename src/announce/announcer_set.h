@@ -57,6 +57,7 @@ class AnnouncerSet {
   /// Without `service`: all of them.
   [[nodiscard]] Effects set_unready(Instant now, std::optional<std::size_t> service);
   [[nodiscard]] Effects depart(Instant now, Duration timeout, bool returns);
+  [[nodiscard]] Effects hold_requests(Instant now, bool holds);
   [[nodiscard]] Effects repeat(Instant now);
   [[nodiscard]] Effects confirm(Instant now, Instant since);
 
@@ -67,6 +68,11 @@ class AnnouncerSet {
   /// Every sidecar has accepted the last announcement of each backend that has made one and is not drained.
   [[nodiscard]] bool is_accepted_everywhere() const;
   [[nodiscard]] bool is_confirmed(Instant since) const;
+  // Each of these four returns the least favourable answer of any backend's Announcer.
+  [[nodiscard]] bool can_move() const;
+  [[nodiscard]] MoveProgress move_progress() const;
+  [[nodiscard]] Others others() const;
+  [[nodiscard]] bool holds_requests() const;
   /// The lowest count of any backend.
   [[nodiscard]] std::uint32_t proxies_in_rotation(Instant since) const;
   [[nodiscard]] std::size_t sidecars_here() const { return backends_.front().announcer->sidecars_here(); }

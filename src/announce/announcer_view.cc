@@ -32,6 +32,20 @@ std::uint32_t Announcer::proxies_in_rotation(Instant since) const {
   return count;
 }
 
+Others Announcer::others() const {
+  Others result = Others::kServe;
+  for (const Sidecar& sidecar : sidecars_) {
+    if (!was_announced_ || !is_here(sidecar.status) || !sidecar.is_shoal) continue;
+    if (result != Others::kNone && sidecar.others != Others::kServe) result = sidecar.others;
+  }
+  return result;
+}
+
+bool Announcer::holds_requests() const {
+  const auto holds = [](const Sidecar& sidecar) { return sidecar.holds || !is_here(sidecar.status); };
+  return sidecars_here() > 0 && std::all_of(sidecars_.begin(), sidecars_.end(), holds);
+}
+
 Announcer::SidecarView Announcer::view_of(const Sidecar& sidecar) {
   SidecarView view;
   view.name = sidecar.name;

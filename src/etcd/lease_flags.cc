@@ -99,7 +99,7 @@ void LeaseFlags::on_end(Instant now, CallId call, const CallEnd& end) {
   const bool is_grant = method == Method::kLeaseGrant;
   const bool has_worked = end.code == Code::kOk || (is_grant && end.code == Code::kFailedPrecondition);  // It exists.
   entry.is_raised = has_worked && (is_grant || has_lease);
-  results_.push_back({id, entry.is_raised});
+  results_.push_back({id, entry.is_raised, has_worked});
   const Duration old_gap = entry.want == Want::kWatch ? kOldWatchGap : kOldRaiseGap;
   Duration gap =
       std::max(now - entry.since < kFlagIsNewFor ? kPollGap : old_gap, kGapPerFlag * static_cast<int>(flags_.size()));

@@ -6,7 +6,7 @@
 //   kUnready   its task        it was deleted on purpose, and the floor applies
 //   kServing   any sidecar     a HAProxy still has its server in rotation, and is about to take it out
 //
-// notices.h describes the other flags.
+// notices.h and renewal_flags.h describe the other flags.
 //
 // The IDs derive from the key's lease, so a flag says nothing of a later life of the key. A lease without keys needs no
 // permission. Whoever misses a flag acts as with a peer that raises none.
@@ -34,6 +34,11 @@ enum class Flag : std::int64_t {
   kFailing = 0x5348'0000'0004'0000,
   kSharedFailure = 0x5348'0000'0005'0000,
   kReadmit = 0x5348'0000'0006'0000,
+  kReturning = 0x5348'0000'0007'0000,
+  kNeeded = 0x5348'0000'0008'0000,
+  kPortUnreachable = 0x5348'0000'0009'0000,
+  kOldPortOpen = 0x5348'0000'000a'0000,
+  kOldPortBusy = 0x5348'0000'000b'0000,
 };
 
 class LeaseFlags final : private CallHandler {
@@ -49,6 +54,7 @@ class LeaseFlags final : private CallHandler {
   struct Result {
     Id id;
     bool is_raised = false;  // False also if etcd has not answered.
+    bool is_answered = false;
   };
 
   /// `calls` outlives this, and has room for `calls_max` calls. The caller limits the number of flags.

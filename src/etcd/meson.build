@@ -14,6 +14,7 @@ etcd_sources = files(
   'outage.cc',
   'quorum_probe.cc',
   'registration.cc',
+  'renewal_flags.cc',
   'responder.cc',
   'route_mirror.cc',
   'rule_mirror.cc',

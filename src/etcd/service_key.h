@@ -96,6 +96,8 @@ class ServiceKey {
   [[nodiscard]] bool wants_requests() const { return state_ == State::kReady && !is_held_out_; }
   /// Returns true if the key is withdrawn only until its worker is healthy again, or has restarted.
   [[nodiscard]] bool is_failing() const { return state_ != State::kReady && !is_held_out_ && !is_stopping_; }
+  [[nodiscard]] bool departs() const { return state_ == State::kDeparting && exits_at_ == kNever; }
+  [[nodiscard]] std::uint16_t port() const { return value_.place.port; }
   /// Returns the key's lease, or the last one that it had, or 0.
   [[nodiscard]] std::int64_t last_lease() const {
     return registration_.lease_id() != 0 ? registration_.lease_id() : lease_;

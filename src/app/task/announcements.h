@@ -35,14 +35,19 @@ class Announcements {
   }
   void on_ask_failed(std::uint64_t token) { apply(set_.on_send_failed(loop_.now(), token)); }
   void repeat() { apply(set_.repeat(loop_.now())); }
-  /// `service` is an index into config::Task::services.
+  /// `service` is an index into config::Task::services. Another `port` than before begins a move.
   void set_ready(std::size_t service, std::uint16_t port, std::uint16_t weight, WarmUp warm_up) {
     apply(set_.set_ready(loop_.now(), service, port, weight, warm_up));
   }
   void set_unready(std::optional<std::size_t> service = {}) { apply(set_.set_unready(loop_.now(), service)); }
   void depart(Duration timeout, bool returns) { apply(set_.depart(loop_.now(), timeout, returns)); }
+  void hold_requests(bool holds) { apply(set_.hold_requests(loop_.now(), holds)); }
   void confirm(Instant since) { apply(set_.confirm(loop_.now(), since)); }
 
+  [[nodiscard]] bool can_move() const { return set_.can_move(); }
+  [[nodiscard]] announce::MoveProgress move_progress() const { return set_.move_progress(); }
+  [[nodiscard]] announce::Others others() const { return set_.others(); }
+  [[nodiscard]] bool holds_requests() const { return set_.holds_requests(); }
   [[nodiscard]] bool is_aside() const { return set_.is_accepted_everywhere(); }
   [[nodiscard]] std::optional<bool> take_drained() { return set_.take_drained(); }
   [[nodiscard]] Announcer::InFlight in_flight() const { return set_.in_flight(); }

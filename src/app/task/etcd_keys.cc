@@ -16,7 +16,8 @@ EtcdKeys::EtcdKeys(reactor::Loop& loop, const config::Config& config, Log& log, 
 
 Result<void> EtcdKeys::open(ShareDesk& desk) {
   if (!is_on()) return {};
-  constexpr std::size_t kCallsPerKey = etcd::ServiceKey::kCallsMax + etcd::KeyNotices::kCallsMax;
+  constexpr std::size_t kCallsPerKey =
+      etcd::ServiceKey::kCallsMax + etcd::KeyNotices::kCallsMax + etcd::KeyRenewal::kCallsMax;
   auto opened = link_->open(backends_.size() * kCallsPerKey + EtcdRuleStore::kCallsMax);
   if (!opened.ok()) return opened;
   rules_ = std::make_unique<EtcdRuleStore>(loop_, config_, *link_, desk);
@@ -84,6 +85,13 @@ void EtcdKeys::depart(EtcdRegistrar::Depart how) {
   drive(kAllServices, [&](etcd::ServiceKey& key, Instant now) { key.depart(now, how); });
 }
 
+void EtcdKeys::hold_requests(bool holds) {
+  for (const auto& key : keys_) {
+    key->hold_requests(holds);
+    key->settle();
+  }
+}
+
 void EtcdKeys::set_wish(bool is_out) {
   drive(kAllServices, [&](etcd::ServiceKey& key, Instant now) { key.set_held_out(now, is_out); });
 }
@@ -105,6 +113,16 @@ std::uint32_t EtcdKeys::take_shared_failures() {
     if (keys_[i]->notices().take_shared_failure()) services |= 1U << backends_[i].service;
   }
   return services;
+}
+
+announce::MoveProgress EtcdKeys::move_progress() const {
+  announce::MoveProgress progress;
+  for (const auto& key : keys_) progress.add(key->move_progress());
+  return progress;
+}
+
+bool EtcdKeys::is_needed() const {
+  return std::any_of(keys_.begin(), keys_.end(), [](const auto& key) { return key->is_needed(); });
 }
 
 bool EtcdKeys::is_aside() const {

@@ -36,12 +36,19 @@ class EtcdKeys {
   /// The operator's. Only JSON values have room for them.
   void set_tags(std::span<const config::Tag> tags);
   void depart(EtcdRegistrar::Depart how);
+  /// Sets whether a departure for a while asks the sidecars to let requests wait longer for this task.
+  void hold_requests(bool holds);
   void set_wish(bool is_out);
   void leave();
   /// Asks the sidecars to end the ejections of the task's servers.
   void readmit();
   /// Returns a bit for each service whose failure a sidecar has called shared since the last call.
   [[nodiscard]] std::uint32_t take_shared_failures();
+
+  /// Returns how far the readers of etcd have followed the last change of a port by `say_ready`.
+  [[nodiscard]] announce::MoveProgress move_progress() const;
+  /// Returns true if a sidecar has said during the present departure that one of the backends has no other server.
+  [[nodiscard]] bool is_needed() const;
 
   // Of all keys.
   [[nodiscard]] bool is_aside() const;

@@ -1,5 +1,6 @@
 #include "app/task/etcd_registrar.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace shoal::app {
@@ -11,15 +12,22 @@ EtcdRegistrar::EtcdRegistrar(reactor::Loop& loop, Log& log, EtcdLink& link, cons
       link_(link),
       key_(options, link.calls(), rng.fork(), loop.now()),
       notices_(link.calls(), rng.fork()),
+      renewal_(link.calls(), rng.fork()),
       timer_(loop, [this] {
         key_.on_deadline(loop_.now());
         notices_.on_deadline(loop_.now());
+        renewal_.on_deadline(loop_.now());
       }) {}
 
 void EtcdRegistrar::settle() {
   key_.on_answers(loop_.now());
   notices_.follow(loop_.now(), key_.last_lease(), key_.is_failing());
-  timer_.at(earlier(key_.next_deadline(), notices_.next_deadline()));
+  renewal_.follow(loop_.now(), {.lease = key_.last_lease(),
+                                .port = key_.port(),
+                                .is_stored = key_.registration().is_there() || key_.registration().is_gone(),
+                                .departs = key_.departs(),
+                                .returns = holds_requests_ && key_.is_failing()});
+  timer_.at(std::min({key_.next_deadline(), notices_.next_deadline(), renewal_.next_deadline()}));
   if (key_.registration().is_gone() && std::exchange(was_there_, false)) {
     log_.info("no longer in etcd", {{"key", key_.registration().key()}});
   }
@@ -50,6 +58,22 @@ void EtcdRegistrar::tell(admin::Registered now_is) {
       if (is_new_trouble && link_.is_up()) log_.warn("not in etcd; tried again for ever", {{"reason", why}});
       return;
   }
+}
+
+announce::MoveProgress EtcdRegistrar::move_progress() const {
+  using announce::MoveStage;
+  switch (renewal_.move()) {
+    case etcd::PortMove::kUnreachable:
+      return {MoveStage::kBlocked,
+              "the new port cannot be reached from the proxy; open it in the task's firewall or security group"};
+    case etcd::PortMove::kOldPortOpen:
+      return {MoveStage::kMoving, key_.registration().is_there()
+                                      ? "a HAProxy still uses the old port; `shoal servers` at its sidecar says why"
+                                      : "etcd has not stored the new port"};
+    case etcd::PortMove::kOldPortBusy: return {MoveStage::kDraining};
+    case etcd::PortMove::kDone: break;
+  }
+  return {};
 }
 
 admin::Registered EtcdRegistrar::registered() const {

@@ -1,0 +1,75 @@
+// How an Announcer follows the sidecars while they move its task to a new port.
+#include <algorithm>
+
+#include "announce/announcer.h"
+
+namespace shoal::announce {
+namespace {
+
+constexpr Duration kMovePollMin = 50ms;
+constexpr Duration kMovePollMax = 500ms;
+constexpr Duration kMoveFollowedFor = 10min;
+constexpr Duration kSidecarRestartsWithin = 10s;
+
+}  // namespace
+
+void Announcer::begin_move(Instant now, std::uint16_t port) {
+  if (!was_announced_) {
+    first_port_ = port;
+    return;
+  }
+  what_.has_moved = port != first_port_;
+  moved_at_ = now;
+  for (Sidecar& sidecar : sidecars_) sidecar.move = MoveStage::kMoving;
+}
+
+void Announcer::follow_move(Instant now, Sidecar& sidecar, const AnnounceAnswer& answer) {
+  if (answer.move == MoveStage::kUnsupported) {
+    // Even a current sidecar sends no stage when it refuses a query without looking at its HAProxies.
+    if (answer.accepted || answer.proxies_total > 0) sidecar.is_too_old_to_move = true;
+    if (answer.accepted || answer.by_operator) sidecar.move = MoveStage::kDone;
+    if (answer.reason == Reason::kFix && !sidecar.had_us) sidecar.move = MoveStage::kDone;
+    return;
+  }
+  sidecar.is_too_old_to_move = false;
+  if (moved_at_ == kNever) return;
+  const Duration age = now - moved_at_;
+  // A sidecar that could not reach the old port either loses nothing by the move.
+  const bool is_unaffected = answer.move == MoveStage::kBlocked && !sidecar.had_us;
+  sidecar.move = is_unaffected || age >= kMoveFollowedFor ? MoveStage::kDone : answer.move;
+  if (sidecar.move == MoveStage::kDone) return;
+  sidecar.next_try = earlier(sidecar.next_try, now + rng_.jittered(std::clamp(age / 4, kMovePollMin, kMovePollMax)));
+}
+
+bool Announcer::has_lost_all_sidecars() const {
+  const auto had_us = [](const Sidecar& sidecar) { return sidecar.had_us; };
+  return sidecars_here() == 0 && (lost_one_ || std::any_of(sidecars_.begin(), sidecars_.end(), had_us));
+}
+
+Instant Announcer::move_waits_until(const Sidecar& sidecar) {
+  const bool is_missed = !is_here(sidecar.status) && sidecar.had_us && sidecar.move < MoveStage::kDraining;
+  return is_missed ? sidecar.status_since + kSidecarRestartsWithin : Instant{};
+}
+
+bool Announcer::can_move() const {
+  return !has_lost_all_sidecars() && std::none_of(sidecars_.begin(), sidecars_.end(), [](const Sidecar& sidecar) {
+    return is_here(sidecar.status) && (sidecar.is_too_old_to_move || !sidecar.is_shoal);
+  });
+}
+
+MoveProgress Announcer::move_progress() const {
+  MoveProgress progress;
+  for (const Sidecar& sidecar : sidecars_) {
+    if (sidecar.move == MoveStage::kDone) continue;
+    if (is_here(sidecar.status)) {
+      const bool is_silent = sidecar.answered == Answered::kNothing;
+      progress.add({sidecar.move, is_silent ? "a sidecar has not answered" : sidecar.reason_text.view()});
+    } else if (const Instant until = move_waits_until(sidecar);
+               now_ < until || (until != Instant{} && sidecars_here() == 0)) {
+      progress.add({MoveStage::kMoving, "a sidecar has gone, and its HAProxy may still use the old port"});
+    }
+  }
+  return progress;
+}
+
+}  // namespace shoal::announce
