@@ -20,12 +20,16 @@
 --
 -- That holds only until the servers are restored. Later an empty backend shows the page at once.
 --
+-- A request waits for 5 s at most, or for 30 s while a task of its backend stops its worker to start a new one. The
+-- sidecar says so by keeping proc.shoal_await_HEX in the future, where HEX is the backend's name in hexadecimal.
+--
 -- A waiting request keeps its connection. So that an empty backend leaves connections for the others, no request waits
 -- for it while three quarters of `maxconn` are in use. If a frontend or a `bind` has a lower `maxconn`, name the lowest:
 --
 --   global:   set-var proc.shoal_maxconn int(200)
 
 local LONGEST_MS = 5000 -- Then the request goes on, to the 503 it would have got at once.
+local RENEWAL_MS = 30000 -- This is the limit during a planned renewal.
 local SETTLE_MS = 10 -- The servers get their weights one by one. Otherwise the first could get all that have waited.
 local RESTORE_MS = 3000 -- After a start, the sidecar may need so long to add all servers.
 local RESTORED = -1
@@ -87,10 +91,19 @@ local function is_crowded(txn)
   return is_process_crowded or (frontend_limit > 0 and txn.f:fe_conn() > CROWDED * frontend_limit)
 end
 
+local function to_hex(character) return string.format("%02x", character:byte()) end
+
+-- Only `shoal_hold` waits for a renewal. A frontend with a sorry page shows it.
+local function is_overdue(txn, pool, waited, is_ready)
+  if waited < LONGEST_MS then return false end
+  if waited >= RENEWAL_MS or is_ready ~= is_filled then return true end
+  return (tonumber(txn:get_var("proc.shoal_await_" .. pool:gsub(".", to_hex)) or 0) or 0) <= now_ms()
+end
+
 --- How long to wait before the next look, or nil. Looks often as long as a rebuild takes, then seldom.
 local function next_pause_ms(txn, pool, begun, is_ready)
   local waited = now_ms() - begun
-  if waited >= LONGEST_MS or not has_to_wait(txn, pool, is_ready) then return nil end
+  if is_overdue(txn, pool, waited, is_ready) or not has_to_wait(txn, pool, is_ready) then return nil end
   if not has_server(txn, pool) and not awaits_sidecar(txn) and is_crowded(txn) then return nil end
   return waited < 500 and 10 or 50
 end

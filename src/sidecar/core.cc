@@ -293,6 +293,7 @@ void Core::on_key(Instant now, const KeyFact& said, Outbox& out) {
   const std::string_view node = said.node;
   const std::uint32_t index = registry_.on_member(now, node, said.value.place.addr, said.status);
   if (index == Registry::kNone) return pump(now, out);
+  if (!said.moved_to.empty()) registry_.on_key_moved(index, said.moved_to);
   registry_[index].doubted_until = said.doubted_until;
   if (said.is_withdrawn || said.status == MemberStatus::kAlive) registry_[index].is_withdrawn = said.is_withdrawn;
   if (said.is_unready || said.status == MemberStatus::kAlive) registry_[index].is_key_unready = said.is_unready;
@@ -339,6 +340,11 @@ void Core::on_lease(Instant now, const LeaseFact& fact, Outbox& out) {
     case LeaseFact::Kind::kWatchLost: registry_.endpoints().on_watch_lost(now); break;
     case LeaseFact::Kind::kRenewed: registry_.endpoints().on_renewal(now, fact.record); break;
     case LeaseFact::Kind::kLongWait: end_long_wait(now, registry_[fact.record]); break;
+    case LeaseFact::Kind::kReturning:
+    case LeaseFact::Kind::kNotReturning:
+      registry_[fact.record].is_returning = fact.kind == LeaseFact::Kind::kReturning;
+      fact_changed(now, fact.record);
+      break;
   }
   pump(now, out);
 }
@@ -481,6 +487,11 @@ announce::Standing Core::standing(const TaskRecord& record, const announce::Gene
   announce::Standing status = task_status(shared_, proxies_.view(), record, generation);
   if (status.drained && record.departs())
     status.drained = !loads_.may_have(record.announcement->pool, record.server.view());
+  const std::string_view backend = record.announcement->pool;
+  const bool may_load_former = record.moved_from != Registry::kNone
+                                   ? loads_.may_have(backend, registry_[record.moved_from].server.view())
+                                   : record.has_changed_port && loads_.may_have_former(backend, record.server.view());
+  if (may_load_former) status.move = std::min(status.move, announce::MoveStage::kMoving);
   return status;
 }
 

@@ -19,7 +19,7 @@ sidecar_sources = files(
   'runtime/request_counter.cc', 'runtime/ring_positions.cc', 'runtime/saved_states.cc',
   'runtime/session_shutdowns.cc', 'runtime/slot_allocator.cc', 'runtime/step_commands.cc', 'runtime/step_replies.cc',
   'runtime/table_reader.cc',
-  'tasks/shared_failure.cc',
+  'tasks/shared_failure.cc', 'runtime/long_holds.cc', 'table/former_servers.cc',
   'table/backend_catalog.cc', 'table/backend_options.cc', 'table/crashes.cc', 'table/explain.cc', 'table/outbox.cc',
   'table/reporter.cc', 'table/server.cc', 'table/server_retry.cc', 'table/server_status.cc',
   'table/server_table.cc', 'table/server_task.cc', 'table/slots.cc', 'table/slow_start.cc', 'table/backend_configs.cc',

@@ -75,6 +75,25 @@ void explain_status(const Shared& shared, std::span<const HaproxyInstance> proxi
   }
 }
 
+/// Adds what a task needs to know in order to renew or stop its worker without a gap.
+void add_renewal_hints(const Shared& shared, std::span<const HaproxyInstance> proxies, const TaskRecord& record,
+                       Standing& standing) {
+  // One failed connect may be a lost packet.
+  if (record.reachability.was_unreachable() && record.reachability.failures() > 1)
+    standing.move = announce::MoveStage::kBlocked;
+  if (shared.options.dry_run) standing.move = announce::MoveStage::kDone;
+  const std::string_view backend = record.announcement->pool;
+  const bool is_leaving = record.departs() || record.is_withdrawn || record.is_key_unready;
+  if (is_leaving) standing.others = announce::Others::kServe;
+  standing.holds = standing.proxies_up > 0;
+  for (const HaproxyInstance& proxy : proxies) {
+    if (shared.options.dry_run || !proxy.session().is_up() || !proxy.status().may_take(record)) continue;
+    standing.holds = standing.holds && proxy.holds_requests(backend);
+    if (is_leaving && proxy.reader().foreign_servers(backend) == 0 && !proxy.status().has_other_server(record))
+      standing.others = announce::Others::kNone;
+  }
+}
+
 }  // namespace
 
 announce::Standing task_status(const Shared& shared, std::span<const HaproxyInstance> proxies, const TaskRecord& record,
@@ -109,6 +128,7 @@ announce::Standing task_status(const Shared& shared, std::span<const HaproxyInst
     }
     return result;
   }
+  add_renewal_hints(shared, proxies, record, result);
   const bool is_ready = record.announcement->state == announce::TaskState::kReady;
   const bool is_settled = departs ? result.out : is_ready && result.in_rotation;
   if (!is_settled) explain_status(shared, proxies, record, result);

@@ -53,4 +53,11 @@ bool UnseenLoads::may_have(std::string_view backend, std::string_view server) co
   return is_reloading_ || std::any_of(unseen_.begin(), unseen_.end(), is_it);
 }
 
+bool UnseenLoads::may_have_former(std::string_view backend, std::string_view server) const {
+  return is_reloading_ || std::any_of(unseen_.begin(), unseen_.end(), [&](const Line& line) {
+           return line.backend == backend && line.server != server &&
+                  server_stem(line.server.view()) == server_stem(server);
+         });
+}
+
 }  // namespace shoal::sidecar

@@ -41,6 +41,8 @@ class UnseenLoads {
   /// Returns true if `may_have` has become false for some server.
   bool follow(Instant now, const FileState& file, std::span<const HaproxyInstance> proxies);
   [[nodiscard]] bool may_have(std::string_view backend, std::string_view server) const;
+  /// The same for the servers that the task of this one had at other ports.
+  [[nodiscard]] bool may_have_former(std::string_view backend, std::string_view server) const;
 
  private:
   struct Line {

@@ -5,6 +5,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "sidecar/table/explain.h"
 #include "status/traffic_report.h"
 #include "status/warm_up_text.h"
 
@@ -19,6 +20,7 @@ struct Shown : ProxyTally {
   bool by_hand = false;
   bool is_uncountable = false;  // An old process may have requests for it, and cannot be asked.
   bool has_old_requests = false;
+  bool is_former = false;  // Its task has moved to another port.
   std::uint32_t backup_number = 0;
   std::uint64_t requests = 0;
   TrafficReport report;
@@ -28,6 +30,7 @@ struct Shown : ProxyTally {
     is_uncountable = is_uncountable || server.row->old.is_abandoned();
     has_old_requests = has_old_requests || server.row->old.in_flight() > 0;
     is_there = is_there || is_in_old_process;
+    is_former = is_former || server.row->decision().cause == sidecar::Cause::kMoved;
     backup_number = std::max<std::uint32_t>(backup_number, server.row->decision().backup_number);
     if (!core.proxy_up(server.proxy)) {  // Of one that is away only the old processes are known.
       requests_now += server.row->old.in_flight();
@@ -190,6 +193,7 @@ std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now, c
     row.status = status_of({owner, shown, row.by_hand});
     row.state = row.status.state;
     row.reason = reason_text(row.status.reason, details);
+    if (shown.is_former) row.reason = sidecar::why_out(sidecar::Cause::kMoved);
     row.is_slow = shown.report.is_slow;
     explain_old_process(shown, row);
     row.proxies = proxies;
@@ -222,12 +226,13 @@ std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now, c
     ReasonDetails details = reason_details(core, record, standing);
     const OwnerFacts owner = owner_facts(record, standing, !details.role.empty());
     finish(row, of_fact[i], owner, std::move(details));
+    if (of_fact[i].is_former && row.state == admin::ServerState::kGone) out.pop_back();
   }
   for (auto& [name, found] : of_nobody) {
     auto& [row, shown] = found;
     row.by_hand = shown.by_hand;
     finish(row, shown, std::nullopt, {});
-    out.push_back(std::move(row));
+    if (!shown.is_former || row.state != admin::ServerState::kGone) out.push_back(std::move(row));
   }
   return out;
 }

@@ -43,6 +43,22 @@ sidecar::KeyValue key_value(const etcd::BackendValue& value) {
   return out;
 }
 
+etcd::SidecarRenewals::Status renewal_status(const sidecar::Core& core, std::string_view node) {
+  using announce::MoveStage;
+  using etcd::PortMove;
+  const std::uint32_t index = core.registry().find(node);
+  if (index == sidecar::Registry::kNone || core.options().dry_run) return {};
+  const sidecar::TaskRecord& record = core.registry()[index];
+  const announce::Standing standing = core.standing(record, {});
+  const MoveStage stage = record.moved_to == sidecar::Registry::kNone ? standing.move : MoveStage::kDone;
+  return {.move = stage == MoveStage::kBlocked    ? PortMove::kUnreachable
+                  : stage == MoveStage::kMoving   ? PortMove::kOldPortOpen
+                  : stage == MoveStage::kDraining ? PortMove::kOldPortBusy
+                                                  : PortMove::kDone,
+          .is_last = standing.others == announce::Others::kNone,
+          .is_drained = standing.drained || standing.others == announce::Others::kUnknown};
+}
+
 }  // namespace
 
 bool is_local(const config::Etcd& etcd) {
@@ -65,7 +81,8 @@ EtcdSource::EtcdSource(reactor::Loop& loop, const config::Config& config, Log& l
       timer_(loop, [this] { wake(); }) {}
 
 Result<void> EtcdSource::open() {
-  return link_.open(EtcdRules::kCallsMax + etcd::RouteMirror::kCallsMax + etcd::SidecarNotices::kCallsMax);
+  return link_.open(EtcdRules::kCallsMax + etcd::RouteMirror::kCallsMax + etcd::SidecarNotices::kCallsMax +
+                    etcd::SidecarRenewals::kCallsMax);
 }
 
 void EtcdSource::start(const sidecar::Core& core, GossipControl& control, Routing* routing) {
@@ -84,6 +101,7 @@ void EtcdSource::start(const sidecar::Core& core, GossipControl& control, Routin
   leases_ = std::make_unique<etcd::LeaseProbe>(link_.calls(), rng_.fork());
   departures_ = std::make_unique<etcd::Departures>(link_.calls(), config_.gossip.members_max, rng_.fork());
   notices_ = std::make_unique<etcd::SidecarNotices>(link_.calls(), config_.gossip.members_max, rng_.fork());
+  renewals_ = std::make_unique<etcd::SidecarRenewals>(link_.calls(), config_.gossip.members_max, rng_.fork());
 }
 
 void EtcdSource::leave(std::function<void()> done) { rules_ == nullptr ? done() : rules_->leave(std::move(done)); }
@@ -131,6 +149,7 @@ void EtcdSource::settle(Instant tell_from) {
   facts_.end_moves([this](std::string_view node) { return core_->standing(node, announce::Generation()).in_rotation; });
   drain();
   follow_departures();
+  follow_renewals();
   check_leases();
   if (watcher_->left_out() > 0 && !std::exchange(is_left_out_told_, true)) {
     log_.warn("there are more keys in etcd than gossip.members_max, or longer ones than 1024 bytes: some are left out",
@@ -142,7 +161,7 @@ void EtcdSource::settle(Instant tell_from) {
   }
   const Instant own = earlier(facts_.next_deadline(), earlier(tell_again_at_, may_tell ? kNever : tell_from));
   timer_.at(std::min({watcher_->next_deadline(), outage_->next_deadline(), leases_->next_deadline(),
-                      departures_->next_deadline(), own}));
+                      departures_->next_deadline(), renewals_->next_deadline(), own}));
 }
 
 void EtcdSource::follow_departures() {
@@ -151,6 +170,17 @@ void EtcdSource::follow_departures() {
     drain();
   };
   departures_->on_answers(loop_.now(), {on_reason, [this](std::string_view node) { return rotation_of(node); }});
+}
+
+void EtcdSource::follow_renewals() {
+  const auto on_returning = [this](std::string_view node, bool returns) {
+    using Kind = sidecar::LeaseFact::Kind;
+    const std::uint32_t index = core_->registry().find(node);
+    if (index == sidecar::Registry::kNone || core_->registry()[index].is_returning == returns) return;
+    on_lease_({returns ? Kind::kReturning : Kind::kNotReturning, index});
+  };
+  renewals_->follow(loop_.now(),
+                    {[this](std::string_view node) { return renewal_status(*core_, node); }, on_returning});
 }
 
 etcd::Departures::Rotation EtcdSource::rotation_of(std::string_view node) const {
@@ -213,6 +243,7 @@ void EtcdSource::take(const etcd::Watcher::Change& change) {
     if (const auto node = facts_.node_of(change.key); !node.empty()) {
       departures_->add(loop_.now(), node, change.lease);
       notices_->on_withdrawn(loop_.now(), node, change.lease);
+      renewals_->on_withdrawn(loop_.now(), node, change.lease);
     }
     if (facts_.remove(loop_.now(), change.key))
       log_.info("backend gone from etcd", {{"key", shown(change.key)}, {"reason", "server key deleted"}});
@@ -230,8 +261,12 @@ void EtcdSource::take(const etcd::Watcher::Change& change) {
   }
   sidecar::KeyValue told = key_value(value);
   if (change.lease != 0) told.owner = sidecar::owner_of_key(change.key, told.pool.view());
+  const sidecar::KeyValue* const before = facts_.find(change.key);
+  const bool changes_port = before != nullptr && sidecar::is_port_change(*before, told);
   tell_value(change.key, told, value.tags);
   const std::string_view node = facts_.node_of(change.key);
+  if (changes_port) renewals_->on_moved(loop_.now(), node, change.lease, told.place.port);
+  if (value.draining) renewals_->on_withdrawn(loop_.now(), node, change.lease);
   if (routing_ != nullptr && told.role.has_routes) {
     const std::string backend = told.pool.empty() ? config_.haproxy.backend : std::string(told.pool.view());
     routing_->desk().on_declared({std::string(node), backend, 0}, value.routes);

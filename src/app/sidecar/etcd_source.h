@@ -23,6 +23,7 @@
 #include "etcd/lease_probe.h"
 #include "etcd/notices.h"
 #include "etcd/outage.h"
+#include "etcd/renewal_flags.h"
 #include "etcd/watcher.h"
 #include "reactor/loop.h"
 #include "sidecar/core.h"
@@ -73,6 +74,7 @@ class EtcdSource {
   void take(const etcd::Watcher::Change& change);
   void tell_value(std::string_view key, const sidecar::KeyValue& value, const sidecar::KeyTags& tags);
   void follow_departures();
+  void follow_renewals();
   [[nodiscard]] etcd::Departures::Rotation rotation_of(std::string_view node) const;
   void tell_unreadable(std::string_view key, std::string_view value, std::string_view why);
   void drain();
@@ -95,6 +97,7 @@ class EtcdSource {
   std::unique_ptr<EtcdRules> rules_;              // Likewise.
   std::unique_ptr<EtcdRoutes> routes_;            // Likewise, if the sidecar keeps routes.
   std::unique_ptr<etcd::SidecarNotices> notices_;
+  std::unique_ptr<etcd::SidecarRenewals> renewals_;
   Routing* routing_ = nullptr;
   Instant rules_awaited_until_ = kNever;  // From the first reading of the keys on.
   std::uint64_t lease_questions_ = 0;     // Endpoints' count, as last seen.

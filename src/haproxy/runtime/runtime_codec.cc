@@ -133,8 +133,21 @@ std::string_view line_of(Assignment assignment) {
     case Assignment::kRenewLease: return "set var proc.shoal_serve_until date(2000,ms)";
     case Assignment::kLongLease: return "set var proc.shoal_serve_until date(3600000,ms)";
     case Assignment::kEndLease: return "set var proc.shoal_serve_until int(0)";
+    case Assignment::kAwaitTask: return "set var proc.shoal_await_";
   }
   SHOAL_UNREACHABLE();
+}
+
+void put_assignment(ByteWriter& out, const Command& command) {
+  out.put(line_of(command.assignment));
+  if (command.assignment != Assignment::kAwaitTask) return;
+  // A backend's name may have characters that a variable's may not, so it is written in hexadecimal.
+  constexpr std::string_view kHexDigits = "0123456789abcdef";
+  for (const std::uint8_t byte : as_bytes(command.backend.view())) {
+    out.put(kHexDigits.substr(byte / 16U, 1));
+    out.put(kHexDigits.substr(byte % 16U, 1));
+  }
+  out.put(" date(5000,ms)");
 }
 
 void put_command(ByteWriter& out, const Command& command) {
@@ -164,7 +177,7 @@ void put_command(ByteWriter& out, const Command& command) {
       return out.put(command.kind == CommandKind::kShowQueues ? " 6 -1" : " 4 -1");
     case CommandKind::kGetHold: return out.put("get var proc.shoal_hold_until");
     case CommandKind::kUnlockVariables: return out.put("experimental-mode on");
-    case CommandKind::kSetVariable: return out.put(line_of(command.assignment));
+    case CommandKind::kSetVariable: return put_assignment(out, command);
     case CommandKind::kWaitForThreads: return out.put("show fd 0");
     case CommandKind::kShowBackendTraffic:
       if (command.id != 0) {

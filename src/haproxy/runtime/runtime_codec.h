@@ -95,7 +95,7 @@ enum class CommandKind : std::uint8_t {
 };
 
 /// Of a variable that packaging/haproxy.cfg reads.
-enum class Assignment : std::uint8_t { kHold, kEndHold, kRestored, kRenewLease, kLongLease, kEndLease };
+enum class Assignment : std::uint8_t { kHold, kEndHold, kRestored, kRenewLease, kLongLease, kEndLease, kAwaitTask };
 
 enum class AdminState : std::uint8_t { kReady, kDrain, kMaint };
 enum class Health : std::uint8_t { kDown, kUp, kStopping };
@@ -109,7 +109,7 @@ struct Command {
   AdminState state = AdminState::kReady;  // kSetState
   Health health = Health::kDown;          // kSetHealth
   TlsFiles files = TlsFiles::kCa;         // kShowTlsFiles
-  Assignment assignment{};                // kSetVariable
+  Assignment assignment{};                // kSetVariable; kAwaitTask also reads `backend`.
   std::uint16_t weight = 0;               // kSetWeight, 0-256
   std::uint32_t maxconn = 0;              // kSetMaxconn
   std::uint32_t id = 0;                   // kAddServer (0 = HAProxy's choice), kShowStat

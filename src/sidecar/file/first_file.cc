@@ -78,9 +78,10 @@ std::vector<haproxy::FileServer> first_file_servers(const LastPool& pool, const 
   std::vector<haproxy::FileServer> lines;
   for (const LastServer& server : pool.servers) {
     const announce::Announcement& word = server.word;
-    lines.push_back({haproxy::BackendName::parse(word.pool).value_or(haproxy::BackendName{}),
-                     names.server_name(server.node, word.generation.start_id, word.port, word.role.is_backup),
-                     Endpoint{server.addr, word.port}, word.weight, false, word.role.speaks_http2});
+    lines.push_back(
+        {haproxy::BackendName::parse(word.pool).value_or(haproxy::BackendName{}),
+         names.server_name(server.node, word.generation.start_id, word.port, word.role.is_backup, word.has_moved),
+         Endpoint{server.addr, word.port}, word.weight, false, word.role.speaks_http2});
   }
   TagsByNode tags;
   for (const LastTags& task : pool.tags) tags.emplace(task.node, &task);

@@ -1,5 +1,6 @@
 #include "sidecar/gossip/answers.h"
 
+#include "announce/idle_reasons.h"
 #include "base/check.h"
 
 namespace shoal::sidecar {
@@ -62,6 +63,9 @@ announce::AnnounceAnswer answer_announce(const Question& asked, const TaskRecord
                                          const announce::Standing& standing, bool is_pending) {
   auto answer = begin<announce::AnnounceAnswer>(standing, is_pending);
   answer.proxies_in_rotation = standing.proxies_in_rotation + standing.proxies_ejected + standing.proxies_standby;
+  answer.move =
+      is_claim(asked, record) || is_another_start(asked, record) ? announce::MoveStage::kMoving : standing.move;
+  answer.holds = standing.holds;
   if (standing.lacks_route) answer.proxies_in_rotation = 0;
   if (is_pending && is_claim(asked, record))
     answer.reason_text =
@@ -81,6 +85,10 @@ announce::AnnounceAnswer answer_announce(const Question& asked, const TaskRecord
     answer.reason_text = ReasonText("the sidecar is too old to know the announced state; update it");
   } else if (is_in_force(record.announcement->state, standing)) {
     answer.accepted = true;
+    const bool is_idle = standing.proxies_in_rotation == 0 && answer.proxies_in_rotation > 0;
+    if (is_idle && record.announcement->state == TaskState::kReady)
+      answer.reason_text =
+          ReasonText(standing.proxies_ejected > 0 ? announce::kEjectedReason : announce::kOnStandbyReason);
   } else {
     answer.pending = standing.reason == Reason::kNone;
     answer.reason = standing.reason;
@@ -92,6 +100,7 @@ announce::AnnounceAnswer answer_announce(const Question& asked, const TaskRecord
 announce::DepartAnswer answer_depart(const announce::Standing& standing, bool is_pending) {
   auto answer = begin<announce::DepartAnswer>(standing, is_pending);
   answer.in_flight = standing.in_flight;
+  answer.others = standing.others;
   if (is_pending) return answer;
   answer.accepted = standing.out;
   answer.drained = standing.out && standing.drained;

@@ -87,6 +87,7 @@ enum class Cause : std::uint8_t {
   kUnclaimed,
   kEjected,
   kStandby,
+  kMoved,
 };
 
 struct Candidate {

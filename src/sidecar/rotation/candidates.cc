@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "sidecar/rotation/suspect_probes.h"
+#include "sidecar/table/former_servers.h"
+#include "sidecar/table/server_status.h"
 
 namespace shoal::sidecar {
 
@@ -13,6 +15,9 @@ Mark mark_on(const Server& server) {
 }
 
 namespace {
+
+// A task gives up a move sooner than this, and returns to its old port.
+constexpr Duration kFormerServesAtMost = 60s;
 
 class CandidateBuilder {
  public:
@@ -30,7 +35,9 @@ class CandidateBuilder {
     task_ != nullptr ? add_task(*task_) : add_lack_of_task();
     add_what_haproxy_shows();
     const bool is_ousted = out_.ownership >= Ownership::kDoubted || out_.cause == Cause::kSuperseded;
-    if (is_ousted && awaits_successor(table)) {
+    if (const TaskRecord* const moved = moved_task_of(server_, registry_)) {
+      add_move(*moved, table);
+    } else if (is_ousted && awaits_successor(table)) {
       out_.ownership = Ownership::kPending;
       out_.intent = Intent::kServe;
       out_.suspicion = Suspicion::kNone;
@@ -178,6 +185,38 @@ class CandidateBuilder {
     const bool accepts = out_.probe == Probe::kAccepts && out_.ownership == Ownership::kOwned;
     if (accepts && task_ != nullptr && task_->is_key_unready) out_.suspicion = Suspicion::kUnready;
     out_.is_verified = out_.probe == Probe::kAccepts || server_.observed().is_enabled();
+  }
+
+  /// Returns true if the server at the task's new port needs no help from this one.
+  [[nodiscard]] bool has_arrived(const TaskRecord& moved, const Candidate& task, const ServerTable& table) const {
+    if (is_atomic_) return task.may_open();
+    const Server* const next = table.find_server(server_.backend.view(), moved.server.view());
+    if (next == nullptr || next->retry.is_in_doubt() || next->retry.last_step() == Step::kTakeOut) return false;
+    return next->observed().in_rotation() || next->is_on_standby() || is_excused(*next, table, registry_);
+  }
+
+  /// A former server (former_servers.h) serves in its task's name until the new one does. It is never opened again,
+  /// and a refused connection closes it.
+  void add_move(const TaskRecord& moved, const ServerTable& table) {
+    const Candidate task = candidate_of(now_, moved, registry_.claim_of(moved), options_.policy);
+    const bool is_open = out_.position != Position::kClosed && out_.health != Health::kDown &&
+                         out_.ownership < Ownership::kDoubted && !is_leaving(server_.decision().goal);
+    const bool is_wanted = task.intent == Intent::kServe && task.suspicion <= Suspicion::kUnproven &&
+                           task.ownership < Ownership::kDoubted &&
+                           same_host(endpoint_of(server_, registry_).addr, moved.endpoint().addr);
+    const bool is_needed = is_open && is_wanted && !has_arrived(moved, task, table);
+    const Instant since = task_ != nullptr ? task_->membership.gone_since() : server_.task.unclaimed_since();
+    const bool is_overdue = is_needed && has_come(earlier(since, now_) + kFormerServesAtMost);
+    // Other writers of keys do not return to their old port, so the floor decides as for any key that is gone.
+    if (is_overdue && task_ != nullptr) return;
+    out_.cause = Cause::kMoved;
+    out_.intent = is_needed && !is_overdue ? Intent::kServe : Intent::kRemove;
+    if (out_.intent == Intent::kRemove) return;
+    out_.ownership = Ownership::kPending;
+    out_.suspicion = Suspicion::kSlight;
+    out_.group = task.group;
+    out_.weight = task.weight;
+    out_.changes_at = earlier(out_.changes_at, task.changes_at);
   }
 
   /// Whatever would close the successor's own server, if that were open in this one's place, closes this one.

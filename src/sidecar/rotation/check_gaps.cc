@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "sidecar/table/former_servers.h"
+
 namespace shoal::sidecar {
 namespace {
 
@@ -202,12 +204,14 @@ void CheckGaps::examine(Instant now, std::uint32_t row, const TaskRecord* task) 
   unclaimed_.set(row, endpoint_hash(endpoint));
   const std::uint32_t index = endpoints_.occupant(endpoint);
   if (index == Registry::kNone) return;
+  const TaskRecord* const moved = moved_task_of(server, registry_);
+  if (moved != nullptr && !has_new_occupant(endpoint, *moved, registry_)) return;
   // It may be the occupant's own, in a backend that it is about to announce. Only a name from gossip can rule that out.
   const TaskRecord& occupant = registry_[index];
   const bool is_named = !occupant.by_key && !server.slot.exists() && !has_name_of_a_key(server, registry_);
   const bool has_own_server = !server.slot.exists() && occupant.announcement->pool == server.backend.view();
-  const bool may_be_its_own =
-      !has_own_server && !(is_named && server.name != occupant.server) && !registry_.knows_all_backends(index);
+  const bool may_be_its_own = moved == nullptr && !has_own_server && !(is_named && server.name != occupant.server) &&
+                              !registry_.knows_all_backends(index);
   Instant& at = server.gaps.evidence_.taken_at;
   at = earlier(at, may_be_its_own ? now + kOtherBackendsWithin : now);
 }

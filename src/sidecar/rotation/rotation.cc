@@ -287,6 +287,7 @@ void Rotation::store(Instant now, std::uint32_t row, const Candidate& candidate,
 
   schedule_.plan_all_at(candidate.changes_at);
   if (decision.cause == Cause::kSuperseded && decision.goal == Goal::kNone) schedule_.plan_with_others(row);
+  if (candidate.cause == Cause::kMoved && !is_leaving(decision.goal)) schedule_.plan_with_others(row);
   const bool is_probed = candidate.is_suspect() && candidate.mark != Mark::kMaintenance;
   is_probed ? probes_.probe_if_due(now, row, report.instance()) : SuspectProbes::forget(server);
   if (ejector_.follow_decision(now, server, report)) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "sidecar/rotation/share_progress.h"
+#include "sidecar/table/former_servers.h"
 
 namespace shoal::sidecar {
 namespace {
@@ -26,7 +27,8 @@ std::uint8_t Succession::fill(Instant now, std::uint32_t backend, std::span<Cand
   origins_.clear();
   table_.each_of_backend(backend, [&](std::uint32_t row) {
     if (table_[row].is_backup()) return;
-    const TaskRecord* const task = task_of(table_[row], registry_);
+    const TaskRecord* task = task_of(table_[row], registry_);
+    if (task == nullptr) task = moved_task_of(table_[row], registry_);
     origins_.push_back({.is_new_version = task != nullptr && rule->is_new_version(*task)});
     if (task != nullptr && task->is_present() && !task->is_remembered())
       rule->census.on_task_seen(*task, now + ShareRules::kAllHeardWithin);

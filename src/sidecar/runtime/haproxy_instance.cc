@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "sidecar/table/former_servers.h"
 #include "sidecar/table/slow_start.h"
 
 namespace shoal::sidecar {
@@ -69,6 +70,13 @@ void HaproxyInstance::on_task_changed(Instant now, const TaskRecord& task, bool 
   if (options_.reads_only) next_read_at_ = earlier(next_read_at_, now + kReadBeforeWrite);
   const std::uint32_t previous = table_.last_claimed_by(record);
   if (left_a_server && previous != ServerTable::kNone) schedule_.plan(previous);
+  each_former_server(task, table_, registry_, [&](std::uint32_t former) {
+    // An operator may have set a mark since the last reading.
+    if (table_[former].decision().cause != Cause::kMoved) next_read_at_ = now;
+    saved_.pass_on_mark(now, table_[former]);
+    schedule_.plan(former);
+  });
+  long_holds_.on_task_changed(task);
 
   // A slot may stand for the task already, in this process or in an old one.
   std::uint32_t row = table_.find(backend->view(), task.server.view());
@@ -140,7 +148,7 @@ Instant HaproxyInstance::next_deadline() const {
     batch_at =
         std::max(batch_at, std::min({next_read_at_, schedule_.next_deadline(), drains_.next_deadline(),
                                      requests_.next_deadline(), queues_.next_deadline(), variables_.next_deadline(),
-                                     shutdowns_.next_deadline(), meter_.next_deadline()}));
+                                     shutdowns_.next_deadline(), long_holds_.next_deadline(), meter_.next_deadline()}));
   }
   return earlier(next, batch_at);
 }
@@ -274,6 +282,7 @@ void HaproxyInstance::on_table(Instant now, std::string_view reply, Reporter& re
   read_at_ = now;
   backends_.report_configured_fault(report);
   schedule_.plan_all();
+  for (const Server& server : table_.rows()) saved_.pass_on_mark(now, server);
   checks_.on_table();
   rotation_.gaps().on_table(now, sent_at_);
   const bool is_address_pending = result == TableReader::Result::kAddressPending;
@@ -336,6 +345,7 @@ void HaproxyInstance::send_batch(Instant now, Outbox& out, Reporter& report) {
     meter_.add_query(now);
     queues_.add_polls(now, session_);
     variables_.renew_lease(now);
+    long_holds_.renew(now);
     saved_.restore_health(session_);
   }
   const bool has_commands = session_.batch_room() < options_.session.batch_commands_max;

@@ -14,6 +14,7 @@
 #include "sidecar/runtime/drain_poller.h"
 #include "sidecar/runtime/health_checks.h"
 #include "sidecar/runtime/instance_status.h"
+#include "sidecar/runtime/long_holds.h"
 #include "sidecar/runtime/old_processes.h"
 #include "sidecar/runtime/process_variables.h"
 #include "sidecar/runtime/queue_drains.h"
@@ -82,6 +83,10 @@ class HaproxyInstance final {
   [[nodiscard]] const Ejector& ejector() const { return rotation_.ejector(); }
   [[nodiscard]] const BackendCatalog& backends() const { return backends_; }
   [[nodiscard]] const ProxyCounts& counts() const { return counts_; }
+  /// Returns true if HAProxy lets requests wait while this backend is empty.
+  [[nodiscard]] bool holds_requests(std::string_view backend) const {
+    return variables_.exist() && !backends_.options().config(backend).lacks_hold;
+  }
   [[nodiscard]] bool has_read() const { return status_.has_read(); }
   /// When the whole table was last read; kNever = not yet.
   [[nodiscard]] Instant compared_at() const { return read_at_; }
@@ -141,6 +146,7 @@ class HaproxyInstance final {
   QueueDrains queues_{shared_.goal_inputs(), table_, backends_, reader_, schedule_};
   InstanceStatus status_{shared_, number_, session_, table_, backends_, slots_, adoption_, old_, queues_};
   ProcessVariables variables_{session_};
+  LongHolds long_holds_{registry_, variables_};
   Batch batch_;
   ProxyCounts counts_;
   StepReplies replies_;

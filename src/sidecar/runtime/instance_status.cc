@@ -1,8 +1,10 @@
 #include "sidecar/runtime/instance_status.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "sidecar/table/explain.h"
+#include "sidecar/table/former_servers.h"
 
 namespace shoal::sidecar {
 namespace {
@@ -64,6 +66,7 @@ void InstanceStatus::add_to_status(announce::Standing& status, const TaskRecord&
     status.in_flight += static_cast<std::uint32_t>(left);
   }
   if (is_current && session_.is_up()) adoption_.add_to_status(task, status);
+  if (is_current) add_former_servers(status, task);
   // No event says when this ends: the task repeats its departure until it is drained.
   if (!status.drained || !task.departs()) return;
   status.drained = !old_.has_unread() && !slots_.may_be_in_unclaimed_slot(task, visibility() != Visibility::kGone);
@@ -73,6 +76,36 @@ void InstanceStatus::add_to_status(announce::Standing& status, const TaskRecord&
     if (other == nullptr || other->backend != task.announcement->pool.view() || !session_.is_up()) return;
     const Observed& shown = other->observed();
     if (same_place(shown.address, task.endpoint()) && !shown.drained) status.drained = false;
+  });
+}
+
+void InstanceStatus::add_former_servers(announce::Standing& status, const TaskRecord& task) const {
+  using announce::MoveStage;
+  const Visibility seen = visibility();
+  if (seen == Visibility::kGone) return;
+  MoveStage stage = MoveStage::kDone;
+  each_former_server(task, table_, registry_, [&](std::uint32_t row) {
+    const Server& former = table_[row];
+    stage = std::min(stage, move_stage_of(former));
+    status.in_flight += former.old.in_flight() + static_cast<std::uint32_t>(former.drain.in_flight());
+  });
+  status.out = status.out && stage >= MoveStage::kDraining;
+  status.drained = status.drained && stage == MoveStage::kDone;
+  if (old_.has_unread()) stage = std::min(stage, MoveStage::kDraining);
+  const bool may_have_more = task.has_changed_port && slots_.has_unclaimed_slot_on_host(task);
+  status.move = std::min(status.move, seen == Visibility::kRead && !may_have_more ? stage : MoveStage::kMoving);
+}
+
+bool InstanceStatus::has_other_server(const TaskRecord& task) const {
+  // When thousands of tasks stop together, each must not cost a pass over all of them.
+  constexpr std::size_t kRowsMax = 256;
+  std::size_t rows = 0;
+  return table_.any_of_backend(table_.backend_number(task.announcement->pool), [&](std::uint32_t row) {
+    const Server& server = table_[row];
+    if (++rows > kRowsMax) return true;
+    const TaskRecord* const other = task_of(server, registry_);
+    if (server.task.record() == task.index || (other != nullptr && other->departs())) return false;
+    return server.is_on_standby() || (server.last_known().in_rotation() && !is_leaving(server.decision().goal));
   });
 }
 

@@ -51,10 +51,14 @@ class InstanceStatus {
   [[nodiscard]] announce::ReasonText configured_fault() const;
   /// Adds what this HAProxy has of the server `name`, which is of the task's present start or of another.
   void add_to_status(announce::Standing& status, const TaskRecord& task, std::string_view name, bool is_current) const;
+  /// Returns true if another of shoal's servers takes the requests of the task's backend, or stands by to do so.
+  [[nodiscard]] bool has_other_server(const TaskRecord& task) const;
   /// Sets the first reason here that keeps the task's server from its goal. REQUIRES: the session is up.
   void explain(const TaskRecord& task, announce::Standing& status) const;
 
  private:
+  void add_former_servers(announce::Standing& status, const TaskRecord& task) const;
+
   const Shared& shared_;
   const Options& options_ = shared_.options;
   const Registry& registry_ = shared_.registry;

@@ -54,9 +54,9 @@ void ProcessVariables::renew_lease(Instant now) {
   renew_at_ = now + (is_long ? kLongLeaseRenewalGap : kLeaseRenewalGap);
 }
 
-bool ProcessVariables::set(haproxy::Assignment assignment) {
+bool ProcessVariables::set(haproxy::Assignment assignment, const haproxy::BackendName& backend) {
   is_unlocked_ = is_unlocked_ || session_.add({haproxy::CommandKind::kUnlockVariables});
-  return session_.add({.kind = haproxy::CommandKind::kSetVariable, .assignment = assignment});
+  return session_.add({.kind = haproxy::CommandKind::kSetVariable, .assignment = assignment, .backend = backend});
 }
 
 }  // namespace shoal::sidecar

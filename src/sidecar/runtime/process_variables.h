@@ -1,10 +1,11 @@
-// Sets the two variables that the hold and the hand-over of packaging/haproxy.cfg read. Both are deadlines, so HAProxy
+// Sets the variables that the hold and the hand-over of packaging/haproxy.cfg read. All are deadlines, so HAProxy
 // goes on by itself when the sidecar dies.
 //
 //   proc.shoal_hold_until    Requests wait until then. Servers are restored one by one, and a hash, a cookie or a stick
 //                            table has to find all of them.
 //   proc.shoal_serve_until   A lease: if the process is told to stop, it uses its own servers until then, and the next
 //                            process after that. RetiredProcess goes on with it.
+//   proc.shoal_await_HEX     Until then requests may wait longer for the backend with this name (long_holds.h).
 //
 // A HAProxy whose configuration does not set the first one is told nothing.
 #pragma once
@@ -38,6 +39,8 @@ class ProcessVariables {
   /// Before the pass's commands join the batch.
   void on_pass(const Pass& pass);
   void renew_lease(Instant now);
+  /// Returns false if the batch is full.
+  bool extend_hold(const haproxy::BackendName& backend) { return set(haproxy::Assignment::kAwaitTask, backend); }
   [[nodiscard]] Instant next_deadline() const;
 
   [[nodiscard]] bool exist() const { return stage_ != Stage::kUnused; }
@@ -47,7 +50,7 @@ class ProcessVariables {
  private:
   enum class Stage : std::uint8_t { kUnused, kNew, kHeld, kFilled };
 
-  bool set(haproxy::Assignment assignment);
+  bool set(haproxy::Assignment assignment, const haproxy::BackendName& backend = {});
 
   haproxy::RuntimeSession& session_;
   Stage stage_ = Stage::kUnused;

@@ -1,5 +1,6 @@
 #include "sidecar/runtime/saved_states.h"
 
+#include "sidecar/table/former_servers.h"
 #include "sidecar/table/slow_start.h"
 
 namespace shoal::sidecar {
@@ -34,6 +35,7 @@ bool SavedStates::save_all(Instant now, std::uint8_t process) {
     saved.is_added_ = false;
     if (saved.exists() || !server.observed().present || server.adoption.is_foreign()) continue;
     saved.observed_ = server.observed();
+    saved.is_inherited_ = false;
     if (saved.observed_.weight == 0 || server.check.is_withheld()) saved.observed_.is_check_disabled = false;
     saved.valid_at_ = earlier(down_since_, now);
     saved.is_from_reload_ = process != SavedState::kNoProcess;
@@ -58,6 +60,27 @@ void SavedStates::on_retired(Instant now, std::uint8_t process, haproxy::Runtime
 
 void SavedStates::on_step(Server& server, Step step) {
   if (step == Step::kAdd && !server.slot.exists()) server.saved.is_added_ = true;
+}
+
+void SavedStates::pass_on_mark(Instant now, const Server& former) {
+  constexpr std::uint32_t kForcedDrain = 0x08;
+  constexpr std::uint8_t kRunning = 2;
+  if (!former.last_known().is_operators() || former.decision().goal == Goal::kAbsent) return;
+  const TaskRecord* const task = moved_task_of(former, inputs_.registry);
+  const std::uint32_t row = task != nullptr ? table_.find_or_add(former.backend, task->server) : ServerTable::kNone;
+  if (row == ServerTable::kNone) return;
+  table_.claim(row, task->index);
+  SavedState& saved = table_[row].saved;
+  saved = {};
+  saved.observed_ = former.last_known();
+  saved.observed_.address = task->endpoint();
+  if (former.rotation.has_closed_drain()) {
+    saved.observed_.admin = kForcedDrain;
+    saved.observed_.op_state = kRunning;
+  }
+  saved.valid_at_ = now;
+  saved.is_inherited_ = true;
+  schedule_.plan(row);
 }
 
 void SavedStates::on_old_table(Instant now, std::uint8_t process, std::string_view table) {
@@ -126,7 +149,8 @@ std::optional<PlannedStep> SavedStates::next_step(Instant now, std::uint32_t row
   }
   if (step && !inputs_.options.may_change_haproxy()) {
     // Only the written file can restore it, and of an operator's marks only maintenance.
-    if (observed.present && observed.is_in_maintenance_by_hand() != server.saved.observed().is_in_maintenance_by_hand())
+    if ((observed.present || server.saved.is_inherited_) &&
+        observed.is_in_maintenance_by_hand() != server.saved.observed().is_in_maintenance_by_hand())
       return PlannedStep{row};
     step.reset();
   }

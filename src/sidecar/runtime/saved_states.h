@@ -39,6 +39,8 @@ class SavedStates {
   void on_old_table(Instant now, std::uint8_t process, std::string_view table);
   /// The step has joined a batch. A mark on a server that it adds cannot come from a file, so it is an operator's.
   static void on_step(Server& server, Step step);
+  /// If the server's task has just moved to another port, an operator's mark on it is restored on the new server.
+  void pass_on_mark(Instant now, const Server& former);
 
   /// The refill waits for the old process's table until then: briefly, and not at all once it has come.
   [[nodiscard]] Instant refill_at() const { return refill_at_; }

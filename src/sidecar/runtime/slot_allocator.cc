@@ -224,6 +224,15 @@ bool SlotAllocator::may_be_in_unclaimed_slot(const TaskRecord& task, bool is_run
   return false;
 }
 
+bool SlotAllocator::has_unclaimed_slot_on_host(const TaskRecord& task) const {
+  const std::uint32_t backend = table_.backend_number(task.announcement->pool);
+  return slots_.pool(backend).slots > 0 && table_.any_of_backend(backend, [&](std::uint32_t row) {
+    const Server& server = table_[row];
+    return server.slot.exists() && !server.task.has_record() && server.last_known().is_enabled() &&
+           same_host(server.last_known().address.addr, task.endpoint().addr);
+  });
+}
+
 SlotAllocator::Assignment SlotAllocator::assign(Instant now, std::uint32_t row) {
   const Server& server = table_[row];
   if (server.slot.exists()) return Assignment::kAssigned;

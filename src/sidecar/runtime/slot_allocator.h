@@ -54,6 +54,9 @@ class SlotAllocator {
   /// A task that moved before this sidecar heard of it is not matched to the slot that it had then. So any unclaimed
   /// slot of its backend with its port may have requests for it. `is_running`: HAProxy's present process is.
   [[nodiscard]] bool may_be_in_unclaimed_slot(const TaskRecord& task, bool is_running) const;
+  /// Returns true if an open slot on the task's host has no task. After a restart of the sidecar, nothing else shows
+  /// that a slot is at a port which the task has left.
+  [[nodiscard]] bool has_unclaimed_slot_on_host(const TaskRecord& task) const;
 
   enum class Assignment : std::uint8_t { kAssigned, kLater, kNoSlot };
   /// For a server whose address is about to be written.

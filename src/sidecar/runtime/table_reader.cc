@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "sidecar/table/explain.h"
+#include "sidecar/table/former_servers.h"
 #include "sidecar/table/slow_start.h"
 
 namespace shoal::sidecar {
@@ -82,7 +83,8 @@ void TableReader::on_present(Instant now, std::uint32_t row, const haproxy::Serv
     const std::uint32_t record = inputs_.registry.find_server(server.backend.view(), server.name.view());
     if (record == Registry::kNone) {
       abandon(now, server, inputs_.registry);
-      server.task.release(now);
+      // Without its record, a former server's slot could be taken for that of a key at the same address.
+      if (moved_task_of(server, inputs_.registry) == nullptr) server.task.release(now);
     } else {
       table_.claim(row, record);
     }

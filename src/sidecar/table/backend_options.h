@@ -20,6 +20,7 @@ struct BackendConfig {
   bool has_stick_rule = false;
   bool has_external_check = false;  // HAProxy crashes if a server with `check` is added.
   bool uses_all_backups = false;    // `option allbackups`
+  bool lacks_hold = false;          // Other backends have the rule that lets requests wait, and this one does not.
 };
 /// By backend, for those of which there is something to say.
 using BackendConfigs = std::map<std::string, BackendConfig, std::less<>>;

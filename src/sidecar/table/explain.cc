@@ -91,6 +91,7 @@ std::string_view why_out(Cause cause) {
     case Cause::kUnconfirmed: return "its task does not answer, and its address may have been reused";
     case Cause::kUnready: return "its worker is not ready";
     case Cause::kSuperseded: return "its task has another server now";
+    case Cause::kMoved: return "its task has moved to another port";
     case Cause::kUnclaimed: return "no known task owns it";
     case Cause::kEjected: return "it is ejected (haproxy.eject)";
     case Cause::kStandby: return "its share is 0%, and the rule moves clients";

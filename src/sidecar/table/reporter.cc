@@ -1,6 +1,6 @@
 #include "sidecar/table/reporter.h"
 
-#include "sidecar/table/server_task.h"
+#include "sidecar/table/former_servers.h"
 
 namespace shoal::sidecar {
 
@@ -32,11 +32,14 @@ Event* Reporter::log(EventKind kind, const Server& server, std::string_view text
   if (const TaskRecord* const task = task_of(server, registry_)) {
     event->node = task->node;
     event->place = task->endpoint();
+  } else if (const TaskRecord* const moved = moved_task_of(server, registry_)) {
+    event->node = moved->node;
   }
   return event;
 }
 
 void Reporter::status_changed(const Server& server) {
+  if (const TaskRecord* const moved = moved_task_of(server, registry_)) status_changed(moved->index);
   const TaskRecord* const task = task_of(server, registry_);
   if (task == nullptr) return;
   if (!task->announcement->role.is_alternative) return status_changed(task->index);

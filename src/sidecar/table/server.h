@@ -26,6 +26,11 @@ class TaskLink {
   void release(Instant now);
   /// Its record does not claim it any more. `is_superseded`: that task has another server now.
   void abandon(Instant now, bool is_superseded);
+  /// This record has moved from the server to another port (former_servers.h).
+  void leave_behind(Instant now, std::uint32_t record) {
+    record_ = record;
+    abandon(now, true);
+  }
   /// True the first time for each moment at which its task became ready: for the time-to-rotation metric.
   bool count_once(Instant ready_since) {
     return std::exchange(counted_ready_since_, ready_since) != ready_since && ready_since != kNever;
@@ -164,6 +169,7 @@ class SavedState {
   Observed observed_;
   Instant valid_at_{};                     // That process was last known to serve then.
   bool is_from_reload_ = false;            // It has served until the present one took over.
+  bool is_inherited_ = false;              // The state is that of the server at its task's previous port.
   bool is_added_ = false;                  // To the present one, which did not have it.
   std::uint8_t old_process_ = kNoProcess;  // The old process whose last table is still to come.
   std::uint32_t mark_ = 0;                 // An operator's admin bits, as known without that table.

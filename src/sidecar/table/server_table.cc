@@ -1,5 +1,4 @@
 #include "sidecar/table/server_table.h"
-#include "sidecar/tasks/registry.h"
 
 namespace shoal::sidecar {
 
@@ -8,7 +7,7 @@ ServerTable::ServerTable(std::size_t capacity, std::size_t records_max)
 
 std::uint32_t ServerTable::find(std::string_view backend, std::string_view name) const {
   const auto is_it = [&](std::uint32_t i) { return servers_[i].name == name && servers_[i].backend == backend; };
-  return by_name_.find(server_hash(backend, name), is_it);
+  return by_name_.find(server_hash(backend, server_stem(name)), is_it);
 }
 
 std::uint32_t ServerTable::find_shown(std::string_view backend, std::string_view name, const SlotTable& slots,
@@ -33,7 +32,7 @@ std::uint32_t ServerTable::find_or_add(const haproxy::BackendName& backend, cons
   server.name = name;
   server.backend_number = number_backend(backend);
   ++used_;
-  by_name_.set(row, server_hash(backend.view(), name.view()));
+  by_name_.set(row, server_hash(backend.view(), server_stem(name.view())));
   by_backend_.set(row, server.backend_number + 1);
   return row;
 }

@@ -10,6 +10,7 @@
 #include "base/hash_chains.h"
 #include "sidecar/table/server.h"
 #include "sidecar/table/slots.h"
+#include "sidecar/tasks/registry.h"
 
 namespace shoal::sidecar {
 
@@ -58,6 +59,16 @@ class ServerTable {
   template <typename Visit>
   void each_of_backend(std::uint32_t number, Visit&& visit) const {
     by_backend_.each(number + 1, visit);
+  }
+  /// Returns true if `holds(row)` is true for one of the backend's rows.
+  template <typename Condition>
+  [[nodiscard]] bool any_of_backend(std::uint32_t number, Condition&& holds) const {
+    return by_backend_.find(number + 1, holds) != kNone;
+  }
+  /// Calls `visit(row)` for each server whose name has the same server_stem as this one.
+  template <typename Visit>
+  void each_with_stem(std::string_view backend, std::string_view name, Visit&& visit) const {
+    by_name_.each(server_hash(backend, server_stem(name)), visit);
   }
 
  private:

@@ -33,6 +33,8 @@ bool has_name_of_a_key(const Server& server, const Registry& registry) {
 }
 
 void abandon(Instant now, Server& server, const Registry& registry) {
+  const std::uint32_t moved = registry.find_moved(server.backend.view(), server.name.view());
+  if (moved != Registry::kNone) return server.task.leave_behind(now, moved);
   if (server.task.has_record()) server.task.abandon(now, registry[server.task.record()].has_server());
 }
 

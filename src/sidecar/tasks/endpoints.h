@@ -52,7 +52,7 @@ struct Claim {
   std::uint64_t gossip = 0;
   std::uint64_t backend = 0;      // A hash of its name.
   std::uint64_t lease_owner = 0;  // See KeyValue::owner.
-  std::uint64_t order = 0;        // Higher for later starts; the same for all backends of one.
+  std::uint64_t order = 0;        // Higher for later arrivals; the same for all backends of one service.
   std::uint64_t order_when_gone = 0;
 
   friend bool operator==(const Claim&, const Claim&) = default;

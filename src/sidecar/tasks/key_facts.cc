@@ -71,6 +71,7 @@ bool KeyFacts::put(Instant now, std::string_view key, const KeyValue& value, con
   Entry& entry = known->second;
   if (!is_new && entry.value == value && tags_of(entry.node) == tags) return false;
   const bool moves = !is_new && !(entry.value.place == value.place);
+  const bool changes_port = moves && is_port_change(entry.value, value);
   const std::string old_node = entry.node;
   if (is_new || moves) entry.node = take_node(key, value.place);
   entry.value = value;
@@ -78,6 +79,7 @@ bool KeyFacts::put(Instant now, std::string_view key, const KeyValue& value, con
   tell(entry.node, MemberStatus::kAlive, value);
   if (moves) {
     give_up(now, old_node);
+    if (changes_port) words_.back().moved_to.assign_cut(entry.node);
     moves_.push_back({old_node, entry.node});
   }
   return true;
@@ -182,6 +184,11 @@ std::optional<std::string_view> KeyFacts::tag_of(std::string_view node, std::str
     if (tag == name) return value;
   }
   return std::string_view();
+}
+
+bool is_port_change(const KeyValue& before, const KeyValue& after) {
+  return before.owner != 0 && before.owner == after.owner && before.pool == after.pool &&
+         same_host(before.place.addr, after.place.addr) && before.place.port != after.place.port;
 }
 
 std::uint64_t owner_of_key(std::string_view key, std::string_view backend) {

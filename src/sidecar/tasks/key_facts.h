@@ -36,6 +36,9 @@ struct KeyValue {
   friend bool operator==(const KeyValue&, const KeyValue&) = default;
 };
 
+/// Returns true if the same task has only taken another port, as it does when it renews its worker.
+[[nodiscard]] bool is_port_change(const KeyValue& before, const KeyValue& after);
+
 /// Names and values of a key's tags.
 using KeyTags = std::vector<std::pair<std::string, std::string>>;
 
@@ -50,6 +53,7 @@ struct KeyFact {
   Instant doubted_until{};    // With kFailed: the store has just been away, and whoever lives may be on his way back.
   bool is_withdrawn = false;  // With kFailed: its task has said that it deleted the key in order to leave.
   bool is_unready = false;    // With kFailed: its task has said that it deleted the key because its worker is unready.
+  announce::NodeName moved_to{};  // With kFailed: the same task has another port, for which this node stands.
 };
 
 /// For Core::on_lease. A key with a lease confirms its endpoint by a renewal (endpoints.h).
@@ -60,6 +64,8 @@ struct LeaseFact {
     kWatchLost,  // Likewise, and no key is seen to go until the next kCanAsk.
     kRenewed,    // Since the record's lapse; or its key was put again.
     kLongWait,   // Its next renewal may be far off.
+    kReturning,  // The task of the withdrawn key says that it is in a planned renewal.
+    kNotReturning,
   };
   Kind kind = Kind::kCannotAsk;
   std::uint32_t record = 0;

@@ -29,6 +29,7 @@ bool read_server(JsonReader& r, LastServer& out, bool& good) {
     if (key == "worker_id") return r.number(word.role.warm_up.worker_id);
     if (key == "start_id") return r.text(start);
     if (key == "worker") return r.text(worker);
+    if (key == "moved") return r.boolean(word.has_moved);
     if (key == "further") return r.boolean(word.further);
     return r.skip();
   });
@@ -120,6 +121,7 @@ std::string to_json(const LastPool& pool) {
     }
     if (server.gossip_port != 0) w.number("gossip_port", server.gossip_port);
     if (server.word.worker == announce::WorkerKind::kChild) w.text("worker", "child");
+    if (server.word.has_moved) w.boolean("moved", true);
     if (server.word.further) w.boolean("further", true);
     w.end_object();
   }

@@ -40,6 +40,11 @@ std::uint64_t server_hash(std::string_view backend, std::string_view name) {
   return std::max<std::uint64_t>(1, hash64(as_bytes(name), hash64(as_bytes(backend))));
 }
 
+std::string_view server_stem(std::string_view name) {
+  if (haproxy::is_backup_name(name)) name.remove_suffix(haproxy::kBackupSuffix.size());
+  return name.substr(0, name.find('_', name.rfind('-')));
+}
+
 LastServer to_last_server(const TaskRecord& record) {
   LastServer out{record.node, record.membership.address(), *record.announcement};
   out.word.generation.seq = 0;
@@ -66,8 +71,18 @@ std::uint32_t Registry::find(std::string_view node) const {
 }
 
 std::uint32_t Registry::find_server(std::string_view pool, std::string_view server) const {
-  return by_server_.find(server_hash(pool, server), [&](std::uint32_t i) {
+  return by_server_.find(server_hash(pool, server_stem(server)), [&](std::uint32_t i) {
     return records_[i].server == server && records_[i].announcement->pool == pool;
+  });
+}
+
+std::uint32_t Registry::find_moved(std::string_view pool, std::string_view server) const {
+  return by_server_.find(server_hash(pool, server_stem(server)), [&](std::uint32_t i) {
+    const announce::Announcement& word = *records_[i].announcement;
+    // A record from the state file has no seq, and HAProxy's server may be newer than that file.
+    return word.generation.seq != 0 && records_[i].server != server && word.pool == pool &&
+           word.role.is_backup == haproxy::is_backup_name(server) &&
+           server_stem(records_[i].server.view()) == server_stem(server);
   });
 }
 
@@ -77,12 +92,13 @@ bool Registry::is_announced_twice(const TaskRecord& record) const {
 }
 
 haproxy::ServerName Registry::server_name(std::string_view node, std::uint64_t start_id, std::uint16_t port,
-                                          bool is_backup) const {
+                                          bool is_backup, bool has_moved) const {
   const FixedString<20> start = start_id == 0 ? in_base(port, 10) : in_base(start_id, 36);
   const std::size_t room = kServerNameMax - server_prefix().size() - 1 - start.size();
   const auto name = haproxy::is_name(node, room) ? joined(node) : joined(in_base(hash64(as_bytes(node)), 16, 16));
   const std::string_view suffix = is_backup ? haproxy::kBackupSuffix : "";
-  return *haproxy::ServerName::parse(joined(server_prefix(), name, "-", start, suffix));
+  const auto moved = has_moved ? joined<FixedString<20>>("_", in_base(port, 10)) : FixedString<20>();
+  return *haproxy::ServerName::parse(joined(server_prefix(), name, "-", start, moved, suffix));
 }
 
 std::uint32_t Registry::find_or_add(std::string_view node) {
@@ -150,6 +166,7 @@ void Registry::set_member(Instant now, std::uint32_t index, const IpAddress& add
   }
   mark_changed(index);
   if (record.is_present()) {
+    record.moved_to = kNone;
     if (was_gone && record.announcement->generation.start_id == 0)
       record.announcement.set_departed(false);  // A Go peer's new life.
   } else {
@@ -258,6 +275,14 @@ void Registry::set_wish(std::string_view node, announce::Wish wish) {
   });
 }
 
+void Registry::on_key_moved(std::uint32_t from, std::string_view to) {
+  const std::uint32_t index = find(to);
+  if (index == kNone) return;
+  records_[from].moved_to = index;
+  records_[index].moved_from = from;
+  mark_changed(index);
+}
+
 std::uint32_t Registry::remember(Instant now, const LastServer& server) {
   std::uint32_t index = find(server.node.view());
   if (index != kNone && records_[index].membership.status() != MemberStatus::kRemembered)
@@ -314,10 +339,16 @@ void Registry::take(Instant now, std::uint32_t index, const announce::Departure&
     const auto state = announce::TaskState::kDeparting;
     const announce::BackendRole role{.is_backup = word.is_backup};
     take_word(now, index,
-              {.port = word.port, .pool = word.pool, .state = state, .generation = word.generation, .role = role});
+              {.port = word.port,
+               .pool = word.pool,
+               .state = state,
+               .generation = word.generation,
+               .role = role,
+               .has_moved = word.has_moved});
   } else {
     record.announcement.set_departing(word.generation.seq);
   }
+  record.is_returning = word.returns && word.holds_requests;
   mark_changed(index);
   if (record.announcement.has_departed()) return;
   record.crashes.has_died = !word.returns && word.timeout_seconds == 0 && word.generation.start_id != 0;
@@ -417,13 +448,19 @@ void Registry::take_word(Instant now, std::uint32_t index, const announce::Annou
     record.cut_since = kNever;  // That was the other one's.
     record.silence.end();
     record.crashes.has_died = false;
-    record.order = order_of(index, word.generation.start_id);
+  }
+  // A task that moves to a port is a newcomer there, and outranks whoever has announced that port before.
+  if (!same_start || old_place.port != word.port) {
+    record.order = order_of(index, word);
     record.reachability = Reachability{};
   }
+  record.is_returning = false;
+  record.has_changed_port = word.has_moved || (same_start && record.has_changed_port);
   const bool had_word = record.announcement.exists();
   if (had_word && !(record.announcement->pool == word.pool)) record.server_changed = true;
   if (!record.announcement.is_of_start(word.generation.start_id)) record.confirmation.revoke();
-  const haproxy::ServerName server = server_name(record.node, word.generation.start_id, word.port, word.role.is_backup);
+  const haproxy::ServerName server =
+      server_name(record.node, word.generation.start_id, word.port, word.role.is_backup, word.has_moved);
   const announce::Announcement said = starts_.filled_in(word);
   const bool keeps_name =
       record.server == server && !record.name_taken && had_word && record.announcement->pool == said.pool;
@@ -435,13 +472,14 @@ void Registry::take_word(Instant now, std::uint32_t index, const announce::Annou
   if (!same_start && !record.is_further()) end_other_starts(now, index);
 }
 
-/// The backends of one start have one order, so that none of them takes a place from another.
-std::uint64_t Registry::order_of(std::uint32_t index, std::uint64_t start_id) {
+/// The backends of one start at one port have one order, so that none of them takes a place from another.
+std::uint64_t Registry::order_of(std::uint32_t index, const announce::Announcement& word) {
+  const std::uint64_t start_id = word.generation.start_id;
   std::uint64_t order = 0;
   each_of_node(first_of(index), [&](std::uint32_t i) {
     const TaskRecord& other = records_[i];
     const bool is_same = i != index && start_id != 0 && other.announcement.is_of_start(start_id);
-    if (is_same) order = other.order;
+    if (is_same && other.announcement->port == word.port) order = other.order;
   });
   return order != 0 ? order : ++announced_;
 }
@@ -459,7 +497,7 @@ void Registry::take_server_name(std::uint32_t index, const haproxy::ServerName& 
   TaskRecord& record = records_[index];
   record.server_changed = true;
   record.name_taken = find_server(record.announcement->pool, server.view()) != kNone;
-  by_server_.set(index, record.name_taken ? 0 : server_hash(record.announcement->pool, server.view()));
+  by_server_.set(index, record.name_taken ? 0 : server_hash(record.announcement->pool, server_stem(server.view())));
   record.server = server;
 }
 

@@ -48,6 +48,10 @@ struct RegistryOptions {
 /// For HashChains: never 0.
 [[nodiscard]] std::uint64_t server_hash(std::string_view backend, std::string_view name);
 
+/// Returns the part of a server's name that stays the same when its task changes its port: "shoal-web-k3x" of
+/// "shoal-web-k3x_8081".
+[[nodiscard]] std::string_view server_stem(std::string_view name);
+
 /// As it goes into the last pool's file.
 [[nodiscard]] LastServer to_last_server(const TaskRecord& record);
 
@@ -82,6 +86,8 @@ class Registry {
   }
   /// An operator's wish for the node's servers. An unknown node has none.
   void set_wish(std::string_view node, announce::Wish wish);
+  /// The key of the record `from` has moved to another port, where the node `to` stands for it.
+  void on_key_moved(std::uint32_t from, std::string_view to);
   /// A server of the last pool: as if its node were there and had announced it, until gossip says otherwise.
   std::uint32_t remember(Instant now, const LastServer& server);
   /// A word whose origin is beyond doubt. A nonce shows that it was said just now.
@@ -158,6 +164,8 @@ class Registry {
   [[nodiscard]] std::uint32_t find(std::string_view node) const;
   /// The record whose server has this name in this pool.
   [[nodiscard]] std::uint32_t find_server(std::string_view pool, std::string_view server) const;
+  /// Returns the record whose present start had a server of this name at another port, or kNone.
+  [[nodiscard]] std::uint32_t find_moved(std::string_view pool, std::string_view server) const;
   /// The record's server cannot have its name because the same task has announced this backend already.
   [[nodiscard]] bool is_announced_twice(const TaskRecord& record) const;
   [[nodiscard]] std::size_t size() const { return records_.size(); }  // Unused records included: look at `used`.
@@ -170,8 +178,9 @@ class Registry {
 
   [[nodiscard]] std::string_view server_prefix() const { return options_.server_prefix; }
   /// The name that this start of the node has in each of its backends; `port` names the start of a Go peer.
+  /// A task that has moved to another port has "_PORT" in the name.
   [[nodiscard]] haproxy::ServerName server_name(std::string_view node, std::uint64_t start_id, std::uint16_t port,
-                                                bool is_backup = false) const;
+                                                bool is_backup = false, bool has_moved = false) const;
 
  private:
   /// Of the same node.
@@ -184,7 +193,7 @@ class Registry {
   void end_start(Instant now, std::uint32_t index);
   void end_other_starts(Instant now, std::uint32_t first);
   [[nodiscard]] bool is_confirmed(std::uint32_t index, std::uint64_t start_id) const;
-  [[nodiscard]] std::uint64_t order_of(std::uint32_t index, std::uint64_t start_id);
+  [[nodiscard]] std::uint64_t order_of(std::uint32_t index, const announce::Announcement& word);
   void accept(Instant now, std::uint32_t index, const announce::Announcement& word);
   void take_word(Instant now, std::uint32_t index, const announce::Announcement& word);
   void take_server_name(std::uint32_t index, const haproxy::ServerName& server);
@@ -199,7 +208,7 @@ class Registry {
   IndexSet changed_;
   announce::NodeName refused_;  // Not told yet; empty = none.
   NameIndex by_node_;           // First records.
-  HashChains by_server_;        // By pool and name.
+  HashChains by_server_;        // By pool and the stem of the name.
   StartHistory starts_;
   std::uint64_t announced_ = 0;
   std::uint64_t changes_ = 0;

@@ -213,13 +213,19 @@ struct TaskRecord {
 
   // For its Claim (endpoints.h).
   std::uint64_t owner = 0;  // Of a key with a lease: see KeyValue.
-  std::uint64_t order = 0;  // Of the starts' first announcements: later ones have higher numbers.
+  std::uint64_t order = 0;  // Of the first announcements of endpoints: later ones have higher numbers.
   bool servable = true;     // One that cannot be served takes nobody's endpoint.
 
   bool is_refused = false;   // By haproxy.backend.NAME.members, and counted.
   bool is_unrouted = false;  // Its routes are refused (RouteJudge).
 
   bool has_failing_flag = false;  // The task of this key says that its worker is unhealthy or restarting.
+  bool is_returning = false;      // Its task has withdrawn it for a planned renewal, and asks that requests wait.
+
+  bool has_changed_port = false;  // This start has had another port, and may be back at its first one.
+  // A key that changes its port gets a new record. These two link the records, and count only while they agree.
+  std::uint32_t moved_to = NameIndex::kNone;
+  std::uint32_t moved_from = NameIndex::kNone;
 
   [[nodiscard]] bool is_further() const { return first != NameIndex::kNone; }
   [[nodiscard]] bool is_present() const { return membership.is_present(); }

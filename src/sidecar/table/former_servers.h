@@ -1,0 +1,35 @@
+// The servers that a task leaves behind when it changes its port, as it does to renew a worker that binds its own.
+//
+//   shoal-web-k3x         10.0.0.7:41000   the former server: it serves until the next one does, then drains
+//   shoal-web-k3x_41873   10.0.0.7:41873   the task's server
+//
+// Changing the address of one server would not do. After `set server addr`, HAProxy 2.6 keeps sending requests over the
+// connections that were busy at that moment, and no counter tells the requests of the two ports apart.
+#pragma once
+
+#include <cstdint>
+
+#include "announce/messages.h"
+#include "sidecar/table/server_task.h"
+
+namespace shoal::sidecar {
+
+/// Returns the record of the task that has moved from this server to another port, or null.
+[[nodiscard]] const TaskRecord* moved_task_of(const Server& server, const Registry& registry);
+
+/// Calls `visit(row)` for each former server of the task.
+template <typename Visit>
+void each_former_server(const TaskRecord& task, const ServerTable& table, const Registry& registry, Visit&& visit) {
+  const TaskRecord& named = task.moved_from != Registry::kNone ? registry[task.moved_from] : task;
+  table.each_with_stem(task.announcement->pool, named.server.view(), [&](std::uint32_t row) {
+    if (table[row].name != task.server && moved_task_of(table[row], registry) == &task) visit(row);
+  });
+}
+
+/// Returns true if another task has announced the endpoint that `task` has left.
+[[nodiscard]] bool has_new_occupant(const Endpoint& former, const TaskRecord& task, const Registry& registry);
+
+/// Returns how far a former server is on its way out, as HAProxy last showed it.
+[[nodiscard]] announce::MoveStage move_stage_of(const Server& former);
+
+}  // namespace shoal::sidecar
