@@ -30,6 +30,21 @@ std::map<std::string_view, std::uint32_t> count_routed_tasks(const sidecar::Core
   return out;
 }
 
+/// Returns kActive or kHeld for each backend in which a server of shoal's gets requests. While the sidecar cannot read
+/// HAProxy's table, as during a reload, a server counts as it was last seen.
+std::map<std::string_view, admin::RouteState> backends_in_rotation(const sidecar::Core& core) {
+  std::map<std::string_view, admin::RouteState> out;
+  core.each_server([&](const sidecar::ServerView& server) {
+    const sidecar::Visibility visibility = core.instance(server.proxy).status().visibility();
+    if (visibility == sidecar::Visibility::kGone) return;
+    if (!(visibility == sidecar::Visibility::kRead ? server.row->gets_requests() : server.row->was_in_rotation()))
+      return;
+    admin::RouteState& state = out.try_emplace(server.pool, admin::RouteState::kHeld).first->second;
+    if (!server.held) state = admin::RouteState::kActive;
+  });
+  return out;
+}
+
 }  // namespace
 
 bool are_published(const route::Routes& published, const route::Router::Grant& verdict, std::string_view backend) {
@@ -80,12 +95,19 @@ admin::RouteList RouteReport::list(const route::Routes& fixed,
   const route::Routes wanted = router.in_force();
   route::Routes all = wanted;
   all.insert(published.begin(), published.end());
+  const auto in_rotation = backends_in_rotation(core);
   admin::RouteList out;
   for (const auto& [route, target] : all) {
     const auto there = published.find(route);
     const std::uint32_t tasks = admitted[target.backend];
-    auto state =
-        tasks > 0 || own_backends.contains(target.backend) ? admin::RouteState::kActive : admin::RouteState::kEmpty;
+    const auto served = in_rotation.find(target.backend);
+    auto state = served == in_rotation.end() ? admin::RouteState::kUnavailable : served->second;
+    if (tasks == 0) state = admin::RouteState::kEmpty;
+    // The user's own backend can do without tasks. If it has some, only a static server can stand in for them.
+    if (own_backends.contains(target.backend) &&
+        (tasks == 0 || core.instance(0).reader().foreign_servers(target.backend) > 0)) {
+      state = admin::RouteState::kActive;
+    }
     if (there == published.end() || there->second != target || !has_backend(core, target.backend)) {
       state = admin::RouteState::kAdding;
     }

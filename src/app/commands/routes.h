@@ -17,10 +17,23 @@ namespace shoal::app::routes_command {
 inline constexpr std::string_view kHelp =
     "Usage: shoal routes [URL] [-o json]\n"
     "       shoal routes --remove ROUTE\n\n"
-    "Lists the routes of the proxy on this host, with their backends, tasks and certificates. With a URL, shows the\n"
-    "route that it takes, and exits 1 if there is none. With --join, it asks all proxies of the cluster.\n\n"
-    "  --remove                              Remove a route that no task claims any more, from all proxies. Its\n"
-    "                                        requests then go to the next shorter route.\n\n";
+    "Lists the routes of the proxy on this host, with their backends, tasks and certificates. With a URL,\n"
+    "shows the route that it takes, and exits 1 if there is none. With --join, it asks all proxies.\n\n"
+    "Examples:\n"
+    "  shoal routes\n"
+    "  shoal routes app.example.com/api/users\n"
+    "  shoal routes --remove old.example.com\n\n"
+    "Flags:\n"
+    "  --remove                  Remove a route that no task claims any more, from all proxies. Its\n"
+    "                            requests then go to the next shorter route.\n\n";
+
+inline constexpr std::string_view kDetails =
+    "States of a route:\n"
+    "  active                    A healthy task, or a backend of your own, gets its requests.\n"
+    "  held                      Only failing tasks get its requests.\n"
+    "  unavailable               It has tasks, but none is in rotation. `shoal explain URL` says why.\n"
+    "  empty                     It has no task.\n"
+    "  adding, removing          HAProxy does not have the change yet.\n\n";
 
 using Options = cli::RoutesOptions;
 
@@ -48,6 +61,7 @@ inline constexpr cli::Command kCommand{
     .reach = cli::Reach::kSidecars,
     .overview = "  shoal routes [URL]                    Show a proxy's routes, or where a URL goes.\n",
     .help = kHelp,
+    .details = kDetails,
     .completion = {.summary = "show the routes, or where a URL goes"},
     .usage = "shoal routes [URL | --remove ROUTE]",
     .flags = kFlags,
