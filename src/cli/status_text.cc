@@ -31,7 +31,8 @@ std::string verdict(const admin::Health& health, bool has_colours, bool is_inten
 }
 
 void add_common(const admin::Status& s, Rows& rows, bool has_colours) {
-  rows.push_back({"node", plain_text(s.name) + ", " + plain_text(s.role) + ", shoal " + plain_text(s.version)});
+  const std::string role = s.sidecar && s.sidecar->is_proxy ? "proxy" : plain_text(s.role);
+  rows.push_back({"node", plain_text(s.name) + ", " + role + ", shoal " + plain_text(s.version)});
   rows.push_back({"process", std::to_string(s.pid) + ", up " + age_text(s.uptime_ms)});
   rows.push_back({"healthy", verdict(s.health, has_colours)});
   rows.push_back({"ready", verdict(s.ready, has_colours, s.health.healthy && s.task && s.task->by_hand)});
@@ -77,6 +78,17 @@ std::string services_text(const admin::TaskStatus& t) {
   return "\n" + columns(rows) + keys;
 }
 
+/// A sidecar that has accepted the task gives a reason only if it sends it no requests, such as "on standby".
+std::string rotation_label(const admin::TaskStatus& t) {
+  std::string reason;
+  for (const admin::SidecarRow& sidecar : t.sidecars) {
+    if (sidecar.state != "accepted") continue;
+    reason = plain_text(sidecar.reason);
+    if (reason.empty()) break;
+  }
+  return reason.empty() ? "in rotation" : reason;
+}
+
 void add_task(const admin::TaskStatus& t, Rows& rows) {
   std::string state = plain_text(t.state.text());
   if (!t.drain.empty()) state += ", drain " + plain_text(t.drain);
@@ -90,7 +102,7 @@ void add_task(const admin::TaskStatus& t, Rows& rows) {
   if (t.restarts > 0) rows.push_back({"restarts", number(t.restarts)});
   const std::string proxies = number(t.proxies_in_rotation) + (t.proxies_in_rotation == 1 ? " HAProxy" : " HAProxies");
   if (has_services(t)) {
-    rows.push_back({"in rotation", proxies + ", in all its backends"});
+    rows.push_back({rotation_label(t), proxies + ", in all its backends"});
     return;
   }
   rows.push_back({"service", plain_text(t.listen) + ", advertised port " + number(t.port) + ", backend " +
@@ -102,11 +114,11 @@ void add_task(const admin::TaskStatus& t, Rows& rows) {
     rows.push_back({"etcd", etcd_key_text(*t.etcd)});
     if (t.sidecars.empty()) return;  // Who reads etcd tells nobody.
   }
-  rows.push_back({"in rotation", proxies});
+  rows.push_back({rotation_label(t), proxies});
 }
 
 std::string sidecars_text(const admin::TaskStatus& t) {
-  if (t.sidecars.empty()) return t.etcd ? "" : "\nno sidecar is known\n";
+  if (t.sidecars.empty()) return t.etcd ? "" : "\nno proxy or sidecar is known\n";
   Rows rows = {{"SIDECAR", "MEMBER", "ANSWER", "HAPROXIES", "ANSWERED", "SERVER OR REASON"}};
   if (has_services(t)) rows[0].insert(rows[0].begin() + 1, "BACKEND");
   const std::size_t shown = std::min(t.sidecars.size(), kRowsShown);
