@@ -111,6 +111,8 @@ Bytes encode(const SharesRequest& message, MutableBytes memory) {
   raw.waits = message.waits;
   raw.report = message.report;
   raw.offset = message.offset;
+  raw.rollout_step = message.rollout_step;
+  raw.rollout_steps = message.rollout_steps;
   return write_message(memory, shoal_v1_SharesRequest_fields, &raw);
 }
 
@@ -123,6 +125,8 @@ std::optional<SharesRequest> decode_shares_request(Bytes payload) {
   out.waits = raw.waits;
   out.report = raw.report;
   out.offset = raw.offset;
+  out.rollout_step = raw.rollout_step;
+  out.rollout_steps = raw.rollout_steps;
   return out;
 }
 

@@ -24,6 +24,8 @@ struct SharesRequest {
   bool waits = false;                        // A moment, for HAProxy to get the rule's weights.
   std::uint64_t report = 0;                  // The asker's number for it: all parts are of the same report.
   std::uint32_t offset = 0;
+  std::uint32_t rollout_step = 0;  // This counts from 1 if the asker is a rollout.
+  std::uint32_t rollout_steps = 0;
 };
 
 struct SharesPart {

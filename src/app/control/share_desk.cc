@@ -63,8 +63,11 @@ ShareDesk::ShareDesk(reactor::Loop& loop, const config::Config& config, Log& log
       exchanges_(loop, gossip, queries_, rules_, is_sidecar(),
                  [this](const share::VersionedRule& rule, std::string_view from) { merge(rule, from); }),
       teller_(loop, gossip, [this](std::string_view backend) { return own_report(backend); }) {
-  api.handle("/v1/shares",
-             [this](const admin::ApiRequest&, admin::ApiReply reply) { reply.json(to_json(own_shares({}))); });
+  api.handle("/v1/shares", [this](const admin::ApiRequest&, admin::ApiReply reply) {
+    admin::SidecarShares own = own_shares({});
+    for (admin::BackendShares& each : own.backends) each.rollout = rollouts_.find(loop_.now(), each.backend);
+    reply.json(to_json(own));
+  });
   api.handle("/v1/share", [this](const admin::ApiRequest& request, admin::ApiReply reply) {
     on_request(request.body_as<admin::ShareRequest>(), reply);
   });
@@ -145,9 +148,15 @@ bool ShareDesk::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
   } else if (is_own && is_sidecar()) {
     const auto request = announce::decode_shares_request(query.payload.view());
     if (request && request->rule) merge(*request->rule, query.source.view());
+    if (request) rollouts_.add(loop_.now(), request->backend.view(), {request->rollout_step, request->rollout_steps});
     if (request) teller_.on_request(ref, *request);
   }
   return is_own;
+}
+
+void ShareDesk::on_rollout(std::string_view json) {
+  admin::ShareRequest request;
+  if (from_json(json, request) && request.rollout) rollouts_.add(loop_.now(), request.backend, *request.rollout);
 }
 
 bool ShareDesk::on_response(std::uint64_t token, std::string_view from, Bytes payload) {
@@ -197,6 +206,7 @@ void ShareDesk::on_request(const admin::ShareRequest& asked, admin::ApiReply rep
   }
   command->reply = reply;
   command->backend = asked.backend;
+  command->rollout = asked.rollout;
   begin(*command, asked.rule ? &rule : nullptr);
 }
 
@@ -223,6 +233,15 @@ void ShareDesk::begin(Command& command, const share::VersionedRule* rule) {
       command.error = std::move(result.error);
       end_step(command);
     });
+  }
+  if (const std::optional<admin::RolloutProgress> progress = command.rollout) {
+    rollouts_.add(loop_.now(), command.backend, *progress);
+    request.rollout_step = progress->step;
+    request.rollout_steps = progress->steps;
+    if (store_ != nullptr) {
+      ++command.pending;
+      store_->tell_rollout({command.backend, {}, 0, progress}, [this, &command] { end_step(command); });
+    }
   }
   if (asks_itself) {
     teller_.report(command.backend, command.sets, [this, &command](const admin::ShareAnswer& report) {
@@ -257,6 +276,7 @@ void ShareDesk::end_step(Command& command) {
   if (newest != nullptr && !command.sets) {
     answer.version = newest->version;
     answer.rule = newest->text.view();
+    if (newest->memory) answer.memory = to_text(*newest->memory);
   } else if (newest != nullptr && (newest->version != answer.version || newest->text != answer.rule)) {
     answer.notes.emplace_back("another command has set a newer rule meanwhile");
   }

@@ -13,6 +13,7 @@
 #include "admin/servers.h"
 #include "admin/shares.h"
 #include "app/control/role_view.h"
+#include "app/control/rollout_sightings.h"
 #include "app/control/rule_exchanges.h"
 #include "app/control/share_queries.h"
 #include "app/gossip/gossip_driver.h"
@@ -40,6 +41,8 @@ class RuleStore {
   };
   /// Collects the servers of the sidecars there, except those in `skipped`. Calls `done` likewise.
   virtual void ask_servers(std::vector<std::string> skipped, std::function<void(Lists)> done) = 0;
+  /// Passes a rollout's progress to the sidecars there. Calls `done` once, inside the call or within 3 s.
+  virtual void tell_rollout(const admin::ShareRequest& request, std::function<void()> done) = 0;
 
  protected:
   ~RuleStore() = default;
@@ -71,6 +74,8 @@ class ShareDesk {
   [[nodiscard]] share::DigestText digest_tag() const;
 
   void on_settings_changed();
+  /// Takes the JSON of a request that RuleStore::tell_rollout has sent.
+  void on_rollout(std::string_view json);
   /// `member` is null for a reaped one.
   void on_member(std::string_view name, const serf::Member* member) { exchanges_.on_member(name, member); }
   /// As GossipHandler's; false when somebody else is to handle it. Takes the rules out of an announcement all the same.
@@ -83,6 +88,7 @@ class ShareDesk {
   struct Command {
     std::optional<admin::ApiReply> reply;  // It is empty while no command uses this entry.
     std::string backend;
+    std::optional<admin::RolloutProgress> rollout;
     bool sets = false;
     int pending = 0;
     std::string error;
@@ -113,6 +119,7 @@ class ShareDesk {
   QueryClient queries_;
   RuleExchanges exchanges_;
   SharesTeller teller_;
+  RolloutSightings rollouts_;
   std::array<Command, kCommandsMax> commands_;
 };
 

@@ -72,6 +72,13 @@ void EtcdRuleStore::ask_servers(std::vector<std::string> skipped, std::function<
         });
 }
 
+void EtcdRuleStore::tell_rollout(const admin::ShareRequest& request, std::function<void()> done) {
+  // Only the page needs this, so it leaves most of the room to the questions of other commands.
+  if (rounds_.size() > kCallsMax / 2) return done();
+  begin({std::string(kRolloutQuestion) + to_json(request), std::nullopt},
+        [done = std::move(done)](const etcd::Survey::Result&) { done(); });
+}
+
 void EtcdRuleStore::ask_each(std::string question, std::vector<std::string> skipped,
                              std::function<void(const Answers&)> done) {
   begin({std::move(question), std::nullopt, std::move(skipped)},

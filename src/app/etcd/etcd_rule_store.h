@@ -24,6 +24,8 @@ namespace shoal::app {
 // The questions.
 inline constexpr std::string_view kSharesQuestion = "shares:";   // And the backend. Answer: admin::SidecarShares.
 inline constexpr std::string_view kServersQuestion = "servers";  // Answer: a list of one admin::SidecarServers.
+/// The JSON of an admin::ShareRequest follows. The answer is empty, as for any question that a sidecar does not know.
+inline constexpr std::string_view kRolloutQuestion = "rollout:";
 
 class EtcdRuleStore final : public RuleStore {
  public:
@@ -38,6 +40,7 @@ class EtcdRuleStore final : public RuleStore {
 
   void ask(std::string_view backend, const share::VersionedRule* rule, std::function<void(Result)> done) override;
   void ask_servers(std::vector<std::string> skipped, std::function<void(Lists)> done) override;
+  void tell_rollout(const admin::ShareRequest& request, std::function<void()> done) override;
 
   struct Answers {
     std::string error;  // Why the sidecars could not be asked, with the fix.
