@@ -3,18 +3,30 @@ import os
 import pathlib
 import time
 
-from rig import POOL, check, free_port, test, wait_until
+from rig import POOL, check, etcd, free_port, test, wait_until
 from rig.cli.browser import Browser
+from rig.cli.commands import begin
 from rig.clients import Traffic
 from rig.proxy.authorities import Authority
-from rig.proxy.proxy import Proxy, serving_task
+from rig.proxy.proxy import Proxy, routed_task, serving_task
 from rig.shares.releases import BadCanary
 from rig.workers import EJECT, FailingBackend
 
 PICTURES = os.environ.get("SHOAL_TEST_PICTURES")  # A folder for what the page looks like.
 
-ROWS = """[...document.querySelectorAll('#servers tr')].map(row => [...row.cells].map(cell => cell.textContent))"""
-NO_ROUTES = "document.getElementById('routes-part').hidden"
+ROWS = """[...document.querySelectorAll('.tasks tbody tr:not(.more)')]
+  .map(row => [...row.cells].map(cell => cell.textContent))"""
+NO_ROUTES = "!document.querySelector('.routes')"
+# This finds the words that are drawn on more than one line.
+BROKEN_WORDS = """(() => {
+  const out = [], range = new Range(), texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
+  while (texts.nextNode()) for (const word of texts.currentNode.data.matchAll(/[!-~]+/g)) {
+    range.setStart(texts.currentNode, word.index);
+    range.setEnd(texts.currentNode, word.index + word[0].length);
+    if (new Set([...range.getClientRects()].map((box) => box.top)).size > 1) out.push(word[0]);
+  }
+  return out;
+})()"""
 CONTRASTS = """(() => {
   const number = (text) => text.match(/[0-9.]+/g).slice(0, 3).map((part) => {
     const c = part / 255;
@@ -64,12 +76,28 @@ def check_readable(browser, picture, table, rows):
         check(browser.look(CONTRASTS) == {}, f"{name}: text that is hard to read")
         check(browser.look("document.documentElement.scrollWidth <= innerWidth"), f"{name}: it scrolls sideways")
         check(heard(browser).get(table) == rows, f"{name}: a screen reader hears {heard(browser)}")
+        check(width < 1280 or not browser.look(BROKEN_WORDS), f"{name}: it breaks {browser.look(BROKEN_WORDS)}")
         if PICTURES:
             browser.picture(os.path.join(PICTURES, name + ".png"))
 
 
 def states(browser):
-    return {row[0]: row[4] for row in browser.look(ROWS)}
+    return {row[0]: row[1] for row in browser.look(ROWS)}
+
+
+def services(browser):
+    """Maps each service's name to all of its text, in the page's order."""
+    return dict(browser.look("""[...document.querySelectorAll('.service')]
+        .map(card => [card.querySelector('h3').textContent, card.textContent])"""))
+
+
+def wait_shown(browser, service, *words):
+    wait_until(lambda: all(word in services(browser).get(service, "") for word in words), 30,
+               f"{service} to show {words}", every=0.3)
+
+
+def set_filter(browser, text):
+    browser.look(f"filter.value = '{text}'; filter.dispatchEvent(new Event('input'))")
 
 
 @test(seconds=120)
@@ -79,13 +107,14 @@ def test_the_page_shows_each_servers_errors_with_a_plot(scene):
     cluster.set(100, "t2")
     with cluster.traffic():
         browser = browser_at(scene, port)
-        labels = "[...document.querySelectorAll('#servers svg')].map(plot => plot.getAttribute('aria-label'))"
+        labels = "[...document.querySelectorAll('.tasks svg')].map(plot => plot.getAttribute('aria-label'))"
         wait_until(lambda: len(browser.look(labels)) == 4 and browser.look(ROWS)[0][0] == "t2", 40, "four plots",
                    every=0.5)
         rows, plots = browser.look(ROWS), browser.look(labels)
+        wait_shown(browser, POOL, "fails requests", "serving with faults", "% errors")
         if PICTURES:
             browser.picture(os.path.join(PICTURES, "page-traffic.png"))
-    check([row[7] for row in rows] == ["100 %", "0 %", "0 %", "0 %"] and "fails requests" in rows[0][-1], f"{rows}")
+    check([row[6] for row in rows] == ["100 %", "0 %", "0 %", "0 %"], f"{rows}")
     check([plot.endswith(" 0 failed") for plot in plots] == [False, True, True, True], f"{plots}")
     sums = "document.getElementById('sums').textContent"
     check("Ejected0" in browser.look(sums), f"the sums: {browser.look(sums)}")
@@ -102,11 +131,12 @@ def test_the_page_shows_each_sides_share_and_errors(scene):
     odd = "<img/src=x>"
     release = BadCanary(scene, f"version={odd} 0%", version=odd)
     browser = browser_at(scene, release.port)
-    sides = ROWS.replace("#servers", "#shares tbody")
+    sides = ROWS.replace(".tasks", ".shares")
     wait_until(lambda: browser.look(sides) == [[f"version={odd}", "0 %", "0 %", "", "0", "", "1 of 1"],
                                                ["all others", "100 %", "100 %", "", "0", "", "1 of 1"]], 30, "standby")
-    wait_until(lambda: states(browser) == {"oldversion=v1": "serving", f"newversion={odd}": "standby"}, 15, "the tags")
-    check(browser.look("document.querySelectorAll('#servers td.good').length") == 2, "standby does not look healthy")
+    wait_until(lambda: states(browser) == {"old": "serving", "new": "standby"}, 15, "the tasks")
+    wait_shown(browser, POOL, "version=v1 (1 of 1 serving)", f"version={odd} (0 of 1 serving)")
+    check(browser.look("document.querySelectorAll('.tasks td.good').length") == 2, "standby does not look healthy")
 
     release.set_rules(f"{POOL} version={odd} 25% version=v3 5%")
     wait_until(lambda: len(browser.look(sides)) == 3, 15, "the new rule")
@@ -115,12 +145,14 @@ def test_the_page_shows_each_sides_share_and_errors(scene):
         new, absent, others = browser.look(sides)
     check((new[1], new[5], others[5], absent[6]) == ("25 %", "100 %", "0 %", "0 of 0"), f"{new} {absent} {others}")
     check(15 < float(new[3].rstrip(" %")) < 40, f"measured: {new}")
-    text = browser.look("document.getElementById('shares').textContent")
-    check(f"{POOL}: version={odd} 25% version=v3 5%" in text and "no task with version=v3 is healthy" in text, text)
+    text = services(browser)[POOL]
+    check(f"settings: version={odd} 25% version=v3 5%" in text and "no task with version=v3 is healthy" in text, text)
     check_readable(browser, "page-shares", f"Shares of {POOL}", 3)
     check(browser.look("document.images.length") == 0, "a tag became markup")
     release.set_rules()
-    wait_until(lambda: browser.look("document.getElementById('shares-part').hidden"), 15, "no rule, no table")
+    wait_until(lambda: browser.look("!document.querySelector('.shares')"), 15, "no rule, no table")
+    browser.open(f"http://127.0.0.1:{release.task_port}/")
+    wait_shown(browser, POOL, "This task offers it at 127.0.0.1:", "2 of 2 serving")
     check(browser.errors() == [], f"errors: {browser.errors()}")
 
 
@@ -137,19 +169,72 @@ def test_the_page_shows_a_proxys_routes_with_those_in_trouble_first(scene):
     proxy.change({"proxy": {"routes": ["www.example.com legacy"]}})
     expiry_ms = wait_until(lambda: proxy.routes()["app.example.com"].get("certificate_expires_ms"), 15, "a certificate")
     until = time.strftime("until %F %R UTC", time.gmtime(expiry_ms / 1000))
-    routes = ROWS.replace("#servers", "#routes")
-    wanted = [["www.example.comfrom the settings", "legacy", "0", "empty", "none"],
-              ["app.example.com", "app.example.com", "1", "active", until],
-              ["app.example.com/apiprefix stripped", "app.example.com:api", "1", "active", until]]
+    routes = ROWS.replace(".tasks", ".routes")
+    wanted = [["www.example.com from the settings", "empty", "none"],
+              ["app.example.com", "active", until],
+              ["app.example.com/api prefix stripped", "active", until]]
     wait_until(lambda: browser.look(routes) == wanted, 30, "a row for each route", every=0.2)
-    check_readable(browser, "page-routes", "Routes", 3)
+    check_readable(browser, "page-routes", "Routes of app.example.com", 1)
 
     browser.look(f"Date.now = () => {expiry_ms}; 0")
-    wait_until(lambda: browser.look(routes)[0][4] == until.replace("until", "expired"), 15, "the expiry", every=0.2)
+    wait_until(lambda: browser.look(routes)[0][2] == until.replace("until", "expired"), 15, "the expiry", every=0.2)
     proxy.change({"proxy": {"routes": [f"h{number}.example.com legacy" for number in range(150)]}})
-    caption = "document.getElementById('routes-shown').textContent"
-    wait_until(lambda: "first 100 of 152" in browser.look(caption), 30, "a long table to be cut", every=0.2)
-    check(len(browser.look(routes)) == 100 and browser.errors() == [], f"errors: {browser.errors()}")
+    wait_shown(browser, "legacy", "first 100 of 150")
+    check(len(browser.look(routes)) == 102, "a long table is not cut")
+
+    proxy.change({"proxy": {"routes": [f"h{number}.example.com service-{number}" for number in range(100)]}})
+    wait_until(lambda: len(services(browser)) == 102 and "legacy" not in services(browser), 30, "all", every=0.3)
+    check("h99.example.com" not in services(browser)["service-99"], "all of a hundred services are open")
+    browser.look("window.last = [...document.querySelectorAll('summary')].at(-1); last.focus(); last.click()")
+    proxy.command("maint", "web", "--yes")
+    wait_shown(browser, "app.example.com", "unavailable", "0 of 1 serving", "shoal ready web")
+    check("h99.example.com" in services(browser)["service-99"] and browser.look("document.activeElement === last"),
+          "an update has closed a service, or taken its focus")
+    check_readable(browser, "page-many", "Routes of service-99", 1)
+    set_filter(browser, "h77.")
+    check([row[0] for row in browser.look(routes)] == ["h77.example.com from the settings"], "the filter by route")
+    check(browser.errors() == [], f"errors: {browser.errors()}")
+
+
+def start_rollout(scene, proxy, route, source=None):
+    """Runs the command at a task, so that the proxy has to hear of it from another member."""
+    tasks = [routed_task(scene, [] if source else proxy, f"shop-{version}-ip-10-0-113-27.eu-west-1.compute.internal",
+                         route, backend="shop", more={**(source or {}), "node": {"tags": {"version": version}}})
+             for version in ("v1", "v2")]
+    proxy.wait_serving(*tasks)
+    return begin(tasks[0], "rollout", "shop", "version=v2", "--steps", "25,50,100", "--hold", "10m")
+
+
+@test(seconds=120)
+def test_the_page_shows_a_service_with_its_rollout_until_that_is_killed(scene):
+    proxy, route = Proxy(scene), "checkout-service.staging.eu-west-1.shop.example.com/api/v2/payment-methods"
+    routed_task(scene, proxy, "late", "late.test", worker=["--never-accept"], more={"worker": {"ready": "notify"}})
+    rollout = start_rollout(scene, proxy, route)
+    try:
+        browser = browser_at(scene, proxy.metrics_port)
+        for _ in range(20):
+            proxy.client.who(route)
+        wait_shown(browser, "shop", route, "rollout at step 1 of 3", "version=v2 25%", "shop-v1-", "requests/s", " ms")
+        wait_shown(browser, "late.test", "starting", "not ready yet")
+        check_readable(browser, "page-rollout", "Shares of shop", 2)
+    finally:
+        rollout.kill()
+    wait_shown(browser, "shop", "version=v2 25%", "no rollout reports progress")
+    check("rollout at" not in services(browser)["shop"] and browser.errors() == [], f"errors: {browser.errors()}")
+
+
+@test()
+def test_the_page_hears_of_a_rollout_through_etcd(scene):
+    source = etcd.Cluster(scene).settings(value="json")
+    proxy = Proxy(scene, more=source)
+
+    def progress():
+        return [backend.get("rollout") for backend in proxy.get("/v1/shares")["backends"]]
+    rollout = start_rollout(scene, proxy, "shop.test", source)
+    try:
+        wait_until(lambda: progress() == [{"step": 1, "steps": 3}], 30, "the first step", every=0.2)
+    finally:
+        rollout.kill()
 
 
 @test(seconds=120)
@@ -168,7 +253,7 @@ def test_the_page_shows_each_change_while_it_is_open(scene):
     all_of = {"web-1": "serving", "web-2": "serving", "web-3": "out", "api-1": "serving"}
     wait_until(lambda: states(browser) == all_of, 15, "a row for each task")
     check(browser.look("document.title") == "proxy – shoal", "the title")
-    check("api" in browser.look("document.getElementById('backends').textContent"), "the backends")
+    check([name for name, text in services(browser).items() if "api-1" in text] == ["api"], "the tasks by service")
     check(browser.look(NO_ROUTES), "a sidecar without routes has their table")
     sums = browser.look("document.getElementById('sums').textContent")
     check("In rotation3" in sums and "Disabled by operator1" in sums, f"the sums: {sums}")
@@ -179,7 +264,7 @@ def test_the_page_shows_each_change_while_it_is_open(scene):
         faint = browser.look(CONTRASTS)
         check(faint == {}, f"{name}: text that is hard to read: {faint}")
         check(browser.look("document.documentElement.scrollWidth <= innerWidth"), f"{name}: it scrolls sideways")
-        check(heard(browser).get("Servers") == 4, f"{name}: a screen reader hears {heard(browser)}")
+        check(heard(browser).get(f"Tasks of {POOL}") == 4, f"{name}: a screen reader hears {heard(browser)}")
         if PICTURES:
             browser.picture(os.path.join(PICTURES, name + ".png"))
 
@@ -189,8 +274,7 @@ def test_the_page_shows_each_change_while_it_is_open(scene):
     for letter in "web-1":
         browser.press(letter, letter)
     check(list(states(browser)) == ["web-1"], "the filter")
-    browser.look("document.getElementById('filter').value = ''; document.getElementById('filter').dispatchEvent("
-                 "new Event('input')); 0")
+    set_filter(browser, "")
 
     scene.task(proxy, odd)
     wait_until(lambda: states(browser).get(odd) == "serving", 15, "a name that looks like markup")
@@ -199,6 +283,11 @@ def test_the_page_shows_each_change_while_it_is_open(scene):
     wait_until(lambda: "grüß??" in states(browser), 15, "a name with control characters")
     wait_until(lambda: "grüß??" in browser.look("document.getElementById('events').textContent"), 15, "its events")
     check("\u202e" not in browser.look("document.body.innerText"), "it can reorder the page")
+    scene.task(proxy, "long", more={"node": {"name": "W" * 128}})
+    wait_until(lambda: "W" * 128 in states(browser), 15, "the longest name")
+    for width in (1280, 390):
+        browser.screen(width, 900, "light")
+        check(browser.look(f"document.documentElement.scrollWidth <= {width}"), "a long name widens the page")
     check(web_2.stop() == 0, "web-2")
     wait_until(lambda: states(browser).get("web-2", "gone") == "gone", 15, "web-2 leaves the page")
     haproxy.kill()
