@@ -8,6 +8,7 @@
 #include "base/utc.h"
 #include "cli/control_text.h"
 #include "route/route.h"
+#include "route/url.h"
 
 namespace shoal::cli {
 namespace {
@@ -35,12 +36,15 @@ const admin::RouteRow* find_row(const admin::RouteList& list, std::string_view r
 Outcome show_routes(const RoutesOptions& command, bool json, admin::RouteList list) {
   Outcome out;
   if (!command.subject.empty()) {
+    route::Url url;
+    const bool is_url = route::parse_url(command.subject, url).empty();
     admin::RouteList taken;
-    for (const std::string& route : route::routes_matching(command.subject)) {
+    for (const std::string& route : route::routes_matching(is_url ? url.host + url.path : command.subject)) {
       const admin::RouteRow* const row = taken.routes.empty() ? find_row(list, route) : nullptr;
       if (row != nullptr) taken.routes.push_back(*row);
     }
-    if (taken.routes.empty()) out = failed(kExitFailed, "no route matches; the proxy answers 404");
+    if (taken.routes.empty())
+      out = failed(kExitFailed, "no route matches; the proxy answers 404, and `shoal explain URL` says why");
     list = std::move(taken);
   }
   if (json || out.exit_code == 0) out.out = json ? to_json(list) + "\n" : routes_text(list);

@@ -1,6 +1,6 @@
 # route: which backend gets the requests for a host and path, and how proxies agree on that.
 route_sources = files('mixed_backends.cc', 'option_table.cc', 'options.cc', 'peer_sync.cc', 'route.cc',
-  'route_map.cc', 'route_table.cc', 'router.cc')
+  'route_map.cc', 'route_table.cc', 'router.cc', 'url.cc')
 route_lib = static_library('route', route_sources, implicit_include_directories: false, cpp_args: route_root,
   dependencies: [base_dep])
 route_dep = declare_dependency(link_with: route_lib, compile_args: route_root, dependencies: base_dep)

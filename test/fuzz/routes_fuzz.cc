@@ -11,6 +11,7 @@
 #include "base/words.h"
 #include "input.h"
 #include "route/route_map.h"
+#include "route/url.h"
 #include "target.h"
 
 namespace {
@@ -36,8 +37,16 @@ void take_options(std::string_view line) {
   }
 }
 
+void take_url(std::string_view line) {
+  route::Url url;
+  if (!route::parse_url(line, url).empty()) return;
+  route::Url again;
+  SHOAL_ASSERT(route::parse_url(url.text(), again).empty() && again == url && plain_text(url.text()) == url.text());
+}
+
 void take_line(std::string_view line, route::Router::TaskId id, route::Router& router) {
   take_options(line);
+  take_url(line);
   const route::Options options(line.size() % 2 == 0, line);
   SHOAL_ASSERT(route::routes_matching(line).back() == route::kAnyHost);
   const route::Router::Grant& verdict =

@@ -13,15 +13,6 @@ namespace {
 constexpr Duration kRoutesWait = 5s;
 constexpr const char* kClaimedAgain = "a task has claimed the route again";
 
-/// The error's code is the command's exit code.
-Result<std::string> ask_about_routes(const std::string& socket, admin::ApiPath path, std::string_view body = {}) {
-  Result<cli::ControlReply> reply = ask_control(socket, path, body, 0, kRoutesWait);
-  if (!reply.ok()) return Error{exit_code_without_reply(reply.error()), reply.error().message};
-  if (reply->status == 200) return std::move(reply->body);
-  if (reply->status == 404) return Error{cli::kExitFailed, "the running shoal is too old for routes; ask a newer one"};
-  return Error{cli::kExitFailed, plain_text(admin::error_from_json(reply->body).value_or(cli::kNoShoalAnswers))};
-}
-
 Result<admin::RouteList> list_routes(const std::string& socket) {
   const Result<std::string> body = ask_about_routes(socket, "/v1/routes");
   if (!body.ok()) return body.error();
@@ -77,6 +68,15 @@ cli::Outcome remove_route_in_cluster(const cli::RoutesOptions& command, bool jso
 }
 
 }  // namespace
+
+Result<std::string> ask_about_routes(const std::string& socket, admin::ApiPath path, std::string_view body) {
+  Result<cli::ControlReply> reply = ask_control(socket, path, body, 0, kRoutesWait);
+  if (!reply.ok()) return Error{exit_code_without_reply(reply.error()), reply.error().message};
+  if (reply->status == 200) return std::move(reply->body);
+  if (reply->status == 404)
+    return Error{cli::kExitFailed, "the running shoal is too old for this question about routes; ask a newer one"};
+  return Error{cli::kExitFailed, plain_text(admin::error_from_json(reply->body).value_or(cli::kNoShoalAnswers))};
+}
 
 cli::Outcome run_routes(const cli::RoutesOptions& command, bool json, const config::Loaded& loaded) {
   const ControlChoice choice = choose_control_socket(loaded, true);

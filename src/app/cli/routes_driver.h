@@ -10,6 +10,10 @@
 
 namespace shoal::app {
 
+/// Returns the body of a good answer. An error's code is the command's exit code.
+[[nodiscard]] Result<std::string> ask_about_routes(const std::string& socket, admin::ApiPath path,
+                                                   std::string_view body = {});
+
 [[nodiscard]] cli::Outcome run_routes(const cli::RoutesOptions& command, bool json, const config::Loaded& loaded);
 /// Asks all proxies of the cluster, through the observer that listens on this socket.
 [[nodiscard]] cli::Outcome run_routes_in_cluster(const cli::RoutesOptions& command, bool json,

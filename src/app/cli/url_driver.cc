@@ -1,1 +1,95 @@
-// Asks the proxies about a URL.
+#include "app/cli/url_driver.h"
+
+#include <optional>
+#include <utility>
+
+#include "app/cli/cluster_look.h"
+#include "app/cli/cluster_reports.h"
+#include "app/cli/routes_driver.h"
+#include "base/safe_text.h"
+#include "cli/explanation.h"
+#include "cli/url_text.h"
+#include "route/route.h"
+
+namespace shoal::app {
+namespace {
+
+struct UrlAnswer {
+  cli::Outcome outcome;  // This has the warnings, or says why there is no verdict.
+  std::optional<cli::UrlVerdict> verdict{};
+};
+
+/// A route is shorter than a question may be, so the rest of a long path decides nothing.
+std::string lookup_subject(const route::Url& url) {
+  return (url.host + url.path).substr(0, admin::kQuestionSizeMax - admin::kAskLookup.size());
+}
+
+UrlAnswer ask_one_proxy(const route::Url& url, const std::string& socket, const std::vector<admin::Server>& servers) {
+  const Result<std::string> body =
+      ask_about_routes(socket, "/v1/routes/lookup", to_json(admin::ReportsRequest{lookup_subject(url)}));
+  if (!body.ok()) return {cli::failed(body.error().code, body.error().message)};
+  admin::RouteLookup lookup;
+  if (!admin::from_json(body.value(), lookup)) return {cli::failed(cli::kExitFailed, cli::kNoShoalAnswers)};
+  return {{}, cli::judge_url(url, lookup, servers, members_at(socket))};
+}
+
+/// If the proxies differ, the verdict is the worst one, because some of the requests get it.
+UrlAnswer ask_all_proxies(const route::Url& url, const std::string& socket) {
+  const Result<admin::ClusterReport> report =
+      ask_sidecars(socket, std::string(admin::kAskLookup) + lookup_subject(url));
+  if (auto failure = cli::failure_without_proxy(report)) return {*std::move(failure)};
+  const Result<cli::ClusterLook> look = look_at_cluster_afresh(socket, 6s);
+  if (!look.ok()) return {cli::failed(look.error().code, look.error().message)};
+  UrlAnswer out;
+  std::string first;
+  std::string each;
+  bool differ = false;
+  for (const admin::SidecarReport& proxy : report.value().sidecars) {
+    if (!proxy.lookup) continue;
+    std::vector<admin::Server> servers;
+    for (const admin::SidecarServers& list : look.value().sidecars) {
+      if (list.name == proxy.name) servers = list.servers;
+    }
+    cli::UrlVerdict verdict = cli::judge_url(url, *proxy.lookup, servers, look.value().members);
+    std::string summary(to_text(verdict.result));
+    if (verdict.route) summary += " (backend " + verdict.route->backend + ")";
+    if (first.empty()) first = summary;
+    differ = differ || summary != first;
+    each.append("; ").append(proxy.name).append(": ").append(summary);
+    if (!out.verdict || verdict.result > out.verdict->result) out.verdict = std::move(verdict);
+  }
+  if (!out.verdict) return {cli::failed(cli::kExitFailed, cli::kNoShoalAnswers)};
+  if (differ) out.verdict->notes.push_back("the proxies disagree, and this is the worst answer" + each);
+  cli::name_unasked(report.value(), "warning: this answer is without ", out.outcome);
+  return out;
+}
+
+}  // namespace
+
+cli::Outcome explain_url(const std::string& name, const ControlClient& client, const std::string& socket,
+                         const std::vector<admin::Server>& servers) {
+  cli::Outcome no_task = cli::nothing_to_explain(name, servers);
+  route::Url url;
+  // The message does not repeat the URL, which may hold a password.
+  if (const std::string wrong = route::parse_url(name, url); !wrong.empty()) {
+    return url.scheme.empty() ? no_task : cli::failed(cli::kExitFailed, "the URL " + wrong);
+  }
+  UrlAnswer answer = client.has_observer ? ask_all_proxies(url, socket) : ask_one_proxy(url, socket, servers);
+  cli::Outcome& out = answer.outcome;
+  const bool may_mean_task = url.scheme.empty();
+  bool has_route = false;
+  if (answer.verdict) {
+    const std::optional<admin::RouteRow>& row = answer.verdict->route;
+    has_route = row && !(may_mean_task && row->route == route::kAnyHost);
+    out.out = cli::url_verdict_text(*answer.verdict, client.format);
+    out.exit_code = has_route ? 0 : cli::kExitFailed;
+  }
+  if (has_route || !may_mean_task) return out;
+  const bool looks_like_host = url.host.find_first_of(".[*") != std::string::npos || url.host == "localhost";
+  if (!looks_like_host) return no_task;
+  out.exit_code = no_task.exit_code;
+  out.errors.insert(out.errors.begin(), no_task.errors.front());
+  return out;
+}
+
+}  // namespace shoal::app

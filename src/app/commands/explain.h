@@ -1,4 +1,4 @@
-// `shoal explain` shows why a task's server is in its state, and what has happened to it.
+// `shoal explain` shows why a task's server is in its state, or what a proxy does with a URL.
 #pragma once
 
 #include <string>
@@ -10,6 +10,7 @@
 #include "admin/status.h"
 #include "app/cli/control_exchange.h"
 #include "app/cli/routes_driver.h"
+#include "app/cli/url_driver.h"
 #include "app/command_context.h"
 #include "cli/command.h"
 #include "cli/explanation.h"
@@ -17,9 +18,20 @@
 namespace shoal::app::explain_command {
 
 inline constexpr std::string_view kHelp =
-    "Usage: shoal explain NAME [-o json]\n\n"
-    "Shows the state of a task's server, the reason for it, and its recent events, oldest first. NAME is the\n"
-    "task's node name, its server name in HAProxy, or ADDRESS:PORT. A sidecar has the events of all tasks.\n\n";
+    "Usage: shoal explain NAME|URL [-o json]\n\n"
+    "For a task, shows the state of its server, the reason for it, and its recent events. For a host or\n"
+    "URL, shows the route and the tasks that it reaches, or why it gets 404 or 503, with the fix.\n\n"
+    "Examples:\n"
+    "  shoal explain web-1\n"
+    "  shoal explain app.example.com\n"
+    "  shoal explain https://app.example.com/api/users\n\n";
+
+inline constexpr std::string_view kDetails =
+    "Names and URLs:\n"
+    "  NAME is a task's node name, its server name in HAProxy, or ADDRESS:PORT. A sidecar has the events\n"
+    "  of all tasks. If a task is named like a host, write http:// before the host.\n"
+    "  The command exits 1 if no task has the name and no route matches it. The default route counts\n"
+    "  only for a URL with a scheme. No request is sent.\n\n";
 
 struct Options {
   std::string name;
@@ -54,7 +66,7 @@ inline cli::Outcome ask(const Options& options, const ControlClient& client) {
   cli::Explanation found = cli::explanation_of(options.name, all, told.events);
   found.why.text = own_trouble(choice.socket, options.name);
   if (found.servers.empty() && found.why.text.empty()) found.why = ask_why_no_server(choice.socket, options.name);
-  if (found.is_empty()) return cli::nothing_to_explain(options.name, all);
+  if (found.is_empty()) return explain_url(options.name, client, choice.socket, all);
   return cli::tell_explanation(std::move(found), {routes_at(choice.socket)}, client.format);
 }
 
@@ -62,12 +74,14 @@ inline constexpr cli::Command kCommand{
     .name = "explain",
     .scope = cli::Scope::kCluster,
     .reach = cli::Reach::kSidecars,
-    .overview = "  shoal explain NAME                    Show why a task's server is in its state, and its history.\n",
+    .overview =
+        "  shoal explain NAME|URL                Show why a task is in its state, or why a URL gets 404 or 503.\n",
     .help = kHelp,
-    .completion = {.summary = "show why a server is in its state",
+    .details = kDetails,
+    .completion = {.summary = "show why a server is in its state, or why a URL fails",
                    .operands = cli::Completion::Offer::kMembers,
                    .omitted_flags = "--join"},
-    .usage = "shoal explain NAME",
+    .usage = "shoal explain NAME|URL",
     .operands = {.min = 1, .max = 1, .read = cli::first_operand<&Options::name>},
     .run = asks<ask>,
 };

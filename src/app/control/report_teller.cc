@@ -90,10 +90,16 @@ void ReportTeller::arm_timer() {
 admin::SidecarReport ReportTeller::report_routes(std::string_view question, std::string_view from) {
   const bool removes = question.starts_with(admin::kAskRemoval);
   const bool is_about_one = removes || question.starts_with(admin::kAskRoute);
-  if (!is_about_one && question != admin::kAskRoutes) return {{}, "its version of shoal is too old for this question"};
+  const bool looks_up = question.starts_with(admin::kAskLookup);
+  if (!is_about_one && !looks_up && question != admin::kAskRoutes)
+    return {{}, "its version of shoal is too old for this question"};
   admin::SidecarReport report;
   if (routes_ == nullptr) return report;
   report.keeps_routes = true;
+  if (looks_up) {
+    report.lookup = routes_->look_up(question.substr(admin::kAskLookup.size()));
+    return report;
+  }
   report.routes = routes_->list().routes;
   if (!is_about_one) return report;
   const std::string_view route = question.substr(question.find(':') + 1);

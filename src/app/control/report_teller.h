@@ -1,6 +1,6 @@
-// A sidecar's answers to `shoal routes` and `shoal doctor` from outside the cluster. It makes a report for the first
-// request, and keeps it while the asker fetches the parts, by gossip or through etcd. A repeated request therefore
-// never removes a route twice.
+// A sidecar's answers to `shoal routes`, `explain` and `doctor` from outside the cluster. It makes a report for the
+// first request, and keeps it while the asker fetches the parts, by gossip or through etcd. A repeated request
+// therefore never removes a route twice.
 #pragma once
 
 #include <cstddef>
@@ -28,6 +28,7 @@ namespace shoal::app {
 class RouteOwner {
  public:
   [[nodiscard]] virtual admin::RouteList list() const = 0;
+  [[nodiscard]] virtual admin::RouteLookup look_up(std::string_view host_and_path) const = 0;
   /// Returns why the route cannot be removed, or an empty text.
   [[nodiscard]] virtual std::string remove_route(std::string_view route) = 0;
   /// Returns what `remove_route` would object, and changes nothing.

@@ -87,10 +87,35 @@ std::vector<std::string> HttpsService::orderable_hosts() const {
   return hosts;
 }
 
-std::optional<std::int64_t> HttpsService::expiry_ms(std::string_view host) const {
+const proxy::Certificate* HttpsService::served_for(std::string_view host) const {
   const auto* const published = static_cast<const Snapshot*>(publisher_.published());
-  const proxy::Certificate* const certificate = published == nullptr ? nullptr : published->list->find(host);
+  return published == nullptr ? nullptr : published->list->find(host);
+}
+
+std::optional<std::int64_t> HttpsService::expiry_ms(std::string_view host) const {
+  const proxy::Certificate* const certificate = served_for(host);
   return certificate == nullptr ? std::nullopt : std::optional(certificate->not_after_ms);
+}
+
+void HttpsService::describe_certificate(const std::string& host, admin::RouteLookup& out) const {
+  const std::int64_t now_ms = reactor::wall_clock_ms();
+  const proxy::Certificate* const certificate = served_for(host);
+  out.has_certificate = certificate != nullptr;
+  if (certificate != nullptr && certificate->is_valid_at(now_ms)) return;
+  out.certificate_fault = certificate == nullptr                ? "the proxy has no certificate for this host"
+                          : now_ms < certificate->not_before_ms ? "the host's certificate is not valid yet"
+                                                                : "the host's certificate has expired";
+  out.certificate_fix = "put a valid one into the directory proxy.certificates";
+  if (!orders_) {
+    out.certificate_fix += ", or have it ordered with acme.email; `shoal doctor` reports files that cannot be used";
+  } else if (host.starts_with('*') || !served_hosts_().contains(host)) {
+    out.certificate_fix += "; ACME orders one only for a host under proxy.domains that has its own route and a task";
+  } else {
+    bool has_failed = !orders_->fault().empty();
+    for (const AcmeOrders::Failure& failure : orders_->failures()) has_failed = has_failed || failure.host == host;
+    out.certificate_fix = has_failed ? "run `shoal doctor`, which says why its order has failed"
+                                     : "wait until ACME has issued it; the proxy's log shows the order";
+  }
 }
 
 void HttpsService::add_blockers(admin::Blockers& out) const {

@@ -10,6 +10,7 @@
 
 #include "admin/exposition.h"
 #include "admin/findings.h"
+#include "admin/route_list.h"
 #include "app/proxy/acme_orders.h"
 #include "app/proxy/certificate_store.h"
 #include "app/proxy/challenge_server.h"
@@ -35,6 +36,8 @@ class HttpsService {
 
   /// Of the certificate that HAProxy serves for the host.
   [[nodiscard]] std::optional<std::int64_t> expiry_ms(std::string_view host) const;
+  /// Says whether clients can use HTTPS with the host. Any member may ask, so this names no file and no error of lego.
+  void describe_certificate(const std::string& host, admin::RouteLookup& out) const;
   void add_blockers(admin::Blockers& out) const;
   void find_trouble(std::vector<admin::Finding>& out) const;
   void measure(admin::Exposition& out) const;
@@ -42,6 +45,7 @@ class HttpsService {
  private:
   class Snapshot;
 
+  [[nodiscard]] const proxy::Certificate* served_for(std::string_view host) const;
   [[nodiscard]] std::vector<std::string> orderable_hosts() const;
   /// It was ordered for a host that is no longer served, and is left to expire.
   [[nodiscard]] bool is_retired(const CertificateStore::Source& source, const std::set<std::string>& hosts) const;

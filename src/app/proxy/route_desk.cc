@@ -7,6 +7,7 @@
 #include "app/proxy/proxy_files.h"
 #include "reactor/system.h"
 #include "route/route_map.h"
+#include "status/route_lookup.h"
 
 namespace shoal::app {
 namespace {
@@ -154,6 +155,10 @@ std::size_t RouteDesk::refused_tasks() const { return report().refused_tasks(); 
 
 admin::RouteList RouteDesk::list() const {
   return report().list(config_.proxy.routes, proxy::own_sections(config_.proxy.lines, "backend"));
+}
+
+admin::RouteLookup RouteDesk::look_up(std::string_view host_and_path, const admin::RouteList& all) const {
+  return status::look_up_route(host_and_path, all, report(), declared_, config_.proxy);
 }
 
 void RouteDesk::add_blockers(admin::Blockers& out) const {

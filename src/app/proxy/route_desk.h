@@ -40,6 +40,7 @@ class RouteDesk final : public sidecar::RouteJudge {
   /// HAProxy has had all routes that other proxies knew at the start.
   [[nodiscard]] bool has_caught_up() const { return has_caught_up_; }
   [[nodiscard]] admin::RouteList list() const;
+  [[nodiscard]] admin::RouteLookup look_up(std::string_view host_and_path, const admin::RouteList& all) const;
   [[nodiscard]] std::size_t refused_tasks() const;
   void add_blockers(admin::Blockers& out) const;
   [[nodiscard]] MixedBackendWatch& mixed_backends() { return mixed_; }

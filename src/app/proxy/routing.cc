@@ -5,9 +5,27 @@
 
 #include "announce/route_codec.h"
 #include "app/proxy/proxy_files.h"
+#include "base/words.h"
+#include "haproxy/words.h"
 #include "reactor/system.h"
 
 namespace shoal::app {
+namespace {
+
+/// Returns true if the user's lines may answer a request for this backend, or send it elsewhere.
+bool may_divert_requests(const proxy::Lines& lines, const std::string& backend) {
+  for (const auto& [place, text] : lines) {
+    if (place != "frontend" && place != "backend" && place != std::string(proxy::kOneBackend) + backend) continue;
+    for (std::string_view rest = text; !rest.empty();) {
+      std::string_view line = take_until(rest, '\n');
+      if (haproxy::is_one_of(take_word(line), "http-request tcp-request redirect use_backend server monitor-uri"))
+        return true;
+    }
+  }
+  return false;
+}
+
+}  // namespace
 
 Routing::Routing(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip)
     : loop_(loop), config_(config), log_(log), gossip_(gossip), peers_(loop, gossip, router_) {}
@@ -95,6 +113,9 @@ std::set<std::string> Routing::served_hosts() const {
 
 void Routing::handle_requests(admin::ApiDispatcher& api) {
   api.handle("/v1/routes", [this](const admin::ApiRequest&, admin::ApiReply reply) { reply.json(to_json(list())); });
+  api.handle("/v1/routes/lookup", [this](const admin::ApiRequest& request, admin::ApiReply reply) {
+    reply.json(to_json(look_up(request.body_as<admin::ReportsRequest>().question)));
+  });
   api.handle("/v1/routes/remove", [this](const admin::ApiRequest& request, admin::ApiReply reply) {
     const std::string wrong = remove_route(request.body_as<admin::RouteRemoval>().route);
     wrong.empty() ? reply.done() : reply.fail(409, wrong);
@@ -106,6 +127,18 @@ admin::RouteList Routing::list() const {
   for (admin::RouteRow& row : out.routes) {
     if (https_ != nullptr) row.certificate_expires_ms = https_->expiry_ms(route::host_of(row.route));
   }
+  return out;
+}
+
+admin::RouteLookup Routing::look_up(std::string_view host_and_path) const {
+  admin::RouteLookup out = desk_->look_up(host_and_path, list());
+  if (reloads_ == nullptr) return out;
+  const std::string backend = out.route ? out.route->backend : "";
+  out.is_own_backend = proxy::own_sections(reloads_->lines(), "backend").contains(backend) ||
+                       proxy::own_sections(reloads_->lines(), "listen").contains(backend);
+  out.has_own_rules = may_divert_requests(reloads_->lines(), backend);
+  out.is_challenge = !config_.acme.email.empty() && route::path_of(host_and_path).starts_with(proxy::kChallengePath);
+  if (https_ != nullptr) https_->describe_certificate(std::string(route::host_of(host_and_path)), out);
   return out;
 }
 
@@ -136,7 +169,7 @@ void Routing::find_trouble(std::vector<admin::Finding>& out) const {
 
 void Routing::measure(admin::Exposition& out) const {
   const admin::RouteList all = desk_->list();
-  out.gauge("shoal_routes", "Routes by state; an empty one has no task, and answers 503.");
+  out.gauge("shoal_routes", "Routes by state; an empty or unavailable one answers 503.");
   for (const admin::RouteState state : admin::known_values<admin::RouteState>()) {
     const auto has_it = [state](const admin::RouteRow& row) { return row.state == state; };
     out.value({{"state", word_of(state)}},

@@ -45,6 +45,7 @@ class Routing final : public RouteOwner {
   [[nodiscard]] bool is_reloading() const { return reloads_ != nullptr && reloads_->is_loading(); }
   [[nodiscard]] sidecar::OwnReload reload_stage() const;
   [[nodiscard]] admin::RouteList list() const override;
+  [[nodiscard]] admin::RouteLookup look_up(std::string_view host_and_path) const override;
   [[nodiscard]] std::string remove_route(std::string_view route) override;
   [[nodiscard]] route::Router::Objection objection_to_removal(std::string_view route) const override {
     return router_.objection_to_removal(route);

@@ -1,1 +1,51 @@
-// `shoal explain URL` says what a proxy does with a request, and why.
+// These cases are hard to set up with a real proxy. test_explain_urls.py compares the others with HAProxy's answers.
+#include "cli/url_verdict.h"
+
+#include <doctest/doctest.h>
+
+#include "cli/url_text.h"
+
+namespace shoal::cli::url_verdict_test {
+namespace {
+
+struct Site {
+  [[nodiscard]] UrlVerdict judge(std::string_view text) const {
+    route::Url url;
+    REQUIRE(route::parse_url(text, url).empty());
+    return judge_url(url, lookup, {}, {});
+  }
+
+  admin::RouteLookup lookup{.route = admin::RouteRow{"a.com", "web", false, "tasks", admin::RouteState::kActive, 1},
+                            .is_proxy = true,
+                            .http_port = 80,
+                            .https_port = 443,
+                            .has_certificate = true};
+};
+
+}  // namespace
+
+TEST_CASE_FIXTURE(Site, "an expired certificate also spoils HTTP, except for ACME's challenges") {
+  lookup.certificate_fault = "expired";
+  CHECK(judge("a.com/x?y").redirect == "https://a.com/x?y");
+  CHECK(judge("a.com").result == UrlResult::kNoCertificate);
+  lookup.is_challenge = true;
+  CHECK(judge("a.com").result == UrlResult::kChallenge);
+  CHECK(judge("a.com").redirect.empty());
+}
+
+TEST_CASE_FIXTURE(Site, "a protocol that is off is a fault, unless a load balancer may serve it") {
+  lookup.http_port = 0;
+  CHECK(judge("a.com").result == UrlResult::kServed);
+  CHECK(judge("http://a.com").result == UrlResult::kNotListening);
+  lookup.is_behind_balancer = true;
+  CHECK(judge("http://a.com").result == UrlResult::kServed);
+  lookup.is_haproxy_gone = true;
+  CHECK(judge("http://a.com").result == UrlResult::kNotListening);
+}
+
+TEST_CASE_FIXTURE(Site, "a refusal from the network cannot steer the terminal") {
+  lookup.claims.push_back({"a.com/x", "api", "10.0.0.1:1", "\x1b[2J"});
+  CHECK(url_verdict_text(judge("a.com/x"), {}).find("is refused: ?[2J") != std::string::npos);
+}
+
+}  // namespace shoal::cli::url_verdict_test

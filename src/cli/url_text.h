@@ -1,0 +1,13 @@
+// What `shoal explain` prints for a URL.
+#pragma once
+
+#include <string>
+
+#include "cli/outcome.h"
+#include "cli/url_verdict.h"
+
+namespace shoal::cli {
+
+[[nodiscard]] std::string url_verdict_text(const UrlVerdict& verdict, Format format);
+
+}  // namespace shoal::cli
