@@ -27,6 +27,14 @@ bool is_from_own_log(std::string_view line) {
   return false;
 }
 
+/// If the worker's last line has no newline, shoal's next line follows it directly.
+std::string_view without_own_log(std::string_view line) {
+  for (std::size_t at = 0; at < line.size(); ++at) {
+    if (is_from_own_log(line.substr(at))) return line.substr(0, at);
+  }
+  return line;
+}
+
 std::string shown_line(std::string_view line) {
   constexpr std::string_view kCutMark = "...";
   std::string out;
@@ -52,9 +60,8 @@ std::vector<std::string> last_output_lines(std::string_view text) {
   std::vector<std::string> lines;
   while (!text.empty() && lines.size() < kOutputLinesMax) {
     const std::size_t start = text.rfind('\n') + 1;  // This is 0 for the first line.
-    const std::string_view line = text.substr(start);
+    const std::string_view line = without_own_log(text.substr(start));
     text = text.substr(0, start == 0 ? 0 : start - 1);
-    if (is_from_own_log(line)) continue;
     if (std::string shown = shown_line(line); !shown.empty()) lines.push_back(std::move(shown));
   }
   std::reverse(lines.begin(), lines.end());

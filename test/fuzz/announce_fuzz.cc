@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "announce/codec.h"
+#include "announce/renew_codec.h"
 #include "base/check.h"
 #include "target.h"
 
@@ -56,6 +57,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     round_trip(*m, decode_depart_answer);
   }
   if (const auto m = decode_solicitation(payload)) round_trip(*m, decode_solicitation);
+  if (const auto m = decode_renew_query(payload)) round_trip(*m, decode_renew_query);
   if (const auto m = decode_steering(payload)) round_trip(*m, decode_steering);
   if (const auto m = decode_steering_answer(payload)) {
     SHOAL_ASSERT(no_control_bytes(m->reason_text));

@@ -1,6 +1,6 @@
-// The control socket: a request is read the same however it is cut, ends in an endpoint with a body or in an answer of 4xx
-// or 5xx, and what a body says is taken or refused in words. Then the clients' side, which
-// reads answers: the control socket's, the probe of a worker, and ECS's task metadata.
+// The control socket: a request is read the same however it is cut, ends in an endpoint with a body or in an answer of
+// 4xx or 5xx, and what a body says is taken or refused in words. Then the clients' side, which reads answers: the
+// control socket's, the probe of a worker, and ECS's task metadata.
 #include <algorithm>
 #include <string>
 
@@ -8,9 +8,11 @@
 #include "admin/ecs_metadata.h"
 #include "admin/http_client.h"
 #include "admin/http_request.h"
+#include "admin/output_lines.h"
 #include "admin/status.h"
 #include "base/check.h"
 #include "base/http_status.h"
+#include "base/safe_text.h"
 #include "input.h"
 #include "target.h"
 
@@ -48,6 +50,13 @@ void bodies(std::string_view text) {
   }
   SteerRequest steer;
   if (read_request(text, steer).empty()) SHOAL_ASSERT(!steer.name.empty() && !(steer.stop && steer.wish == "ready"));
+  RenewRequest renew;
+  if (read_request(text, renew).empty()) SHOAL_ASSERT(renew.id != 0 || renew.action == RenewAction::kCheck);
+  RenewReport report;
+  (void)from_json(text, report);
+  for (const std::string& line : last_output_lines(text)) {
+    SHOAL_ASSERT(line.size() <= kOutputLineBytesMax && line == plain_text(line));
+  }
 }
 
 void requests(Bytes all) {
@@ -59,7 +68,9 @@ void requests(Bytes all) {
     SHOAL_ASSERT(in_pieces(pieces, all, step) == state);
     switch (state) {
       case State::kReading: break;
-      case State::kComplete: SHOAL_ASSERT(&pieces.endpoint() == &whole.endpoint() && pieces.body() == whole.body()); break;
+      case State::kComplete:
+        SHOAL_ASSERT(&pieces.endpoint() == &whole.endpoint() && pieces.body() == whole.body());
+        break;
       case State::kFailed: SHOAL_ASSERT(pieces.error().status == whole.error().status); break;
     }
   }

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "announce/renew_codec.h"
 #include "announce/rule_codec.h"
 #include "base/rng.h"
 
@@ -81,6 +82,17 @@ TEST_CASE("A part that does not fit its report is refused") {
   CHECK_FALSE(assembly.add(2, {4, "c"}));
   CHECK_FALSE(assembly.add(2, {3, "cd"}));
   CHECK_FALSE(assembly.is_complete());
+}
+
+TEST_CASE("a request for a renewal survives the wire, and is never taken for another wish") {
+  Rng rng(1);
+  Memory memory{};
+  for (std::uint32_t round = 0; round < 200; ++round) {
+    const RenewQuery sent{round % 3, rng.next(), static_cast<std::uint32_t>(rng.next())};
+    CHECK(decode_renew_query(encode(sent, memory)) == sent);
+    CHECK_FALSE(decode_steering(encode(sent, memory)).has_value());
+  }
+  CHECK_FALSE(decode_renew_query(encode(Steering{}, memory)).has_value());
 }
 
 }  // namespace shoal::announce::report_codec_test

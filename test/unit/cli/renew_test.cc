@@ -1,0 +1,85 @@
+#include <doctest/doctest.h>
+
+#include <array>
+
+#include "admin/output_lines.h"
+#include "base/rng.h"
+#include "base/safe_text.h"
+#include "cli/renew_rotation.h"
+#include "cli/renew_text.h"
+
+namespace shoal::cli::renew_test {
+namespace {
+
+using Lines = std::vector<std::string>;
+using Kind = RenewedRotation::Kind;
+
+/// One sidecar of two HAProxies has a server of the task "a".
+ClusterLook look_with(int port, std::uint32_t proxies_in_rotation) {
+  admin::Server server;
+  server.node = "a";
+  server.pool = "web";
+  server.address = "10.0.0.1:" + std::to_string(port);
+  server.state = proxies_in_rotation > 0 ? admin::ServerState::kServing : admin::ServerState::kWaiting;
+  server.proxies = 2;
+  server.proxies_in_rotation = proxies_in_rotation;
+  ClusterLook look;
+  look.sidecars.push_back({"proxy", {}, {}, 0, {server}});
+  return look;
+}
+
+Kind kind_of(const ClusterLook& before, const ClusterLook& now) {
+  return judge_renewed("a", std::array<std::uint32_t, 1>{81}, before, now).kind;
+}
+
+TEST_CASE("renew: the new worker must serve wherever the old one did") {
+  const ClusterLook before = look_with(8081, 2);
+  CHECK(kind_of(before, look_with(81, 2)) == Kind::kSettled);
+  CHECK(kind_of(before, before) == Kind::kLost);
+  CHECK(kind_of(before, look_with(81, 1)) == Kind::kLost);
+  CHECK(kind_of(look_with(8081, 1), look_with(81, 1)) == Kind::kAbsent);
+  CHECK(kind_of({}, look_with(81, 0)) == Kind::kAbsent);
+
+  ClusterLook now = look_with(81, 0);
+  now.sidecars[0].servers[0].by_hand = true;
+  CHECK(kind_of(before, now) == Kind::kSettled);
+  now.sidecars[0] = {"proxy", "it does not answer", {}, 0, {}};
+  CHECK(kind_of(before, now) == Kind::kLost);
+}
+
+TEST_CASE("renew: only an id of systemd gets into the command for the journal") {
+  admin::LastOutput output;
+  output.since_ms = 1700000000007;
+  output.invocation_id = std::string(32, 'a');
+  CHECK(journal_command(output).at(2) == "--since=@1700000000.007");
+  output.invocation_id[3] = ';';
+  CHECK(journal_command(output).empty());
+}
+
+TEST_CASE("renew: a worker's lines are shown without colours and without shoal's own") {
+  CHECK(admin::last_output_lines("2027-01-02T09:00:00.000Z info worker started pid=7\n"
+                                 "\x1b[1;31mError\x1b[0m\r\n\n\tat main\n"
+                                 "2027-01-02T09:00:00.000Z error: port=1\n"
+                                 R"(bye{"time":"2027-01-02T09:00:00.000Z","level":"warn","event":"x"})") ==
+        Lines{"Error", "  at main", "2027-01-02T09:00:00.000Z error: port=1", "bye"});
+}
+
+TEST_CASE("renew: any output becomes a few short lines that are safe to show") {
+  constexpr auto kPieces = std::to_array<std::string_view>(
+      {"\n", "\x1b[", "\x1b]", "3;", "m", "\xe2\x80", "\xae", "\xc3\xa9", "\r", "a long piece of an ordinary line"});
+  Rng rng(1);
+  for (int round = 0; round < 200; ++round) {
+    std::string text;
+    for (int i = 0; i < 500; ++i) text += kPieces[rng.below(kPieces.size())];
+    const Lines lines = admin::last_output_lines(text);
+    REQUIRE(!lines.empty());
+    REQUIRE(lines.size() <= admin::kOutputLinesMax);
+    for (const std::string& line : lines) {
+      REQUIRE(line.size() <= admin::kOutputLineBytesMax);
+      REQUIRE(line == plain_text(line));
+    }
+  }
+}
+
+}  // namespace
+}  // namespace shoal::cli::renew_test

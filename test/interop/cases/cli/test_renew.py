@@ -1,0 +1,241 @@
+"""`shoal renew` and the reload of a task's unit: how they reach a task, and what they tell the operator."""
+import json
+import os
+import pathlib
+import re
+import shlex
+import signal
+import socket
+import subprocess
+
+from rig import (POOL, PYTHON, ROOT, SHOAL, check, etcd, free_port, http_get, merged, own_network, own_tmpfs, released,
+                 test, toml_text, wait_until)
+from rig.cli.commands import at_the_default_place, begin, end, run
+from rig.clients import Traffic
+from rig.etcd_members import Place
+
+# The application on disk. Each start adds a line to the file `starts`, and then runs the test's own code.
+APPLICATION = """
+import http.server, os, signal, sys, time
+name, folder = sys.argv[1], os.path.dirname(sys.argv[0])
+with open(folder + "/starts", "a") as starts:
+    print(name, "{version}", file=starts)
+{code}
+class Answer(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.send_response(200)
+        self.send_header("X-Worker", name + " {version}")
+        self.send_header("Content-Length", "0")
+        self.end_headers()
+    def log_message(self, *_):
+        pass
+http.server.ThreadingHTTPServer(("127.0.0.1", int(os.environ["PORT"])), Answer).serve_forever()
+"""
+UNTIL_RELEASED = "while not os.path.exists(folder + '/released'): time.sleep(0.05)"
+
+
+def install(scene, version, code=""):
+    pathlib.Path(scene.path("app.new")).write_text(APPLICATION.format(version=version, code=code), encoding="utf-8")
+    os.replace(scene.path("app.new"), scene.path("app.py"))
+
+
+def starts(scene, version):
+    lines = pathlib.Path(scene.path("starts")).read_text(encoding="utf-8").splitlines()
+    return [line.split()[0] for line in lines if line.endswith(version)]
+
+
+def task_of(scene, join, name, more=None, start=True):
+    own = {"worker": {"command": [PYTHON, scene.path("app.py"), name], "socket": "reserve"}, "log": {"level": "info"}}
+    return scene.task(join, name, more=merged(own, more), start=start)
+
+
+def site(scene, code="", **tasks):
+    """Returns HAProxy, the sidecar and the tasks, which serve v1."""
+    install(scene, "v1", code)
+    haproxy = scene.haproxy(balance="roundrobin")
+    proxy = scene.sidecar(haproxy)
+    started = [task_of(scene, proxy, name, more) for name, more in tasks.items()]
+    haproxy.wait_in_rotation(*tasks, timeout=40)
+    return haproxy, proxy, *started
+
+
+def check_served_by(haproxy, *workers):
+    seen = {http_get(haproxy.http_port)[1].get("x-worker") for _ in range(12)}
+    check(seen == set(workers), f"{seen} answer, and not {workers}")
+
+
+def typed(*words, code=0, says=()):
+    """Runs a command that has to find its shoal by itself."""
+    end(subprocess.Popen([SHOAL, *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True), code, says)
+
+
+def reload(task, **expected):
+    """Runs the ExecReload of the shipped unit."""
+    unit = pathlib.Path(ROOT, "packaging/systemd/shoal-task@.service").read_text(encoding="utf-8")
+    line = re.search(r"(?m)^ExecReload=/usr/bin/shoal (.*)", unit).group(1)
+    typed(*shlex.split(line.replace("$MAINPID", str(task.pid))), **expected)
+
+
+def post_renew(address, **request):
+    """Returns the status and the body of the answer. `address` is a control socket, or a host and a port."""
+    body = json.dumps(request)
+    with socket.socket(socket.AF_UNIX if isinstance(address, str) else socket.AF_INET) as s, s.makefile("rb") as answer:
+        s.settimeout(20)
+        s.connect(address)
+        s.sendall(f"POST /v1/renew HTTP/1.1\r\nHost: localhost\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+        head, _, text = answer.read().partition(b"\r\n\r\n")
+    return int(head.split()[1]), json.loads(text)
+
+
+@test(seconds=120)
+def test_shoal_renew_goes_task_by_task_and_stops_at_the_first_failure(scene):
+    haproxy, proxy, a, _, _ = site(scene, a={}, b={"worker": {"log": "wrap"}}, c={})
+    traffic = Traffic(haproxy.http_port, rate=20, seconds=100)
+    install(scene, "v2", "if name != 'a':\n"
+                         "    for i in range(50): print('line', i, 'x' * 150, flush=True)\n"
+                         "    sys.stderr.write('\\x1b[31mno database\\x1b[0m\\x07')\n"
+                         "    sys.exit(3)")
+    run(proxy, f"renew --backend {POOL}", 1,
+        ["a: renewed\n", "b: the new worker exited with status 3", "| line 49", "| no database?\n", '"stop-first"',
+         "b: the old worker is still serving", "shoal: renewed: a\n", "not renewed: b, c\n"])
+    check(starts(scene, "v2") == ["a", "b"], f"v2 was started at {starts(scene, 'v2')}")
+    check_served_by(haproxy, "a v2", "b v1", "c v1")
+
+    # The worker of c writes straight into the task's log file.
+    told, = json.loads(run(a, f"renew {haproxy.server_of('c').name} -o json", 1))["tasks"]
+    check((told["name"], told["result"], told["old_worker_serves"]) == ("c", "failed", True), str(told))
+    check(told["output"][-1] == "no database?", str(told["output"][-3:]))
+
+    install(scene, "v3")
+    run(a, "renew b c")
+    check_served_by(haproxy, "a v2", "b v3", "c v3")
+    check({status for _, status, _ in traffic.answers} == {200}, "a request has failed")
+
+
+@test(seconds=120)
+def test_shoal_renew_starts_one_worker_for_each_request_and_none_through_http(scene):
+    port = free_port()
+    haproxy, proxy, a = site(scene, a={"http": {"bind": f"127.0.0.1:{port}"}})
+    install(scene, "v2", UNTIL_RELEASED)
+    check(post_renew(("127.0.0.1", port), action="begin", id=5)[0] in (403, 404, 405), "http.bind takes the request")
+    check(post_renew(a.control_socket, action="poll", id=5)[1]["state"] == "forgotten", "the request has arrived")
+
+    def state():
+        return post_renew(proxy.control_socket, name="a", action="begin", id=7)[1].get("state")
+    wait_until(lambda: state() == "running" and starts(scene, "v2"), 20, "the start of v2")
+    install(scene, "v3")
+    run(a, "renew --timeout 100ms", 1, ["timed out", "not cancelled"])
+    later = begin(a, "renew")
+    check("waiting for an earlier worker" in later.stdout.readline(), "the later request does not wait")
+    pathlib.Path(scene.path("released")).touch()
+    end(later)
+    check_served_by(haproxy, "a v3")
+    check(state() == "renewed" and starts(scene, "v2") + starts(scene, "v3") == ["a", "a"], "it has renewed again")
+
+
+@test(seconds=120)
+def test_shoal_renew_ends_for_tasks_that_get_no_requests(scene):
+    haproxy, proxy, _, _ = site(scene, a={}, b={"node": {"tags": {"canary": "yes"}}})
+    lone = task_of(scene, (), "lone")
+    run(proxy, f"share {POOL} canary=yes 0%")
+    wait_until(lambda: starts(scene, "v1").count("lone"), 20, "the start of the lone task")
+    install(scene, "v2")
+    without_sidecar = begin(lone, "renew", "--backend", POOL)
+    typed("renew", "--tag", "canary=yes", "--join", proxy.gossip, says=["b: renewed; it is on standby"])
+    end(without_sidecar, says=["lone: renewed; no sidecar answers"])
+    check_served_by(haproxy, "a v1")
+    run(proxy, "maint a --wait")
+    run(proxy, "renew a", says=["a: renewed; an operator keeps it out"])
+    check_served_by(haproxy, "b v2")
+
+
+@test(seconds=120)
+def test_shoal_renew_says_that_nobody_serves_after_stopping_first_and_mends_a_crash_loop(scene):
+    haproxy, proxy, _ = site(scene, a={"worker": {"renewal": "stop-first", "restart": "always"}})
+    install(scene, "v2", "sys.exit('bad settings')")
+    run(proxy, "renew a", 1, ["exited with status 1", "| bad settings", "the old worker is NOT serving"])
+    run(proxy, f"renew --backend {POOL}", 1, ["| bad settings", "NOT serving"])
+    install(scene, "v3")
+    run(proxy, f"renew --backend {POOL}", says=["a: renewed\n"])
+    check_served_by(haproxy, "a v3")
+
+
+@test(seconds=90)
+def test_shoal_renew_changes_nothing_if_one_task_cannot_renew(scene):
+    haproxy, proxy, _ = site(scene, a={})
+    attached = scene.task(proxy, "z", more={"task": {"attach": Place().address, "listen": None},
+                                            "worker": {"command": None, "ready": None}})
+    haproxy.wait_in_rotation("z")
+    run(proxy, f"renew --backend {POOL}", 1, ["z cannot be renewed", "task.attach", "nothing was changed"])
+    run(proxy, "renew a nobody", 1, ["no member has this name", "nothing was changed"])
+    run(proxy, "renew proxy", 1, ["not a running task"])
+    run(proxy, "renew", 64, ["name the tasks"])
+    reload(attached, says=["z: reloaded"])
+    reload(proxy, code=1, says=["not a task"])
+    typed("renew", "--reload", str(os.getpid()), code=69, says=["not a running shoal"])
+    check(starts(scene, "v1") == ["a"], "a worker was started")
+
+
+@test(seconds=120, needs_released=True)
+def test_shoal_renew_is_refused_by_released_tasks_and_their_reload_is_a_signal(scene):
+    haproxy, proxy, _ = site(scene, a={})
+    passed = released.start(scene.task(proxy, "passed", start=False), released.program_of("a81b911"))
+    binds = released.start(task_of(scene, proxy, "binds", start=False), released.program_of("6494ee9"))
+    haproxy.wait_in_rotation("passed", "binds")
+    for old in (passed, binds):
+        run(proxy, f"drain {old.name}")
+        run(proxy, f"renew a {old.name}", 1, [f"{old.name} cannot be renewed: its shoal is too old", "nothing was"])
+        check(old.members()[old.name]["tags"].get("wish") == "drain", "the request was taken for another wish")
+        run(old, "renew", 1, ["too old"])
+    reload(binds, code=1, says=["SIGHUP might kill its worker", "restart the task"])
+    reload(passed, says=["it got SIGHUP"])
+    wait_until(lambda: len(passed.worker.lines("start")) == 2, 20, "a second worker")
+    check(binds.running() and sorted(starts(scene, "v1")) == ["a", "binds"], "a worker was replaced")
+
+
+@test(seconds=120)
+def test_the_units_shoal_renew_reloads_that_very_task(scene):
+    on_hup = "signal.signal(signal.SIGHUP, lambda *_: open(folder + '/hup-' + name, 'w').close())"
+    haproxy, _, a, b = site(scene, on_hup, a={"control": {"socket": f"@reload-test-{os.getpid()}"}},
+                            b={"worker": {"on_hup": "forward"}})
+    install(scene, "v2", "sys.exit(3)")
+    reload(a, code=1, says=["status 3", "still serving"])
+    install(scene, "v3")
+    for task in (a, b):
+        changed = merged(task.settings, {"node": {"tags": {"read": "again"}}})
+        pathlib.Path(task.config).write_text(toml_text(changed), encoding="utf-8")
+        reload(task)
+        check(task.members()[task.name]["tags"].get("read") == "again", f"{task.name} has not reread its settings")
+    check_served_by(haproxy, "a v3", "b v1")
+    wait_until(lambda: os.path.exists(scene.path("hup-b")), 10, "SIGHUP at the worker of b")
+    check(not os.path.exists(scene.path("hup-a")), "the worker of a got SIGHUP")
+
+
+@test(seconds=90)
+def test_shoal_renew_fails_when_its_task_stops_meanwhile(scene):
+    _, proxy, a = site(scene, a={})
+    install(scene, "v2", UNTIL_RELEASED)
+    command = begin(proxy, "renew", "a")
+    command.stdout.readline()
+    a.signal(signal.SIGTERM)
+    end(command, 1, ["a: the task ", "NOT serving"])
+
+
+@test(seconds=120)
+def test_with_etcd_alone_shoal_renew_reaches_all_tasks_of_the_host(scene):
+    own_network()
+    own_tmpfs("/run")
+    install(scene, "v1")
+    cluster, haproxy = etcd.Cluster(scene), scene.haproxy(balance="roundrobin")
+    scene.sidecar(haproxy, more=cluster.settings())
+    for name, value in (("a", "address"), ("b", "json")):
+        at_the_default_place(task_of(scene, (), name, cluster.settings(value=value), start=False))
+    task_of(scene, (), "elsewhere", cluster.settings())  # A command does not find its socket.
+    wait_until(lambda: len(etcd.served_ports(haproxy)) == 3, 40, "three servers")
+    install(scene, "v2")
+    typed("renew", "--backend", POOL, code=1,
+          says=["a: renewed\n", "b: renewed\n", "not renewed: elsewhere", "its host"])
+    check_served_by(haproxy, "a v2", "b v2", "elsewhere v1")
+    install(scene, "v3")
+    typed("renew", "b")
+    check_served_by(haproxy, "a v2", "b v3", "elsewhere v1")
