@@ -103,8 +103,7 @@ class CheckRules {
     }
     if (!check.service.empty() && service_at(check) == nullptr) {
       add(name + "_port", "is neither a number from 1 to 65535 nor the name of a service in task.service");
-    } else if (is_tcp && config_.worker.gets_socket() &&
-               (!check.has_port() || service_at(check) != nullptr)) {
+    } else if (is_tcp && connects_to_passed_socket(check)) {
       // The kernel takes every connection, worker or no worker.
       add(name, name == "ready" ? "proves nothing where shoal listens for the worker: connections succeed before it "
                                   "runs; use auto, which sees the worker accept, or http:/path"
@@ -127,6 +126,12 @@ class CheckRules {
   }
 
  private:
+  /// With worker.socket = "auto", a check without a port adapts itself to the socket that the worker takes.
+  [[nodiscard]] bool connects_to_passed_socket(const Check& check) const {
+    if (!check.has_port()) return config_.worker.socket == WorkerSocket::kPass;
+    return config_.worker.gets_socket() && service_at(check) != nullptr;
+  }
+
   [[nodiscard]] const Service* service_at(const Check& check) const {
     for (const Service& service : config_.task.services) {
       if (check.port != 0 ? check.port == service.listen.port : check.service == service.name) return &service;
@@ -157,7 +162,8 @@ std::vector<CheckProblem> settle_checks(Config& config) {
   const bool has_queue = worker.gets_socket();
   bool is_watched = worker.health != WorkerHealth::kOff;
   for (Service& service : config.task.services) {
-    if (has_queue && service.health == WorkerHealth::kTcp && !service.health_check.has_port()) {
+    const bool connects_to_service = service.health == WorkerHealth::kTcp && !service.health_check.has_port();
+    if (connects_to_service && worker.socket == WorkerSocket::kPass) {
       service.health = WorkerHealth::kQueue;
     }
     if (!has_queue && service.health == WorkerHealth::kQueue) {

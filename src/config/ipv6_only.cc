@@ -27,11 +27,12 @@ void default_to_ipv6(Loaded& loaded, bool has_v4_loopback) {
   };
   if (!spells_out_ipv4(loaded, "gossip.bind")) widen(config.gossip.bind.addr);
   // An attached server binds its port itself, so there 0.0.0.0 only means "any address".
-  const auto widen_service = [&](Endpoint& listen) {
-    if (listen.port == 0 || config.task.attach) widen(listen.addr);
+  const auto widen_service = [&](Endpoint& listen, bool is_bare) {
+    if (listen.port == 0 || is_bare || config.task.attach) widen(listen.addr);
   };
-  widen_service(config.task.listen);
-  for (Service& service : config.task.services) widen_service(service.listen);
+  std::vector<Service>& services = config.task.services;
+  widen_service(config.task.listen, !services.empty() && services.front().has_bare_port);
+  for (Service& service : services) widen_service(service.listen, service.has_bare_port);
   if (!has_v4_loopback && config.http.bind && config.http.bind->addr.is_v4() && !spells_out_ipv4(loaded, "http.bind")) {
     config.http.bind->addr = *IpAddress::parse("::1");
   }

@@ -20,6 +20,7 @@
 #include "config/text.h"
 #include "config/toml_loader.h"
 #include "config/values.h"
+#include "config/variables.h"
 #include "config/words.h"
 #include "config/worker_socket.h"
 
@@ -176,11 +177,21 @@ class Loader {
     given_.insert(given_.begin(), Given{find_setting("haproxy.server_options"), {}, {proxy_server_options()}, {}});
   }
 
+  /// A flag that sets one variable must not remove the others that the file sets.
+  [[nodiscard]] Words variables_of_all_sources(const Setting& setting) const {
+    Words words;
+    for (const Given& given : given_) {
+      if (given.setting == &setting) merge_variables(given.words, words);
+    }
+    return words;
+  }
+
   void settle(const Setting& setting) {
     if (is_of_one_backend(setting) || !setting.same_as.empty()) return;
     Given value;
     if (const Given* given = last_given(setting)) {
       value = *given;
+      if (setting.holds_variables) value.words = variables_of_all_sources(setting);
     } else if (!setting.fallback.empty()) {
       value.setting = &setting;
       const std::string wrong = words_from_text(setting, setting.fallback, value.words);
@@ -485,7 +496,7 @@ class Loader {
     if (value_of("worker.command") == nullptr && !attaches) {
       constexpr std::string_view kWhat =
           "a task needs its worker's command; write it after --, as in "
-          "`shoal task --join HOST --worker-socket reserve -- ./server --port {port}`, or write --attach PORT";
+          "`shoal task --local --route app.localhost -- npm start`, or write --attach PORT";
       // In a file alone that is no mistake: the command may stand on the command line.
       if (sources_.role_needed) {
         error_unset("worker.command", kWhat);

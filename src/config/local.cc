@@ -70,8 +70,8 @@ void keep_services_local(Loaded& loaded) {
   const IpAddress& home = loaded.config.gossip.bind.addr;
   for (Service& service : task.services) {
     Endpoint& listen = service.listen;
-    // A wildcard that the user did not choose becomes loopback: the default listener's, and an attached server's.
-    if (listen.addr.is_unspecified() && (listen.port == 0 || task.attach)) listen.addr = home;
+    // A wildcard that the user did not choose becomes loopback: the default, a bare port's, an attached server's.
+    if (listen.addr.is_unspecified() && (listen.port == 0 || service.has_bare_port || task.attach)) listen.addr = home;
     if (same_host(listen.addr, home)) continue;
     const bool is_attached = task.attach && task.attach->port == listen.port;
     refuse_beside_local(loaded,
@@ -84,7 +84,7 @@ void keep_services_local(Loaded& loaded) {
   if (task.services.empty()) return;
   task.listen = task.services.front().listen;
   // `config print` shows the address in force, unless the printed value would conflict with another setting.
-  if (task.attach || !task.services.front().name.empty()) return;
+  if (task.attach || !task.services.front().name.empty() || task.services.front().has_bare_port) return;
   for (Given& value : loaded.values) {
     if (value.setting->key == "task.listen") value.words = {std::string(to_text(task.listen).view())};
   }

@@ -123,4 +123,22 @@ std::string fill_placeholders(std::string_view word, const PlaceholderValues& va
   return out;
 }
 
+std::string fill_variable(std::string_view word, const PlaceholderValues& values) {
+  std::string out;
+  while (!word.empty()) {
+    const std::size_t escape = word.starts_with("{{") ? 1 : 0;
+    const std::string_view placeholder = leading_placeholder(word.substr(escape));
+    const std::string_view name = service_in(placeholder);
+    const auto has_name = [name](const PlaceholderValues::Service& service) { return same_name(service.name, name); };
+    if (name.empty() ? is_known(placeholder) : std::any_of(values.services.begin(), values.services.end(), has_name)) {
+      out += escape == 0 ? fill_placeholders(placeholder, values) : std::string(placeholder);
+      word.remove_prefix(escape + placeholder.size());
+    } else {
+      out += word.front();
+      word.remove_prefix(1);
+    }
+  }
+  return out;
+}
+
 }  // namespace shoal::config

@@ -35,5 +35,8 @@ struct PlaceholderValues {
 
 /// REQUIRES: unknown_placeholder(word) and placeholder_without_service(word) are empty.
 [[nodiscard]] std::string fill_placeholders(std::string_view word, const PlaceholderValues& values);
+/// Fills in a variable of worker.env. Unknown placeholders and other braces stay, because the value may be a password
+/// or a template. `{{port}` gives `{port}`.
+[[nodiscard]] std::string fill_variable(std::string_view word, const PlaceholderValues& values);
 
 }  // namespace shoal::config

@@ -8,6 +8,7 @@
 #include "config/limits.h"
 #include "config/text.h"
 #include "config/values.h"
+#include "config/variables.h"
 
 namespace shoal::config {
 namespace {
@@ -87,7 +88,8 @@ void write_given(JsonWriter& json, const Given& value) {
     case Type::kServices:
     case Type::kCommand: {
       json.begin_array();
-      for (const std::string& word : value.words) json.text(word);
+      const Words words = value.setting->holds_variables ? without_values(value.words) : value.words;
+      for (const std::string& word : words) json.text(word);
       return json.end_array();
     }
   }
@@ -156,7 +158,7 @@ std::string values_text(const Loaded& loaded) {
     for (const Given& value : loaded.values) {
       if (&main_row(*value.setting) != &setting) continue;
       any = true;
-      const std::string start = setting.secret ? "# " : "";
+      const std::string start = setting.secret || setting.holds_variables ? "# " : "";
       out += padded(start + key_in_file(value, loaded) + " = " + toml_value(setting, value.words), 60) + "  # " +
              to_text(value.origin) + "\n";
     }

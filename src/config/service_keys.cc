@@ -32,6 +32,7 @@ std::string read_backends_of(std::string_view /*key*/, std::string_view text, Se
 }
 
 std::string read_listen_of(std::string_view /*key*/, std::string_view text, Service& out) {
+  out.has_bare_port = is_bare_port(text);
   return read_listen(text, out.listen);
 }
 

@@ -6,6 +6,7 @@
 #include "config/proxy.h"
 #include "config/services.h"
 #include "config/text.h"
+#include "config/variables.h"
 
 namespace shoal::config {
 namespace {
@@ -151,7 +152,7 @@ std::string toml_value(const Setting& setting, const Words& words) {
     }
     case Type::kTags: {
       std::string out;
-      for (const std::string& word : words) {
+      for (const std::string& word : setting.holds_variables ? without_values(words) : words) {
         const std::size_t equals = word.find('=');
         out += out.empty() ? "{ " : ", ";
         if (equals == std::string::npos) {

@@ -106,6 +106,16 @@ std::string set_command(const Setting&, const Words& words, const Destination& t
   return check_command(words);
 }
 
+std::string set_variables(const Setting&, const Words& words, const Destination& to) {
+  to.config.worker.env = words;
+  return {};  // tidy_words has checked the words of each source.
+}
+
+std::string set_listen(const Setting&, const Words& words, const Destination& to) {
+  to.config.task.unnamed.has_bare_port = is_bare_port(words[0]);
+  return read_listen(words[0], to.config.task.listen);
+}
+
 std::string set_check(const Setting& setting, const Words& words, const Destination& to) {
   Check& check = setting.key.starts_with("worker.ready") ? to.config.worker.ready_check : to.config.worker.health_check;
   return read_check(setting.key.substr(setting.key.rfind('_') + 1), words, check);
@@ -494,9 +504,8 @@ constexpr Setting kWrittenRows[] = {
      .scope = SettingScope::kService, .unit = "http1|h2", .fallback = "http1", .example = "\"h2\"",
      .help = "h2: HAProxy speaks HTTP/2 to the worker, as gRPC needs.", .apply = &set_choice<&Service::protocol>},
     {.key = "task.listen", .flag = "--listen", .concerns = Concerns::kTask, .scope = SettingScope::kService,
-     .unit = "ADDRESS:PORT", .fallback = "0.0.0.0:0", .example = "\"0.0.0.0:8080\"",
-     .help = "Service listen address; port 0 picks a free port.",
-     .apply = &set_read<&read_listen, &Config::task, &Task::listen>},
+     .unit = "[ADDRESS:]PORT", .fallback = "0.0.0.0:0", .example = "\"0.0.0.0:8080\"",
+     .help = "The service's port, with or without an address; port 0 picks a free port.", .apply = &set_listen},
     {.key = "task.attach", .flag = "--attach", .concerns = Concerns::kTask, .unit = "[ADDRESS:]PORT",
      .otherwise = "start a worker", .example = "\"9000\"",
      .help = "Attach to a server listening here, instead of running a command.",
@@ -541,6 +550,13 @@ constexpr Setting kWrittenRows[] = {
     {.key = "worker.command", .flag = "--worker", .type = Type::kCommand, .concerns = Concerns::kTask,
      .unit = "COMMAND ARGS...", .otherwise = "required without task.attach", .example = "[\"./server\", \"--fd={fd}\"]",
      .help = "Worker command; {addr}, {port} and {fd} are substituted, {{ is a brace.", .apply = &set_command},
+    {.key = "worker.dir", .concerns = Concerns::kTask, .unit = "DIRECTORY", .otherwise = "shoal's own",
+     .example = "\"/srv/app/current\"", .help = "Working directory of the worker and its checks.",
+     .apply = &set_text<&check_file_path, &Config::worker, &Worker::dir>},
+    {.key = "worker.env", .type = Type::kTags, .concerns = Concerns::kTask, .holds_variables = true,
+     .unit = "NAME=VALUE", .otherwise = "none", .example = "{ NODE_ENV = \"production\" }",
+     .help = "Variables for the worker and its checks; {addr}, {port} and {fd} are substituted.",
+     .apply = &set_variables},
     {.key = "worker.socket", .flag = "--worker-socket", .type = Type::kChoice, .concerns = Concerns::kTask,
      .unit = "auto|pass|reserve|reserve-close", .fallback = "auto", .example = "\"reserve\"",
      .help = "pass: the worker inherits the listener; reserve: it binds PORT; auto: shoal finds out.",

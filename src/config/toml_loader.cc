@@ -238,7 +238,8 @@ class Walk {
     Given given{&setting, backend, {}, Origin{Origin::Kind::kFile, file_name_, line}};
     const std::string key = key_of(setting, backend);
     if (const std::string wrong = read_words(setting, node, given.words); !wrong.empty()) {
-      problem(line, key + (setting.secret ? "" : scalar_text(node)), wrong + ", such as " + example_of(setting));
+      const bool is_hidden = setting.secret || setting.holds_variables;
+      problem(line, key + (is_hidden ? "" : scalar_text(node)), wrong + ", such as " + example_of(setting));
       return;
     }
     // TOML lets nobody write one key twice, but a setting may have two.
@@ -292,7 +293,8 @@ class Walk {
         if (!node.is_table()) return wrong_type(setting, node);
         for (const auto& [name, element] : *node.as_table()) {
           if (scalar_word(element).empty() && !element.is_string()) return wrong_type(setting, element) + " in it";
-          if (name.str().find('=') != std::string_view::npos) return "a tag's name cannot have a = in it";
+          if (name.str().find('=') != std::string_view::npos)
+            return setting.holds_variables ? "a name cannot have a = in it" : "a tag's name cannot have a = in it";
           words.push_back(std::string(name.str()) + "=" + scalar_word(element));
         }
         return {};

@@ -235,10 +235,18 @@ std::string read_cidr(std::string_view text, Cidr& out) {
   return {};
 }
 
+bool is_bare_port(std::string_view text) {
+  if (text.starts_with(':')) text.remove_prefix(1);
+  return !text.empty() && text.find_first_not_of("0123456789") == std::string_view::npos;
+}
+
 std::string read_listen(std::string_view text, Endpoint& out) {
-  const auto endpoint = Endpoint::parse(text);
-  if (!endpoint)
-    return "is not a literal address with a port; write 0.0.0.0:8080, [::]:8080, or port 0 for any free port";
+  const auto endpoint = is_bare_port(text) ? Endpoint::parse("0.0.0.0:" + std::string(text.substr(text.find(':') + 1)))
+                                           : Endpoint::parse(text);
+  if (!endpoint) {
+    return "is not a port up to 65535, with or without a literal address; write 8080, 0.0.0.0:8080, [::]:8080, or 0 "
+           "for any free port";
+  }
   if (endpoint->addr.is_multicast()) return "is a multicast address; listen on an address of this host, or 0.0.0.0";
   out = *endpoint;
   return {};

@@ -24,7 +24,9 @@ namespace shoal::config {
 [[nodiscard]] std::string read_bind(std::string_view text, Bind& out);
 [[nodiscard]] std::string read_advertise(std::string_view text, Advertise& out);
 [[nodiscard]] std::string read_cidr(std::string_view text, Cidr& out);
-/// A literal address with a port; port 0 is allowed.
+/// Returns true for "3000" and ":3000".
+[[nodiscard]] bool is_bare_port(std::string_view text);
+/// Reads a port, which may be 0, with or without a literal address. Without one the address is 0.0.0.0.
 [[nodiscard]] std::string read_listen(std::string_view text, Endpoint& out);
 [[nodiscard]] std::string read_tag(std::string_view text, Tag& out);
 /// Of any member's tag, shoal's own among them.

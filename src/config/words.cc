@@ -14,6 +14,7 @@
 #include "config/services.h"
 #include "config/shares.h"
 #include "config/text.h"
+#include "config/variables.h"
 
 namespace shoal::config {
 namespace {
@@ -160,6 +161,10 @@ std::string words_from_text(const Setting& setting, std::string_view text, Words
     case Type::kInteger: words.emplace_back(text); return {};
     case Type::kList: return split_list(setting, text, words);
     case Type::kTags:
+      if (setting.holds_variables) {
+        words = variables_from_text(text);
+        return {};
+      }
       for (const std::string_view part : split(unquoted(text), ',')) {
         words.emplace_back(tidy_tag(part));
         if (words.back().empty()) return "has an empty element; write the elements with one comma between them";
@@ -192,6 +197,7 @@ std::string tidy_words(const Setting& setting, Words& words) {
       return {};
     }
     case Type::kTags:
+      if (setting.holds_variables) return check_variables(words);
       for (std::string& word : words) word = tidy_tag(word);
       return {};
     case Type::kServices: {
@@ -213,6 +219,7 @@ std::vector<std::string_view> warnings_about_words(const Setting& setting, const
   std::vector<std::string_view> warnings;
   // Neither shoal nor `docker --env-file` fills in what a shell or a template would; as a name or a path it passes.
   const auto is_unexpanded = [&setting](std::string_view word) {
+    if (setting.holds_variables && word.starts_with("PATH=") && word.find("$PATH") != word.npos) return true;
     return setting.secret ? word.substr(0, 2) == "${" && word.back() == '}' : waits_for_shell(word);
   };
   if (setting.type != Type::kCommand && setting.unit != kLinesUnit &&

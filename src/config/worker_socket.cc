@@ -2,41 +2,50 @@
 
 #include <algorithm>
 
+#include "base/words.h"
 #include "config/placeholders.h"
 #include "config/text.h"
 
 namespace shoal::config {
 namespace {
 
-/// `--fd 3`, `fd://3`, `LISTEN_FDS`, `--systemd`, `--socket-activation`: a word for a server that inherits its socket.
+/// Finds `{fd}`, `--fd 3`, `fd://3`, `LISTEN_FDS`, `--systemd` and `--socket-activation`, but neither /dev/fd/1 nor the
+/// letters in a commit's hash.
 bool speaks_of_descriptor(std::string_view word) {
   const std::string lower = lowered(word);
-  return lower.find("fd") != std::string::npos || lower.find("systemd") != std::string::npos ||
-         lower.find("activat") != std::string::npos;
-}
-
-/// A server that binds its port itself cannot while shoal listens there for it. A worker may want {port} for other
-/// ends, so nothing is said where the command also speaks of a descriptor, or where the operator has chosen `pass`.
-void check_port_to_bind(Loaded& loaded) {
-  const std::vector<std::string>& words = loaded.config.worker.command;
-  if (loaded.is_given("worker.socket") || std::none_of(words.begin(), words.end(), &names_port_to_bind)) return;
-  if (std::any_of(words.begin(), words.end(), &speaks_of_descriptor)) return;
-  loaded.warn(
-      "worker.command",
-      "has {port}, but shoal listens there itself and passes the socket as descriptor 3: a server that binds the "
-      "port fails with \"Address already in use\". Set worker.socket = \"reserve\" for such a server. If it uses "
-      "the descriptor, set worker.socket = \"pass\" to silence this warning");
+  for (std::string_view rest = lower; !rest.empty();) {
+    const std::string_view part = take_word(rest, " -_=:${}\"'");
+    if (part == "fd" || part == "fds" || part == "activation" || part == "activated") return true;
+  }
+  return names_fd(word) || lower.find("--systemd") != std::string::npos;
 }
 
 }  // namespace
 
+bool may_ignore_socket(const Config& config) {
+  const Worker& worker = config.worker;
+  const bool needs_queue = worker.backlog_wait > Duration{} || config.task.adaptive_weight;
+  return worker.socket == WorkerSocket::kAuto && !needs_queue &&
+         std::none_of(worker.command.begin(), worker.command.end(), &speaks_of_descriptor) &&
+         std::none_of(worker.env.begin(), worker.env.end(), &names_fd);
+}
+
+bool tells_port_to_bind(const Worker& worker) {
+  const auto tells = [](const std::string& word) {
+    return names_port_to_bind(word) || word.find("SHOAL_PORT") != std::string::npos;
+  };
+  return std::any_of(worker.command.begin(), worker.command.end(), tells) ||
+         std::any_of(worker.env.begin(), worker.env.end(), tells);
+}
+
 void settle_worker_socket(Loaded& loaded) {
   Worker& worker = loaded.config.worker;
   worker.forwards_hup_by_choice = worker.on_hup == OnHup::kForward;
-  if (worker.gets_socket()) return check_port_to_bind(loaded);
-  if (std::any_of(worker.command.begin(), worker.command.end(), &names_fd)) {
+  if (worker.gets_socket()) return;
+  const bool is_in_command = std::any_of(worker.command.begin(), worker.command.end(), &names_fd);
+  if (is_in_command || std::any_of(worker.env.begin(), worker.env.end(), &names_fd)) {
     loaded.refuse(
-        "worker.command",
+        is_in_command ? "worker.command" : "worker.env",
         "has {fd}, but with this worker.socket the worker gets no descriptor; write {port}, which it binds itself, "
         "or set worker.socket = \"pass\"");
   }

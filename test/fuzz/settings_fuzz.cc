@@ -53,7 +53,8 @@ std::string words_of(const Loaded& one) {
   const std::optional<Role> role = one.config.role_as_written();
   std::string text;
   for (const Given& given : one.values) {
-    if (given.setting->secret || (role && !concerns_role(*given.setting, *role))) continue;
+    const bool is_hidden = given.setting->secret || given.setting->holds_variables;
+    if (is_hidden || (role && !concerns_role(*given.setting, *role))) continue;
     const Setting& setting = main_row(*given.setting);
     text += std::string(setting.key) + " " + given.pool + toml_value(setting, given.words) + "\n";
   }

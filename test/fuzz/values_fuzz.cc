@@ -12,6 +12,7 @@
 #include "config/services.h"
 #include "config/text.h"
 #include "config/values.h"
+#include "config/variables.h"
 #include "config/words.h"
 #include "haproxy/server_options.h"
 #include "input.h"
@@ -56,6 +57,9 @@ void words(const std::string& text) {
   (void)read_cidr(text, range);
   Endpoint listen;
   if (read_listen(text, listen).empty()) SHOAL_ASSERT(!listen.addr.empty());
+  const Words variables = variables_from_text(text);
+  (void)check_variables(variables);
+  for (const std::string& shown : without_values(variables)) SHOAL_ASSERT(shown.ends_with("(secret)"));
   Tag tag;
   if (read_tag(text, tag).empty()) SHOAL_ASSERT(!tag.name.empty());
   int signal = 0;
