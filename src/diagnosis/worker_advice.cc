@@ -132,6 +132,9 @@ WorkerTrouble say_not_ready(Log& log, const config::Worker& settings, const Read
     cause = {": it has not said READY=1, which worker.ready = \"notify\" waits for",
              "it has not sent READY=1 (worker.ready = \"notify\")", ""};
     level = LogLevel::kInfo;
+  } else if (port.is_optional && (!late.claims || !others.empty())) {
+    cause = {"", "it accepts connections neither on the port in PORT nor on the passed socket (descriptor 3)", ""};
+    level = LogLevel::kInfo;
   } else if (listeners.is_ipv4_only) {
     cause = {": it listens for IPv4 alone; let it listen on [::], which takes IPv6", "it listens on IPv4 only",
              "make the server listen on [::]"};
@@ -158,7 +161,8 @@ WorkerTrouble say_not_ready(Log& log, const config::Worker& settings, const Read
              {"shoal_port", port.number},
              {"elapsed_ms", late.elapsed},
              {"reason", cause.reason}});
-  trouble.seen += "; found " + places + ", expected port " + std::to_string(port.number);
+  trouble.seen += "; found " + places;
+  if (!port.is_optional) trouble.seen += ", expected port " + std::to_string(port.number);
   return trouble;
 }
 
@@ -192,7 +196,41 @@ const char* fix_for_listener(const IpAddress& listener, const IpAddress& wanted)
                                              : "make the server listen on all addresses, or set gossip.advertise";
 }
 
-void say_ended_early(Log& log, const config::Worker& settings) {
+WorkerTrouble say_no_port_chosen(Log& log, const task::PortVerdict& verdict, const task::PortLook& look,
+                                 const IpAddress& wanted) {
+  using Kind = task::PortVerdict::Kind;
+  std::vector<std::string> listeners;
+  for (const task::OpenPort& port : look.ports) listeners.emplace_back(to_text(port.at).view());
+  const std::string places = places_of(listeners);
+  NotReadyCause cause{"", "", "make the server listen on the port in PORT, or set task.listen to the port for requests"};
+  if (verdict.kind == Kind::kSeveral) {
+    cause.reason = "it listens on several ports (" + places + "), and shoal does not guess which one is for requests";
+  } else if (verdict.kind == Kind::kUnfit) {
+    cause.reason = "it listens on a port of its own (" + places + "), which may be random or not meant for requests";
+  } else if (verdict.kind == Kind::kDoubtful) {
+    cause.reason = "it listens on a port of its own (" + places + "), and shoal waits in case it opens another one";
+  } else if (verdict.kind == Kind::kUnreachable) {
+    const std::string address(to_text(wanted).view());
+    cause.reason = "it listens on " + std::string(to_text(verdict.port.at).view()) +
+                   " only, but HAProxy connects to " + address;
+    cause.fix = wanted.is_loopback() ? "make the server listen on " + address + "; localhost may mean another address"
+                                     : fix_for_listener(verdict.port.at.addr, wanted);
+  } else {
+    return {};
+  }
+  log.write(verdict.kind == Kind::kDoubtful ? LogLevel::kInfo : LogLevel::kWarn, kWorkerNotReady,
+            {{"listens_on", places}, {"reason", cause.reason}, {"fix", cause.fix}});
+  return cause.trouble();
+}
+
+void say_ended_early(Log& log, const config::Worker& settings, bool had_port) {
+  if (settings.socket == config::WorkerSocket::kAuto && had_port) {
+    return log.info("the worker ended before it was ready",
+                    {{"reason", kExitedEarly},
+                     {"fix",
+                      "if it said \"Address already in use\" about a port from shoal, set worker.socket = "
+                      "\"reserve-close\""}});
+  }
   if (settings.socket == config::WorkerSocket::kReserve) {
     return log.info(
         "the worker ended before it was ready; if it said \"Address already in use\", it binds SHOAL_PORT without "

@@ -10,6 +10,7 @@
 #include "base/endpoint.h"
 #include "base/log.h"
 #include "config/config.h"
+#include "task/port_choice.h"
 #include "task/readiness.h"
 
 namespace shoal::diagnosis {
@@ -20,6 +21,7 @@ struct ProbedPort {
   bool is_passed = false;  // shoal listens, and passes the socket on. Otherwise the worker binds the port itself.
   bool accepts = false;
   bool is_queued = false;  // The connection waits in the accept queue.
+  bool is_optional = false;  // The socket is passed, but the worker may listen on a port instead.
 };
 
 /// A ListenerSurvey says where the worker's processes listen, as far as /proc shows it.
@@ -67,8 +69,12 @@ struct WorkerTrouble {
                                             Duration elapsed);
 /// It is ready, and nobody accepts at this service, which is not its first.
 void say_nobody_accepts(Log& log, const config::Service& service, const ProbedPort& port, Duration elapsed);
-/// It has ended by itself, and was never ready.
-void say_ended_early(Log& log, const config::Worker& settings);
+/// It has ended by itself, and was never ready. `had_port`: shoal had reserved a port for it to bind.
+void say_ended_early(Log& log, const config::Worker& settings, bool had_port = false);
+/// Logs why none of the worker's ports is announced, and returns that. If the verdict needs no explanation, the result
+/// is empty. HAProxy connects to the address `wanted`.
+[[nodiscard]] WorkerTrouble say_no_port_chosen(Log& log, const task::PortVerdict& verdict, const task::PortLook& look,
+                                               const IpAddress& wanted);
 
 /// Returns what to do about a server that listens on one address, while HAProxy connects to another.
 [[nodiscard]] const char* fix_for_listener(const IpAddress& listener, const IpAddress& wanted);

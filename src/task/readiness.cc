@@ -77,6 +77,17 @@ void Readiness::on_worker_started(Instant now, ReadinessOutbox& out, bool beside
   }
 }
 
+void Readiness::on_port_changed(Instant now, ReadinessOutbox& out, bool beside_another) {
+  tick(now, out);
+  beside_another_ = beside_another;
+  resets_ = blind_probes_ = 0;
+  pause_ = kPollMin;
+  looking_since_ = now;
+  http_status_ = 0;
+  if (claim_) doubt_at_ = now + kDoubtFor;
+  if (phase_ != Phase::kWaiting) connect(out);
+}
+
 void Readiness::connect(ReadinessOutbox& out) {
   phase_ = Phase::kConnecting;
   seen_filled_ = false;

@@ -47,7 +47,7 @@ enum class ReadyMode : std::uint8_t {
   kAuto,    // The worker accepts.
   kNotify,  // It says READY=1, and accepts.
   kHttp,    // A GET is answered as expected. In `pass` mode too: the kernel answers nothing for a dead worker.
-  kTcp,     // As kAuto, but READY=1 means nothing. Only where the worker binds the port itself.
+  kTcp,     // As kAuto, but READY=1 means nothing.
   kDelay,   // A fixed time after its start, and it accepts.
   kCheck,   // A check that says nothing of the service port passes (another port, a command), and then it accepts.
 };
@@ -135,6 +135,11 @@ class Readiness final {
   /// Begins, or begins anew with another worker. `beside_another`: a worker that is ready accepts on the same listener,
   /// so a connection counts only where this one has accepted it.
   void on_worker_started(Instant now, ReadinessOutbox& out, bool beside_another = false);
+  /// Says whether shoal listens on the port that is probed next. Call it before on_worker_started or on_port_changed.
+  void set_socket_is_passed(bool is_passed) { options_.socket_is_passed = is_passed; }
+  /// Looks for the same worker at another port, even if it was ready at the previous one. Its READY=1 and its delay
+  /// still count. REQUIRES: the shell has ended the probe.
+  void on_port_changed(Instant now, ReadinessOutbox& out, bool beside_another);
   void on_notify_ready(Instant now, ReadinessOutbox& out);  // READY=1
   void on_connected(Instant now, ReadinessOutbox& out);
   /// With kHttp: the final status of the answer.
@@ -180,7 +185,7 @@ class Readiness final {
   void read_later(Instant now);
   void count_blind_probe(Instant now);
   void read(ReadinessOutbox& out);
-  [[nodiscard]] bool binds_itself() const { return !options_.socket_is_passed || options_.mode == ReadyMode::kTcp; }
+  [[nodiscard]] bool binds_itself() const { return !options_.socket_is_passed; }
   [[nodiscard]] bool is_checking() const { return options_.mode == ReadyMode::kCheck && !claim_; }
   void on_own_socket(Instant now, Owner owner, ReadinessOutbox& out);
   void tick(Instant now, const ReadinessOutbox& out);

@@ -1,5 +1,6 @@
 #include "task/worker_env.h"
 
+#include <algorithm>
 #include <array>
 #include <string_view>
 
@@ -21,6 +22,12 @@ bool goes_on_to_worker(std::string_view entry) {
   return true;
 }
 
+void set_variable(const std::string& entry, std::vector<std::string>& environment) {
+  const std::string name = entry.substr(0, entry.find('=') + 1);
+  std::erase_if(environment, [&name](const std::string& other) { return other.starts_with(name); });
+  environment.push_back(entry);
+}
+
 }  // namespace
 
 std::vector<std::string> inherited_environment(std::span<const std::string_view> ours) {
@@ -33,13 +40,14 @@ std::vector<std::string> inherited_environment(std::span<const std::string_view>
 
 std::vector<std::string> worker_environment(const WorkerSurroundings& surroundings) {
   std::vector<std::string> out;
-  bool has_port = false;
   for (const std::string_view entry : surroundings.parent_environment) {
     if (!goes_on_to_worker(entry)) continue;
     if (surroundings.output_is_read && entry.substr(0, kJournal.size()) == kJournal) continue;
-    has_port = has_port || entry.substr(0, kPort.size()) == kPort;
     out.emplace_back(entry);
   }
+  if (!surroundings.directory.empty()) set_variable("PWD=" + surroundings.directory, out);
+  for (const std::string& entry : surroundings.own_variables) set_variable(entry, out);
+  const bool has_port = std::any_of(out.begin(), out.end(), [](const auto& entry) { return entry.starts_with(kPort); });
   const std::string first_port = std::to_string(surroundings.services.front().port);
   out.push_back("SHOAL_PORT=" + first_port);
   out.push_back("SHOAL_ADDR=" + std::string(to_text(surroundings.addr).view()));
@@ -57,9 +65,9 @@ std::vector<std::string> worker_environment(const WorkerSurroundings& surroundin
     out.push_back("SHOAL_LISTENER_FD=" + std::to_string(kListenerFd));
     out.push_back("LISTEN_FDS=" + std::to_string(surroundings.services.size()));
     out.push_back("LISTEN_FDNAMES=" + names);
-  } else if (!has_port) {
-    out.push_back(std::string(kPort) + first_port);
   }
+  const std::uint16_t port = surroundings.socket_is_passed ? surroundings.offered_port : surroundings.services[0].port;
+  if (!has_port && port != 0) out.push_back(std::string(kPort) + std::to_string(port));
   if (!surroundings.notify_socket.empty()) out.push_back("NOTIFY_SOCKET=" + surroundings.notify_socket);
   return out;
 }

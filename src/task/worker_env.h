@@ -28,6 +28,9 @@ struct WorkerSurroundings {
   std::string notify_socket;                        // Empty = none.
   bool output_is_read = false;                      // By us: it does not go where ours goes.
   std::span<const char* const> parent_environment;  // "KEY=value"; a terminating nullptr is not part of it.
+  std::vector<std::string> own_variables;           // worker.env, filled in. They replace inherited ones.
+  std::string directory;                            // The value of PWD. Empty: the worker runs where shoal does.
+  std::uint16_t offered_port = 0;                   // The value of PORT beside a passed socket; 0 = none.
 };
 
 /// What of our environment goes on to a program that we start: all but shoal's own settings (SHOAL_*: keys are among
@@ -36,9 +39,8 @@ struct WorkerSurroundings {
 
 /// The same, what is true of the worker's own socket, and JOURNAL_STREAM only where its output goes there.
 ///
-/// PORT, which many servers read, is the first service's. It is set only where the worker is to bind it, and only where
-/// nobody else has set it. Beside a socket that is passed it would do harm: a program that looks at PORT first and
-/// takes the descriptor only without it would try to bind what is taken.
+/// PORT, which many servers read, is set only if nobody else has set it. It is the first service's port if the worker
+/// is to bind that. Beside a passed socket, whose port is taken, it is `offered_port`.
 [[nodiscard]] std::vector<std::string> worker_environment(const WorkerSurroundings& surroundings);
 
 }  // namespace shoal::task

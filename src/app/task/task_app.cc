@@ -394,7 +394,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
 
   void carry_out(const task::SupervisorEffect& effect) {
     if (const auto* spawn = std::get_if<task::SpawnWorker>(&effect)) {
-      workers_->start(spawn->generation, services_.sockets(), gossip_.advertise().addr);
+      workers_->start(spawn->generation, services_.sockets(), gossip_.advertise().addr, false);
     } else if (std::holds_alternative<task::CloseListener>(effect)) {
       workers_->stop_watching();
       services_.stop_serving();

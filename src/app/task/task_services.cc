@@ -35,33 +35,29 @@ void warn_of_other_addresses(const config::Config& config, const IpAddress& adve
 
 TaskServices::TaskServices(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng, CheckContext& checks,
                            WorkerWatchHandler& handler)
-    : config_(config) {
+    : config_(config), sockets_(config) {
   for (std::size_t i = 0; i < config.task.services.size(); ++i) {
-    sockets_.emplace_back(config.worker.socket);
     watches_.push_back(std::make_unique<WorkerWatch>(loop, config, log, rng.fork(), i, checks, handler));
   }
 }
 
 Result<void> TaskServices::open() {
-  for (std::size_t i = 0; i < sockets_.size(); ++i) {
-    const config::Service& service = config_.task.services[i];
-    auto opened = sockets_[i].open(service.listen);
-    if (!opened.ok()) {
-      const std::string setting = service.name.empty() ? "task.listen" : "listen of the service " + service.name;
-      return Error{opened.error().code, setting + ": " + opened.error().message};
-    }
-    watches_[i]->open(sockets_[i]);
-  }
+  if (auto opened = sockets_.open(); !opened.ok()) return opened;
+  for (std::size_t i = 0; i < sockets_.size(); ++i) watches_[i]->open(sockets_[i]);
   return {};
 }
 
 void TaskServices::stop_serving() {
   for (const auto& watch : watches_) watch->close();
-  for (ServiceSocket& socket : sockets_) socket.stop_serving();
+  sockets_.stop_serving();
 }
 
 std::uint16_t TaskServices::port(std::size_t service) const {
   return config_.task.services[service].advertise_port.value_or(sockets_[service].bound().port);
+}
+
+std::uint16_t TaskServices::port_of(std::uint32_t generation, std::size_t service) const {
+  return config_.task.services[service].advertise_port.value_or(sockets_of(generation)[service].bound().port);
 }
 
 std::vector<IpAddress> TaskServices::announced_addresses(std::size_t service) const {
@@ -78,6 +74,7 @@ void TaskServices::advertised_at(const IpAddress& address) {
 }
 
 void TaskServices::follow(std::uint32_t ready_generation, std::uint32_t accepts) {
+  if (ready_generation != 0) sockets_.serve(ready_generation);
   for (std::size_t i = 0; i < watches_.size(); ++i) {
     watches_[i]->follow((accepts >> i & 1U) != 0 ? ready_generation : 0);
   }

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "admin/status.h"
-#include "app/worker/service_socket.h"
+#include "app/worker/service_ports.h"
 #include "app/worker/worker_watch.h"
 #include "base/result.h"
 #include "config/config.h"
@@ -34,10 +34,20 @@ class TaskServices {
   void stop_serving();
 
   [[nodiscard]] std::size_t size() const { return sockets_.size(); }
-  [[nodiscard]] std::span<ServiceSocket> sockets() { return sockets_; }
-  [[nodiscard]] const ServiceSocket& first() const { return sockets_.front(); }
+  /// Whatever takes no generation concerns the serving one: the last that `follow` was told is ready.
+  [[nodiscard]] ServicePorts& sockets() { return sockets_; }
+  /// The result is valid until a generation starts, ends or is released.
+  [[nodiscard]] std::span<const ServiceSocket> sockets_of(std::uint32_t generation) const {
+    return sockets_.of(generation).used;
+  }
+  [[nodiscard]] const ServiceSocket& first() const { return sockets_[0]; }
   /// That HAProxy is to use.
   [[nodiscard]] std::uint16_t port(std::size_t service) const;
+  [[nodiscard]] std::uint16_t port_of(std::uint32_t generation, std::size_t service) const;
+  /// Returns how the serving worker is renewed, according to its ports and worker.renewal.
+  [[nodiscard]] task::RenewalWay renewal_way() const { return sockets_.renewal_way(); }
+  /// See ServicePorts::release.
+  void release(std::uint32_t generation) { sockets_.release(generation); }
 
   /// Returns the addresses that gossip and etcd give to HAProxy for this service. With a port mapping there are none.
   [[nodiscard]] std::vector<IpAddress> announced_addresses(std::size_t service) const;
@@ -68,7 +78,7 @@ class TaskServices {
  private:
   const config::Config& config_;
   IpAddress advertised_;
-  std::vector<ServiceSocket> sockets_;
+  ServicePorts sockets_;
   std::vector<std::unique_ptr<WorkerWatch>> watches_;
 };
 

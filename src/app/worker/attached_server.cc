@@ -32,13 +32,17 @@ Result<void> AttachedServer::open() {
                                     " is not an address of this host or container; run shoal in the server's network "
                                     "(one pod or task; in compose network_mode: service:NAME)"};
   }
+  if (config_.worker.dir.empty()) return {};
+  const Result<std::string> directory = reactor::resolve_directory(config_.worker.dir);
+  if (!directory.ok()) return Error{directory.error().code, "worker.dir: " + directory.error().message};
+  checks_.directory = directory.value();
   return {};
 }
 
-void AttachedServer::start(std::uint32_t generation, std::span<ServiceSocket> services, IpAddress advertised) {
+void AttachedServer::start(std::uint32_t generation, ServicePorts& ports, IpAddress advertised, bool /*own_port*/) {
   generation_ = generation;
   is_watching_ = true;
-  checks_.describe(config_.task, services, advertised);
+  checks_.describe(config_, ports.serving().used, advertised);
   advertised_at(advertised);
   look();
 }
@@ -101,7 +105,7 @@ void AttachedServer::look_at(std::size_t service) {
                  served);
   }
   if (check == task::Attachment::Check::kStop) port.probe->stop();
-  if (check == task::Attachment::Check::kStart) port.probe->worker_started(0, -1, wanted, checks_.advertised, {});
+  if (check == task::Attachment::Check::kStart) port.probe->worker_started({{}, -1, wanted}, checks_.advertised);
   if (!served || port.attachment.serves()) return;
   if (port.attachment.listens()) {
     log_.warn("the attached server was replaced, and is not ready yet", {{"port", wanted.port}});

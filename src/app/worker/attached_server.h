@@ -23,7 +23,7 @@ class AttachedServer final : public Worker {
   AttachedServer(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng, WorkerHandler& handler);
 
   [[nodiscard]] Result<void> open() override;
-  void start(std::uint32_t generation, std::span<ServiceSocket> services, IpAddress advertised) override;
+  void start(std::uint32_t generation, ServicePorts& ports, IpAddress advertised, bool own_port) override;
   void advertised_at(const IpAddress& address) override;
   void stop_watching() override;
   [[nodiscard]] std::uint32_t accepts(std::uint32_t generation) const override;

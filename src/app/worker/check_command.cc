@@ -19,7 +19,7 @@ constexpr reactor::Subprocess::Options kCheckProcess = {
 
 }  // namespace
 
-task::WorkerSurroundings CheckContext::describe(const config::Task& task, std::span<const ServiceSocket> sockets,
+task::WorkerSurroundings CheckContext::describe(const config::Config& config, std::span<const ServiceSocket> sockets,
                                                 const IpAddress& address) {
   services.clear();
   listeners.clear();
@@ -27,7 +27,7 @@ task::WorkerSurroundings CheckContext::describe(const config::Task& task, std::s
   task::WorkerSurroundings around;
   around.addr = address;
   for (std::size_t i = 0; i < sockets.size(); ++i) {
-    const std::string& name = task.services[i].name;
+    const std::string& name = config.task.services[i].name;
     const std::uint16_t port = sockets[i].bound().port;
     services.push_back({name, port, task::kListenerFd + static_cast<int>(i)});
     listeners.push_back(sockets[i].bound());
@@ -36,10 +36,15 @@ task::WorkerSurroundings CheckContext::describe(const config::Task& task, std::s
   std::size_t variables = 0;
   while (environ[variables] != nullptr) ++variables;
   around.parent_environment = {environ, variables};
+  around.directory = directory;
+  const AddressText address_text = to_text(address);
+  for (const std::string& variable : config.worker.env) {
+    around.own_variables.push_back(config::fill_variable(variable, {address_text.view(), services}));
+  }
   // A check gets no socket, and cannot speak for the worker.
   around.socket_is_passed = false;
   around.output_is_read = true;
-  if (has_commands()) environment = task::worker_environment(around);
+  environment = task::worker_environment(around);
   std::erase_if(environment, [](const std::string& variable) { return variable.starts_with("MAINPID="); });
   return around;
 }
@@ -80,6 +85,7 @@ void CheckCommand::run(pid_t worker) {
     options.argv.push_back(config::fill_placeholders(word, {address.view(), context_.services}));
   }
   options.env = context_.environment;
+  options.directory = context_.directory;
   if (worker != 0) options.env.push_back("MAINPID=" + std::to_string(worker));
   options.without_stdin = true;
   const auto started =

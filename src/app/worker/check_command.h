@@ -19,21 +19,21 @@ namespace shoal::app {
 
 class CheckCommand;
 
-/// One for each task. The Worker fills it in at each start.
+/// A CheckContext describes one generation of the worker to its checks. The Worker fills it in.
 struct CheckContext {
   std::vector<config::PlaceholderValues::Service> services;
   std::vector<Endpoint> listeners;  // Of the same services.
   IpAddress advertised;
   std::vector<std::string> environment;
-  pid_t serving = 0;  // The leader of the generation that serves.
+  std::string directory;  // This is worker.dir, as it was resolved when the generation started.
+  pid_t serving = 0;      // The generation's leader.
   std::vector<CheckCommand*> commands;
 
-  /// Sets all but `serving`. Gives what a worker's environment has in common with a check's.
-  task::WorkerSurroundings describe(const config::Task& task, std::span<const ServiceSocket> sockets,
+  /// Sets all but `directory` and `serving`. Gives what a worker's environment has in common with a check's.
+  task::WorkerSurroundings describe(const config::Config& config, std::span<const ServiceSocket> sockets,
                                     const IpAddress& address);
   /// At the port that the check names, on the address of this service.
   void aim(WorkerProbe& probe, const config::Check& check, std::size_t service) const;
-  [[nodiscard]] bool has_commands() const { return !commands.empty(); }
   /// It belongs to a check, and not to the worker.
   [[nodiscard]] bool owns(pid_t pid) const;
 };

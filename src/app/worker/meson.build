@@ -1,6 +1,6 @@
 # The worker's processes, sockets, output and probes.
 app_worker_sources = files('attached_server.cc', 'check_command.cc',
-  'ready_probe.cc', 'service_socket.cc', 'stop_watch.cc', 'worker_inspection.cc',
+  'port_finder.cc', 'ready_probe.cc', 'service_ports.cc', 'service_socket.cc', 'stop_watch.cc', 'worker_inspection.cc',
   'worker_notify.cc', 'worker_output.cc', 'worker_probe.cc', 'worker_processes.cc', 'worker_requests.cc',
   'worker_watch.cc')
 app_worker_deps = [app_common_dep, task_dep, admin_dep, diagnosis_dep]

@@ -31,7 +31,6 @@ task::Readiness::Options options_of(const config::Config& config, const diagnosi
   options.mode = ready.is_elsewhere() ? task::ReadyMode::kCheck : mode_of(ready.how);
   options.check_timeout = config.worker.ready_check_timeout;
   options.statuses = ready.check.statuses;
-  options.socket_is_passed = config.worker.gets_socket();
   options.delay = config.worker.ready_delay;
   // A worker that is given little time is told of before it is over.
   if (config.worker.ready_timeout > Duration{}) {
@@ -75,16 +74,28 @@ const std::string& ReadyProbe::new_notify_socket() {
   return name;
 }
 
-void ReadyProbe::worker_started(pid_t leader, int listener_fd, const Endpoint& listener, const IpAddress& advertised,
-                                const std::string& mark) {
-  worker_ = {{leader, mark}, listener_fd, listener};
-  trouble_ = {};
+void ReadyProbe::worker_started(const WatchedWorker& worker, const IpAddress& advertised) {
+  worker_ = worker;
+  explain({});
+  notify_.worker_started(worker_.family);
+  aim(advertised);
+  drive([this](Instant now) { readiness_.on_worker_started(now, out_, worker_.is_shared); });
+}
+
+void ReadyProbe::move_to(const ServiceSocket& socket, bool is_shared) {
+  worker_.listener_fd = socket.listener();
+  worker_.port = socket.bound();
+  worker_.is_shared = is_shared;
+  aim(context_.advertised);
+  drive([this](Instant now) { readiness_.on_port_changed(now, out_, worker_.is_shared); });
+}
+
+void ReadyProbe::aim(const IpAddress& advertised) {
   end_probes();
   check_failure_.clear();
   if (check_probe_) context_.aim(*check_probe_, ready_.check, service_);
-  notify_.worker_started(worker_.family);
-  probe_.aim(listener, advertised);
-  drive([&](Instant now) { readiness_.on_worker_started(now, out_, !mark.empty()); });
+  probe_.aim(worker_.port, advertised);
+  readiness_.set_socket_is_passed(worker_.listener_fd >= 0);
 }
 
 void ReadyProbe::stop() {
@@ -94,7 +105,9 @@ void ReadyProbe::stop() {
 }
 
 void ReadyProbe::worker_ended(bool by_itself) {
-  if (by_itself && readiness_.is_watching() && service_ == 0) diagnosis::say_ended_early(log_, config_.worker);
+  if (by_itself && readiness_.is_watching() && service_ == 0) {
+    diagnosis::say_ended_early(log_, config_.worker, worker_.has_offer || worker_.listener_fd < 0);
+  }
   stop();
 }
 
@@ -130,7 +143,7 @@ void ReadyProbe::carry_out() {
     } else if (std::holds_alternative<task::SendProbeRequest>(effect)) {
       probe_.send_request();
     } else if (std::holds_alternative<task::SendProbeByte>(effect)) {
-      probe_.send_byte(!worker_.family.mark.empty());  // Beside another worker it must be seen who has it.
+      probe_.send_byte(worker_.is_shared);  // Beside another worker it must be seen who has it.
     } else if (std::holds_alternative<task::CloseProbe>(effect)) {
       end_probes();
     } else if (const auto* told = std::get_if<task::WorkerReady>(&effect)) {
@@ -192,12 +205,14 @@ std::string ReadyProbe::status_failure(int status) const {
 }
 
 void ReadyProbe::say_late(const task::NotReadyYet& late) {
+  if (is_explained_) return;
   const config::Service& service = config_.task.services[service_];
   const auto probed_port = [this] {
     return diagnosis::ProbedPort{.number = worker_.port.port,
                                  .is_passed = worker_.listener_fd >= 0,
                                  .accepts = probe_.accepted() == reactor::Accepted::kTaken,
-                                 .is_queued = probe_.is_queued()};
+                                 .is_queued = probe_.is_queued(),
+                                 .is_optional = worker_.has_offer && worker_.listener_fd >= 0};
   };
   if (ready_.is_elsewhere() && !late.claims) {
     trouble_ = diagnosis::say_check_fails(log_, service, check_failure_.empty() ? "no answer yet" : check_failure(),
@@ -238,7 +253,7 @@ task::Owner ReadyProbe::owner() const {
     case reactor::Accepted::kUnknown: return task::Owner::kHidden;
     case reactor::Accepted::kTaken: break;
   }
-  if (worker_.family.mark.empty()) return task::Owner::kThisWorker;  // There is no other.
+  if (!worker_.is_shared) return task::Owner::kThisWorker;  // There is no other.
   if (socket.inode == 0) return task::Owner::kUnknown;
   switch (reactor::WorkerSockets(worker_.family.processes()).holds(socket.inode)) {
     case reactor::Holds::kYes: return task::Owner::kThisWorker;
@@ -252,7 +267,7 @@ void ReadyProbe::on_result(WorkerProbe::Result result, int status) {
   drive([&](Instant now) {
     switch (result) {
       case WorkerProbe::Result::kConnected:
-        if (worker_.listener_fd < 0 && worker_.family.mark.empty()) probe_.finish();
+        if (worker_.listener_fd < 0 && !worker_.is_shared) probe_.finish();
         return readiness_.on_connected(now, out_);
       case WorkerProbe::Result::kReset: return readiness_.on_reset(now, out_);
       case WorkerProbe::Result::kAnswered: return readiness_.on_http_answer(now, status, out_);

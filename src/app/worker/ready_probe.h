@@ -31,11 +31,15 @@ class ReadyProbe final {
   [[nodiscard]] const std::string& new_notify_socket();
   /// What that worker alone has in its environment: the probes of its other services have to know it too.
   [[nodiscard]] const std::string& mark() const { return mark_; }
-  /// `leader`: of the worker's process group. `listener_fd` stays open while a worker is watched. `advertised`: where
-  /// others reach it. `mark`: where a worker that is ready accepts there too, what tells this one's processes from that
-  /// one's; else empty.
-  void worker_started(pid_t leader, int listener_fd, const Endpoint& listener, const IpAddress& advertised,
-                      const std::string& mark);
+  /// The worker's listener stays open while it is watched. `advertised`: where others reach it.
+  void worker_started(const WatchedWorker& worker, const IpAddress& advertised);
+  /// Looks for the same worker at another socket. `on_ready` is called again if it has been before.
+  void move_to(const ServiceSocket& socket, bool is_shared);
+  /// Sets why the worker is not ready, and keeps the probe from logging a guess. An empty trouble undoes that.
+  void explain(const diagnosis::WorkerTrouble& trouble) {
+    trouble_ = trouble;
+    is_explained_ = !trouble.seen.empty();
+  }
   void stop();
   /// It has ended; `by_itself`: not by a signal.
   void worker_ended(bool by_itself);
@@ -51,6 +55,7 @@ class ReadyProbe final {
   void drive(F&& f);
   template <typename F>
   void answer(F&& f);
+  void aim(const IpAddress& advertised);
   void carry_out();
   void on_result(WorkerProbe::Result result, int status);
   void run_check();
@@ -83,6 +88,7 @@ class ReadyProbe final {
   std::string mark_;
   WatchedWorker worker_;
   diagnosis::WorkerTrouble trouble_;
+  bool is_explained_ = false;
 };
 
 }  // namespace shoal::app

@@ -1,8 +1,9 @@
 // The service's port, as worker.socket has it: a listener that the worker inherits, or a port that is kept for the
-// worker to bind.
+// worker to bind. Generations of the worker share a socket by copying the object; the last copy closes it.
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string_view>
 
 #include "base/endpoint.h"
@@ -14,18 +15,27 @@ namespace shoal::app {
 
 class ServiceSocket {
  public:
-  explicit ServiceSocket(config::WorkerSocket how) : how_(how == config::WorkerSocket::kAuto ? config::WorkerSocket::kPass : how) {}
+  /// With WorkerSocket::kAuto the socket is passed.
+  explicit ServiceSocket(config::WorkerSocket how)
+      : how_(how), socket_(std::make_shared<reactor::ServiceListener>()) {}
+  /// Describes a port that the worker has chosen and bound by itself. shoal holds nothing there.
+  [[nodiscard]] static ServiceSocket of_worker(const Endpoint& bound);
 
   /// Binds `local`, and listens where the worker inherits it. The error names the address and the likely fix.
   [[nodiscard]] Result<void> open(const Endpoint& local);
-  [[nodiscard]] const Endpoint& bound() const { return socket_.bound; }
+  /// Closes the socket, also for all copies, and binds the same port again in another way.
+  [[nodiscard]] Result<void> reopen_as(config::WorkerSocket how);
+  [[nodiscard]] const Endpoint& bound() const { return socket_->bound; }
+  [[nodiscard]] config::WorkerSocket how() const { return how_; }
 
   /// The worker inherits the listener. Else nobody but the worker can accept there.
-  [[nodiscard]] bool is_passed() const { return how_ == config::WorkerSocket::kPass; }
+  [[nodiscard]] bool is_passed() const {
+    return how_ == config::WorkerSocket::kPass || how_ == config::WorkerSocket::kAuto;
+  }
   /// The port is a server's that shoal does not start: nothing is bound here.
   [[nodiscard]] bool is_attached() const { return how_ == config::WorkerSocket::kAttached; }
   /// For the worker, and for a look at the accept queue; -1 where the worker binds the port itself.
-  [[nodiscard]] int listener() const { return is_passed() ? socket_.fd.get() : -1; }
+  [[nodiscard]] int listener() const { return is_passed() ? socket_->fd.get() : -1; }
 
   /// Right before each start of the worker: `reserve-close` lets go of the port, for a worker without SO_REUSEADDR.
   void before_worker();
@@ -39,7 +49,7 @@ class ServiceSocket {
 
  private:
   config::WorkerSocket how_;
-  reactor::ServiceListener socket_;
+  std::shared_ptr<reactor::ServiceListener> socket_;
 };
 
 }  // namespace shoal::app

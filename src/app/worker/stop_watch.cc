@@ -35,8 +35,7 @@ StopWatch::StopWatch(reactor::Loop& loop, Log& log, std::size_t services, std::f
 }
 
 void StopWatch::aim(std::size_t service, const Endpoint& listener, const IpAddress& advertised) {
-  // During a renewal the serving generation may be waited for, at the same place.
-  if (!detector_.is_undecided()) probes_[service]->aim(listener, advertised);
+  probes_[service]->aim(listener, advertised);
 }
 
 void StopWatch::follow(const WorkerFamily& family, std::uint32_t accepts) {

@@ -9,9 +9,10 @@
 #include <string_view>
 #include <vector>
 
+#include "admin/renewal.h"
 #include "admin/status.h"
 #include "app/worker/check_command.h"
-#include "app/worker/service_socket.h"
+#include "app/worker/service_ports.h"
 #include "app/worker/worker_inspection.h"
 #include "reactor/process/process.h"
 #include "task/readiness.h"
@@ -27,6 +28,8 @@ class WorkerHandler {
   /// generation.
   virtual void on_worker_not_started(std::uint32_t generation, int exit_code) = 0;
   virtual void on_worker_ready(std::uint32_t generation, task::ReadyBy by) = 0;
+  /// A ready worker has begun to accept on the passed socket or the offered port, which replaces its previous port.
+  virtual void on_worker_moved(std::uint32_t /*generation*/) {}
   /// After it was ready: somebody accepts at this service too, or nobody has for some seconds.
   virtual void on_service(std::uint32_t generation, std::size_t service, bool accepts) = 0;
   /// `in_background`: what was started has ended with 0 as soon as its server was there, or before, and that runs on.
@@ -43,8 +46,8 @@ class Worker {
 
   /// The error is finished for the log.
   [[nodiscard]] virtual Result<void> open() { return {}; }
-  /// Starts a generation, and watches until it is ready. `services`: as config::Task has them.
-  virtual void start(std::uint32_t generation, std::span<ServiceSocket> services, IpAddress advertised) = 0;
+  /// Starts a generation, and watches until it is ready. ServicePorts::prepare explains `own_port`.
+  virtual void start(std::uint32_t generation, ServicePorts& ports, IpAddress advertised, bool own_port) = 0;
   /// The node has got another address.
   virtual void advertised_at(const IpAddress& /*address*/) {}
   /// Nothing more is asked or told about readiness.
@@ -55,7 +58,10 @@ class Worker {
   [[nodiscard]] virtual const diagnosis::WorkerTrouble& trouble() const = 0;
   /// The same in a few words for `shoal health`; may be empty.
   [[nodiscard]] virtual std::string_view why_not_ready() const = 0;
+  /// Describes the serving generation.
   [[nodiscard]] virtual CheckContext& checks() = 0;
+  /// Describes the generation that was started last.
+  [[nodiscard]] virtual CheckContext& new_checks() { return checks(); }
   /// The leader of some generation runs; an attached server listens.
   [[nodiscard]] virtual bool any_runs() const = 0;
   /// The workers of `out`. `serving` is the supervisor's generation.
@@ -73,8 +79,10 @@ class Worker {
   [[nodiscard]] virtual bool has_left_early() const { return false; }
   /// Connections of ours that should have shown that the last generation accepts, and that another one accepted.
   [[nodiscard]] virtual std::uint32_t taken_by_others() const { return 0; }
-  /// Its leader and what that has started; none where it has exited. For the generation that was started last.
+  /// Its leader and what that has started; none where it has exited.
   [[nodiscard]] virtual std::vector<pid_t> processes_of(std::uint32_t /*generation*/) const { return {}; }
+  /// Returns the last lines of the worker that was started last.
+  [[nodiscard]] virtual admin::LastOutput last_output() { return {}; }
   /// What runs on of the last worker that went into the background.
   [[nodiscard]] virtual std::string_view left_behind() const { return {}; }
   /// Nothing happens where it is gone. `whole_group`: not the leader alone.

@@ -13,6 +13,7 @@ constexpr std::array<std::uint8_t, 1> kProbeByte = {'\n'};
 // After the status the rest of the answer is let come in: a worker whose answer is cut off writes of a broken pipe.
 constexpr Duration kLingerMost = 1s;
 constexpr std::size_t kLingerBytesMost = std::size_t{256} * 1024;
+constexpr std::size_t kResponseBytesKept = 2048;
 
 /// Where a connection from this machine reaches a listener.
 Endpoint reachable(Endpoint listener) {
@@ -92,6 +93,7 @@ void WorkerProbe::begin(bool with_request) {
   told_ = was_taken_ = request_begun_ = false;
   lingered_ = 0;
   reader_.reset();
+  response_.clear();
   stream_ = pool_.connect(target_);
   SHOAL_ASSERT(stream_ != nullptr);  // Its one stream has just been freed.
 }
@@ -160,6 +162,7 @@ void WorkerProbe::on_failed(reactor::TcpStream&, reactor::StreamEnd why) {
 
 void WorkerProbe::on_bytes(reactor::TcpStream&, Bytes bytes) {
   if (!with_request_) return;  // A worker that speaks first. Whether it has accepted, the queue says.
+  if (keeps_responses_) response_ += as_text(bytes).substr(0, kResponseBytesKept - response_.size());
   if (told_) {
     lingered_ += bytes.size();
     if (lingered_ > kLingerBytesMost) close();

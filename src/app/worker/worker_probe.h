@@ -48,6 +48,10 @@ class WorkerProbe final : private reactor::StreamHandler {
   void finish();
   void end();
 
+  /// From now on the beginning of each response is kept, until the next GET.
+  void keep_responses() { keeps_responses_ = true; }
+  [[nodiscard]] std::string_view response() const { return response_; }
+
   /// Of the plain connection: what the kernel says, or that the worker took it and has closed it.
   [[nodiscard]] reactor::Accepted accepted() const { return accepted_socket().state; }
   [[nodiscard]] reactor::AcceptedSocket accepted_socket() const;
@@ -84,6 +88,8 @@ class WorkerProbe final : private reactor::StreamHandler {
   std::size_t tried_ = 0;
   bool was_refused_ = false;
   std::string request_;
+  std::string response_;
+  bool keeps_responses_ = false;
   HttpStatusReader reader_;
   bool with_request_ = false;
   bool told_ = false;  // The GET's result; what still comes is read and forgotten.

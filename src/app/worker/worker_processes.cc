@@ -8,6 +8,7 @@
 #include <csignal>
 
 #include "config/placeholders.h"
+#include "config/worker_socket.h"
 #include "reactor/process/process_info.h"
 
 namespace shoal::app {
@@ -19,6 +20,7 @@ constexpr Duration kLookAtGroups = 100ms;
 constexpr Duration kEndAllMost = 500ms;
 // Some servers that go into the background wait until they serve before the process that was started ends.
 constexpr Duration kLaunchedAfter = 5s;
+constexpr int kExitCannotRun = 126;
 
 bool group_is_empty(pid_t group) {
   const auto there = reactor::signal_group(group, 0);
@@ -36,12 +38,13 @@ WorkerProcesses::WorkerProcesses(reactor::Loop& loop, const config::Config& conf
       reaper_(
           loop, [this](pid_t pid, const reactor::ExitStatus& status) { on_leader_or_orphan_exit(pid, status); },
           [this](pid_t pid, int signal) { on_child_stopped(pid, signal); }),
+      finder_(loop, config, log_, *this),
       stop_watch_(loop, log_, config.task.services.size(), [this] { handler_.on_stopped_or_continued(); }),
       output_(loop, config.worker.log, log, kGenerationsMax),
       group_timer_(loop, [this] { look_for_gone(); }) {
   for (std::size_t i = 0; i < config.task.services.size(); ++i) {
     probes_.push_back(std::make_unique<ReadyProbe>(
-        loop, config, log_, rng.fork(), i, checks_, [this, i](task::ReadyBy by) { on_accepts(i, by); },
+        loop, config, log_, rng.fork(), i, new_checks_, [this, i](task::ReadyBy by) { on_accepts(i, by); },
         [this, i] { handler_.on_service(watched_, i, false); }));
   }
 }
@@ -61,31 +64,83 @@ Result<void> WorkerProcesses::open() {
   return {};
 }
 
-reactor::SpawnOptions WorkerProcesses::spawn_options(std::span<ServiceSocket> services, IpAddress advertised) {
-  const AddressText addr = to_text(advertised);
+/// The notify socket's name also marks a generation's processes. After some failed renewals, the turn would come round
+/// to the serving generation's name.
+std::string WorkerProcesses::unused_notify_socket() {
+  ReadyProbe& probe = *probes_.front();
+  const auto has_it = [&probe](const Generation& other) { return other.mark.view() == probe.mark(); };
+  std::string name = probe.new_notify_socket();
+  for (std::size_t i = 0; i < kGenerationsMax && std::any_of(generations_.begin(), generations_.end(), has_it); ++i) {
+    name = probe.new_notify_socket();
+  }
+  return name;
+}
+
+reactor::SpawnOptions WorkerProcesses::spawn_options(const GenerationPorts& ports) {
+  const AddressText addr = to_text(new_checks_.advertised);
   reactor::SpawnOptions options;
-  task::WorkerSurroundings around = checks_.describe(config_.task, services, advertised);
-  for (const ServiceSocket& service : services) {
+  task::WorkerSurroundings around = new_checks_.describe(config_, ports.given, new_checks_.advertised);
+  for (const ServiceSocket& service : ports.given) {
     if (service.is_passed()) options.pass_fds.push_back(service.listener());
   }
-  const config::PlaceholderValues values{addr.view(), checks_.services};
-  around.notify_socket = probes_.front()->new_notify_socket();
+  const config::PlaceholderValues values{addr.view(), new_checks_.services};
+  around.notify_socket = unused_notify_socket();
   for (const std::string& word : config_.worker.command) {
     options.argv.push_back(config::fill_placeholders(word, values));
   }
-  around.socket_is_passed = services.front().is_passed();
+  around.socket_is_passed = ports.given.front().is_passed();
+  if (ports.offered) {
+    around.offered_port = ports.offered->bound().port;
+  } else if (config_.task.services[0].has_bare_port && second_start_.plan == SecondStart::Plan::kPossible) {
+    // A worker that reads PORT then fails to bind it and gets its second start, instead of using its default port.
+    around.offered_port = config_.task.services[0].listen.port;
+  }
   around.output_is_read = config_.worker.log == config::WorkerLog::kWrap;
   options.env = task::worker_environment(around);
+  options.directory = around.directory;
   options.own_session = config_.worker.terminal && reactor::in_foreground_of_terminal();
   return options;
 }
 
-void WorkerProcesses::start(std::uint32_t generation, std::span<ServiceSocket> services, IpAddress advertised) {
-  reactor::SpawnOptions options = spawn_options(services, advertised);
+void WorkerProcesses::start(std::uint32_t generation, ServicePorts& ports, IpAddress advertised, bool own_port) {
+  finder_.stop();
+  ports_ = &ports;
+  new_checks_.advertised = advertised;
+  const bool is_untried = config::may_ignore_socket(config_) && !ports.serving().was_ready;
+  second_start_ = {is_untried ? SecondStart::Plan::kPossible : SecondStart::Plan::kRuledOut};
+  const Generation* const serving = find(ports.serving().generation);
+  const Result<void> prepared = ports.prepare(generation, serving != nullptr && !serving->exited, own_port);
+  if (!prepared.ok()) report_no_start({prepared.error().message, ""}, kExitCannotRun);
+  if (const int code = prepared.ok() ? spawn(generation) : kExitCannotRun; code != 0) {
+    ports.on_gone(generation);
+    return handler_.on_worker_not_started(generation, code);
+  }
+  handler_.on_worker_started(generation, generations_.back().pid);
+  watch(generation);
+}
+
+void WorkerProcesses::report_no_start(const diagnosis::WorkerTrouble& trouble, int exit_code) {
+  log_.error("the worker cannot be started",
+             {{"reason", trouble.seen}, {"fix", trouble.fix}, {"exit_code", exit_code}});
+  probes_.front()->explain(trouble);
+}
+
+int WorkerProcesses::spawn(std::uint32_t generation) {
   const WorkerOutput::Ends output = output_.open();
+  if (!config_.worker.dir.empty()) {
+    const Result<std::string> directory = reactor::resolve_directory(config_.worker.dir);
+    if (!directory.ok()) {
+      const int code = reactor::exec_exit_code(directory.error());
+      report_no_start({"worker.dir: " + directory.error().message,
+                       "set worker.dir to a directory that exists and that shoal's user may enter"},
+                      code);
+      return code;
+    }
+    new_checks_.directory = directory.value();
+  }
+  reactor::SpawnOptions options = spawn_options(ports_->of(generation));
   options.stdout_fd = output.out.get();
   options.stderr_fd = output.err.get();
-  for (ServiceSocket& service : services) service.before_worker();
   const auto spawned = reactor::spawn(options);
   if (!spawned.ok()) {
     const int code = reactor::exec_exit_code(spawned.error());
@@ -93,31 +148,109 @@ void WorkerProcesses::start(std::uint32_t generation, std::span<ServiceSocket> s
         reactor::is_resource_error(spawned.error()) ? "the worker cannot be started"
                                                     : "the worker cannot be started; is worker.command right?",
         {{"command", options.argv[0]}, {"reason", std::string_view(spawned.error().message)}, {"exit_code", code}});
-    return handler_.on_worker_not_started(generation, code);
+    probes_.front()->explain({spawned.error().message, ""});
+    return code;
   }
-  // The oldest is one that SIGKILL did not end.
-  if (generations_.full()) generations_.erase(0);
-  generations_.push_back({.number = generation, .pid = spawned.value(), .since = loop_.now()});
-  find(generation)->mark.assign_cut(probes_.front()->mark());
+  if (generations_.size() == kGenerationsMax) {  // The oldest is one that SIGKILL did not end.
+    ports_->on_gone(generations_.front().number);
+    generations_.erase(generations_.begin());
+  }
+  generations_.push_back(
+      {.number = generation, .pid = spawned.value(), .since = loop_.now(), .directory = options.directory});
+  generations_.back().mark.assign_cut(probes_.front()->mark());
   watched_ = generation;
+  new_checks_.serving = spawned.value();
   output_.started(spawned.value());
   log_.info("worker started", {{"pid", spawned.value()}, {"generation", generation}, {"command", options.argv[0]}});
-  handler_.on_worker_started(generation, spawned.value());
+  return 0;
+}
+
+void WorkerProcesses::watch(std::uint32_t generation) {
+  if (watched_ != generation) return;
   ready_by_.reset();
-  const std::string mark = generations_.size() > 1 ? probes_.front()->mark() : std::string();
-  for (std::size_t i = 0; i < services.size() && watched_ == generation; ++i) {
-    probes_[i]->worker_started(spawned.value(), services[i].listener(), services[i].bound(), advertised, mark);
-    stop_watch_.aim(i, services[i].bound(), advertised);
+  const GenerationPorts& ports = ports_->of(generation);
+  probed_ = ports.given;
+  WorkerFamily family{new_checks_.serving, probes_.front()->mark()};
+  finder_.start(family, ports, ports_->serving(), is_shared(0, probed_[0]), new_checks_.advertised);
+  if (generations_.size() == 1) family.mark.clear();
+  for (std::size_t i = 0; i < probed_.size(); ++i) {
+    const ServiceSocket& socket = probed_[i];
+    probes_[i]->worker_started(
+        {family, socket.listener(), socket.bound(), is_shared(i, socket), ports.offered.has_value()},
+        new_checks_.advertised);
   }
 }
 
+/// Returns true if a process of another generation than the watched one may accept on this socket's port.
+bool WorkerProcesses::is_shared(std::size_t service, const ServiceSocket& socket) const {
+  return std::any_of(generations_.begin(), generations_.end(), [&](const Generation& other) {
+    return other.number != watched_ && ports_->of(other.number).used[service].bound().port == socket.bound().port;
+  });
+}
+
+void WorkerProcesses::on_port_found(const ServiceSocket& socket) {
+  probed_[0] = socket;
+  new_checks_.describe(config_, probed_, new_checks_.advertised);
+  probes_.front()->move_to(socket, is_shared(0, socket));
+}
+
+void WorkerProcesses::on_offer_misused() {
+  if (second_start_.plan != SecondStart::Plan::kPossible) return;
+  signal(watched_, config_.worker.stop_signal, config_.worker.signal_scope == config::SignalScope::kGroup);
+  second_start_.plan = SecondStart::Plan::kWithoutOffer;
+  probes_.front()->stop();
+}
+
+bool WorkerProcesses::wants_second_start(const Generation& generation, const reactor::ExitStatus& status) {
+  using Plan = SecondStart::Plan;
+  if (generation.number != watched_) return false;
+  if (second_start_.plan != Plan::kPossible) return second_start_.plan == Plan::kWithoutOffer;
+  const auto is_chosen = [](const config::Service& service) { return service.listen.port != 0; };
+  const bool knows_port = config::tells_port_to_bind(config_.worker) ||
+                          std::any_of(config_.task.services.begin(), config_.task.services.end(), is_chosen);
+  const bool took_socket = generation.accepts != 0 || reactor::is_nonblocking(probed_[0].listener());
+  if (!knows_port || took_socket || status.by_signal() || status.code == 0) return false;
+  second_start_.plan = Plan::kWithReservedPorts;
+  return true;
+}
+
+/// Returns false if the worker has not been started again.
+bool WorkerProcesses::start_again() {
+  using Plan = SecondStart::Plan;
+  const Plan plan = std::exchange(second_start_.plan, Plan::kRuledOut);
+  diagnosis::WorkerTrouble first_trouble;
+  if (plan == Plan::kWithoutOffer) {
+    first_trouble = trouble();
+    ports_->withdraw_offer(watched_);
+    log_.info("the worker is started again",
+              {{"reason", "HAProxy cannot reach it on the port in PORT; without PORT it may take the passed socket"}});
+  } else if (plan == Plan::kWithReservedPorts && ports_->reserve_instead(watched_).ok()) {
+    log_.info("the worker is started again",
+              {{"reason", "it has failed while shoal listened on its port; this time it can bind the port itself"},
+               {"fix", "to skip the first attempt, set worker.socket = \"reserve\""}});
+  } else {
+    return false;
+  }
+  if (spawn(watched_) != 0) return false;
+  watch(watched_);
+  follow(watched_);
+  probes_.front()->explain(first_trouble);
+  return true;
+}
+
 void WorkerProcesses::stop_watching() {
+  second_start_.plan = SecondStart::Plan::kRuledOut;
+  finder_.stop();
   for (const auto& probe : probes_) probe->stop();
 }
 
 void WorkerProcesses::signal(std::uint32_t generation, int signal, bool whole_group) {
   const Generation* const found = find(generation);
   if (found == nullptr) return;
+  if (generation == watched_ && (signal == SIGKILL || signal == config_.worker.stop_signal)) {
+    second_start_.plan = SecondStart::Plan::kRuledOut;
+    finder_.stop();
+  }
   if (signal == SIGKILL && found->in_background) {
     for (const reactor::LeftBehind& one : left_behind_by(*found)) {
       static_cast<void>(reactor::signal_process(one.pid, SIGKILL));
@@ -138,7 +271,12 @@ void WorkerProcesses::signal(std::uint32_t generation, int signal, bool whole_gr
 void WorkerProcesses::follow(std::uint32_t generation) {
   const Generation* const found = find(generation);
   if (found == nullptr || found->exited) return stop_watch_.follow({}, 0);
-  checks_.serving = found->pid;
+  const std::vector<ServiceSocket>& sockets = ports_->of(generation).used;
+  if (std::exchange(checks_.serving, found->pid) != found->pid || checks_.listeners[0] != sockets[0].bound()) {
+    checks_.directory = found->directory;
+    checks_.describe(config_, sockets, new_checks_.advertised);
+    for (std::size_t i = 0; i < sockets.size(); ++i) stop_watch_.aim(i, sockets[i].bound(), checks_.advertised);
+  }
   const bool is_new = found->pid != stop_watch_.leader();
   stop_watch_.follow({found->pid, is_new ? std::string(found->mark.view()) : std::string()}, found->accepts);
 }
@@ -176,9 +314,18 @@ void WorkerProcesses::on_accepts(std::size_t service, task::ReadyBy by) {
   Generation* const watched = find(watched_);
   if (watched == nullptr) return;
   watched->accepts |= 1U << service;
-  if (service == 0) ready_by_ = by;
-  if (watched->ready_at != kNever) return handler_.on_service(watched_, service, true);
-  tell_if_ready();
+  const bool was_ready = watched->ready_at != kNever;
+  if (service == 0) {
+    ready_by_ = by;
+    finder_.on_ready();
+    if (was_ready || probed_[0].bound() != ports_->of(watched_).given[0].bound()) {
+      log_.info("the worker's port is found", {{"port", probed_[0].bound().port}, {"generation", watched_}});
+    }
+  }
+  if (!was_ready) return tell_if_ready();
+  if (service > 0) return handler_.on_service(watched_, service, true);
+  ports_->on_ready(watched_, probed_[0]);
+  handler_.on_worker_moved(watched_);
 }
 
 /// The first service makes the worker ready. Of a generation beside another one it takes all that the other one serves:
@@ -189,6 +336,7 @@ void WorkerProcesses::tell_if_ready() {
   const std::uint32_t needed = accepted_beside(watched_);
   if ((watched->accepts & needed) != needed) return;
   watched->ready_at = loop_.now();
+  ports_->on_ready(watched_, probed_[0]);
   handler_.on_worker_ready(watched_, *ready_by_);
 }
 
@@ -202,7 +350,7 @@ std::uint32_t WorkerProcesses::accepted_beside(std::uint32_t generation) const {
 
 std::vector<pid_t> WorkerProcesses::processes_of(std::uint32_t generation) const {
   for (const Generation& one : generations_) {
-    if (one.number == generation && !one.exited) return reactor::family_of(one.pid, probes_.front()->mark());
+    if (one.number == generation && !one.exited) return reactor::family_of(one.pid, one.mark.view());
   }
   return {};
 }
@@ -215,9 +363,15 @@ std::uint32_t WorkerProcesses::accepts(std::uint32_t generation) const {
 }
 
 void WorkerProcesses::on_leader_or_orphan_exit(pid_t pid, const reactor::ExitStatus& status) {
-  auto* const found = std::find_if(generations_.begin(), generations_.end(),
-                                   [&](const Generation& g) { return g.pid == pid && !g.exited; });
-  if (found != generations_.end()) {
+  const auto found = std::find_if(generations_.begin(), generations_.end(),
+                                  [&](const Generation& g) { return g.pid == pid && !g.exited; });
+  if (found != generations_.end() && found->number == watched_) finder_.stop();
+  if (found != generations_.end() && wants_second_start(*found, status)) {
+    found->exited = true;
+    second_start_.first_exit = status;
+    for (const auto& probe : probes_) probe->stop();
+    static_cast<void>(reactor::signal_group(pid, SIGKILL));
+  } else if (found != generations_.end()) {
     found->exited = true;
     found->in_background = went_into_background(*found, status);
     const std::uint32_t number = found->number;
@@ -232,7 +386,7 @@ void WorkerProcesses::on_leader_or_orphan_exit(pid_t pid, const reactor::ExitSta
 }
 
 void WorkerProcesses::on_child_stopped(pid_t pid, int signal) {
-  auto* const found =
+  const auto found =
       std::find_if(generations_.begin(), generations_.end(), [&](const Generation& g) { return g.pid == pid; });
   const bool at_terminal = found != generations_.end() && (signal == SIGTTIN || signal == SIGTTOU);
   stop_watch_.on_child_changed(at_terminal && pid == stop_watch_.leader());
@@ -255,7 +409,9 @@ bool WorkerProcesses::went_into_background(const Generation& generation, const r
 
 std::vector<reactor::LeftBehind> WorkerProcesses::left_behind_by(const Generation& generation) const {
   auto left = reactor::left_behind_by(generation.pid, generations_.size() == 1 && generation.number == 1);
-  std::erase_if(left, [this](const reactor::LeftBehind& one) { return checks_.owns(one.pid); });
+  std::erase_if(left, [this](const reactor::LeftBehind& one) {
+    return checks_.owns(one.pid) || new_checks_.owns(one.pid);
+  });
   return left;
 }
 
@@ -265,7 +421,7 @@ void WorkerProcesses::look_for_gone() {
   for (std::size_t i = 0; i < generations_.size();) {
     if (generations_[i].exited && group_is_empty(generations_[i].pid)) {
       gone[count++] = generations_[i].number;
-      generations_.erase(i);
+      generations_.erase(generations_.begin() + static_cast<std::ptrdiff_t>(i));
     } else {
       ++i;
     }
@@ -273,7 +429,18 @@ void WorkerProcesses::look_for_gone() {
   const bool waiting =
       std::any_of(generations_.begin(), generations_.end(), [](const Generation& g) { return g.exited; });
   group_timer_.at(waiting ? loop_.now() + kLookAtGroups : kNever);
-  for (std::size_t i = 0; i < count; ++i) handler_.on_worker_gone(gone[i]);
+  for (std::size_t i = 0; i < count; ++i) on_gone(gone[i]);
+}
+
+void WorkerProcesses::on_gone(std::uint32_t generation) {
+  if (generation == watched_) {
+    probed_.clear();
+    const std::optional<reactor::ExitStatus> first_exit = std::exchange(second_start_.first_exit, std::nullopt);
+    if (first_exit && start_again()) return;
+    if (first_exit) handler_.on_worker_exit(generation, *first_exit, false);
+  }
+  ports_->on_gone(generation);
+  handler_.on_worker_gone(generation);
 }
 
 WorkerProcesses::Generation* WorkerProcesses::find(std::uint32_t number) {

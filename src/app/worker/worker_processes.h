@@ -6,6 +6,10 @@
 //
 // Every orphan below us becomes our child (a subreaper does what PID 1 does anyway). So a group's end is seen when its
 // last process is waited for, and a descendant that has left the group does not outlive the task: end_all() ends it.
+//
+// With worker.socket = "auto", a worker that cannot use what it was given gets a second start, until one has been ready.
+// For example, `python3 -m http.server {port}` exits because shoal listens on that port. It is then started again with
+// the port reserved, as the same generation, and the handler does not hear of the first exit.
 #pragma once
 
 #include <sys/types.h>
@@ -19,6 +23,7 @@
 #include <vector>
 
 #include "admin/status.h"
+#include "app/worker/port_finder.h"
 #include "app/worker/ready_probe.h"
 #include "app/worker/service_socket.h"
 #include "app/worker/stop_watch.h"
@@ -34,7 +39,7 @@
 
 namespace shoal::app {
 
-class WorkerProcesses final : public Worker {
+class WorkerProcesses final : public Worker, private PortFinderHandler {
  public:
   /// At once: one that serves, one that comes or goes, and some that nothing can end.
   static constexpr std::size_t kGenerationsMax = 6;
@@ -46,7 +51,7 @@ class WorkerProcesses final : public Worker {
   [[nodiscard]] Result<void> open() override;
   /// The worker gets its listeners, where they are passed, as descriptors 3, 4, ... Command line and environment are
   /// made anew each time. One at a time is watched: the last that was started.
-  void start(std::uint32_t generation, std::span<ServiceSocket> services, IpAddress advertised) override;
+  void start(std::uint32_t generation, ServicePorts& ports, IpAddress advertised, bool own_port) override;
   void stop_watching() override;
   [[nodiscard]] std::uint32_t accepts(std::uint32_t generation) const override;
   [[nodiscard]] std::uint32_t taken_by_others() const override { return probes_.front()->taken_by_others(); }
@@ -54,6 +59,8 @@ class WorkerProcesses final : public Worker {
   /// Why its ready check last failed, where that is a command or on another port.
   [[nodiscard]] std::string_view why_not_ready() const override { return probes_.front()->check_failure(); }
   [[nodiscard]] CheckContext& checks() override { return checks_; }
+  [[nodiscard]] CheckContext& new_checks() override { return new_checks_; }
+  [[nodiscard]] admin::LastOutput last_output() override { return output_.last_output(); }
   [[nodiscard]] std::vector<pid_t> processes_of(std::uint32_t generation) const override;
   [[nodiscard]] bool any_runs() const override;
   [[nodiscard]] std::string_view left_behind() const override { return left_behind_; }
@@ -81,7 +88,29 @@ class WorkerProcesses final : public Worker {
     bool in_background = false;
     bool wants_terminal = false;  // And the kernel has stopped it for that.
     std::uint32_t accepts = 0;    // A bit for each service.
+    std::string directory{};
   };
+  /// A SecondStart belongs to the generation that was started last.
+  struct SecondStart {
+    enum class Plan : std::uint8_t { kRuledOut, kPossible, kWithReservedPorts, kWithoutOffer };
+    Plan plan = Plan::kRuledOut;
+    std::optional<reactor::ExitStatus> first_exit{};  // This exit is held back until the process group is empty.
+  };
+
+  // PortFinderHandler
+  void on_port_found(const ServiceSocket& socket) override;
+  void on_port_trouble(const diagnosis::WorkerTrouble& trouble) override { probes_.front()->explain(trouble); }
+  void on_offer_misused() override;
+
+  /// Returns 0 if the process runs. Otherwise it logs why not, and returns the exit code.
+  [[nodiscard]] int spawn(std::uint32_t generation);
+  void report_no_start(const diagnosis::WorkerTrouble& trouble, int exit_code);
+  void watch(std::uint32_t generation);
+  [[nodiscard]] bool wants_second_start(const Generation& generation, const reactor::ExitStatus& status);
+  [[nodiscard]] bool start_again();
+  void on_gone(std::uint32_t generation);
+  [[nodiscard]] bool is_shared(std::size_t service, const ServiceSocket& socket) const;
+  [[nodiscard]] std::string unused_notify_socket();
 
   void on_leader_or_orphan_exit(pid_t pid, const reactor::ExitStatus& status);
   void on_accepts(std::size_t service, task::ReadyBy by);
@@ -93,7 +122,7 @@ class WorkerProcesses final : public Worker {
   [[nodiscard]] std::vector<reactor::LeftBehind> left_behind_by(const Generation& generation) const;
   /// Tells of every group that is empty by now.
   void look_for_gone();
-  [[nodiscard]] reactor::SpawnOptions spawn_options(std::span<ServiceSocket> services, IpAddress advertised);
+  [[nodiscard]] reactor::SpawnOptions spawn_options(const GenerationPorts& ports);
   Generation* find(std::uint32_t number);
 
   reactor::Loop& loop_;
@@ -101,14 +130,19 @@ class WorkerProcesses final : public Worker {
   Log& log_;
   WorkerHandler& handler_;
   reactor::Reaper reaper_;
+  ServicePorts* ports_ = nullptr;  // The first start sets it.
   CheckContext checks_;
+  CheckContext new_checks_;
   std::vector<std::unique_ptr<ReadyProbe>> probes_;  // One for each service.
   std::optional<task::ReadyBy> ready_by_;            // Of the first service, of the generation that is watched.
+  PortFinder finder_;
+  std::vector<ServiceSocket> probed_;  // The watched generation is probed at these sockets.
+  SecondStart second_start_;
   StopWatch stop_watch_;
   WorkerOutput output_;
   reactor::Timer group_timer_;
   reactor::TerminalModes terminal_modes_;
-  InlineVector<Generation, kGenerationsMax> generations_;
+  std::vector<Generation> generations_;
   std::string left_behind_;
   std::uint32_t watched_ = 0;
 };

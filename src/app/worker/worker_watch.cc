@@ -55,7 +55,8 @@ WorkerWatch::WorkerWatch(reactor::Loop& loop, const config::Config& config, Log&
       check_(settings_.health ? settings_.health_check : config.worker.health_check),
       context_(context),
       handler_(handler),
-      health_(options_of(config.worker, how_, check_), rng, loop.now()),
+      rng_(rng),
+      health_(options_of(config.worker, how_, check_), rng_.fork(), loop.now()),
       feedback_(static_cast<std::uint16_t>(settings_.weight), loop.now()),
       probe_(
           loop, path_of(config, service), [this](WorkerProbe::Result result, int status) { on_result(result, status); },
@@ -65,35 +66,48 @@ WorkerWatch::WorkerWatch(reactor::Loop& loop, const config::Config& config, Log&
       queue_timer_(loop, [this] { read_queue(); }) {}
 
 void WorkerWatch::open(const ServiceSocket& service) {
-  fd_ = service.listener();
-  listener_ = service.bound();
-  probe_.aim(listener_);
-  if (fd_ < 0) return;
-  queue_timer_.at(loop_.now());
-  if ((config_.task.adaptive_weight || how_ == config::WorkerHealth::kQueue) && !reactor::accept_queue(fd_)) {
+  socket_ = &service;
+  take_socket();
+  if (fd() < 0) return;
+  if ((config_.task.adaptive_weight || how_ == config::WorkerHealth::kQueue) && !reactor::accept_queue(fd())) {
     log_.warn("this kernel does not report the accept queue; task.adaptive_weight and health = queue have no effect",
               {{"service", std::string_view(settings_.name)}, {"fix", "set worker.health to http:PATH"}});
   }
 }
 
+/// REQUIRES: no check is under way.
+void WorkerWatch::take_socket() {
+  listener_ = socket_->bound();
+  probe_.aim(listener_, advertised_);
+  if (fd() < 0) gauge_ = {};
+  queue_timer_.at(fd() < 0 ? kNever : loop_.now());
+  // A connection to a passed socket succeeds even if the worker hangs, so there the accept queue is watched instead.
+  // Conversely, shoal cannot see the queue of a socket that the worker has opened.
+  config::WorkerHealth how = health_of(config_, service_);
+  if (how == config::WorkerHealth::kTcp && !check_.has_port() && fd() >= 0) how = config::WorkerHealth::kQueue;
+  if (how == config::WorkerHealth::kQueue && fd() < 0) how = config::WorkerHealth::kTcp;
+  if (std::exchange(how_, how) == how) return;
+  health_ = task::Health(options_of(config_.worker, how_, check_), rng_.fork(), loop_.now());
+}
+
 void WorkerWatch::advertised_at(const IpAddress& address) {
+  advertised_ = address;
   if (!has_other_port()) probe_.aim(listener_, address);
 }
 
 void WorkerWatch::close() {
   follow(0);
   queue_timer_.stop();
-  fd_ = -1;
+  socket_ = nullptr;
 }
 
 void WorkerWatch::follow(std::uint32_t ready_generation) {
-  if (ready_generation == generation_) return;
+  if (socket_ == nullptr || (ready_generation == generation_ && listener_ == socket_->bound())) return;
   generation_ = ready_generation;
   untried_told_ = false;
-  if (generation_ == 0) {
-    drive([this](Instant now) { health_.stop(now, out_); });
-    return;
-  }
+  drive([this](Instant now) { health_.stop(now, out_); });
+  take_socket();
+  if (generation_ == 0) return;
   feedback_.start(loop_.now());
   if (has_other_port()) context_.aim(probe_, check_, service_);
   if (how_ != config::WorkerHealth::kOff) {
@@ -109,9 +123,9 @@ void WorkerWatch::on_shared_failure() {
 }
 
 bool WorkerWatch::read_gauge() {
-  const auto queue = reactor::accept_queue(fd_);
+  const auto queue = reactor::accept_queue(fd());
   if (!queue) return false;
-  reading_ = {queue->depth, queue->limit, reactor::has_defer_accept(fd_)};
+  reading_ = {queue->depth, queue->limit, reactor::has_defer_accept(fd())};
   gauge_.on_reading(reading_);
   return true;
 }
@@ -122,7 +136,7 @@ void WorkerWatch::read_queue() {
   queue_timer_.at(loop_.now() + (adapts ? task::LoadFeedback::kReadEvery : kReadQueueEvery),
                   adapts ? Duration{} : kReadQueueEvery);
   const bool is_known = read_gauge();
-  const bool is_waited_at = is_known ? reading_.depth > 0 : reactor::has_waiting_connection(fd_);
+  const bool is_waited_at = is_known ? reading_.depth > 0 : reactor::has_waiting_connection(fd());
   if (is_waited_at && generation_ != 0) handler_.on_connections_wait();
   if (!is_known || !adapts || generation_ == 0 || !health_.is_healthy()) return;
   const std::uint16_t before = feedback_.weight();

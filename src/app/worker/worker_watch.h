@@ -30,7 +30,7 @@ class WorkerWatch {
   WorkerWatch(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng, std::size_t service,
               CheckContext& context, WorkerWatchHandler& handler);
 
-  /// The service socket is there, and stays until `close`.
+  /// `service` always holds the serving generation's socket, and stays until `close`.
   void open(const ServiceSocket& service);
   /// Where others reach the worker: see WorkerProbe::aim.
   void advertised_at(const IpAddress& address);
@@ -55,6 +55,8 @@ class WorkerWatch {
   [[nodiscard]] bool is_of_worker() const { return !settings_.health; }
 
  private:
+  void take_socket();
+  [[nodiscard]] int fd() const { return socket_ == nullptr ? -1 : socket_->listener(); }
   void read_queue();
   [[nodiscard]] bool read_gauge();
   [[nodiscard]] bool has_other_port() const { return check_.has_port() && how_ != config::WorkerHealth::kQueue; }
@@ -74,10 +76,11 @@ class WorkerWatch {
   Log& log_;
   const std::size_t service_;
   const config::Service& settings_;
-  const config::WorkerHealth how_;
+  config::WorkerHealth how_;
   const config::Check& check_;
   CheckContext& context_;
   WorkerWatchHandler& handler_;
+  Rng rng_;
   task::Health health_;
   task::HealthOutbox out_;
   task::LoadFeedback feedback_;
@@ -89,7 +92,8 @@ class WorkerWatch {
   reactor::Timer health_timer_;
   reactor::Timer queue_timer_;
   Endpoint listener_;
-  int fd_ = -1;
+  IpAddress advertised_;
+  const ServiceSocket* socket_ = nullptr;
   std::uint32_t generation_ = 0;
   bool untried_told_ = false;
 };

@@ -1,5 +1,6 @@
 #include "reactor/net/listener.h"
 
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -7,6 +8,8 @@
 
 #include <cerrno>
 
+#include "reactor/fields.h"
+#include "reactor/fs/file.h"
 #include "reactor/net/tcp_table.h"
 #include "reactor/socket_address.h"
 
@@ -86,6 +89,21 @@ bool has_defer_accept(int fd) {
   int seconds = 0;
   socklen_t size = sizeof seconds;
   return ::getsockopt(fd, IPPROTO_TCP, TCP_DEFER_ACCEPT, &seconds, &size) == 0 && seconds > 0;
+}
+
+bool is_nonblocking(int fd) { return fd >= 0 && (::fcntl(fd, F_GETFL) & O_NONBLOCK) != 0; }
+
+bool is_ephemeral_port(std::uint16_t port) {
+  std::uint16_t first = 32768;  // These are Linux's defaults.
+  std::uint16_t last = 60999;
+  if (const Result<std::string> text = read_file("/proc/sys/net/ipv4/ip_local_port_range", 64); text.ok()) {
+    std::string_view rest = text.value();
+    read_number(take_word(rest), first);
+    read_number(take_word(rest), last);
+  }
+  // Tuned hosts begin the range at 1024. The usual ports of applications are still far more likely to be chosen ones.
+  constexpr std::uint16_t kUsualPortsEnd = 10000;
+  return port >= first && port <= last && port > kUsualPortsEnd;
 }
 
 }  // namespace shoal::reactor

@@ -37,5 +37,10 @@ struct AcceptQueue {
 
 /// With TCP_DEFER_ACCEPT the queue reads 0 although nobody accepts: a connection only enters it with its first byte.
 [[nodiscard]] bool has_defer_accept(int fd);
+/// Returns true if some process that shares the socket has set O_NONBLOCK, as an event loop does before it accepts.
+[[nodiscard]] bool is_nonblocking(int fd);
+
+/// Returns true if the port is among those that the kernel hands out to a program that asks for any port.
+[[nodiscard]] bool is_ephemeral_port(std::uint16_t port);
 
 }  // namespace shoal::reactor

@@ -34,6 +34,7 @@ constexpr char kListenPid[] = "LISTEN_PID=";
 // allowed, and no memory may be taken.
 struct Plan {
   const char* path;
+  const char* directory;  // Null: the child stays in ours.
   char* const* argv;
   char* const* envp;
   char* pid_text;       // Room for the child's pid behind "LISTEN_PID="; null when not wanted.
@@ -103,6 +104,7 @@ int become(const Plan& plan) {
   if (plan.blocked_signal != 0) sigaddset(&blocked, plan.blocked_signal);
   ::sigprocmask(SIG_SETMASK, &blocked, nullptr);
   restore_descriptor_limit();
+  if (plan.directory != nullptr && ::chdir(plan.directory) != 0) return errno;
   ::execve(plan.path, plan.argv, plan.envp);
   return errno;
 }
@@ -111,7 +113,10 @@ int become(const Plan& plan) {
 // that is there but not executable as EACCES.
 Result<std::string> find_program(const SpawnOptions& options) {
   const std::string& name = options.program.empty() ? options.argv[0] : options.program;
-  if (name.find('/') != std::string::npos) return name;
+  const auto from_directory = [&options](const std::string& path) {
+    return options.directory.empty() || path.starts_with('/') ? path : options.directory + "/" + path;
+  };
+  if (name.find('/') != std::string::npos) return from_directory(name);
   std::string search = "/usr/local/bin:/usr/bin:/bin";
   for (const std::string& variable : options.env) {
     if (variable.compare(0, 5, "PATH=") == 0) search = variable.substr(5);
@@ -120,7 +125,7 @@ Result<std::string> find_program(const SpawnOptions& options) {
   const StallCheck stalls;
   for (std::size_t begin = 0; !name.empty() && begin <= search.size();) {
     const std::size_t end = std::min(search.find(':', begin), search.size());
-    std::string path = end == begin ? "." : search.substr(begin, end - begin);
+    std::string path = from_directory(end == begin ? "." : search.substr(begin, end - begin));
     path += "/" + name;
     if (is_program(path)) return path;
     if (stalls.has_met_one()) return Error{kStalled, search};  // One further on may be another program.
@@ -135,6 +140,8 @@ Error exec_error(int code, const std::string& program) {
   doing += program.empty() ? "an empty name" : program;
   Error error = system_error(code, std::move(doing));
   if (code == ENOENT) error.message += "; check that it is in the image and in PATH, and that its interpreter exists";
+  if (code == ENOENT && program.find(' ') != std::string::npos)
+    error.message += "; no shell splits this name, so write each argument as a word of its own";
   if (code == EACCES) error.message += "; it needs the x bit, on a file system that is not mounted noexec";
   if (code == kStalled) error.message += "; the file system of a directory in PATH does not answer";
   if (code == ENOEXEC) error.message += "; it is not a program for this machine, or a script without #!";
@@ -170,6 +177,13 @@ bool is_program(const std::string& path) {
   });
 }
 
+Result<std::string> resolve_directory(const std::string& path) {
+  const int code =
+      guarded_value(path, int{kStalled}, [&path] { return ::access((path + "/.").c_str(), X_OK) == 0 ? 0 : errno; });
+  if (code != 0) return system_error(code, "cannot enter " + path);
+  return real_path(path);
+}
+
 Result<pid_t> spawn(const SpawnOptions& options) {
   SHOAL_ASSERT(!options.argv.empty());
   const Result<std::string> program = find_program(options);
@@ -203,6 +217,7 @@ Result<pid_t> spawn(const SpawnOptions& options) {
   }
 
   const Plan plan{.path = program.value().c_str(),
+                  .directory = options.directory.empty() ? nullptr : options.directory.c_str(),
                   .argv = argv.data(),
                   .envp = envp.data(),
                   .pid_text = passes ? env.back().data() + sizeof kListenPid - 1 : nullptr,
@@ -239,7 +254,8 @@ Result<pid_t> spawn(const SpawnOptions& options) {
     return error;
   }
   write_end.reset();
-  if (const int code = read_outcome(read_end.get(), may_stall(program.value())); code != 0) {
+  const bool is_remote = may_stall(program.value()) || (plan.directory != nullptr && may_stall(options.directory));
+  if (const int code = read_outcome(read_end.get(), is_remote); code != 0) {
     while (::waitpid(pid, nullptr, 0) < 0 && errno == EINTR) {
     }
     return exec_error(code, args[0]);

@@ -16,6 +16,7 @@ struct SpawnOptions {
   std::vector<std::string> argv;  // argv[0] without a slash is looked for in PATH of `env`. REQUIRES: not empty.
   std::string program;            // What is executed under the name argv[0]; empty: argv[0] itself.
   std::vector<std::string> env;   // The whole environment, NAME=VALUE each; nothing is inherited.
+  std::string directory;          // The child runs here, and relative paths start here. Empty: our own directory.
   std::vector<int> pass_fds;    // Become descriptors 3, 4, ... of the child, which then has its own pid in LISTEN_PID.
   int stdout_fd = -1;           // Becomes descriptor 1 of the child; -1: as ours.
   int stderr_fd = -1;           // The same for 2.
@@ -34,6 +35,9 @@ struct SpawnOptions {
 /// waited for. The parent's flags of `pass_fds` stay as they are; their O_NONBLOCK, which both sides share, is not
 /// touched.
 [[nodiscard]] Result<pid_t> spawn(const SpawnOptions& options);
+
+/// Returns the absolute path, without links, of a directory in which a child can run.
+[[nodiscard]] Result<std::string> resolve_directory(const std::string& path);
 
 /// A file that this process may execute.
 [[nodiscard]] bool is_program(const std::string& path);

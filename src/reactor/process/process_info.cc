@@ -174,6 +174,17 @@ bool would_miss_signal(pid_t pid, int signal) {
   return (caught & ~blocked & std::uint64_t{1} << (signal - 1)) == 0;
 }
 
+Duration processor_time_of(pid_t pid) {
+  const std::string stat = text_of(pid, "stat");
+  std::string_view rest = std::string_view(stat).substr(stat.rfind(')') + 1);
+  skip_fields(rest, 11);  // The next four are utime, stime, cutime and cstime.
+  std::int64_t sum = 0;
+  for (int i = 0; i < 4; ++i) {
+    if (std::int64_t ticks = 0; read_number(take_word(rest), ticks)) sum += ticks;
+  }
+  return Duration(1s) / ::sysconf(_SC_CLK_TCK) * sum;
+}
+
 OwnUsage own_usage() {
   OwnUsage out;
   rusage usage{};

@@ -41,6 +41,9 @@ bool each_number_in(const std::string& directory, const std::function<void(int)>
 /// It has no handler for the signal, or blocks it. False when /proc does not say.
 [[nodiscard]] bool would_miss_signal(pid_t pid, int signal);
 
+/// Returns the processor time of the process, and of the children that it has waited for.
+[[nodiscard]] Duration processor_time_of(pid_t pid);
+
 struct OwnUsage {
   Duration processor{};  // Of this process alone, in user mode and in the kernel.
   std::uint64_t resident_bytes = 0;

@@ -1,0 +1,210 @@
+#include "app/worker/port_finder.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "reactor/process/process_info.h"
+#include "reactor/process/worker_sockets.h"
+#include "reactor/system.h"
+
+namespace shoal::app {
+namespace {
+
+// A look reads a file for each process of the machine, so the pause grows with the time that the worker has taken.
+constexpr Duration kSurveyPauseMin = 100ms;
+constexpr Duration kSurveyPauseMax = 500ms;
+constexpr int kSurveyPauseShare = 10;
+constexpr Duration kMetricsAnswerWithin = 2s;
+constexpr Duration kMetricsBodyWithin = 100ms;
+// A worker that binds PORT on loopback may still be about to take the passed socket too.
+constexpr Duration kOfferMisusedAfter = 5s;
+
+struct PortReach {
+  bool reaches_worker = false;
+  bool reaches_stranger = false;
+};
+
+/// Finds out who would get HAProxy's connections to this port.
+PortReach reach_at(const Endpoint& wanted, const reactor::WorkerSockets& sockets) {
+  // Behind NAT, connections arrive at some address of this host other than loopback.
+  const bool is_direct = wanted.addr.is_loopback() || reactor::is_own_address(wanted.addr);
+  PortReach reach;
+  static_cast<void>(reactor::each_listener_at(wanted.port, [&](const reactor::PortListener& listener) {
+    if (is_direct ? !listener.takes(wanted.addr) : listener.address.unmapped().is_loopback()) return;
+    (sockets.holds(listener.inode) == reactor::Holds::kNo ? reach.reaches_stranger : reach.reaches_worker) = true;
+  }));
+  return reach;
+}
+
+/// Returns a server's arguments and variables. One that sets its process title has overwritten them in /proc, so what
+/// shoal gave to the worker is added.
+std::string words_of_server(const config::Worker& settings, pid_t pid) {
+  std::string words = reactor::text_of(pid, "cmdline") + " - " + reactor::text_of(pid, "environ");
+  words.append(" PORT=").append(reactor::environment_variable("PORT").value_or(""));
+  for (const std::string& word : settings.env) words.append(" ").append(word);
+  for (const std::string& word : settings.command) words.append(" ").append(word);
+  return words;
+}
+
+bool is_port_of_check(const config::Config& config, std::uint16_t port) {
+  const config::Service& service = config.task.services[0];
+  return port == config.worker.ready_check.port || port == config.worker.health_check.port ||
+         port == service.ready_check.port || port == service.health_check.port;
+}
+
+}  // namespace
+
+PortFinder::PortFinder(reactor::Loop& loop, const config::Config& config, Log& log, PortFinderHandler& handler)
+    : loop_(loop),
+      config_(config),
+      log_(log),
+      handler_(handler),
+      knock_(loop, "",
+             [this](WorkerProbe::Result result, int) {
+               if (result == WorkerProbe::Result::kConnected) return knock_.finish();
+               timer_.at(loop_.now());
+             }),
+      metrics_(loop, "/metrics",
+               [this](WorkerProbe::Result, int) {
+                 if (search_) search_->answer_by = loop_.now() + kMetricsBodyWithin;
+               }),
+      timer_(loop, [this] {
+        if (search_) look(*search_);
+      }) {
+  metrics_.keep_responses();
+}
+
+void PortFinder::start(const WorkerFamily& family, const GenerationPorts& ports, const GenerationPorts& previous,
+                       bool shares_socket, const IpAddress& advertised) {
+  stop();
+  if (!ports.offered) return;
+  const Endpoint& passed = ports.given[0].bound();
+  const task::PortChoice::Options options{.offered = ports.offered->bound().port,
+                                          .patience = config_.worker.ready_timeout * 3 / 4,
+                                          .previous = previous.source(),
+                                          .previous_port = previous.used[0].bound().port};
+  search_ = Search{.family = family,
+                   .passed = ports.given[0],
+                   .offered = *ports.offered,
+                   .choice = task::PortChoice(options, loop_.now()),
+                   .wanted = passed.addr.is_unspecified() ? advertised : passed.addr,
+                   .started = loop_.now(),
+                   .previous_port = options.previous_port,
+                   .shares_socket = shares_socket,
+                   .probed_port = passed.port};
+  timer_.at(loop_.now() + kSurveyPauseMin);
+}
+
+void PortFinder::on_ready() {
+  if (!search_) return;
+  search_->is_ready = true;
+  if (search_->probed_port == search_->passed.bound().port) stop();
+}
+
+void PortFinder::stop() {
+  search_.reset();
+  timer_.stop();
+  knock_.end();
+  metrics_.end();
+}
+
+void PortFinder::look(Search& search) {
+  if (search.has_knocked && knock_.accepted() == reactor::Accepted::kTaken) {
+    handler_.on_port_trouble({});
+    probe_at(search, search.passed);
+    return stop();
+  }
+  const Duration elapsed = loop_.now() - search.started;
+  if (elapsed > config_.worker.ready_timeout) return stop();
+  timer_.at(loop_.now() + std::clamp<Duration>(elapsed / kSurveyPauseShare, kSurveyPauseMin, kSurveyPauseMax));
+  if (search.is_ready) {
+    // Only the offered port can still win, and one question to the kernel shows whether it is worth a survey.
+    const std::uint16_t offered = search.offered.bound().port;
+    bool is_open = false;
+    if (search.probed_port == offered) return;
+    if (!reactor::each_listener_at(offered, [&](const reactor::PortListener&) { is_open = true; }) || !is_open) return;
+  }
+  const task::PortLook look = survey(search);
+  if (!look.ports.empty() && !search.shares_socket && !std::exchange(search.has_knocked, true)) {
+    knock_.aim(search.passed.bound());
+    knock_.connect();
+  }
+  follow(search, search.choice.on_look(loop_.now(), look), look);
+}
+
+task::PortLook PortFinder::survey(const Search& search) const {
+  const std::vector<pid_t> processes = search.family.processes();
+  const reactor::WorkerSockets sockets(processes);
+  const std::uint64_t passed = reactor::inode_of(search.passed.listener());
+  task::PortLook look;
+  look.has_touched_socket = reactor::is_nonblocking(search.passed.listener());
+  for (const pid_t pid : processes) look.processor_time += reactor::processor_time_of(pid);
+  const auto is_known = [&look](std::uint16_t port) {
+    return std::any_of(look.ports.begin(), look.ports.end(), [port](const auto& one) { return one.at.port == port; });
+  };
+  for (const reactor::ListeningSocket& listener : sockets.listeners(passed)) {
+    const std::uint16_t port = listener.at.port;
+    // A listener without a descriptor is only guessed to be the worker's, by its user.
+    if (listener.descriptor < 0 || is_known(port)) continue;
+    const PortReach reach = reach_at({search.wanted, port}, sockets);
+    task::PortHint hint = task::hint_about(port, words_of_server(config_.worker, listener.pid));
+    const bool serves_metrics = port == search.asked_port && task::looks_like_metrics(metrics_.response());
+    if (serves_metrics) hint = std::max(hint, task::PortHint::kSidePort);
+    if (is_port_of_check(config_, port)) hint = std::max(hint, task::PortHint::kNoService);
+    // With SO_REUSEPORT, the previous worker may still listen on the same port.
+    if (reach.reaches_stranger && port != search.previous_port) hint = task::PortHint::kNoService;
+    look.ports.push_back({.at = listener.at,
+                          .hint = hint,
+                          .is_ephemeral = reactor::is_ephemeral_port(port),
+                          .is_reachable = reach.reaches_worker,
+                          .has_socket = sockets.holds(listener.pid, passed) != reactor::Holds::kNo});
+  }
+  // /proc hides the sockets of another user's process. Only the worker has been told the offered port, though.
+  const Endpoint offered{search.wanted, search.offered.bound().port};
+  if (!sockets.are_all_seen() && !is_known(offered.port) && reach_at(offered, sockets).reaches_worker) {
+    look.ports.push_back({.at = offered});
+  }
+  return look;
+}
+
+void PortFinder::follow(Search& search, const task::PortVerdict& verdict, const task::PortLook& look) {
+  using Kind = task::PortVerdict::Kind;
+  if (search.is_ready && verdict.kind != Kind::kOffered) return;
+  if (std::exchange(search.told, verdict.kind) != verdict.kind) {
+    search.told_at = loop_.now();
+    handler_.on_port_trouble(diagnosis::say_no_port_chosen(log_, verdict, look, search.wanted));
+  }
+  if (verdict.kind == Kind::kOffered) return probe_at(search, search.offered);
+  if (verdict.kind == Kind::kOwn) {
+    task::OpenPort port = verdict.port;
+    // Another program may have the same port on loopback, where a wildcard address would be probed first.
+    const bool is_everywhere = port.at.addr.unmapped().is_unspecified();
+    if (is_everywhere) port.at.addr = search.passed.bound().addr;
+    if (!is_everywhere && reactor::is_own_address(search.wanted)) port.at.addr = search.wanted;
+    if (has_asked_for_metrics(search, port)) probe_at(search, ServiceSocket::of_worker(port.at));
+    return;
+  }
+  probe_at(search, search.passed);
+  const bool misuses_offer = verdict.kind == Kind::kUnreachable && verdict.port.has_socket &&
+                             verdict.port.at.port == search.offered.bound().port;
+  if (misuses_offer && loop_.now() - search.told_at >= kOfferMisusedAfter) handler_.on_offer_misused();
+}
+
+/// Asks a port once whether it is a metrics exporter. Returns true when the latest survey has had the answer.
+bool PortFinder::has_asked_for_metrics(Search& search, const task::OpenPort& port) {
+  if (port.at.port == search.previous_port || port.hint > task::PortHint::kNamed) return true;
+  if (std::exchange(search.asked_port, port.at.port) != port.at.port) {
+    search.answer_by = loop_.now() + std::min(kMetricsAnswerWithin, config_.worker.ready_timeout / 16);
+    metrics_.aim(port.at);
+    metrics_.get();
+  }
+  if (loop_.now() < search.answer_by) return false;
+  metrics_.end();
+  return true;
+}
+
+void PortFinder::probe_at(Search& search, const ServiceSocket& socket) {
+  if (std::exchange(search.probed_port, socket.bound().port) != socket.bound().port) handler_.on_port_found(socket);
+}
+
+}  // namespace shoal::app

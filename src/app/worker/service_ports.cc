@@ -1,0 +1,184 @@
+#include "app/worker/service_ports.h"
+
+#include <algorithm>
+
+#include "config/worker_socket.h"
+
+namespace shoal::app {
+namespace {
+
+constexpr std::size_t kGenerationsKept = 16;
+
+}  // namespace
+
+task::PortSource GenerationPorts::source() const {
+  if (!was_ready) return task::PortSource::kNone;
+  if (used[0].is_passed()) return task::PortSource::kPassed;
+  const std::uint16_t reserved = (offered ? *offered : given[0]).bound().port;
+  return used[0].bound().port == reserved ? task::PortSource::kOffered : task::PortSource::kOwn;
+}
+
+ServicePorts::ServicePorts(const config::Config& config) : config_(config), all_(1) {
+  for (std::size_t i = 0; i < config.task.services.size(); ++i) sockets_.emplace_back(config.worker.socket);
+  all_[0].given = all_[0].used = sockets_;
+  all_[0].is_gone = true;
+}
+
+Result<void> ServicePorts::open() {
+  GenerationPorts& first = all_[0];
+  for (std::size_t i = 0; i < size(); ++i) {
+    if (auto bound = bind_anew(i, first.given[i]); !bound.ok()) return bound;
+  }
+  first.used = first.given;
+  settle();
+  if (!config::may_ignore_socket(config_) || size() > 1 || has_fixed_port(config_.task.services[0])) return {};
+  return bind_anew(0, first.offered.emplace(config::WorkerSocket::kReserve));
+}
+
+Result<void> ServicePorts::bind_anew(std::size_t service, ServiceSocket& socket) const {
+  const config::Service& settings = config_.task.services[service];
+  socket = ServiceSocket(socket.how());
+  const Result<void> opened = socket.open(settings.listen);
+  if (opened.ok()) return {};
+  const std::string setting = settings.name.empty() ? "task.listen" : "listen of the service " + settings.name;
+  return Error{opened.error().code, setting + ": " + opened.error().message};
+}
+
+void ServicePorts::stop_serving() {
+  for (GenerationPorts& ports : all_) {
+    for (ServiceSocket& socket : ports.given) socket.stop_serving();
+  }
+}
+
+task::RenewalWay ServicePorts::renewal_way() const {
+  using Way = task::RenewalWay;
+  const config::WorkerRenewal wanted = config_.worker.renewal;
+  if (wanted == config::WorkerRenewal::kStopFirst) return Way::kStopFirst;
+  const std::vector<config::Service>& services = config_.task.services;
+  const bool can_move = config_.worker.socket != config::WorkerSocket::kPass &&
+                        serving().source() != task::PortSource::kOwn &&
+                        std::none_of(services.begin(), services.end(), &config::has_fixed_port);
+  if (can_move) return Way::kNewPort;
+  // Two workers can bind one port if both set SO_REUSEPORT, which only the user can know.
+  return sockets_[0].is_passed() || wanted == config::WorkerRenewal::kOverlap ? Way::kSameSocket : Way::kStopFirst;
+}
+
+Result<void> ServicePorts::prepare(std::uint32_t generation, bool overlaps, bool own_port) {
+  GenerationPorts& before = all_[index_of(serving_)];
+  const bool all_are_passed =
+      std::all_of(before.given.begin(), before.given.end(), [](const ServiceSocket& one) { return one.is_passed(); });
+  // A second start with reserved ports has failed too, so the passed socket was not the cause.
+  if (!before.was_ready && config_.worker.gets_socket() && !all_are_passed) {
+    if (auto passed = reopen_all(before, config_.worker.socket); !passed.ok()) return passed;
+  }
+  GenerationPorts next{generation, before.given, before.offered, {}};
+  const bool moves = overlaps && renewal_way() == task::RenewalWay::kNewPort;
+  for (std::size_t i = 0; i < size(); ++i) {
+    // A socket that the previous worker ignored still has shoal's probes in its queue.
+    const bool is_new = next.given[i].is_passed() ? (moves && own_port) || !before.used[i].is_passed() : moves;
+    if (!is_new) continue;
+    if (auto bound = bind_anew(i, next.given[i]); !bound.ok()) return bound;
+  }
+  if (next.offered && overlaps) {
+    if (auto bound = bind_anew(0, *next.offered); !bound.ok()) return bound;
+  }
+  for (ServiceSocket& socket : next.given) socket.before_worker();
+  next.used = next.given;
+  all_.push_back(std::move(next));
+  return {};
+}
+
+Result<void> ServicePorts::reopen_all(GenerationPorts& ports, config::WorkerSocket how) {
+  Result<void> result;
+  for (ServiceSocket& socket : ports.given) {
+    if (auto opened = socket.reopen_as(how); !opened.ok()) result = std::move(opened);
+  }
+  ports.used = ports.given;
+  std::copy(ports.used.begin(), ports.used.end(), sockets_.begin());
+  return result;
+}
+
+Result<void> ServicePorts::reserve_instead(std::uint32_t generation) {
+  Result<void> reserved = reopen_all(all_[index_of(serving_)], config::WorkerSocket::kReserve);
+  GenerationPorts& ports = all_[index_of(generation)];
+  ports.given = ports.used = sockets_;
+  ports.offered.reset();
+  return reserved;
+}
+
+void ServicePorts::on_ready(std::uint32_t generation, const ServiceSocket& first) {
+  GenerationPorts* const ports = find(generation);
+  if (ports == nullptr) return;
+  ports->was_ready = true;
+  ports->used[0] = first;
+  settle();
+}
+
+void ServicePorts::on_gone(std::uint32_t generation) {
+  if (GenerationPorts* const ports = find(generation)) ports->is_gone = true;
+  settle();
+}
+
+void ServicePorts::serve(std::uint32_t generation) {
+  const GenerationPorts* const ports = find(generation);
+  if (generation == serving_ || ports == nullptr || ports->given.empty()) return;
+  serving_ = generation;
+  settle();
+}
+
+void ServicePorts::release(std::uint32_t generation) {
+  if (GenerationPorts* const ports = find(generation)) ports->is_released = true;
+  settle();
+}
+
+bool ServicePorts::is_over(const GenerationPorts& ports) const { return ports.is_gone && ports.generation != serving_; }
+
+bool ServicePorts::is_needed(const ServiceSocket& socket) const {
+  const auto is_same = [&socket](const ServiceSocket& other) { return other.bound() == socket.bound(); };
+  return std::any_of(all_.begin(), all_.end(), [&](const GenerationPorts& ports) {
+    return !is_over(ports) && (std::any_of(ports.given.begin(), ports.given.end(), is_same) ||
+                               (ports.offered && is_same(*ports.offered)));
+  });
+}
+
+/// Leaves only reservations of the announced ports, which refuse connections.
+void ServicePorts::retire(GenerationPorts& ports) {
+  if (!ports.was_ready || ports.source() == task::PortSource::kOwn || is_needed(ports.used[0])) {
+    ports.is_released = true;
+  }
+  ports.given.clear();
+  ports.offered.reset();
+  for (ServiceSocket& socket : ports.used) {
+    if (ports.is_released || socket.how() == config::WorkerSocket::kReserve) continue;
+    static_cast<void>(socket.reopen_as(config::WorkerSocket::kReserve));  // Another program may have been faster.
+  }
+}
+
+void ServicePorts::settle() {
+  std::copy(serving().used.begin(), serving().used.end(), sockets_.begin());
+  for (std::size_t i = 0; i < all_.size();) {
+    GenerationPorts& ports = all_[i];
+    if (is_over(ports) && !ports.given.empty()) retire(ports);
+    if (is_over(ports) && (ports.is_released || all_.size() > kGenerationsKept)) {
+      all_.erase(all_.begin() + static_cast<std::ptrdiff_t>(i));
+    } else {
+      ++i;
+    }
+  }
+}
+
+std::size_t ServicePorts::index_of(std::uint32_t generation) const {
+  std::size_t of_serving = 0;
+  for (std::size_t i = 0; i < all_.size(); ++i) {
+    if (all_[i].generation == generation) return i;
+    if (all_[i].generation == serving_) of_serving = i;
+  }
+  return of_serving;
+}
+
+GenerationPorts* ServicePorts::find(std::uint32_t generation) {
+  GenerationPorts& ports = all_[index_of(generation)];
+  return ports.generation == generation ? &ports : nullptr;
+}
+
+}  // namespace shoal::app
