@@ -12,12 +12,10 @@ constexpr Duration kTraceJoinPoll = 20ms;
 
 /// Returns the words that follow "its worker", or nothing if the note is about something else.
 std::string worker_failure_text(const task::Note& note) {
-  switch (note.kind) {
-    case task::Note::Kind::kWorkerExited: return "exited with status " + std::to_string(note.number);
-    case task::Note::Kind::kWorkerNotStarted: return "could not be run (status " + std::to_string(note.number) + ")";
-    case task::Note::Kind::kNotReadyInTime: return "was not ready within worker.ready_timeout";
-    default: return {};
-  }
+  const std::string status = "status " + std::to_string(note.number);
+  if (note.kind == task::Note::Kind::kWorkerExited) return "exited with " + status;
+  if (note.kind == task::Note::Kind::kWorkerNotStarted) return "could not be run (" + status + ")";
+  return note.kind == task::Note::Kind::kNotReadyInTime ? "was not ready within worker.ready_timeout" : "";
 }
 
 }  // namespace
