@@ -13,7 +13,9 @@ namespace {
 struct SideSum {
   admin::ShareSide side;  // The least `possible` and `healthy`, the most `tasks`; the recent counts added up.
   std::uint32_t possible_max = 0;
-  std::uint32_t healthy_max = 0;
+  // These two count the healthy tasks without those that only the removal floor keeps in rotation.
+  std::uint32_t working_min = 0;
+  std::uint32_t working_max = 0;
 };
 
 struct BackendSum {
@@ -51,15 +53,18 @@ void add_sidecar(BackendSum& sum, const admin::BackendShares& shares) {
   for (std::size_t i = 0; i < shares.sides.size(); ++i) {
     const admin::ShareSide& side = shares.sides[i];
     sum.recent_requests += side.recent_requests;
+    const std::uint32_t working = side.healthy - std::min(side.held, side.healthy);
     if (i == sum.sides.size()) {
-      sum.sides.push_back({side, side.possible, side.healthy});
+      sum.sides.push_back({side, side.possible, working, working});
       continue;
     }
     SideSum& all = sum.sides[i];
     all.side.possible = std::min(all.side.possible, side.possible);
     all.possible_max = std::max(all.possible_max, side.possible);
     all.side.healthy = std::min(all.side.healthy, side.healthy);
-    all.healthy_max = std::max(all.healthy_max, side.healthy);
+    all.working_min = std::min(all.working_min, working);
+    all.working_max = std::max(all.working_max, working);
+    all.side.held = std::max(all.side.held, side.held);
     all.side.tasks = std::max(all.side.tasks, side.tasks);
     all.side.recent_requests += side.recent_requests;
     all.side.recent_failures += side.recent_failures;
@@ -71,8 +76,10 @@ void note_sides(const BackendSum& sum, std::vector<std::string>& notes) {
   const bool keeps_clients = sum.has_cookie && !sum.newest->rule.ends_with(share::kMoveClients);
   for (const SideSum& each : sum.sides) {
     const admin::ShareSide& side = each.side;
-    if (!side.tag.empty() && side.tasks == 0)
-      add_note(notes, "backend " + backend + ": no task has the tag " + side.tag + " yet");
+    // The tasks may be starting, or may have gone. The sidecars have a note of their own for a share above 0%.
+    if (!side.tag.empty() && side.tasks == 0 && side.wanted == 0)
+      add_note(notes,
+               "backend " + backend + ": no task with " + side.tag + " is ready; its 0% applies to any that join");
     if (keeps_clients && side.wanted == 0 && side.tasks > 0) {
       add_note(notes, "backend " + backend + ": clients with a cookie stay on tasks at 0%; --move-clients moves them");
     }
@@ -115,8 +122,9 @@ std::string shares_table(const std::vector<BackendSum>& sums) {
                       range_text(share::amount_text(side.possible), share::amount_text(each.possible_max)),
                       percent_text(side.recent_requests, sum.recent_requests),
                       percent_text(side.recent_failures, side.recent_requests),
-                      range_text(std::to_string(side.healthy), std::to_string(each.healthy_max)) + "/" +
-                          std::to_string(side.tasks)});
+                      range_text(std::to_string(each.working_min), std::to_string(each.working_max)) + "/" +
+                          std::to_string(side.tasks) +
+                          (side.held > 0 ? " (" + std::to_string(side.held) + " held)" : "")});
     }
   }
   return columns(rows);
@@ -144,6 +152,7 @@ void write_sum(JsonWriter& json, const BackendSum& sum, const admin::ShareAnswer
     json.number("recent_failures", side.recent_failures);
     json.number("tasks", side.tasks);
     json.number("healthy", side.healthy);
+    json.number("held", side.held);
     json.end_object();
   }
   json.end_array();

@@ -118,6 +118,7 @@ class ShareReport {
   void count_in_proxies(const sidecar::TaskRecord& task, share::Side side) {
     bool is_healthy = true;
     bool is_ejected = false;
+    bool is_held = false;
     const sidecar::WorkerState worker = sidecar::worker_state_of(core_.registry(), task);
     bool is_failing = worker == sidecar::WorkerState::kFailing;
     for (const sidecar::HaproxyInstance* const proxy : proxies_) {
@@ -127,6 +128,7 @@ class ShareReport {
       if (serves) add_serving(task, side, server->observed().weight);
       if (serves)
         unanswered_[side] += std::max<std::uint64_t>(server->traffic().in_flight(), server->traffic().unanswered());
+      is_held = is_held || (server != nullptr && server->rotation.is_held());
       has_slots_ = has_slots_ || (server != nullptr && server->slot.exists());
       if (worker == sidecar::WorkerState::kReady && server != nullptr && server->has_failed_check()) is_failing = true;
       // After an ejection it waits for its task's response.
@@ -138,7 +140,7 @@ class ShareReport {
     ejected_[side] += is_ejected ? 1 : 0;
     healthy_[side] += is_healthy ? 1 : 0;
     failing_[side] += is_failing || (is_ejected && !is_healthy) ? 1 : 0;
-    held_[side] += is_failing && is_healthy ? 1 : 0;
+    held_[side] += (is_failing || is_held) && is_healthy ? 1 : 0;
   }
 
   void add_serving(const sidecar::TaskRecord& task, share::Side side, std::uint32_t weight) {
@@ -181,11 +183,21 @@ class ShareReport {
   }
 
   void add_notes() {
-    const bool is_anybody_serving = std::any_of(serving_.begin(), serving_.end(), [](auto n) { return n > 0; });
+    std::vector<std::string> serving = out_.serving;
+    std::sort(serving.begin(), serving.end());  // All sidecars must word the note alike.
+    std::string receivers;
+    for (const std::string& tag : serving) {
+      receivers.append(receivers.empty() ? ", so that share goes to " : " and ");
+      receivers.append(tag.empty() ? "the tasks without the tag" : tag);
+    }
     for (const admin::ShareSide& side : out_.sides) {
       if (side.wanted == 0 || side.healthy > 0 || side.possible > 0) continue;
-      out_.notes.push_back((side.tag.empty() ? "no other task" : "no task with " + side.tag) + " is healthy" +
-                           (is_anybody_serving ? ", so that share goes to the healthy tasks" : ""));
+      std::string note = "no task with " + side.tag + " is healthy";
+      if (side.tag.empty()) {
+        note = "the rule leaves " + share::amount_text(side.wanted) + " to the tasks that it does not name, but " +
+               (side.tasks == 0 ? "there are none" : "none of them is healthy");
+      }
+      out_.notes.push_back(note + receivers);
     }
     note_vacancies();
     if (out_.notes.empty() && out_.waits_for.empty()) note_weights();

@@ -60,7 +60,7 @@ TEST_CASE_FIXTURE(TwoVersions, "a version at 0% is healthy and on standby, which
 
 TEST_CASE_FIXTURE(TwoVersions, "a share without a task is a warning") {
   CHECK(report_under("version=v3 10%").sides.at(0).tasks == 0);
-  CHECK(findings.at(0).seen == "no task with version=v3 is healthy, so that share goes to the healthy tasks");
+  CHECK(findings.at(0).seen == "no task with version=v3 is healthy, so that share goes to version=v1 and version=v2");
   CHECK(findings.at(0).severity == admin::kWarning);
 }
 

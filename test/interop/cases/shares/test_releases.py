@@ -39,7 +39,7 @@ REFUSED = (  # Words, exit code, what is said.
 def test_share_refuses_bad_input_and_names_the_sidecars_that_lack_its_rule(scene):
     release = Release(scene)
     done = release.run("share", POOL, "version=v2", "50%")
-    check(done.returncode == 0 and "no task has the tag version=v2 yet" in done.stderr, done)
+    check(done.returncode == 0 and "no task with version=v2 is " in done.stderr, done)
     check([POOL, "version=v2", "50%", "0%"] in [line.split()[:4] for line in done.stdout.splitlines()], done.stdout)
     version = release.look()["version"]
     for words, code, said in REFUSED:
