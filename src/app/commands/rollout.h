@@ -21,22 +21,31 @@
 namespace shoal::app::rollout_command {
 
 inline constexpr std::string_view kHelp =
-    "Usage: shoal rollout BACKEND TAG=VALUE [--steps LIST] [--hold TIME] [-o json]\n\n"
-    "Raises the share of the tasks with that tag step by step. Rolls back to 0% and exits 1 if they do\n"
-    "clearly worse than the others. If it is interrupted, the last share stays.\n\n"
-    "  --steps LIST                          Increasing shares, in percent. Default: 5,25,100\n"
-    "  --hold TIME                           Minimum duration of each step. Default: 2m\n"
-    "  --min-requests N                      Minimum requests to the new tasks in each step. Default: 200\n"
-    "  --timeout TIME                        How much longer than --hold a step may last. Default: 10m\n"
-    "  --max-4xx-rise PERCENT|off            Extra 4xx responses, in percent of requests. Default: 10%\n"
-    "  --max-3xx-rise PERCENT|off            Extra 3xx responses. Default: 50%\n"
-    "  --max-abort-rise PERCENT|off          Extra requests that clients give up. Default: 10%\n"
-    "  --max-slowdown FACTOR|off             How many times slower the new tasks may be. Default: 10\n"
-    "  --slow-above TIME                     Faster responses never count as slow. Default: 1s\n"
-    "  --max-crashes N|off                   Crashes allowed in a step. Default: one for every 10 tasks\n"
-    "  --check COMMAND                       Run this in each step, and roll back if it fails.\n"
-    "  --check-timeout TIME                  A longer run counts as failed. Default: 1m\n"
-    "  --keep-clients                        After a rollback, clients with a cookie stay on the new tasks.\n\n";
+    "Usage: shoal rollout BACKEND TAG=VALUE [flags]\n\n"
+    "Raises the share of the tasks with that tag step by step. It rolls back to 0% and exits with 1 if\n"
+    "they do clearly worse than the others. If it is interrupted, the last share stays.\n"
+    "`shoal deploy --steps` also starts the new tasks, and stops the old ones.\n\n"
+    "Examples:\n"
+    "  shoal rollout web version=v2\n"
+    "  shoal rollout web version=v2 --steps 10,50,100 --hold 30s --check ./smoke-test\n\n"
+    "Flags:\n"
+    "  --steps LIST              Increasing shares, in percent. Default: 5,25,100\n"
+    "  --hold TIME               Minimum duration of each step. Default: 2m\n"
+    "  --min-requests N          Minimum requests to the new tasks in each step. Default: 200\n"
+    "  --timeout TIME            How much longer than --hold a step may last. Default: 10m\n"
+    "  --check COMMAND           Run this in each step, and roll back if it fails.\n\n";
+
+inline constexpr std::string_view kDetails =
+    "Judging the new tasks (the value `off` disables a --max flag):\n"
+    "  --max-4xx-rise PERCENT    Extra 4xx responses, in percent of requests. Default: 10%\n"
+    "  --max-3xx-rise PERCENT    Extra 3xx responses. Default: 50%\n"
+    "  --max-abort-rise PERCENT  Extra requests that clients give up. Default: 10%\n"
+    "  --max-slowdown FACTOR     How many times slower the new tasks may be. Default: 10\n"
+    "  --slow-above TIME         Faster responses never count as slow. Default: 1s\n"
+    "  --max-crashes N           Crashes allowed in a step. Default: one for every 10 tasks\n"
+    "  --check-timeout TIME      A longer run of --check counts as failed. Default: 1m\n\n"
+    "Rolling back:\n"
+    "  --keep-clients            Clients with a cookie stay on the new tasks.\n\n";
 
 inline constexpr std::string_view kExitCodes =
     "Exit codes: 0 all steps passed; 1 the new tasks failed, or the rollout was refused or overruled; 64 usage;\n"
@@ -156,6 +165,7 @@ inline constexpr cli::Command kCommand{
     .overview =
         "  shoal rollout BACKEND TAG             Raise that share in steps, and roll back if the new tasks fail.\n",
     .help = kHelp,
+    .details = kDetails,
     .exit_codes = kExitCodes,
     .completion = {.summary = "raise a share in steps, or roll back"},
     .usage = "shoal rollout BACKEND TAG=VALUE [--steps 5,25,100] [--hold 2m]",

@@ -17,15 +17,19 @@
 namespace shoal::app::share_command {
 
 inline constexpr std::string_view kHelp =
-    "Usage: shoal share [BACKEND] [-o json]\n"
-    "       shoal share BACKEND TAG=VALUE SHARE [TAG=VALUE SHARE]... [--move-clients] [--timeout TIME]\n"
+    "Usage: shoal share [BACKEND]\n"
+    "       shoal share BACKEND TAG=VALUE SHARE [TAG=VALUE SHARE]... [flags]\n"
     "       shoal share BACKEND [TAG=VALUE] --clear\n\n"
-    "Gives the tasks with a tag a share of the backend's requests, 0% to 100%; the others get the rest. Shares that\n"
-    "are not named stay. Returns when every sidecar has applied it. Without a share: shows the wanted, possible and\n"
-    "measured shares.\n\n"
-    "  --move-clients                        Clients with a cookie leave the servers at 0%, too.\n"
-    "  --clear                               Remove that share, or the whole rule.\n"
-    "  --timeout TIME                        How long to wait for the sidecars.\n\n";
+    "Gives the tasks with a tag a share of the backend's requests, 0% to 100%; the others get the rest.\n"
+    "Shares that you do not name stay. The command returns when every sidecar has applied the change.\n\n"
+    "Examples:\n"
+    "  shoal share web version=v2 5%                   # Start a canary.\n"
+    "  shoal share web                                 # Show the wanted, possible and measured shares.\n"
+    "  shoal share web version=v2 0% --move-clients    # Roll back.\n\n"
+    "Flags:\n"
+    "  --move-clients            Clients with a cookie leave the servers at 0%, too.\n"
+    "  --clear                   Remove that share, or the whole rule.\n"
+    "  --timeout TIME            How long to wait for the sidecars. Default: 10s\n\n";
 
 using Options = cli::ShareOptions;
 

@@ -15,28 +15,35 @@
 namespace shoal::app::steer_command {
 
 inline constexpr std::string_view kHelp =
-    "Usage: shoal drain NAME... [--stop] [--wait]\n"
-    "       shoal maint NAME... [--stop] [--wait]\n"
-    "       shoal ready NAME... [--wait]\n"
-    "       shoal drain|maint|ready --backend BACKEND --tag NAME=VALUE ...\n\n"
-    "Sets the admin state of a task's server in every HAProxy.\n\n"
-    "drain   No new requests, except from clients that a cookie or a stick table binds to it.\n"
-    "maint   No new requests at all.\n"
-    "ready   Back into rotation. This also ends an ejection.\n\n"
-    "  --stop                                Drain and stop the task, as SIGTERM does.\n"
-    "  --tag NAME=VALUE                      Select the tasks that have this tag now. Repeatable: all must match.\n"
-    "  --backend BACKEND                     Only tasks of this backend. Without it, a tag reaches every service.\n"
-    "  -y, --yes                             Do not ask. At a terminal, drain and maint ask before they empty a\n"
-    "                                        backend, or reach several by a tag.\n"
-    "  --wait                                Wait until no request is in flight; with --stop, until the tasks\n"
-    "                                        have exited; for ready, until they serve in every HAProxy.\n"
-    "  --timeout TIME                        Timeout for --wait. Default: 2m\n\n"
-    "NAME is a task's exact node name, or its server's exact name in HAProxy (SERVER or BACKEND/SERVER).\n"
-    "If one NAME is unknown, nothing is changed.\n"
-    "Works on any member. The task stores the state until it exits, so sidecars and HAProxies that start later\n"
-    "apply it too; `shoal members` shows it as the tag `wish`. A state that was set on HAProxy's socket must be\n"
-    "undone there.\n"
-    "With etcd alone, run the command on the task's host or in its container, with the task's node name.\n\n";
+    "Usage: shoal drain|maint|ready NAME... [flags]\n"
+    "       shoal drain|maint|ready --backend BACKEND --tag NAME=VALUE [flags]\n\n"
+    "Sets the admin state of a task's server in every HAProxy.\n"
+    "  drain   It gets no new requests, except from clients that a cookie or a stick table binds to it.\n"
+    "  maint   It gets no new requests at all.\n"
+    "  ready   It returns into rotation. This also ends an ejection.\n\n"
+    "Examples:\n"
+    "  shoal maint web-1 --wait\n"
+    "  shoal ready web-1\n"
+    "  shoal drain --backend web --tag version=v1 --stop\n\n"
+    "Flags:\n"
+    "  --stop                    With drain or maint: drain and stop the task, as SIGTERM does.\n"
+    "  --tag NAME=VALUE          Select the tasks that have this tag now. Repeatable: all must match.\n"
+    "  --backend BACKEND         Only tasks of this backend. Without it, a tag reaches every service.\n"
+    "  --wait                    Wait until no request is in flight; with --stop, until the tasks have\n"
+    "                            exited; for ready, until they serve in every HAProxy.\n"
+    "  --timeout TIME            Timeout for --wait. Default: 2m\n\n";
+
+inline constexpr std::string_view kDetails =
+    "Choosing tasks:\n"
+    "  NAME is a task's exact node name, or its server's name in HAProxy (SERVER or BACKEND/SERVER).\n"
+    "  If one NAME is unknown, nothing is changed. The command works on any member. With etcd alone,\n"
+    "  run it on the task's host or in its container, with the task's node name.\n"
+    "  -y, --yes                 Do not ask. At a terminal, drain and maint ask before they empty a\n"
+    "                            backend, or reach several by a tag.\n\n"
+    "How long the state lasts:\n"
+    "  The task stores the state until it exits, so sidecars and HAProxies that start later apply it\n"
+    "  too. `shoal members` shows it as the tag `wish`. A state that was set on HAProxy's socket must\n"
+    "  be undone there.\n\n";
 
 inline constexpr std::string_view kUsage = "shoal drain|ready|maint NAME... [--stop] [--wait]";
 
@@ -83,6 +90,7 @@ inline constexpr cli::Command kDrain{
         "  shoal drain|maint NAME... [--stop]    Take tasks out of rotation in every HAProxy; --stop: then stop "
         "them.\n",
     .help = kHelp,
+    .details = kDetails,
     .completion = {.summary = "take tasks out of rotation gracefully", .operands = cli::Completion::Offer::kMembers},
     .usage = kUsage,
     .flags = kTakeOutFlags,
@@ -95,6 +103,7 @@ inline constexpr cli::Command kMaint{
     .scope = cli::Scope::kCluster,
     .reach = cli::Reach::kMembersAndSidecars,
     .help = kHelp,
+    .details = kDetails,
     .completion = {.summary = "take tasks out of rotation", .operands = cli::Completion::Offer::kMembers},
     .usage = kUsage,
     .flags = kTakeOutFlags,
@@ -108,6 +117,7 @@ inline constexpr cli::Command kReady{
     .reach = cli::Reach::kMembersAndSidecars,
     .overview = "  shoal ready NAME...                   Put them back into rotation.\n",
     .help = kHelp,
+    .details = kDetails,
     .completion = {.summary = "put tasks back into rotation", .operands = cli::Completion::Offer::kMembers},
     .usage = kUsage,
     .flags = kReadyFlags,

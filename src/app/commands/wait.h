@@ -17,13 +17,18 @@
 namespace shoal::app::wait_command {
 
 inline constexpr std::string_view kHelp =
-    "Usage: shoal wait [--backend BACKEND] [--tag NAME=VALUE]... --serving N|--gone [--timeout TIME] [-o json]\n\n"
-    "Waits until a condition holds at all running sidecars. On timeout, prints what is missing and exits 1.\n\n"
-    "  --backend BACKEND                     Only tasks of this backend.\n"
-    "  --tag NAME=VALUE                      Only tasks with this tag; * is a wildcard. Repeatable: all must match.\n"
-    "  --serving N                           At least N of them serve, or are on standby, in every HAProxy.\n"
-    "  --gone                                None of them is in rotation, on standby, or has a request.\n"
-    "  --timeout TIME                        Default: 2m\n\n";
+    "Usage: shoal wait [flags] --serving N|--gone\n\n"
+    "Waits until a condition holds at all running sidecars. On timeout, it prints what is missing and\n"
+    "exits with 1.\n\n"
+    "Examples:\n"
+    "  shoal wait --backend web --serving 2\n"
+    "  shoal wait --backend web --tag version=v1 --gone\n\n"
+    "Flags:\n"
+    "  --backend BACKEND         Only tasks of this backend.\n"
+    "  --tag NAME=VALUE          Only tasks with this tag; * is a wildcard. Repeatable: all must match.\n"
+    "  --serving N               At least N of them serve, or are on standby, in every HAProxy.\n"
+    "  --gone                    None of them is in rotation, on standby, or has a request.\n"
+    "  --timeout TIME            Default: 2m\n\n";
 
 struct Options {
   std::string backend;
