@@ -122,7 +122,9 @@ class WaitJudge {
           continue;
         }
         out_.backends.insert(backend);
-        if (!has_backend(sidecar, backend)) continue;
+        // A proxy that is about to create the backend has a waiting server.
+        const bool is_coming = server != nullptr && server->state == admin::ServerState::kWaiting;
+        if (!has_backend(sidecar, backend) && !is_coming) continue;
         miss(name + " at " + sidecar.name,
              server == nullptr ? "no server in the backend " + backend : condition_text(*server));
       }
@@ -157,9 +159,10 @@ class WaitJudge {
 
   void check_members() {
     for (const admin::Member& member : look_.members) {
-      if (!is_living_task(member) || !is_named(member.name) || !has_all_tags(member.tags, goal_.tags)) continue;
-      if (goal_.kind == WaitGoal::Kind::kEnded) miss(member.name, "it is still running");
-      if (goal_.kind != WaitGoal::Kind::kServing || tasks_.contains(member.name)) continue;
+      if (!is_named(member.name) || !has_all_tags(member.tags, goal_.tags)) continue;
+      const bool runs = is_living_task(member) || member.status == admin::MemberState::kLeaving;
+      if (goal_.kind == WaitGoal::Kind::kEnded && runs) miss(member.name, "it is still running");
+      if (goal_.kind != WaitGoal::Kind::kServing || !is_living_task(member) || tasks_.contains(member.name)) continue;
       const admin::TaskState state = member.task_state();
       if (state == admin::TaskState::kStarting) {
         miss(member.name, "its worker is not ready yet");

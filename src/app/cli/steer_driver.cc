@@ -188,6 +188,7 @@ cli::Outcome steer_set(const cli::SteerOptions& command, cli::Format format, con
       !line.empty() && !may_need_consent(command)) {
     out.errors.push_back("warning: " + line);
   }
+  const auto local = command.stop && command.waits ? local_tasks(loaded, servers) : std::vector<LocalTask>();
   const bool stops_asked_task = command.stop && put_asked_task_last(socket, choice.tasks);
   std::string text;
   JsonWriter json(text);
@@ -200,13 +201,31 @@ cli::Outcome steer_set(const cli::SteerOptions& command, cli::Format format, con
   } else {
     for (std::string& line : report_ejections(socket, goal.names, servers)) out.errors.push_back(std::move(line));
   }
-  if (command.waits && !goal.names.empty()) wait_for_goal(command.timeout, loaded, socket, goal, json, out);
+  if (command.waits && !goal.names.empty()) wait_for_goal(command.timeout, loaded, socket, goal, json, out, {local});
   json.end_object();
   if (format.json) out.out = text + "\n";
   return out;
 }
 
 }  // namespace
+
+void stop_tasks_through(const std::string& socket, std::vector<std::string> tasks, cli::WaitGoal& goal,
+                        cli::Outcome& out) {
+  cli::SteerOptions command;
+  command.wish = "drain";
+  command.stop = true;
+  goal.ends_with_asked_task = put_asked_task_last(socket, tasks);
+  bool is_lost = false;
+  for (const std::string& task : tasks) {
+    const std::string error = steer_one(command, socket, task, is_lost).error;
+    if (error.empty()) {
+      goal.names.insert(std::lower_bound(goal.names.begin(), goal.names.end(), task), task);
+    } else {
+      out.exit_code = cli::kExitFailed;
+      out.errors.push_back(plain_text(task) + ": " + error);
+    }
+  }
+}
 
 cli::Outcome run_steer(const cli::SteerOptions& command, cli::Format format, const config::Loaded& loaded) {
   const ControlChoice choice = choose_control_socket(loaded, true, command.names.empty() ? "" : command.names[0]);

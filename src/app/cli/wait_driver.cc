@@ -5,9 +5,11 @@
 #include <utility>
 
 #include "app/cli/cluster_look.h"
+#include "app/cli/output.h"
 #include "app/cli/share_client.h"
 #include "app/common/process.h"
 #include "cli/control_text.h"
+#include "cli/exit_watch.h"
 #include "cli/task_choice.h"
 #include "config/duration.h"
 #include "config/text.h"
@@ -25,12 +27,20 @@ constexpr Duration kLongestPause = 500ms;
 constexpr Duration kBackendsHoldFor = 5s;
 /// A member that has just restarted does not know all sidecars yet.
 constexpr Duration kSidecarMissedFor = 5s;
+/// A proxy may refuse a backend's first task for a moment, until it has heard the task's routes.
+constexpr Duration kRefusalLasts = 3s;
 constexpr std::size_t kMissingShownMost = 50;
 
 class GoalWait {
  public:
-  GoalWait(const config::Loaded& loaded, std::string socket, const cli::WaitGoal& goal, Duration timeout)
-      : loaded_(loaded), socket_(std::move(socket)), goal_(goal), timeout_(timeout) {}
+  GoalWait(const config::Loaded& loaded, std::string socket, const cli::WaitGoal& goal, Duration timeout,
+           const WaitExtras& extras)
+      : loaded_(loaded),
+        socket_(std::move(socket)),
+        goal_(goal),
+        timeout_(timeout),
+        extras_(extras),
+        exits_(goal.names) {}
 
   /// The exit code.
   int run() {
@@ -38,7 +48,7 @@ class GoalWait {
       const int code = look_once();
       if (is_refused_ || code == 0) return code;
       const Duration left = began_ + timeout_ - time_now();
-      if (left <= Duration{}) return code;
+      if (left <= Duration{} || (extras_.goes_on && !extras_.goes_on())) return code;
       const auto jitter = pause * static_cast<std::int64_t>(reactor::entropy_u64() % 25) / 100;
       pause_command(std::min(left, pause + jitter));
     }
@@ -71,13 +81,8 @@ class GoalWait {
     cli::ClusterLook& look = looked.value();
     check_sidecars(look);
     has_seen_tags_ = has_seen_tags_ || cli::are_tags_known(goal_.tags, look);
-    if (!goal_.backend.empty() && is_unknown(goal_.backend) && !has_seen_backend_) {
-      is_refused_ = true;
-      verdict_ = {};
-      verdict_.summary = "no sidecar has the backend " + config::in_quotes(goal_.backend) +
-                         ShareClient(socket_, goal_.backend).suggest_backend();
-      return cli::kExitFailed;
-    }
+    if (!goal_.backend.empty() && is_unknown(goal_.backend) && !has_seen_backend_) return await_backend(look);
+    if (goal_.kind == cli::WaitGoal::Kind::kEnded) return await_exits(look);
     look.absent_backends = absent_backends_;
     verdict_ = cli::judge_wait(goal_, look);
     if (!verdict_.holds && !verdict_.backends.empty()) {
@@ -88,6 +93,35 @@ class GoalWait {
       look.absent_backends = absent_backends_;
       verdict_ = cli::judge_wait(goal_, look);
     }
+    return verdict_.holds ? 0 : cli::kExitFailed;
+  }
+
+  /// A proxy creates a backend when its first task is ready, so --serving waits for it unless that task is refused.
+  int await_backend(const cli::ClusterLook& look) {
+    asked_at_.erase(goal_.backend);
+    const std::vector<admin::Server> servers = all_servers(look);
+    const bool is_task_refused = std::any_of(servers.begin(), servers.end(), [this](const admin::Server& server) {
+      return server.pool == goal_.backend && server.state == admin::ServerState::kRefused;
+    });
+    const Instant now = time_now();
+    if (!is_task_refused) unrefused_at_ = now;
+    is_refused_ = goal_.kind != cli::WaitGoal::Kind::kServing || now - unrefused_at_ >= kRefusalLasts;
+    verdict_ = {};
+    verdict_.summary = "no sidecar has the backend " + config::in_quotes(goal_.backend) +
+                       ShareClient(socket_, goal_.backend).suggest_backend();
+    if (is_refused_) return cli::kExitFailed;
+    verdict_.missing = cli::judge_wait(goal_, look).missing;
+    if (now - began_ >= kRefusalLasts && !std::exchange(has_noted_backend_, true)) {
+      print_problem("note: ", "still waiting, because " + verdict_.summary);
+    }
+    return cli::kExitFailed;
+  }
+
+  int await_exits(const cli::ClusterLook& look) {
+    for (const LocalTask& task : extras_.local_tasks) {
+      if (task.pid != 0 && task.has_server) exits_.on_process(task.name, process_at(task.socket) == task.pid);
+    }
+    verdict_ = exits_.judge(time_now(), look);
     return verdict_.holds ? 0 : cli::kExitFailed;
   }
 
@@ -137,7 +171,11 @@ class GoalWait {
   std::string socket_;
   const cli::WaitGoal& goal_;
   const Duration timeout_;
+  const WaitExtras& extras_;
+  cli::ExitWatch exits_;
   const Instant began_ = time_now();
+  Instant unrefused_at_ = began_;  // At this time no task of the missing backend was refused.
+  bool has_noted_backend_ = false;
   bool is_first_ = true;
   bool is_refused_ = false;  // To wait on would not help.
   bool has_seen_backend_ = false;
@@ -152,9 +190,9 @@ class GoalWait {
 }  // namespace
 
 void wait_for_goal(Duration timeout, const config::Loaded& loaded, const std::string& socket, const cli::WaitGoal& goal,
-                   JsonWriter& json, cli::Outcome& out) {
+                   JsonWriter& json, cli::Outcome& out, const WaitExtras& extras) {
   if (timeout == Duration{}) timeout = kWaitByDefault;
-  GoalWait wait(loaded, socket, goal, timeout);
+  GoalWait wait(loaded, socket, goal, timeout, extras);
   const int code = wait.run();
   if (out.exit_code == 0) out.exit_code = code;
   const cli::WaitVerdict& verdict = wait.verdict();

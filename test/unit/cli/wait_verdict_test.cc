@@ -107,6 +107,8 @@ TEST_CASE_FIXTURE(Cluster, "gone is out everywhere, without requests, and not ab
   add_member("new", "ready");
   CHECK(judge(Kind::kGone).holds);
   CHECK(judge(Kind::kEnded).missing == Lines{"new: it is still running"});
+  look.members[0].status = admin::MemberState::kLeaving;
+  CHECK_FALSE(judge(Kind::kEnded).holds);
   look.members[0].status = admin::MemberState::kLeft;
   CHECK(judge(Kind::kEnded).holds);
 }
