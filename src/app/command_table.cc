@@ -3,6 +3,7 @@
 #include <array>
 
 #include "app/commands/config.h"
+#include "app/commands/deploy.h"
 #include "app/commands/doctor.h"
 #include "app/commands/event.h"
 #include "app/commands/events.h"
@@ -56,6 +57,7 @@ constexpr std::array kCommands = {
     &steer_command::kReady,
     &weight_command::kCommand,
     &renew_command::kCommand,
+    &deploy_command::kCommand,
     &wait_command::kCommand,
     &share_command::kCommand,
     &rollout_command::kCommand,

@@ -10,6 +10,7 @@ cli_sources = files(
   'deploy_tasks.cc',
   'deployment.cc',
   'event_text.cc',
+  'exit_watch.cc',
   'explanation.cc',
   'findings_text.cc',
   'flag_values.cc',

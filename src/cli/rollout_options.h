@@ -25,6 +25,8 @@ struct RolloutOptions {
   std::string check;  // The shell runs this in each step, unless it is empty.
   Duration check_timeout = 1min;
   std::vector<std::string> notes;  // These point out arguments that may not mean what was intended.
+  /// This is set if the rollout is a part of `shoal deploy`, which has begun earlier and prints the last line itself.
+  std::optional<Instant> deployment_began_at;
 };
 
 }  // namespace shoal::cli

@@ -1,0 +1,119 @@
+#include "cli/start_watch.h"
+
+#include <charconv>
+
+namespace shoal::cli {
+namespace {
+
+// Docker waits up to a minute before it restarts a container.
+constexpr std::int64_t kLeftoverReturnsWithinMs = 120'000;
+
+/// Returns the time in a value of admin::kFailureTag, or 0.
+std::int64_t failed_at_ms(std::string_view failure) {
+  std::int64_t at = 0;
+  failure.remove_prefix(failure.rfind('@') + 1);
+  std::from_chars(failure.data(), failure.data() + failure.size(), at);
+  return at;
+}
+
+}  // namespace
+
+StartWatch::StartWatch(const DeployOptions& options, std::uint32_t count, const DeployTasks& before,
+                       std::int64_t unix_ms)
+    : options_(options), count_(count), began_ms_(unix_ms), before_(before), last_(before) {
+  for (const DeployTask& task : before) {
+    if (!task.has_new_tag || !task.is_in_backend) continue;
+    const bool has_just_failed = failed_at_ms(task.failure) > unix_ms - kLeftoverReturnsWithinMs;
+    // The command may well replace a task that runs already.
+    expects_leftovers_ = expects_leftovers_ || has_just_failed || task.runs;
+    // Without a command no other tasks are to come, so the first check must report a worker that is failing now.
+    if (task.runs && !task.failure.empty() && options.command.empty()) last_.clear();
+  }
+}
+
+std::string StartWatch::check(Instant now, const DeployLook& look, const DeployTasks& tasks, bool command_runs) {
+  note_failures(tasks);
+  last_ = tasks;
+  if (!failure_.empty() && !(expects_leftovers_ && is_outlived(now, tasks, command_runs))) return failure_;
+  mistake_ = find_mistake(look, tasks);
+  mistake_since_ = mistake_.empty() ? kNever : earlier(mistake_since_, now);
+  return !mistake_.empty() && now - mistake_since_ >= kMistakeTime ? mistake_ : "";
+}
+
+bool StartWatch::is_newcomer(const DeployTask& task) const {
+  const DeployTask* const known = find_task(before_, task.name);
+  return known == nullptr || !known->runs;
+}
+
+bool StartWatch::has_failed_anew(const DeployTask& task) const {
+  const DeployTask* const last = find_task(last_, task.name);
+  if (task.failure.empty() || (last != nullptr && last->failure == task.failure)) return false;
+  // A command with --join may hear late of a task that left before it began. Only then do we trust the task's clock.
+  return task.runs || last != nullptr || failed_at_ms(task.failure) >= began_ms_;
+}
+
+void StartWatch::note_failures(const DeployTasks& tasks) {
+  // Tasks of older releases, killed ones and those behind etcd do not say why.
+  for (const DeployTask& last : last_) {
+    if (!last.is_new() || !last.failure.empty()) continue;
+    const DeployTask* const task = find_task(tasks, last.name);
+    if (task == nullptr || !task->runs) {
+      note_failure(last.name, "has ended");
+    } else if (task->crashes != last.crashes && !task->crashes.empty()) {
+      note_failure(last.name, "has failed: its worker has crashed");
+    }
+  }
+  for (const DeployTask& task : tasks) {
+    if (!task.has_new_tag || !task.is_in_backend || !has_failed_anew(task)) continue;
+    note_failure(task.name, "has failed: its worker " + task.failure.substr(0, task.failure.rfind(" @")));
+  }
+}
+
+void StartWatch::note_failure(const std::string& name, const std::string& what) {
+  failure_ = "the new task " + name + " " + what;
+  if (survivors_) std::erase(*survivors_, name);
+}
+
+bool StartWatch::is_outlived(Instant now, const DeployTasks& tasks, bool command_runs) {
+  if (!survivors_) {
+    // A command that still runs may not have started its tasks yet. But a task that restarts its own worker is not one
+    // that a service manager restarts, so if it is a newcomer, it is the command's.
+    bool may_start_more = command_runs;
+    for (const DeployTask& task : tasks) {
+      if (task.is_new() && !task.crashes.empty() && is_newcomer(task)) may_start_more = false;
+    }
+    judge_at_ = may_start_more ? kNever : earlier(judge_at_, now + kJoinTime);
+    if (now < judge_at_) return true;
+    survivors_ = names_where(tasks, [](const DeployTask& task) { return task.is_viable(); });
+  }
+  return survivors_->size() >= count_;
+}
+
+std::string StartWatch::find_mistake(const DeployLook& look, const DeployTasks& tasks) const {
+  if (count_where(tasks, [](const DeployTask& task) { return task.is_viable(); }) > 0) return {};
+  const auto is_old = [](const DeployTask& task) { return task.is_old(); };
+  // An old task that merely restarts leaves their number as it was.
+  const bool has_more_old = count_where(tasks, is_old) > count_where(before_, is_old);
+  const std::string tag = share::tag_text(options_.tag);
+  for (const DeployTask& task : tasks) {
+    if (!options_.command.empty() && !is_newcomer(task)) continue;
+    std::string text = "the task " + task.name;
+    if (task.is_new() && !task.refusal.empty()) return text.append(" is refused: ").append(task.refusal);
+    if (options_.command.empty() || !task.runs || task.backends.empty()) continue;
+    if (task.is_old() && has_more_old) {
+      text.append(task.version.empty() ? " has started without the tag " : " has started with ");
+      text.append(options_.tag.tag.view()).append(task.version.empty() ? "" : "=").append(task.version);
+      return text.append("; give the new tasks --tag ").append(tag);
+    }
+    bool is_expected = task.is_in_backend || !task.has_new_tag;
+    for (const std::string& backend : task.backends) {
+      is_expected = is_expected || look.backends_with_version.contains(backend);
+    }
+    if (is_expected) continue;
+    text.append(" has started in the backend ").append(*task.backends.begin());
+    return text.append("; deploy that backend, or give the new tasks --backend ").append(options_.backend);
+  }
+  return {};
+}
+
+}  // namespace shoal::cli

@@ -1,0 +1,296 @@
+#include "app/cli/deploy_driver.h"
+
+#include <algorithm>
+#include <csignal>
+#include <cstdio>
+#include <optional>
+#include <utility>
+
+#include "app/cli/cluster_look.h"
+#include "app/cli/local_tasks.h"
+#include "app/cli/output.h"
+#include "app/cli/rollout_check.h"
+#include "app/cli/rollout_driver.h"
+#include "app/cli/share_driver.h"
+#include "app/cli/steer_driver.h"
+#include "app/cli/wait_driver.h"
+#include "base/backoff.h"
+#include "base/safe_text.h"
+#include "cli/deployment.h"
+#include "cli/member_views.h"
+#include "cli/share_report.h"
+#include "cli/task_choice.h"
+#include "reactor/process/detached_process.h"
+#include "reactor/process/subprocess.h"
+#include "reactor/signals.h"
+#include "reactor/system.h"
+
+namespace shoal::app {
+namespace {
+
+constexpr Duration kDeployPauseFirst = 50ms;
+constexpr Duration kDeployPauseMost = 400ms;
+constexpr Duration kDeployLookWait = 6s;
+constexpr Duration kDeployMemberWait = 10s;  // The member that is asked may be restarting.
+constexpr Duration kCommandEndWait = 5s;
+
+class DeployDriver {
+ public:
+  DeployDriver(const cli::DeployOptions& options, bool json, const config::Loaded& loaded, const std::string& socket)
+      : options_(options), json_(json), loaded_(loaded), deployment_(options, reactor::wall_clock_ms()) {
+    ask_at(socket);
+  }
+
+  cli::Outcome run() {
+    for (DoublingWait wait(kDeployPauseFirst, kDeployPauseMost);;) {
+      pause(wait.take());
+      // The exit is taken before the look, so that the look has what the command's tasks said last.
+      if (const auto status = command_.take_exit()) deployment_.on_command_ended(*status);
+      Result<cli::DeployLook> seen = look_patiently();
+      pause({});
+      if (signal_ != 0) return interrupted({128 + signal_, "interrupted"});
+      if (!seen.ok())
+        return has_looked_ ? interrupted(seen.error()) : cli::failed(seen.error().code, seen.error().message);
+      if (!std::exchange(has_looked_, true) && cli::is_unknown_backend(seen->shares, options_.backend)) {
+        tell({"note", "no sidecar has the backend " + options_.backend + " yet" + client().suggest_backend()});
+      }
+      const cli::DeployStep step = deployment_.next(loop_.now(), std::move(seen.value()));
+      for (const cli::DeployNews& news : deployment_.take_news()) tell(news);
+      if (step.kind == Kind::kEnd) return finish(deployment_.end());
+      if (step.kind == Kind::kWait) continue;
+      if (const cli::Outcome done = carry_out(step); done.exit_code != 0) deployment_.on_step_failed(done);
+      wait.reset();
+    }
+  }
+
+ private:
+  using Kind = cli::DeployStep::Kind;
+
+  void ask_at(const std::string& socket) { member_.config.control = {config::Control::Kind::kSocket, socket}; }
+  [[nodiscard]] const std::string& socket() const { return member_.config.control.socket; }
+  [[nodiscard]] ShareClient client() const { return {socket(), options_.backend}; }
+
+  /// Takes signals and passes on the command's output, too.
+  void pause(Duration time) {
+    if (!signals_) {
+      signals_.emplace(loop_, std::initializer_list<int>{SIGINT, SIGTERM},
+                       [this](int signal, int) { signal_ = signal; });
+    }
+    timer_.at(time_now() + time);
+    loop_.run();
+    const std::string output = command_.take_output();
+    static_cast<void>(std::fwrite(output.data(), 1, output.size(), stderr));
+  }
+
+  Result<cli::DeployLook> look_patiently() {
+    const Instant deadline = time_now() + kDeployMemberWait;
+    for (DoublingWait wait(kDeployPauseFirst, 1s);;) {
+      Result<cli::DeployLook> seen = look();
+      if (seen.ok()) last_ = seen.value();
+      if (!seen.ok() && has_stopped_member_) {
+        last_.cluster.members.clear();
+        return last_;
+      }
+      if (seen.ok() || !has_looked_ || signal_ != 0 || time_now() >= deadline) return seen;
+      pause(wait.take());
+      if (const ControlChoice choice = choose_control_socket(loaded_, true); !choice.failure) ask_at(choice.socket);
+    }
+  }
+
+  Result<cli::DeployLook> look() {
+    Result<cli::ClusterLook> cluster = look_at_cluster_afresh(socket(), kDeployLookWait);
+    if (!cluster.ok()) return cluster.error();
+    Result<admin::ShareAnswer> shares = client().look_until_answered();
+    if (!shares.ok()) return shares.error();
+    members_ = cluster->members;
+    cli::DeployLook seen{std::move(cluster.value()), std::move(shares.value()), {}};
+    if (cli::is_without_gossip(members_)) add_local_members(seen.cluster.members);
+    if (deployment_.needs_other_rules()) add_other_rules(seen);
+    return seen;
+  }
+
+  /// etcd knows a task only once it is ready. The new tasks on this host can tell more.
+  void add_local_members(std::vector<admin::Member>& members) {
+    local_new_tasks_.clear();
+    for (const LocalTask& task : local_tasks(loaded_, {})) {
+      const std::vector<admin::Member> own = members_at(task.socket);
+      if (!cli::is_without_gossip(own) || !cli::has_all_tags(own[0].tags, {share::tag_text(options_.tag)})) continue;
+      members.push_back(own[0]);
+      local_new_tasks_.insert(task.socket);
+    }
+  }
+
+  void add_other_rules(cli::DeployLook& seen) const {
+    const Result<admin::ShareAnswer> all = ShareClient(socket(), {}).look();
+    if (!all.ok()) return;
+    for (const admin::SidecarShares& sidecar : all.value().sidecars) {
+      for (const admin::BackendShares& each : sidecar.backends) {
+        share::Rule rule;
+        if (!share::parse_rule(each.rule, rule).empty() || rule.find(options_.tag) == nullptr) continue;
+        seen.backends_with_version.insert(each.backend);
+      }
+    }
+  }
+
+  cli::Outcome carry_out(const cli::DeployStep& step) {
+    if (step.kind == Kind::kStartCommand) return start_command();
+    if (step.kind == Kind::kRollOut) return roll_out();
+    if (step.kind == Kind::kStopTasks) return stop_tasks(step.tasks);
+    cli::ShareOptions share;
+    share.backend = options_.backend;
+    share.rule = step.shares;
+    share.clear = step.kind == Kind::kClearShare;
+    return run_share(share, true, member_);
+  }
+
+  cli::Outcome start_command() {
+    reactor::SpawnOptions spawn;
+    spawn.argv = options_.command;
+    for (const std::string_view inherited : reactor::environment()) spawn.env.emplace_back(inherited);
+    const std::vector<std::string> variables = {"DEPLOY_BACKEND=" + options_.backend,
+                                                "DEPLOY_TAG=" + share::tag_text(options_.tag),
+                                                "DEPLOY_VERSION=" + std::string(options_.tag.value.view()),
+                                                "DEPLOY_COUNT=" + std::to_string(deployment_.count())};
+    reactor::set_variables(spawn.env, variables);
+    const std::string directory(reactor::environment_variable("TMPDIR").value_or(""));
+    const Result<void> started =
+        command_.start(std::move(spawn), (directory.empty() ? "/tmp" : directory) + "/shoal-deploy-");
+    return started.ok() ? cli::Outcome() : cli::failed(cli::kExitFailed, started.error().message);
+  }
+
+  cli::Outcome roll_out() {
+    signals_.reset();  // The rollout takes the signals itself.
+    cli::RolloutOptions rollout = static_cast<const cli::RolloutOptions&>(options_);
+    rollout.deployment_began_at = began_at_;
+    return run_rollout(rollout, json_, member_, [this](const std::string& line) { return write(line); });
+  }
+
+  /// Tells all tasks to stop, and then waits for them together.
+  cli::Outcome stop_tasks(const std::vector<std::string>& names) {
+    const std::vector<LocalTask> local = local_tasks(loaded_, all_servers(last_.cluster));
+    cli::WaitGoal goal;
+    goal.kind = cli::WaitGoal::Kind::kEnded;
+    std::vector<std::string> members;
+    std::vector<std::string> unreachable;
+    cli::Outcome out;
+    for (const std::string& name : names) {
+      const auto is_member = [&name](const admin::Member& member) { return member.name == name; };
+      const auto here = std::find_if(local.begin(), local.end(), [&](const LocalTask& task) {
+        return task.name == name && (task.has_server || local_new_tasks_.contains(task.socket));
+      });
+      if (std::any_of(members_.begin(), members_.end(), is_member)) {
+        members.push_back(name);
+      } else if (here != local.end()) {
+        stop_tasks_through(here->socket, {name}, goal, out);
+      } else {
+        unreachable.push_back(name);
+      }
+    }
+    stop_tasks_through(socket(), std::move(members), goal, out);
+    has_stopped_member_ = goal.ends_with_asked_task;
+    if (!unreachable.empty()) {
+      tell({"note", "tasks that only etcd knows cannot be stopped from here, and stand by until you stop them: " +
+                        cli::first_few_text(unreachable)});
+    }
+    if (goal.names.empty()) return out;
+    std::string unused;
+    JsonWriter json(unused);
+    json.begin_object();
+    const auto goes_on = [this] {
+      pause({});
+      return signal_ == 0;
+    };
+    wait_for_goal(options_.longest_wait(), loaded_, socket(), goal, json, out, {local, goes_on});
+    json.end_object();
+    return out;
+  }
+
+  cli::Outcome interrupted(const Error& why) {
+    return finish(
+        {why.code, "interrupted", why.message + "; the tasks and the rule stay, and the same command resumes"});
+  }
+
+  void end_command() {
+    if (command_.take_exit() || command_.pid() == 0) return;
+    static_cast<void>(reactor::signal_group(command_.pid(), SIGTERM));
+    const Instant deadline = time_now() + kCommandEndWait;
+    while (!command_.take_exit() && signal_ == 0 && time_now() < deadline) pause(kDeployPauseFirst);
+  }
+
+  cli::Outcome finish(const cli::DeployEnd& end) {
+    if (end.ends_command) end_command();
+    pause({});
+    if (!command_.take_exit() && command_.pid() != 0) {
+      tell({"note", "the command keeps running as process " + std::to_string(command_.pid())});
+    }
+    if (const std::string path = command_.release_output(); !path.empty()) {
+      tell({"note", "further output of what the command has started goes to " + path});
+    }
+    const std::string message = end.message + "; " + cli::serving_text(deployment_.serving());
+    if (json_ || end.exit_code == 0) tell({"end", message}, end.result);
+    return end.exit_code == 0 ? cli::Outcome() : cli::failed(end.exit_code, plain_text(message));
+  }
+
+  void tell(const cli::DeployNews& news, std::string_view result = {}) {
+    const std::int64_t elapsed_ms = to_ms(time_now() - began_at_);
+    std::string line;
+    if (json_) {
+      JsonWriter json(line);
+      json.begin_object();
+      json.text("event", news.event);
+      json.number("elapsed_ms", elapsed_ms);
+      json.text("message", news.message);
+      if (!result.empty()) {
+        json.text("result", result);
+        cli::write_serving(json, deployment_.serving());
+      }
+      json.end_object();
+    } else {
+      const auto seconds = static_cast<long>(elapsed_ms / 1000);
+      char head[64];
+      std::snprintf(head, sizeof head, "%2ld:%02ld  %s", seconds / 60, seconds % 60,
+                    news.event == "note" ? "note: " : "");
+      line = head + plain_text(news.message);
+    }
+    write(line + "\n");
+  }
+
+  /// A closed stdout does not leave a deployment half done, so this always returns 0.
+  int write(const std::string& line) {
+    is_stdout_closed_ = is_stdout_closed_ || print(line) != 0;
+    return 0;
+  }
+
+  const cli::DeployOptions& options_;
+  const bool json_;
+  const config::Loaded& loaded_;
+  // These settings name the member that is asked. A new task that cannot join would make another choice ambiguous.
+  config::Loaded member_;
+  reactor::Loop loop_;
+  reactor::Timer timer_{loop_, [this] { loop_.stop(); }};
+  std::optional<reactor::Signals> signals_;
+  const Instant began_at_ = loop_.now();
+  cli::Deployment deployment_;
+  reactor::DetachedProcess command_;
+  cli::DeployLook last_;
+  std::vector<admin::Member> members_;     // The member that is asked can reach these.
+  std::set<std::string> local_new_tasks_;  // These are control sockets.
+  int signal_ = 0;
+  bool has_looked_ = false;
+  bool has_stopped_member_ = false;  // The member that is asked was an old task, so the last look has to do.
+  bool is_stdout_closed_ = false;
+};
+
+}  // namespace
+
+cli::Outcome run_deploy(const cli::DeployOptions& options, bool json, const config::Loaded& loaded) {
+  if (const auto check = check_argv(options.check); !check.ok()) {
+    return cli::failed(cli::kExitFailed, check.error().message + "; nothing was changed");
+  }
+  const ControlChoice choice = choose_control_socket(loaded, true);
+  if (choice.failure) return *choice.failure;
+  reactor::ignore_sigpipe();
+  return DeployDriver(options, json, loaded, choice.socket).run();
+}
+
+}  // namespace shoal::app

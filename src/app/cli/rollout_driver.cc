@@ -121,6 +121,12 @@ class RolloutDriver {
     check_failure_ = std::move(failure);
   }
 
+  [[nodiscard]] ShareClient::Progress progress() const {
+    if (rollout_.has_failed()) return std::nullopt;
+    return admin::RolloutProgress{static_cast<std::uint32_t>(rollout_.step() + 1),
+                                  static_cast<std::uint32_t>(rollout_.plan().steps.size())};
+  }
+
   Result<admin::ShareAnswer> set_rule() {
     const Result<share::Rule> rule = rules_.with_amount(rollout_.amount());
     if (!rule.ok()) return rule.error();
@@ -128,7 +134,7 @@ class RolloutDriver {
     if (begins_step) notes_.warn_of_step(rollout_.step());
     tell_notes();
     wanted_rule_ = share::to_text(rule.value());
-    Result<admin::ShareAnswer> answer = client_.set(wanted_rule_, std::max(version_, answer_.version));
+    Result<admin::ShareAnswer> answer = client_.set(wanted_rule_, std::max(version_, answer_.version), progress());
     if (!answer.ok()) return answer;
     version_ = answer.value().version;
     set_rule_ = wanted_rule_;
@@ -153,7 +159,7 @@ class RolloutDriver {
 
   /// Sets the rule or looks, and tells what comes of it.
   Result<void> look() {
-    Result<admin::ShareAnswer> answer = rollout_.must_set_rule() ? set_rule() : client_.look();
+    Result<admin::ShareAnswer> answer = rollout_.must_set_rule() ? set_rule() : client_.look(progress());
     pause({});  // Reads the clock.
     if (!answer.ok()) return answer.error();
     answer_ = std::move(answer.value());
@@ -232,6 +238,7 @@ class RolloutDriver {
   }
 
   cli::Outcome finish(int exit_code, std::string_view result, std::string message) {
+    if (command_.deployment_began_at) return {exit_code, {}, {std::move(message)}};
     const std::vector<std::string> serving = cli::serving_tags(answer_, command_.backend);
     message += (failing_since_ == kNever ? "; " : "; at the last look, ") + cli::serving_text(serving);
     cli::Outcome out{exit_code, {}, notes_.gone_sidecars(answer_)};
@@ -282,7 +289,7 @@ class RolloutDriver {
   reactor::Timer timer_{loop_, [this] { loop_.stop(); }};
   const bool ignores_hangup_ = reactor::is_signal_ignored(SIGHUP);  // nohup
   reactor::Signals signals_{loop_, {SIGINT, SIGTERM, SIGHUP}, [this](int signal, int) { on_signal(signal); }};
-  const Instant begun_at_ = loop_.now();
+  const Instant begun_at_ = command_.deployment_began_at.value_or(loop_.now());
   Rng rng_{static_cast<std::uint64_t>(begun_at_.time_since_epoch().count())};
   share::Rollout rollout_;
   share::RolloutRules rules_;

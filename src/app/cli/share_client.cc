@@ -24,6 +24,8 @@ Result<admin::ShareAnswer> ShareClient::ask(const admin::ShareRequest& request) 
     return Error{code, reply.error().message + (may_be_set ? "; the rule may have been set anyway" : "")};
   }
   const int status = reply.value().status;
+  // An older member refuses a request with a field that it does not know.
+  if (status == 400 && request.rollout) return ask({request.backend, request.rule, request.after});
   if (status == 404) return Error{cli::kExitFailed, "the running shoal is too old for shares; ask a newer one"};
   if (status != 200) {
     const auto why = admin::error_from_json(reply.value().body);
@@ -35,7 +37,7 @@ Result<admin::ShareAnswer> ShareClient::ask(const admin::ShareRequest& request) 
   return answer;
 }
 
-Result<admin::ShareAnswer> ShareClient::look() const { return ask({backend_, {}, 0}); }
+Result<admin::ShareAnswer> ShareClient::look(Progress rollout) const { return ask({backend_, {}, 0, rollout}); }
 
 Result<admin::ShareAnswer> ShareClient::look_until_answered() const {
   for (int looks = 1;; ++looks) {
@@ -47,8 +49,8 @@ Result<admin::ShareAnswer> ShareClient::look_until_answered() const {
   }
 }
 
-Result<admin::ShareAnswer> ShareClient::set(const std::string& rule, std::uint64_t after) const {
-  return ask({backend_, rule, after});
+Result<admin::ShareAnswer> ShareClient::set(const std::string& rule, std::uint64_t after, Progress rollout) const {
+  return ask({backend_, rule, after, rollout});
 }
 
 Result<std::vector<admin::Server>> ShareClient::servers() const {

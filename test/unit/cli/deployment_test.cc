@@ -1,0 +1,352 @@
+#include "cli/deployment.h"
+
+#include <doctest/doctest.h>
+
+#include <functional>
+
+#include "cli/exit_watch.h"
+#include "share/rule_memory.h"
+
+namespace shoal::cli::deployment_test {
+namespace {
+
+using Lines = std::vector<std::string>;
+using Kind = DeployStep::Kind;
+constexpr std::int64_t kUnixMs = 1'000'000;
+constexpr const char* kExit3 = "exited with status 3 @1000001";
+constexpr const char* kEarlierExit = "exited with status 9 @999000";
+
+struct Task {
+  std::string name;
+  std::string version;
+  bool is_ready = true;
+  bool is_alive = true;
+  std::string failure{};
+  Lines backends = {"web"};
+  bool is_backup = false;
+  std::string refusal{};
+};
+
+/// One sidecar that applies each rule at once. The command starts the tasks in `started`.
+struct Site {
+  Site() {
+    options.backend = "web";
+    options.command = {"start"};
+    REQUIRE(share::parse_tag("v=2", options.tag).empty());
+  }
+
+  void set_rule(const char* text) { REQUIRE(share::parse_rule(text, rule).empty()); }
+
+  void show(const Task& task, ClusterLook& cluster) const {
+    admin::Member& member = cluster.members.emplace_back();
+    member.name = task.name;
+    member.status = task.is_alive ? admin::MemberState::kAlive : admin::MemberState::kLeft;
+    member.tags = {
+        {"role", "task"}, {"v", task.version}, {"shoal_backends", task.backends[0]}, {"shoal_failure", task.failure}};
+    if (!task.is_alive || !task.is_ready) return;
+    const auto value_of = [&task](std::string_view name) { return name == "v" ? task.version : ""; };
+    for (const std::string& backend : task.backends) {
+      admin::Server& server = cluster.sidecars[0].servers.emplace_back();
+      const bool serves = !task.is_backup && (backend != "web" || rule.wanted(rule.side_of(value_of)) > 0);
+      server.node = task.name;
+      server.pool = backend;
+      server.tags = member.tags;
+      server.backup = task.is_backup ? 1 : 0;
+      server.proxies = (serves ? server.proxies_in_rotation : server.proxies_standby) = 1;
+      server.state = serves ? admin::ServerState::kServing : admin::ServerState::kStandby;
+      server.reason = task.refusal;
+      if (!task.refusal.empty()) server.state = admin::ServerState::kRefused;
+    }
+  }
+
+  [[nodiscard]] DeployLook look() const {
+    DeployLook out;
+    out.cluster.sidecars.emplace_back().name = "proxy";
+    for (const Task& task : tasks) show(task, out.cluster);
+    out.shares.rule = to_text(rule);
+    out.shares.memory = to_text(memory);
+    admin::BackendShares& shares = out.shares.sidecars.emplace_back().backends.emplace_back();
+    shares.backend = "web";
+    shares.exists = !tasks.empty();
+    shares.version = out.shares.version = steps.size();
+    return out;
+  }
+
+  void carry_out(const DeployStep& step, Deployment& deployment) {
+    if (step.kind == Kind::kSetShares) {
+      REQUIRE(change_rule(rule, step.shares).empty());
+      steps.push_back(to_text(rule));
+    } else if (step.kind == Kind::kClearShare) {
+      rule.shares.erase(rule.position_of(step.shares.shares[0]));
+      steps.push_back(to_text(rule));
+    } else if (step.kind == Kind::kStartCommand) {
+      tasks.insert(tasks.end(), started.begin(), started.end());
+      if (command_status >= 0) deployment.on_command_ended(command_status);
+      steps.emplace_back("start");
+    } else if (step.kind == Kind::kRollOut) {
+      set_rule(rule_after_rollout);
+      if (rollout_status != 0) deployment.on_step_failed(failed(rollout_status, "its verdict"));
+      steps.emplace_back("rollout");
+    } else if (step.kind == Kind::kStopTasks) {
+      for (const std::string& name : step.tasks) task(name).is_alive = false;
+      steps.push_back("stop " + first_few_text(step.tasks));
+    }
+  }
+
+  /// Returns the result. The deployment is interrupted once there have been `steps_most` steps.
+  std::string deploy(std::size_t steps_most = 100) {
+    Deployment deployment(options, kUnixMs);
+    for (elapsed = {}; steps.size() < steps_most && elapsed < 10min; elapsed += 500ms) {
+      DeployLook seen = look();
+      if (meanwhile) meanwhile(seen);
+      const DeployStep step = deployment.next(Instant{} + elapsed, seen);
+      for (const DeployNews& news : deployment.take_news()) said += news.message + "\n";
+      carry_out(step, deployment);
+      if (step.kind != Kind::kEnd) continue;
+      end = deployment.end();
+      said += end.message;
+      return std::string(end.result);
+    }
+    return "interrupted";
+  }
+
+  Task& task(const std::string& name) {
+    return *std::find_if(tasks.begin(), tasks.end(), [&name](const Task& each) { return each.name == name; });
+  }
+  [[nodiscard]] bool has_said(const char* words) const { return said.find(words) != std::string::npos; }
+  [[nodiscard]] bool has_switched() const { return to_text(rule) == "v=2 100%"; }
+
+  DeployOptions options;
+  std::vector<Task> tasks = {{"old", "1"}};
+  std::vector<Task> started = {{"new", "2"}};
+  int command_status = 0;  // The command does not end if this is negative.
+  int rollout_status = 0;
+  const char* rule_after_rollout = "v=2 100%";
+  std::function<void(DeployLook&)> meanwhile;
+  share::Rule rule;
+  share::RuleMemory memory;
+  Lines steps;
+  std::string said;
+  DeployEnd end;
+  Duration elapsed{};
+};
+
+}  // namespace
+
+TEST_CASE("a deployment that is interrupted after any step starts its tasks once, and does not switch back") {
+  for (std::size_t done = 0; done <= 4; ++done) {
+    Site site;
+    CHECK(site.deploy(done) == "interrupted");
+    CHECK(site.deploy() == "done");
+    Lines wanted = {"v=1 100% v=2 0%", "start", "v=2 100%", "stop old"};
+    if (done == 1 || done == 2) wanted.insert(wanted.begin() + static_cast<int>(done), "v=1 100% v=2 0%");
+    CHECK(site.steps == wanted);
+  }
+}
+
+TEST_CASE_FIXTURE(Site, "a first version needs neither standby nor steps") {
+  tasks.clear();
+  options.has_steps = true;
+  CHECK(deploy() == "done");
+  CHECK(steps == Lines{"start", "v=2 100%"});
+}
+
+TEST_CASE_FIXTURE(Site, "a deployment stops untagged tasks, and none that it has not replaced") {
+  options.count = 1;
+  tasks = {{"plain", ""},
+           {.name = "backup", .version = "1", .is_backup = true},
+           {.name = "other", .version = "1", .backends = {"api"}},
+           {.name = "needed", .version = "1", .backends = {"web", "api"}},
+           {.name = "replaced", .version = "1", .backends = {"web", "grpc"}}};
+  started[0].backends.emplace_back("grpc");
+  started.push_back({"next", "3"});
+  CHECK(deploy() == "done");
+  CHECK(steps == Lines{"v=2 0%", "start", "v=2 100%", "stop plain, replaced"});
+}
+
+TEST_CASE_FIXTURE(Site, "too few new tasks stand by after the timeout, and --count accepts them") {
+  tasks.push_back({"old-2", "1"});
+  command_status = -1;
+  CHECK(deploy() == "failed");
+  CHECK(has_said("2 wanted"));
+  CHECK_FALSE(end.ends_command);
+  steps.clear();
+  options.count = 1;
+  CHECK(deploy() == "done");
+  CHECK(steps == Lines{"v=1 100% v=2 0%", "v=2 100%", "stop old, old-2"});
+}
+
+TEST_CASE_FIXTURE(Site, "a start that goes wrong fails within seconds, and the old version serves on") {
+  const char* reason = "its worker exited with status 3";
+  const char* last_rule = "v=2 0%";
+  SUBCASE("the task exits") { started = {{"new", "2", false, false, kExit3}}; }
+  SUBCASE("the task restarts its worker") { started = {{"new", "2", false, true, kExit3}}; }
+  SUBCASE("it has failed before") {
+    tasks.push_back({"earlier", "2", false, false, kEarlierExit});
+    started = {{"new", "2", false, false, kExit3}};
+  }
+  SUBCASE("the command fails") {
+    command_status = 7;
+    reason = "the command exited with status 7";
+  }
+  SUBCASE("the task is refused") { started[0].refusal = reason = "the route is taken"; }
+  SUBCASE("the backend is wrong") {
+    started[0].backends = {"wbe"};
+    reason = "in the backend wbe";
+  }
+  SUBCASE("the tag is wrong") {
+    started[0].version = "22";
+    reason = "has started with v=22";
+    last_rule = "v=1 100% v=2 0%";
+  }
+  CHECK(deploy() == "failed");
+  CHECK_MESSAGE(has_said(reason), said);
+  CHECK(elapsed < 15s);
+  CHECK(to_text(rule) == last_rule);
+  CHECK(task("old").is_alive);
+  CHECK(end.ends_command);
+}
+
+TEST_CASE_FIXTURE(Site, "another service that is deployed with the same tag is no mistake") {
+  started = {{.name = "api", .version = "2", .backends = {"api"}}};
+  meanwhile = [this](DeployLook& seen) {
+    seen.backends_with_version = {"api"};
+    if (elapsed == 1min) tasks.push_back({"new", "2"});
+  };
+  CHECK(deploy() == "done");
+}
+
+TEST_CASE_FIXTURE(Site, "an earlier attempt that a service manager keeps restarting does not fail the next") {
+  set_rule("v=2 0%");
+  tasks.push_back({"earlier", "2", false, false, kEarlierExit});
+  std::string looping = "loop";
+  tasks.push_back({looping, "2", false});
+  meanwhile = [&](DeployLook&) {
+    task(looping) = {looping, "2", false, false, kExit3};
+    looping += "+";
+    tasks.push_back({looping, "2", false});
+  };
+  CHECK(deploy() == "done");
+  CHECK(std::count(steps.begin(), steps.end(), "start") == 1);
+}
+
+TEST_CASE_FIXTURE(Site, "a version that fails right after the switch is taken back") {
+  SUBCASE("it ends") {
+    meanwhile = [this](DeployLook&) {
+      if (has_switched()) task("new").is_alive = false;
+    };
+  }
+  SUBCASE("it fails its requests") {
+    meanwhile = [this](DeployLook& seen) {
+      admin::ShareSide& side = seen.shares.sidecars[0].backends[0].sides.emplace_back();
+      side.wanted = share::kWhole;
+      side.recent_requests = 10;
+      side.recent_failures = has_switched() ? 9 : 0;
+    };
+  }
+  CHECK(deploy() == "failed");
+  CHECK(to_text(rule) == "v=2 0% move-clients");
+  CHECK(task("old").is_alive);
+  CHECK_FALSE(task("new").is_alive);
+}
+
+TEST_CASE_FIXTURE(Site, "the old tasks stay while a sidecar may still need them") {
+  SUBCASE("it has not switched") {
+    meanwhile = [this](DeployLook& seen) { seen.shares.sidecars[0].backends[0].waits_for = has_switched() ? "x" : ""; };
+  }
+  SUBCASE("it has failed") {
+    meanwhile = [](DeployLook& seen) { seen.shares.lost = {seen.cluster.members.emplace_back().name = "lost"}; };
+  }
+  CHECK(deploy() == "unfinished");
+  CHECK(steps.back() == "v=2 100%");
+}
+
+TEST_CASE_FIXTURE(Site, "of two deployments at once, the earlier one gives way and stops nothing") {
+  std::size_t after = 2;
+  const char* theirs = "v=1 100% v=2 0% v=3 0%";
+  SUBCASE("before its switch") {}
+  SUBCASE("after its switch") {
+    after = 3;
+    theirs = "v=3 100%";
+  }
+  meanwhile = [&](DeployLook&) {
+    if (steps.size() == after) set_rule(theirs);
+  };
+  CHECK(deploy() == "replaced");
+  CHECK(steps.size() == after);
+}
+
+TEST_CASE_FIXTURE(Site, "a deployment does not begin beside another version's canary") {
+  set_rule("v=3 5%");
+  CHECK(deploy() == "refused");
+  CHECK(steps.empty());
+}
+
+TEST_CASE_FIXTURE(Site, "the rollout's verdict decides which tasks a deployment stops") {
+  options.has_steps = true;
+  SUBCASE("passed") { CHECK(deploy() == "done"); }
+  SUBCASE("rolled back") {
+    rollout_status = 1;
+    rule_after_rollout = "v=1 100% v=2 0%";
+    CHECK(deploy() == "failed");
+  }
+  SUBCASE("undecided") {
+    rollout_status = 75;
+    rule_after_rollout = "v=1 100% v=2 5%";
+    CHECK(deploy() == "unfinished");
+  }
+  CHECK(end.exit_code == rollout_status);
+  CHECK(task("old").is_alive == (rollout_status != 0));
+  CHECK(task("new").is_alive == (rollout_status != 1));
+}
+
+TEST_CASE_FIXTURE(Site, "a deployment names an old task that is started again") {
+  meanwhile = [this](DeployLook&) { task("old").is_alive = true; };
+  CHECK(deploy() == "done");
+  CHECK(has_said("started again and stand by (old)"));
+}
+
+TEST_CASE_FIXTURE(Site, "a rollback returns only to the version that served before") {
+  options.rolls_back = true;
+  options.tag = {};
+  tasks = {{"older", "0"}, {"old", "1"}, {"new", "2"}};
+  set_rule("v=2 100%");
+  memory.previous = share::version_id("v", "1");
+  Lines wanted;
+  SUBCASE("it runs") { wanted = {"v=1 100% v=2 0% move-clients"}; }
+  SUBCASE("it has gone") { task("old").is_alive = false; }
+  SUBCASE("it is rolled back itself") { set_rule("v=2 100% v=1 0%"); }
+  SUBCASE("the others have never served") { memory = {.is_complete = true}; }
+  SUBCASE("there is no rule") { set_rule(""); }
+  SUBCASE("there is a canary") {
+    set_rule("v=1 100% v=2 5%");
+    wanted = {"v=1 100% v=2 0% move-clients"};
+  }
+  SUBCASE("it has no tag") {
+    tasks = {{"plain", ""}, {"new", "2"}};
+    memory = {};
+    wanted = {"v=2 0% move-clients"};
+  }
+  CHECK(deploy() == (wanted.empty() ? "refused" : "done"));
+  CHECK(steps == wanted);
+}
+
+TEST_CASE_FIXTURE(Site, "a task has exited when its process has, or a moment after it has left") {
+  ExitWatch watch({"old"});
+  const Instant start{};
+  task("old").is_alive = false;
+  CHECK_FALSE(watch.judge(start, look().cluster).holds);
+  SUBCASE("on another host") { CHECK(watch.judge(start + 2s, look().cluster).holds); }
+  SUBCASE("on this host") {
+    watch.on_process("old", true);
+    CHECK_FALSE(watch.judge(start + 9s, look().cluster).holds);
+    watch.on_process("old", false);
+    CHECK(watch.judge(start + 9s, look().cluster).holds);
+  }
+  SUBCASE("and was started again") {
+    task("old").is_alive = true;
+    CHECK(watch.judge(start + 1s, look().cluster).holds);
+  }
+}
+
+}  // namespace shoal::cli::deployment_test

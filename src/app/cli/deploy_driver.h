@@ -1,0 +1,13 @@
+// `shoal deploy`: carries out the steps of cli::Deployment with the drivers of `share`, `rollout` and `drain`.
+#pragma once
+
+#include "cli/deploy_options.h"
+#include "cli/outcome.h"
+#include "config/load.h"
+
+namespace shoal::app {
+
+/// Prints the progress to stdout, and the output of the user's command to stderr.
+[[nodiscard]] cli::Outcome run_deploy(const cli::DeployOptions& options, bool json, const config::Loaded& loaded);
+
+}  // namespace shoal::app
