@@ -56,7 +56,8 @@ class Renewer final {
   /// Takes the next step if it is due. Call this several times a second while is_busy().
   void step(Instant now, const Facts& facts, SupervisorOutbox& out);
 
-  [[nodiscard]] bool is_busy() const { return is_wanted_ || step_ != Step::kNone || supervisor_.former() != 0; }
+  [[nodiscard]] bool is_renewing() const { return is_wanted_ || step_ != Step::kNone; }
+  [[nodiscard]] bool is_busy() const { return is_renewing() || supervisor_.former() != 0; }
   /// Returns the generation whose health is to be checked, or 0.
   [[nodiscard]] std::uint32_t on_trial() const { return step_ == Step::kTrial ? generation_ : 0; }
   [[nodiscard]] bool needs_own_port(std::uint32_t generation) const { return generation == own_port_for_; }

@@ -15,8 +15,13 @@
 #include "app/gossip/gossip_driver.h"
 #include "app/task/announcements.h"
 #include "app/task/etcd_keys.h"
+#include "app/task/failure_trace.h"
+#include "app/task/renew_desk.h"
+#include "app/task/task_departure.h"
 #include "app/task/task_drain.h"
+#include "app/task/task_renewal.h"
 #include "app/task/task_services.h"
+#include "app/task/task_statements.h"
 #include "app/task/task_view.h"
 #include "app/task/worker_setup.h"
 #include "config/exit_codes.h"
@@ -76,10 +81,9 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
         control_(loop_, config, log_, gossip_, view_,
                  [this](const announce::Steering& wish) { return steer(wish, config_.node.name); }),
         supervisor_(supervisor_options(config), rng_.fork(), loop_.now()),
-        supervisor_timer_(
-            loop_,
-            [this] { drive_supervisor([this](Instant now) { supervisor_.on_deadline(now, supervisor_out_); }); }),
-        drain_(loop_, log_, announcements_, etcd_, services_, *workers_) {}
+        supervisor_timer_(loop_, [this] {
+          drive_supervisor([this](Instant now) { supervisor_.on_deadline(now, supervisor_out_); });
+        }) {}
 
   int run() {
     for (const std::string& warning : config_.warnings) log_.warn(warning);
@@ -89,8 +93,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     if (!etcd.ok()) return bad_settings(etcd.error().message);
     const auto services = services_.open();
     if (!services.ok()) return unavailable(services.error().message);
-    announcements_.describe_task(services_.port(0),
-                                 config_.task.attach ? announce::WorkerKind::kAttached : announce::WorkerKind::kChild);
+    describe_task();
     announcements_.carry(control_.shares().rules());
     const auto bound = gossip_.bind();
     if (!bound.ok()) return unavailable(bound.error().message);
@@ -148,11 +151,13 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     state_tag_ = state;
     Tags all = tags_of(gossip_.operator_tags(), "task", word_of(state));
     if (wish_ != announce::Wish::kNone) all.emplace_back(announce::kWishTag, announce::to_text(wish_));
-    add_optional_tag(all, kServicesTag, services_.tag());
+    services_tag_ = services_.tag();
+    add_optional_tag(all, kServicesTag, services_tag_);
     // The sidecars know a ready task's only service; others may become ready later.
-    if (state != admin::TaskState::kReady || services_.size() > 1)
+    if (state != admin::TaskState::kReady || services_.size() > 1 || !failure_trace_.tag().empty())
       add_optional_tag(all, admin::kBackendsTag, backends_tag(config_.task));
     if (crashes_ > 0) add_optional_tag(all, share::kCrashesTag, std::to_string(crashes_));
+    add_optional_tag(all, admin::kFailureTag, failure_trace_.tag());
     return all;
   }
 
@@ -179,6 +184,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     }
     gossip_.set_tags(tags(state_tag_));
     tell_sidecars_tags();
+    departure_.set_held_out(wish_ != announce::Wish::kNone);
     etcd_.set_wish(wish_ != announce::Wish::kNone);
     return {};
   }
@@ -273,15 +279,20 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
             [&](Instant now) { supervisor_.on_stop_signal(now, signal == SIGQUIT, supervisor_out_); });
       case SIGHUP:
         service_manager_.reload_begins();  // Ends in `settle`.
-        if (settings_.reread(log_)) gossip_.settings_changed();
-        if (!config_.gossip.keyring_file.empty()) gossip_.reload_keys();
-        return drive_supervisor([&](Instant now) {
-          if (config_.worker.on_hup == config::OnHup::kRenew) return supervisor_.renew(now, supervisor_out_);
-          supervisor_.on_forward_signal(now, SIGHUP, supervisor_out_);
-        });
-      default:
-        return drive_supervisor([&](Instant now) { supervisor_.on_forward_signal(now, signal, supervisor_out_); });
+        reread();
+        if (config_.worker.on_hup != config::OnHup::kRenew) return forward(SIGHUP);
+        return drive_supervisor([this](Instant) { renewal_.on_sighup(supervisor_out_); });
+      default: return forward(signal);
     }
+  }
+
+  void reread() {
+    if (settings_.reread(log_)) gossip_.settings_changed();
+    if (!config_.gossip.keyring_file.empty()) gossip_.reload_keys();
+  }
+
+  void forward(int signal) {
+    drive_supervisor([&](Instant now) { supervisor_.on_forward_signal(now, signal, supervisor_out_); });
   }
 
   // WorkerHandler
@@ -290,55 +301,58 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   }
 
   void on_worker_not_started(std::uint32_t generation, int exit_code) override {
-    drive_supervisor([&](Instant now) { supervisor_.on_worker_failed(now, generation, exit_code, supervisor_out_); });
+    drive_supervisor(
+        [&](Instant now) { renewal_.renewer().on_worker_failed(now, generation, exit_code, supervisor_out_); });
   }
 
   void on_worker_ready(std::uint32_t generation, task::ReadyBy by) override {
     log_.info("worker accepts", {{"by", task::to_text(by)}, {"generation", generation}});
-    drive_supervisor([&](Instant now) { supervisor_.on_worker_ready(now, generation, supervisor_out_); });
-    if (is_stopped(0)) on_stopped_or_continued();  // Right after it accepted.
+    drive_supervisor([&](Instant) { renewal_.on_worker_ready(generation, supervisor_out_); });
+    if (statements_.is_stopped(0)) on_stopped_or_continued();  // Right after it accepted.
   }
 
   void on_worker_exit(std::uint32_t generation, const reactor::ExitStatus& status, bool in_background) override {
     const task::WorkerExit exit{status.by_signal(), status.by_signal() ? status.signal : status.code, in_background};
-    drive_supervisor([&](Instant now) { supervisor_.on_worker_exit(now, generation, exit, supervisor_out_); });
+    drive_supervisor([&](Instant now) { renewal_.renewer().on_worker_exit(now, generation, exit, supervisor_out_); });
   }
 
   void on_stopped_or_continued() override {
     follow_worker();
-    if (is_stopped(0)) {
-      if (config_.task.attach) ++worker_id_base_;  // An attached server restarts without a new generation.
+    if (statements_.is_stopped(0)) {
+      if (config_.task.attach) statements_.on_attached_server_gone();
       drive_supervisor([this](Instant now) { supervisor_.on_worker_paused(now, supervisor_out_); });
     } else if (supervisor_.is_serving()) {
-      for (std::size_t i = 1; i < services_.size(); ++i) say(i);
+      for (std::size_t i = 1; i < services_.size(); ++i) statements_.say(i);
     } else if (services_.is_worker_healthy()) {
       drive_supervisor([this](Instant now) { supervisor_.on_healthy(now, supervisor_out_); });
     }
   }
   [[nodiscard]] std::string_view worker_fault() const {
-    if (is_stopped(0)) return workers_->why_stopped();
+    if (statements_.is_stopped(0)) return workers_->why_stopped();
     return supervisor_.has_ready_worker() ? services_.worker_fault() : workers_->why_not_ready();
   }
   void on_connections_wait() override { workers_->suspect_stop(); }
-  [[nodiscard]] bool is_stopped(std::size_t service) const {
-    return (workers_->stopped_services() >> service & 1U) != 0;
-  }
-  [[nodiscard]] bool is_well(std::size_t service) const {
-    return services_.is_healthy(service) && !is_stopped(service);
-  }
 
   void on_service(std::uint32_t generation, std::size_t service, bool accepts) override {
     if (generation != supervisor_.generation()) return;
     follow_worker();
-    if (!accepts) return say_unready(service);
+    if (!accepts) return statements_.say_unready(service);
     log_.info("worker accepts at a further service", {{"service", config_.task.services[service].name},
                                                       {"generation", generation},
                                                       {"reason", "a secondary service is ready"}});
-    if (supervisor_.is_serving()) say(service);
+    if (supervisor_.is_serving()) statements_.say(service);
   }
 
   void on_worker_gone(std::uint32_t generation) override {
     drive_supervisor([&](Instant now) { supervisor_.on_worker_gone(now, generation, supervisor_out_); });
+    renewal_.on_worker_gone(generation);
+  }
+
+  void on_worker_moved(std::uint32_t generation) override {
+    if (generation != supervisor_.generation()) return;
+    follow_worker();
+    tell_state();
+    if (supervisor_.is_serving()) statements_.say_all();
   }
 
   // WorkerWatchHandler
@@ -347,11 +361,11 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     if (services_.is_of_worker(service)) {
       health_news_ = {supervisor_.generation(), healthy};
     } else if (supervisor_.is_serving()) {
-      say(service);
+      statements_.say(service);
     }
   }
   void on_weight(std::size_t service) override {
-    if (supervisor_.is_serving()) say(service);
+    if (supervisor_.is_serving()) statements_.say(service);
   }
 
   // The supervisor's effects wait in line: carrying one out may be an input again (a worker that cannot be started).
@@ -359,21 +373,21 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   void drive_supervisor(F&& f) {
     f(loop_.now());
     resume_for_drain();
+    renewal_.follow(supervisor_out_);
     for (const task::SupervisorEffect& effect : supervisor_out_) {
       SHOAL_ASSERT(!effects_.full());
       effects_.push(effect);
     }
     supervisor_out_.clear();
     supervisor_timer_.at(supervisor_.next_deadline());
-    drain_.follow(supervisor_);
+    departure_.follow();
     // Before the effects: an announcement of a new worker has the weight that it begins with.
     follow_worker();
+    while (const auto ended = renewal_.renewer().take_outcome())
+      renew_desk_.on_ended(*ended, renewal_.trouble_of(*ended));
     if (std::exchange(carrying_out_, true)) return;
     while (!effects_.empty()) carry_out(effects_.pop());
-    // A worker can be replaced while its task stays in rotation, and the sidecars must learn that it is cold.
-    if (supervisor_.is_serving() && announced_warm_up_ != warm_up()) {
-      for (std::size_t i = 0; i < services_.size(); ++i) say(i);
-    }
+    statements_.say_if_worker_changed();
     carrying_out_ = false;
     tell_state();
   }
@@ -390,11 +404,19 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     workers_->follow(supervisor_.generation());
     const std::uint32_t generation = supervisor_.has_ready_worker() ? supervisor_.generation() : 0;
     services_.follow(generation, workers_->accepts(generation));
+    describe_task();
+  }
+
+  void describe_task() {
+    announcements_.describe_task(services_.port(0),
+                                 config_.task.attach ? announce::WorkerKind::kAttached : announce::WorkerKind::kChild);
   }
 
   void carry_out(const task::SupervisorEffect& effect) {
+    if (failure_trace_.on_effect(effect)) gossip_.set_tags(tags(state_tag_));
     if (const auto* spawn = std::get_if<task::SpawnWorker>(&effect)) {
-      workers_->start(spawn->generation, services_.sockets(), gossip_.advertise().addr, false);
+      workers_->start(spawn->generation, services_.sockets(), gossip_.advertise().addr,
+                      renewal_.renewer().needs_own_port(spawn->generation));
     } else if (std::holds_alternative<task::CloseListener>(effect)) {
       workers_->stop_watching();
       services_.stop_serving();
@@ -402,43 +424,66 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
       workers_->signal(signal->generation, signal->signal, signal->whole_group);
     } else if (std::holds_alternative<task::AnnounceReady>(effect)) {
       service_manager_.ready();
-      for (std::size_t i = 0; i < services_.size(); ++i) say(i);
+      statements_.say_all();
     } else if (std::holds_alternative<task::SayUnready>(effect)) {
       announcements_.set_unready();
       etcd_.step_aside();
     } else if (const auto* withdraw = std::get_if<task::Withdraw>(&effect)) {
       // Not just "unready": a sidecar acts on a depart at once, without connecting to our listener, which stays open.
-      depart(withdraw->timeout, EtcdRegistrar::Depart::kForAWhile);
+      departure_.begin(withdraw->timeout, false);
     } else if (const auto* depart_for_good = std::get_if<task::Depart>(&effect)) {
       workers_->stop_watching();
-      const Duration timeout = depart_for_good->timeout;
-      depart(timeout, timeout == Duration{} ? EtcdRegistrar::Depart::kAtOnce : EtcdRegistrar::Depart::kForGood);
+      departure_.begin(depart_for_good->timeout, true);
     } else if (std::holds_alternative<task::StartLeave>(effect)) {
       etcd_.leave();
       if (!gossip_.started()) return drain_.on_gossip_left();
-      gossip_.leave();
+      failure_trace_.leave();
     } else if (const auto* exit = std::get_if<task::Exit>(&effect)) {
       exit_code_ = exit->code;
       loop_.stop();
     } else if (const auto* note = std::get_if<task::Note>(&effect)) {
-      stop_requested_ = stop_requested_ || note->kind == task::Note::Kind::kStopRequested;
-      if (supervisor_.is_stopping()) service_manager_.stopping();
-      if (std::exchange(crashes_, supervisor_.crashes()) != supervisor_.crashes()) on_tags_changed();
-      announce::Announcer::InFlight left = announcements_.in_flight();
-      if (note->kind == task::Note::Kind::kDrainCutShort) left.requests = drain_.on_cut_short();
-      const bool is_drained =
-          note->kind == task::Note::Kind::kDrained || note->kind == task::Note::Kind::kDrainedWithoutConfirmation;
-      task::log_note(log_, *note,
-                     {.stopping = stop_requested_,
-                      .advice = advice_at_timeout(config_.worker, workers_->trouble(), services_.first().advice()),
-                      .left_behind = workers_->left_behind(),
-                      .port = services_.first().bound().port,
-                      .taken_by_others = workers_->taken_by_others(),
-                      .in_flight = left.requests,
-                      .sidecars_silent = left.sidecars_silent,
-                      .server_left_early = is_drained && workers_->has_left_early(),
-                      .left_alone = !gossip_.started() || gossip_.left_alone()});
+      on_note(*note);
     }
+  }
+
+  void on_note(const task::Note& note) {
+    stop_requested_ = stop_requested_ || note.kind == task::Note::Kind::kStopRequested;
+    if (supervisor_.is_stopping()) service_manager_.stopping();
+    if (std::exchange(crashes_, supervisor_.crashes()) != supervisor_.crashes()) on_tags_changed();
+    announce::Announcer::InFlight left = announcements_.in_flight();
+    if (note.kind == task::Note::Kind::kDrainCutShort) left.requests = drain_.on_cut_short();
+    if (note.kind == task::Note::Kind::kFormerCutShort) left = {drain_.on_former_cut_short(), 0};
+    const bool is_drained =
+        note.kind == task::Note::Kind::kDrained || note.kind == task::Note::Kind::kDrainedWithoutConfirmation;
+    task::log_note(log_, note,
+                   {.stopping = stop_requested_,
+                    .advice = advice_at_timeout(config_.worker, workers_->trouble(), services_.first().advice()),
+                    .left_behind = workers_->left_behind(),
+                    .port = services_.first().bound().port,
+                    .taken_by_others = workers_->taken_by_others(),
+                    .in_flight = left.requests,
+                    .sidecars_silent = left.sidecars_silent,
+                    .server_left_early = is_drained && workers_->has_left_early(),
+                    .left_alone = !gossip_.started() || gossip_.left_alone()});
+  }
+
+  RenewDesk::Task renew_desk_task() {
+    return {.is_stopping = [this] { return supervisor_.is_stopping(); },
+            .request =
+                [this] {
+                  const std::uint32_t ticket = renewal_.renewer().request();
+                  step_renewal();
+                  return ticket;
+                },
+            .progress = [this](std::uint32_t ticket) { return renewal_.renewer().progress(ticket); },
+            .reread = [this] { reread(); },
+            .forward_hup = [this] { forward(SIGHUP); },
+            .port = [this](std::size_t service) { return services_.port(service); },
+            .last_output = [this] { return workers_->last_output(); }};
+  }
+
+  void step_renewal() {
+    drive_supervisor([this](Instant) { renewal_.step(supervisor_out_); });
   }
 
   TaskView::Source view_source() {
@@ -447,12 +492,12 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   }
 
   [[nodiscard]] status::TaskCondition view_facts() const {
-    return {status::worker_phase_of(supervisor_.state(), workers_->any_runs()),
+    return {status::worker_phase_of(renewal_.shown_state(), workers_->any_runs()),
             stop_requested_,
             etcd_.registered(),
             etcd_.trouble(),
             worker_fault(),
-            is_stopped(0) ? workers_->fix_for_stopped() : std::string_view(),
+            statements_.is_stopped(0) ? workers_->fix_for_stopped() : std::string_view(),
             wish_ != announce::Wish::kNone,
             drain_.drains_cut(),
             drain_.requests_cut(),
@@ -460,7 +505,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   }
 
   void fill_status(Instant now, admin::TaskStatus& out) {
-    out.state = status::task_state_of(supervisor_.state());
+    out.state = status::task_state_of(renewal_.shown_state());
     workers_->fill_status(now, supervisor_.generation(), supervisor_.has_ready_worker(), out);
     out.restarts = supervisor_.restarts();
     out.wish = announce::to_text(wish_);
@@ -487,51 +532,22 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     const IpAddress address = binding_of(config_, backend.service).address(gossip_.advertise().addr);
     row.address = to_text(Endpoint{address, row.port}).view();
     row.weight = services_.weight(backend.service);
-    row.state = is_well(backend.service) ? admin::ServiceState::kReady : admin::ServiceState::kUnhealthy;
-    if (!accepts_at(backend.service)) row.state = admin::ServiceState::kClosed;
+    row.state = statements_.is_well(backend.service) ? admin::ServiceState::kReady : admin::ServiceState::kUnhealthy;
+    if (!supervisor_.has_ready_worker() || !statements_.accepts_at(backend.service))
+      row.state = admin::ServiceState::kClosed;
     row.accept_queue = services_.accept_queue(backend.service);
     return row;
-  }
-
-  [[nodiscard]] bool accepts_at(std::size_t service) const {
-    return supervisor_.has_ready_worker() && (workers_->accepts(supervisor_.generation()) >> service & 1U) != 0;
-  }
-
-  /// What is so of this service. REQUIRES: the supervisor wants the task announced.
-  void say(std::size_t service) {
-    // Of one where nobody accepts what was said stays: a new worker may be about to.
-    if (service > 0 && !accepts_at(service)) return;
-    if (!is_well(service)) return say_unready(service);
-    announcements_.set_ready(service, services_.port(service), services_.weight(service), warm_up());
-    etcd_.say_ready(service, {gossip_.advertise().addr, services_.port(service)}, services_.weight(service), warm_up());
-    announced_warm_up_ = warm_up();
-  }
-
-  [[nodiscard]] WarmUp warm_up() const {
-    if (config_.task.warm_up == Duration{}) return {};
-    return {static_cast<std::uint16_t>(std::chrono::ceil<std::chrono::seconds>(config_.task.warm_up).count()),
-            static_cast<std::uint16_t>((worker_id_base_ + supervisor_.generation()) % WarmUp::kWorkerIds)};
-  }
-
-  void say_unready(std::size_t service) {
-    announcements_.set_unready(service);
-    etcd_.step_aside(service);
-  }
-
-  void depart(Duration timeout, EtcdRegistrar::Depart how) {
-    etcd_.depart(how);
-    announcements_.depart(timeout, how == EtcdRegistrar::Depart::kForAWhile);
   }
 
   /// The tag that everybody sees. What it said last stays when a stop begins: the leave says the rest.
   void tell_state() {
     if (supervisor_.is_stopping() || !gossip_.started()) return;
-    const admin::TaskState state = tag_state_of(supervisor_.state());
-    if (state != state_tag_) gossip_.set_tags(tags(state));
+    const admin::TaskState state = tag_state_of(renewal_.shown_state());
+    if (state != state_tag_ || services_.tag() != services_tag_) gossip_.set_tags(tags(state));
   }
 
   void take_health(Instant now, bool healthy) {
-    if (healthy && is_stopped(0)) return;
+    if (healthy && statements_.is_stopped(0)) return;
     if (healthy) return supervisor_.on_healthy(now, supervisor_out_);
     if (config_.worker.health_action == config::HealthAction::kWithdraw) {
       return supervisor_.on_unhealthy(now, supervisor_out_);
@@ -542,7 +558,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   /// At the end of each turn: gives the supervisor what the turn has brought.
   void settle() {
     service_manager_.status(view_.take_line());
-    if (!supervisor_.is_renewing()) service_manager_.reload_ends();
+    if (!supervisor_.is_renewing() && !renewal_.renewer().is_renewing()) service_manager_.reload_ends();
     const HealthNews news = std::exchange(health_news_, {});
     if (news.generation != 0 && news.generation == supervisor_.generation()) {
       drive_supervisor([&](Instant now) { take_health(now, news.healthy); });
@@ -619,12 +635,16 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   task::SupervisorOutbox supervisor_out_;
   Ring<task::SupervisorEffect> effects_{2 * task::SupervisorOutbox::kEffectsMax};
   reactor::Timer supervisor_timer_;
-  TaskDrain drain_;
+  const TaskParts parts_{loop_, config_, log_, *workers_, services_, announcements_, etcd_, supervisor_};
+  TaskStatements statements_{parts_};
+  TaskDrain drain_{parts_};
+  TaskDeparture departure_{parts_, statements_, drain_};
+  TaskRenewal renewal_{parts_, drain_, [this] { step_renewal(); }};
+  RenewDesk renew_desk_{config_, log_, control_.renewals(), renew_desk_task()};
+  FailureTrace failure_trace_{loop_, gossip_};
+  std::string services_tag_;  // This is the value that was last published.
   NoticeSender readmits_{loop_, gossip_, kReadmitNotice};
   announce::Wish wish_ = announce::Wish::kNone;
-  // The base is random because a restarted task may have the same key in etcd, and so the same server.
-  std::uint64_t worker_id_base_ = reactor::entropy_u64();
-  WarmUp announced_warm_up_;
   std::uint32_t crashes_ = 0;  // As in its tags. With retries, `shoal rollout` may see no other sign of them.
   admin::TaskState state_tag_ = admin::TaskState::kStarting;
   struct HealthNews {

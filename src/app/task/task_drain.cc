@@ -19,26 +19,27 @@ constexpr std::string_view kTraceFix =
 
 }  // namespace
 
-TaskDrain::TaskDrain(reactor::Loop& loop, Log& log, Announcements& announcements, const EtcdKeys& etcd,
-                     TaskServices& services, const Worker& workers)
-    : loop_(loop),
-      log_(log),
-      announcements_(announcements),
-      etcd_(etcd),
-      services_(services),
-      workers_(workers),
-      timer_(loop, [this] { check_ports(); }) {}
+TaskDrain::TaskDrain(const TaskParts& task)
+    : loop_(task.loop),
+      log_(task.log),
+      announcements_(task.announcements),
+      etcd_(task.etcd),
+      services_(task.services),
+      workers_(task.workers),
+      supervisor_(task.supervisor),
+      timer_(loop_, [this] { check_ports(); }) {}
 
-void TaskDrain::follow(const task::Supervisor& supervisor) {
-  drain_.set_phase(loop_.now(), supervisor.drain_phase());
+void TaskDrain::follow(bool is_paused) {
+  follow_former();
+  drain_.set_phase(loop_.now(), is_paused ? Drain::Phase::kNone : supervisor_.drain_phase());
   // A worker that has been told to stop may go on accepting for a while. A check must not bring its server back.
-  if (supervisor.is_stopping() && supervisor.drain_phase() == Drain::Phase::kNone) block_.make_final();
-  keeps_block_ = supervisor.awaits_old_workers_end();
+  if (supervisor_.is_stopping() && supervisor_.drain_phase() == Drain::Phase::kNone) block_.make_final();
+  keeps_block_ = supervisor_.awaits_old_workers_end();
   update_block();
-  const bool is_draining = drain_.next_port_check() != kNever;
+  const bool is_draining = is_paused || drain_.next_port_check() != kNever;
   if (!std::exchange(is_draining_, is_draining) && is_draining) {
-    generation_ = supervisor.generation();
-    successor_ = workers_.processes_of(supervisor.successor());
+    generation_ = supervisor_.generation();
+    successor_ = workers_.processes_of(supervisor_.successor());
     criteria_ = {};
     doubt_logged_ = false;
     ports_.clear();
@@ -49,7 +50,20 @@ void TaskDrain::follow(const task::Supervisor& supervisor) {
                           socket.listener());
     }
   }
-  if (is_draining && supervisor.successor() == 0) successor_.clear();
+  if (is_draining && supervisor_.successor() == 0) successor_.clear();
+}
+
+void TaskDrain::follow_former() {
+  if (std::exchange(former_, supervisor_.former()) == supervisor_.former()) return;
+  former_left_ = count_former(Evidence::kOpen);
+  former_ports_.clear();
+  for (std::size_t i = 0; former_ != 0 && i < services_.size(); ++i) {
+    if (services_.port_of(former_, i) == services_.port_of(supervisor_.generation(), i)) continue;
+    const ServiceSocket& socket = services_.sockets_of(former_)[i];
+    former_ports_.emplace_back(socket.bound().port,
+                               binds_of(socket, services_.announced_addresses(i), workers_.processes_of(former_)),
+                               socket.listener());
+  }
 }
 
 std::optional<Drain::Outcome> TaskDrain::poll() {
@@ -91,7 +105,7 @@ void TaskDrain::check_ports() {
   drain_.on_port_check(now, traffic);
 }
 
-Drain::Traffic TaskDrain::count(const Drain::Criteria& criteria) {
+Drain::Traffic TaskDrain::count(const Drain::Criteria& criteria, Connections* open) {
   const reactor::WorkerSockets of_successor(successor_);
   const auto evidence_of = [&](const reactor::TcpConnection& connection) -> std::optional<Evidence> {
     if (of_successor.holds(connection.inode) == reactor::Holds::kYes) return std::nullopt;
@@ -99,8 +113,29 @@ Drain::Traffic TaskDrain::count(const Drain::Criteria& criteria) {
                                                                          : criteria.from_others;
   };
   Drain::Traffic traffic;
-  for (WorkerRequests& port : ports_) port.count(loop_.now(), criteria.from_others, evidence_of, traffic);
+  for (WorkerRequests& port : ports_) port.count(loop_.now(), criteria.from_others, evidence_of, traffic, open);
+  // A stop ends the former generation too, whose websockets the sidecars may not count for the task.
+  if (supervisor_.is_stopping()) add_former(Evidence::kOpen, traffic, open);
   return traffic;
+}
+
+void TaskDrain::add_former(Evidence evidence, Drain::Traffic& traffic, Connections* open) {
+  const auto evidence_of = [evidence](const reactor::TcpConnection&) { return std::optional(evidence); };
+  for (WorkerRequests& port : former_ports_) port.count(loop_.now(), evidence, evidence_of, traffic, open);
+}
+
+Drain::Traffic TaskDrain::look(Connections* open) { return count({Evidence::kLikely, Evidence::kLikely}, open); }
+
+std::uint64_t TaskDrain::count_former(Evidence evidence) {
+  Drain::Traffic traffic;
+  add_former(evidence, traffic, nullptr);
+  return traffic.requests;
+}
+
+std::uint64_t TaskDrain::on_former_cut_short() {
+  ++drains_cut_;
+  requests_cut_ += former_left_;
+  return former_left_;
 }
 
 std::uint64_t TaskDrain::on_cut_short() {

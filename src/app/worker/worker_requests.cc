@@ -33,7 +33,7 @@ task::Conversation WorkerRequests::follow(Instant now, const reactor::TcpConnect
 }
 
 void WorkerRequests::count(Instant now, task::Evidence strictest, const EvidenceOf& evidence_of,
-                           task::Drain::Traffic& traffic) {
+                           task::Drain::Traffic& traffic, std::vector<task::LongRequests::Connection>* open) {
   speaks_http2_ = probe_.poll(now);
   idle_at_.reset();
   for (Waiting& one : waiting_) one.is_there = false;
@@ -41,6 +41,7 @@ void WorkerRequests::count(Instant now, task::Evidence strictest, const Evidence
     const task::Conversation it = follow(now, connection);
     if (task::is_abandoned(it)) return true;
     traffic.has_connection = true;
+    if (open != nullptr) open->push_back({connection.id, it});
     const std::optional<task::Evidence> evidence = evidence_of(connection);
     if (!evidence) return true;
     if (task::counts_as_request(it, *evidence)) {

@@ -12,6 +12,7 @@
 #include "reactor/net/http2_probe.h"
 #include "reactor/net/tcp_table.h"
 #include "task/drain.h"
+#include "task/long_requests.h"
 
 namespace shoal::app {
 
@@ -28,8 +29,9 @@ class WorkerRequests {
       : port_(port), binds_(std::move(binds)), listener_(listener) {}
 
   /// Adds this port to `traffic`. Where the kernel does not tell of single connections, any counts as one request,
-  /// unless `strictest` asks for clear evidence.
-  void count(Instant now, task::Evidence strictest, const EvidenceOf& evidence_of, task::Drain::Traffic& traffic);
+  /// unless `strictest` asks for clear evidence. The connections are appended to `open`, if that is given.
+  void count(Instant now, task::Evidence strictest, const EvidenceOf& evidence_of, task::Drain::Traffic& traffic,
+             std::vector<task::LongRequests::Connection>* open = nullptr);
   /// Whether the last count has taken a connection for idle that may not be if the worker speaks HTTP/2. Asks the
   /// worker, once, and is true until the count after its answer.
   [[nodiscard]] bool is_in_doubt(Instant now, reactor::ConnectionBlock& block);

@@ -1,0 +1,80 @@
+#include "app/task/task_departure.h"
+
+namespace shoal::app {
+namespace {
+
+constexpr Duration kLastResortPoll = 100ms;
+
+}  // namespace
+
+TaskDeparture::TaskDeparture(const TaskParts& task, TaskStatements& statements, TaskDrain& drain)
+    : task_(task), statements_(statements), drain_(drain), timer_(task.loop, [this] { poll(); }) {}
+
+void TaskDeparture::begin(Duration timeout, bool is_stop) {
+  timeout_ = timeout;
+  is_stop_ = is_stop;
+  if (!may_return()) return say(is_stop ? Statement::kDepart : Statement::kWithdraw);
+  last_resort_.begin(task_.loop.now(), task_.supervisor.drain_ends_at(), is_stop);
+  timer_.at(task_.loop.now() + kLastResortPoll);
+  say(Statement::kWithdraw);
+}
+
+bool TaskDeparture::may_return() {
+  using Phase = task::Drain::Phase;
+  if (task_.supervisor.drain_phase() != (is_stop_ ? Phase::kDepart : Phase::kWithdraw)) return false;
+  if (!is_stop_) return true;
+  // Sidecars that are too old to follow a move do not say whether the task is needed either.
+  const bool is_told = task_.announcements.sidecars_here() > 0 ? task_.announcements.can_move() : task_.etcd.is_on();
+  return is_told && !is_held_out_ && drain_.look().has_connection;
+}
+
+void TaskDeparture::follow() {
+  using Phase = task::Drain::Phase;
+  const Phase phase = task_.supervisor.drain_phase();
+  std::optional<Statement> statement;
+  if (phase != (is_stop_ ? Phase::kDepart : Phase::kWithdraw)) statement = last_resort_.end();
+  drain_.follow(last_resort_.serves());
+  // In the other cases the supervisor's own effects say what follows.
+  if (statement && (is_stop_ || phase == Phase::kWithdrawn)) say(*statement);
+}
+
+void TaskDeparture::poll() {
+  if (!last_resort_.is_active()) return;
+  timer_.at(task_.loop.now() + kLastResortPoll);
+  const Announcements& gossip = task_.announcements;
+  const bool is_last = !is_held_out_ && (gossip.others() == announce::Others::kNone || task_.etcd.is_needed());
+  std::vector<task::LongRequests::Connection> open;
+  std::uint64_t requests = gossip.in_flight().requests;
+  if (is_last || last_resort_.serves()) {
+    const task::Drain::Traffic traffic = drain_.look(&open);
+    if (requests == 0 && task_.etcd.is_on()) requests = traffic.requests;  // etcd carries no counts.
+  }
+  if (last_resort_.serves()) long_requests_.update(open);
+  const auto statement = last_resort_.poll(task_.loop.now(), {.is_last_server = is_last,
+                                                              .has_requests = requests > 0,
+                                                              .has_sidecars = gossip.sidecars_here() > 0,
+                                                              .is_accepted = gossip.is_aside(),
+                                                              .uses_etcd = task_.etcd.is_on(),
+                                                              .long_requests_ended = long_requests_.have_ended()});
+  if (!statement) return;
+  if (*statement == Statement::kReady) {
+    task_.log.info("no other task can serve; this one serves on while it drains", {{"in_flight", requests}});
+    long_requests_.begin(open, requests, last_resort_.returns());
+  }
+  drain_.follow(last_resort_.serves());
+  say(*statement);
+}
+
+void TaskDeparture::say(Statement statement) {
+  using Depart = EtcdRegistrar::Depart;
+  if (statement == Statement::kReady) return statements_.say_all();
+  if (statement == Statement::kUnready) {
+    // The floor would hold an unready key through a withdrawal too. Only a stop overrules it.
+    if (is_stop_) task_.etcd.step_aside();
+    return task_.announcements.set_unready();
+  }
+  task_.etcd.depart(!is_stop_ ? Depart::kForAWhile : timeout_ == Duration{} ? Depart::kAtOnce : Depart::kForGood);
+  task_.announcements.depart(timeout_, statement == Statement::kWithdraw);
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,117 @@
+#include "app/task/task_renewal.h"
+
+#include <utility>
+
+namespace shoal::app {
+namespace {
+
+constexpr Duration kRenewalPoll = 100ms;
+// A HAProxy without a sidecar sends requests to the former port for as long as it is open. This is a pause in them.
+constexpr Duration kFormerQuietFor = 2s;
+constexpr std::size_t kKeptPortsMax = 8;
+
+}  // namespace
+
+TaskRenewal::TaskRenewal(const TaskParts& task, TaskDrain& drain, std::function<void()> on_due)
+    : task_(task), drain_(drain), renewer_(task.supervisor), timer_(task.loop, std::move(on_due)) {}
+
+void TaskRenewal::step(task::SupervisorOutbox& out) {
+  using Check = task::Renewer::Check;
+  const announce::MoveProgress move = move_progress();
+  move_obstacle_ = move.reason;
+  renewer_.step(task_.loop.now(),
+                {.way = way(),
+                 .health = check_ != nullptr ? check_->result() : Check::kPending,
+                 .move = move.stage == announce::MoveStage::kBlocked  ? Check::kFailed
+                         : move.stage == announce::MoveStage::kMoving ? Check::kPending
+                                                                      : Check::kPassed,
+                 .is_former_port_idle = is_former_port_idle(move.stage),
+                 .holds_requests = task_.announcements.holds_requests()},
+                out);
+}
+
+task::RenewalWay TaskRenewal::way() const {
+  const task::RenewalWay allowed = task_.services.renewal_way();
+  const bool can_move = task_.announcements.can_move();
+  if (allowed == task::RenewalWay::kStopFirst) return allowed;
+  if (!task_.services.first().is_passed()) return can_move ? allowed : task::RenewalWay::kStopFirst;
+  // On a socket of its own, a broken worker takes no request. Where the settings rule that out, it gets the old one.
+  const bool all_follow = can_move && !task_.announcements.history().has_lost();
+  return all_follow ? task::RenewalWay::kNewPort : task::RenewalWay::kSameSocket;
+}
+
+announce::MoveProgress TaskRenewal::move_progress() const {
+  announce::MoveProgress progress = task_.announcements.move_progress();
+  progress.add(task_.etcd.move_progress());
+  return progress;
+}
+
+bool TaskRenewal::is_former_port_idle(announce::MoveStage stage) {
+  const Instant now = task_.loop.now();
+  const announce::SidecarHistory& history = task_.announcements.history();
+  // Unless the sidecars have counted, any open connection may be an idle websocket.
+  const bool is_counted = task_.announcements.sidecars_here() > 0 && !task_.etcd.is_on() && !history.has_lost() &&
+                          !history.is_unsure(now) && task_.supervisor.is_serving();
+  if (!task_.supervisor.is_former_retiring() || stage != announce::MoveStage::kDone ||
+      drain_.count_former(is_counted ? task::Evidence::kClear : task::Evidence::kOpen) > 0) {
+    former_busy_at_ = now;
+    return false;
+  }
+  return !history.has_lost() || now - former_busy_at_ >= kFormerQuietFor;
+}
+
+void TaskRenewal::on_sighup(task::SupervisorOutbox& out) {
+  if (task_.services.renewal_way() == task::RenewalWay::kSameSocket)
+    return task_.supervisor.renew(task_.loop.now(), out);
+  static_cast<void>(renewer_.request());
+}
+
+void TaskRenewal::on_worker_ready(std::uint32_t generation, task::SupervisorOutbox& out) {
+  bool has_own_port = false;
+  for (std::size_t i = 0; i < task_.services.size(); ++i) {
+    has_own_port = has_own_port || task_.services.port_of(generation, i) != task_.services.port(i);
+  }
+  renewer_.on_worker_ready(task_.loop.now(), generation, has_own_port, out);
+}
+
+void TaskRenewal::on_worker_gone(std::uint32_t generation) {
+  kept_ports_.push_back(generation);
+  // A reader of etcd may be away without anybody knowing.
+  const bool may_be_used = task_.etcd.is_on() || task_.announcements.history().has_lost() ||
+                           move_progress().stage != announce::MoveStage::kDone;
+  while (kept_ports_.size() > (may_be_used ? kKeptPortsMax : 0)) {
+    // The oldest port is the one that a HAProxy has if its sidecar was lost for good, so that one goes last.
+    const auto released = kept_ports_.begin() + (kept_ports_.size() > 1 ? 1 : 0);
+    task_.services.release(*released);
+    kept_ports_.erase(released);
+  }
+}
+
+void TaskRenewal::follow(const task::SupervisorOutbox& out) {
+  renewer_.observe(out);
+  task_.announcements.hold_requests(renewer_.is_between_workers());
+  task_.etcd.hold_requests(renewer_.is_between_workers());
+  timer_.at(renewer_.is_busy() ? task_.loop.now() + kRenewalPoll : kNever);
+  if (std::exchange(on_trial_, renewer_.on_trial()) == renewer_.on_trial()) return;
+  if (check_ == nullptr)
+    check_ = std::make_unique<TrialCheck>(task_.loop, task_.config.worker, task_.workers.new_checks());
+  on_trial_ != 0 ? check_->start() : check_->stop();
+}
+
+diagnosis::WorkerTrouble TaskRenewal::trouble_of(const task::RenewalProgress& outcome) const {
+  switch (outcome.fault) {
+    case task::RenewalFault::kExited:
+    case task::RenewalFault::kNotReady: return task_.workers.trouble();
+    case task::RenewalFault::kUnhealthy: return {check_ != nullptr ? check_->failure() : std::string(), {}};
+    case task::RenewalFault::kNotInRotation: return {move_obstacle_, {}};
+    default: return {};
+  }
+}
+
+task::Supervisor::State TaskRenewal::shown_state() const {
+  using State = task::Supervisor::State;
+  const State state = task_.supervisor.state();
+  return state == State::kEnding && renewer_.is_between_workers() ? State::kChanging : state;
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,42 @@
+// Runs worker.health against a renewal's new worker until it has passed once. The worker gets as much time as a serving
+// one would need to be called unhealthy.
+#pragma once
+
+#include <string>
+
+#include "app/worker/check_command.h"
+#include "app/worker/worker_probe.h"
+#include "task/renewer.h"
+
+namespace shoal::app {
+
+class TrialCheck {
+ public:
+  /// `context` describes the new worker, and outlives this object.
+  TrialCheck(reactor::Loop& loop, const config::Worker& settings, CheckContext& context);
+
+  void start();
+  void stop();
+  [[nodiscard]] task::Renewer::Check result() const { return result_; }
+  /// Returns why the last try has failed.
+  [[nodiscard]] const std::string& failure() const { return failure_; }
+
+ private:
+  void try_once();
+  void on_probe(WorkerProbe::Result result, int status);
+  /// `failure` is empty if the try has passed.
+  void end_try(std::string failure);
+
+  reactor::Loop& loop_;
+  const config::Worker& settings_;
+  CheckContext& context_;
+  WorkerProbe probe_;
+  CheckCommand command_;
+  reactor::Timer pause_;
+  reactor::Timer timeout_;
+  Instant fails_at_{};
+  task::Renewer::Check result_ = task::Renewer::Check::kPending;
+  std::string failure_;
+};
+
+}  // namespace shoal::app
