@@ -147,7 +147,7 @@ void Supervisor::died_in_stop(Instant now, SupervisorOutbox& out) {
   deadline(Timer::kHeadStart) = kNever;
   state_ = State::kKilling;
   take_exit(now, out);
-  out.note(Kind::kEndedInDrain, since_stop(now));
+  if (was_announced_) out.note(Kind::kEndedInDrain, since_stop(now));
   stop_serving(now, out);
   kill_group(out);
   start_leave(now, out);

@@ -1,0 +1,69 @@
+"""Each way of renewing the worker of a backend's only task, under load and with a websocket open."""
+import pathlib
+
+from rig import check, children_of, free_port, test, wait_until
+from rig.cli.commands import run
+from rig.proxy.application import ON_PORT, Application
+
+
+def renew(app, version):
+    app.install(version)
+    run(app.task, f"renew {app.task.name}")
+    check(app.versions() == {version}, f"{version} does not serve alone")
+
+
+def renew_on_new_port(app):
+    websocket = app.websocket()
+    renew(app, "v2")
+    app.load.wait(40)
+    websocket.check_echoes()
+    renew(app, "v3")  # This has to wait until the websocket's time is up.
+    wait_until(lambda: len(children_of(app.task.pid)) == 1, 20, "the end of the old workers")
+    check(app.task.log.count("drain cut short") == 1, "only the websocket should have been cut")
+    app.load.finish()
+
+
+@test()
+def a_worker_renewed_on_a_new_port_keeps_its_websocket_for_the_drain(scene):
+    renew_on_new_port(Application(scene, ON_PORT))
+
+
+@test()
+def a_worker_renewed_on_a_new_socket_in_etcd_keeps_its_websocket_for_the_drain(scene):
+    renew_on_new_port(Application(scene, by_etcd=True))
+
+
+@test()
+def a_worker_renewed_on_the_same_socket_fails_no_post(scene):
+    app = Application(scene, socket="pass")
+    websocket = app.websocket()
+    renew(app, "v2")
+    renew(app, "v3")
+    app.load.finish()
+    websocket.close()
+
+
+@test()
+def a_worker_renewed_by_a_broken_one_serves_on(scene):
+    app = Application(scene, health="http:/status", health_interval="500ms")
+    websocket, status = app.websocket(), scene.path("status")
+    pathlib.Path(status).write_text("503")
+    for words, reason in [("--exit-after 0.7 --status 42", "42"), (f"--status-file {status}", "returned 503")]:
+        app.install("v2", f"--name broken {words}")  # The load takes an answer under this name for a failure.
+        run(app.task, f"renew {app.task.name}", 1, [reason])
+    websocket.check_echoes()
+    renew(app, "v3")
+    app.load.finish()
+
+
+@test()
+def a_worker_renewed_stop_first_fails_no_request_and_a_failed_start_is_mended(scene):
+    app = Application(scene, f"--bind reuse --listen-elsewhere {free_port()}")
+    websocket = app.websocket()
+    renew(app, "v2")
+    app.load.finish()
+    websocket.close()
+    app.install("v3", before="exit 42")
+    run(app.task, f"renew {app.task.name}", 1, ["42"])
+    wait_until(lambda: app.task.log.count("the worker is started anew") >= 3, 15, "further tries")
+    renew(app, "v4")

@@ -1,0 +1,41 @@
+"""An application behind `shoal proxy` whose program a test can replace. Its worker dies at once when it is told to stop,
+so any request that is in flight then fails."""
+import pathlib
+
+from rig import PYTHON, WORKER, merged
+from rig.etcd import Etcd
+from rig.proxy.client import RoutedLoad, Websocket
+from rig.proxy.proxy import Proxy, routed_task
+
+HOST = "app.test"
+ON_PORT = "--bind reuse --listen-elsewhere $PORT"
+
+
+class Application:
+    def __init__(self, scene, words="", by_etcd=False, budget="12s", **worker):
+        """`words` are for worker.py, and `worker` has further keys of [worker]. A drain gets 60% of `budget`."""
+        self._scene, self._words, self._budget = scene, words, budget
+        self._script = pathlib.Path(scene.path("app.sh"))
+        etcd = Etcd(scene) if by_etcd else None
+        self.proxy = Proxy(scene, more=etcd and etcd.settings())
+        self._settings = merged({"worker": {"command": ["/bin/sh", str(self._script)], "stop_signal": "SIGUSR2", **worker}},
+                                etcd and etcd.settings(value="json"))
+        self._seeds = [] if by_etcd else [self.proxy]
+        self.install("v1")
+        self.task = self.add_task("first")
+        self.load = RoutedLoad([self.proxy.client], {f"{HOST}/slow?ms=30": "app"}, threads=2)
+
+    def install(self, version, words="", before=""):
+        """`before` is a line for the shell."""
+        self._script.write_text(f"{before}\nexec {PYTHON} {WORKER} --name app-{version} {self._words} {words}\n")
+
+    def add_task(self, name):
+        return self.proxy.wait_serving(
+            routed_task(self._scene, self._seeds, name, HOST, more=self._settings, drain_timeout=self._budget))
+
+    def websocket(self):
+        return Websocket(self.proxy.client, HOST)
+
+    def versions(self):
+        """Returns the versions that answer ten requests."""
+        return {str(self.proxy.client.who(HOST)).removeprefix("app-") for _ in range(10)}
