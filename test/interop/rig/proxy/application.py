@@ -3,7 +3,7 @@ so any request that is in flight then fails."""
 import pathlib
 
 from rig import PYTHON, WORKER, merged
-from rig.etcd import Etcd
+from rig.etcd import Cluster
 from rig.proxy.client import RoutedLoad, Websocket
 from rig.proxy.proxy import Proxy, routed_task
 
@@ -16,7 +16,7 @@ class Application:
         """`words` are for worker.py, and `worker` has further keys of [worker]. A drain gets 60% of `budget`."""
         self._scene, self._words, self._budget = scene, words, budget
         self._script = pathlib.Path(scene.path("app.sh"))
-        etcd = Etcd(scene) if by_etcd else None
+        etcd = Cluster(scene) if by_etcd else None
         self.proxy = Proxy(scene, more=etcd and etcd.settings())
         self._settings = merged({"worker": {"command": ["/bin/sh", str(self._script)], "stop_signal": "SIGUSR2", **worker}},
                                 etcd and etcd.settings(value="json"))
