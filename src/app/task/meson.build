@@ -8,9 +8,13 @@ app_task_sources = files(
   'renew_desk.cc',
   'service_binds.cc',
   'task_app.cc',
+  'task_departure.cc',
   'task_drain.cc',
+  'task_renewal.cc',
   'task_services.cc',
+  'task_statements.cc',
   'task_view.cc',
+  'trial_check.cc',
   'worker_setup.cc',
 )
 app_task_deps = [app_common_dep, app_gossip_dep, app_control_dep, app_etcd_dep, app_worker_dep, task_dep, announce_dep,

@@ -14,6 +14,7 @@
 #include "app/control/rpc_server.h"
 #include "app/gossip/gossip_driver.h"
 #include "app/task/announcements.h"
+#include "app/task/backends_tag.h"
 #include "app/task/etcd_keys.h"
 #include "app/task/failure_trace.h"
 #include "app/task/renew_desk.h"
@@ -52,14 +53,6 @@ void add_optional_tag(Tags& tags, std::string_view name, const std::string& valu
   tags.emplace_back(name, value);
   std::array<std::uint8_t, swim::kMetaBytesMax - swim::kIdBytes> memory;
   if (encode_meta(tags, memory).empty()) tags.pop_back();
-}
-
-std::string backends_tag(const config::Task& task) {
-  std::string out;
-  for (const config::TaskBackend& backend : backends_of(task)) {
-    out.append(out.empty() ? "" : " ").append(backend.pool.empty() ? admin::kDefaultBackend : backend.pool);
-  }
-  return out;
 }
 
 class TaskApp final : private GossipHandler, private WorkerHandler, private WorkerWatchHandler {
@@ -155,7 +148,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     add_optional_tag(all, kServicesTag, services_tag_);
     // The sidecars know a ready task's only service; others may become ready later.
     if (state != admin::TaskState::kReady || services_.size() > 1 || !failure_trace_.tag().empty())
-      add_optional_tag(all, admin::kBackendsTag, backends_tag(config_.task));
+      add_optional_tag(all, admin::kBackendsTag, backends_tag_of(config_.task));
     if (crashes_ > 0) add_optional_tag(all, share::kCrashesTag, std::to_string(crashes_));
     add_optional_tag(all, admin::kFailureTag, failure_trace_.tag());
     return all;

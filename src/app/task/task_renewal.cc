@@ -32,12 +32,12 @@ void TaskRenewal::step(task::SupervisorOutbox& out) {
 
 task::RenewalWay TaskRenewal::way() const {
   const task::RenewalWay allowed = task_.services.renewal_way();
-  const bool can_move = task_.announcements.can_move();
-  if (allowed == task::RenewalWay::kStopFirst) return allowed;
-  if (!task_.services.first().is_passed()) return can_move ? allowed : task::RenewalWay::kStopFirst;
-  // On a socket of its own, a broken worker takes no request. Where the settings rule that out, it gets the old one.
-  const bool all_follow = can_move && !task_.announcements.history().has_lost();
-  return all_follow ? task::RenewalWay::kNewPort : task::RenewalWay::kSameSocket;
+  if (allowed != task::RenewalWay::kNewPort) return allowed;
+  const Announcements& gossip = task_.announcements;
+  if (task_.services.first().is_passed())
+    return gossip.can_move() && !gossip.history().has_lost() ? allowed : task::RenewalWay::kSameSocket;
+  // While all sidecars are away, nobody would hold requests for a stop. A move waits for one, or fails without harm.
+  return gossip.can_move() || gossip.sidecars_here() == 0 ? allowed : task::RenewalWay::kStopFirst;
 }
 
 announce::MoveProgress TaskRenewal::move_progress() const {
@@ -61,7 +61,7 @@ bool TaskRenewal::is_former_port_idle(announce::MoveStage stage) {
 }
 
 void TaskRenewal::on_sighup(task::SupervisorOutbox& out) {
-  if (task_.services.renewal_way() == task::RenewalWay::kSameSocket)
+  if (task_.services.first().is_passed() && way() != task::RenewalWay::kStopFirst)
     return task_.supervisor.renew(task_.loop.now(), out);
   static_cast<void>(renewer_.request());
 }
@@ -99,13 +99,10 @@ void TaskRenewal::follow(const task::SupervisorOutbox& out) {
 }
 
 diagnosis::WorkerTrouble TaskRenewal::trouble_of(const task::RenewalProgress& outcome) const {
-  switch (outcome.fault) {
-    case task::RenewalFault::kExited:
-    case task::RenewalFault::kNotReady: return task_.workers.trouble();
-    case task::RenewalFault::kUnhealthy: return {check_ != nullptr ? check_->failure() : std::string(), {}};
-    case task::RenewalFault::kNotInRotation: return {move_obstacle_, {}};
-    default: return {};
-  }
+  using Fault = task::RenewalFault;
+  if (outcome.fault == Fault::kExited || outcome.fault == Fault::kNotReady) return task_.workers.trouble();
+  if (outcome.fault == Fault::kUnhealthy && check_ != nullptr) return {check_->failure(), {}};
+  return {outcome.fault == Fault::kNotInRotation ? move_obstacle_ : std::string(), {}};
 }
 
 task::Supervisor::State TaskRenewal::shown_state() const {
