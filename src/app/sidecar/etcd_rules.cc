@@ -75,6 +75,7 @@ void EtcdRules::on_request(std::string_view question, std::int64_t lease) {
 }
 
 std::string EtcdRules::answer(std::string_view question) const {
+  if (question.starts_with(kRolloutQuestion)) desk_.on_rollout(question.substr(kRolloutQuestion.size()));
   if (question.starts_with(kSharesQuestion)) return to_json(desk_.own_shares(question.substr(kSharesQuestion.size())));
   if (const auto request = announce::parse_report_request(question)) {
     return to_text(reports_.part(*request, announce::ReportPart::kEtcdBytesMax));
