@@ -293,7 +293,7 @@ void Core::on_key(Instant now, const KeyFact& said, Outbox& out) {
   const std::string_view node = said.node;
   const std::uint32_t index = registry_.on_member(now, node, said.value.place.addr, said.status);
   if (index == Registry::kNone) return pump(now, out);
-  if (!said.moved_to.empty()) registry_.on_key_moved(index, said.moved_to);
+  if (!said.moved_from.empty()) registry_.on_key_moved(now, said.moved_from, index);
   registry_[index].doubted_until = said.doubted_until;
   if (said.is_withdrawn || said.status == MemberStatus::kAlive) registry_[index].is_withdrawn = said.is_withdrawn;
   if (said.is_unready || said.status == MemberStatus::kAlive) registry_[index].is_key_unready = said.is_unready;

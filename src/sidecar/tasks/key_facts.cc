@@ -77,9 +77,9 @@ bool KeyFacts::put(Instant now, std::string_view key, const KeyValue& value, con
   entry.value = value;
   nodes_[entry.node].tags = tags;
   tell(entry.node, MemberStatus::kAlive, value);
+  if (changes_port) words_.back().moved_from.assign_cut(old_node);
   if (moves) {
     give_up(now, old_node);
-    if (changes_port) words_.back().moved_to.assign_cut(entry.node);
     moves_.push_back({old_node, entry.node});
   }
   return true;

@@ -53,7 +53,7 @@ struct KeyFact {
   Instant doubted_until{};    // With kFailed: the store has just been away, and whoever lives may be on his way back.
   bool is_withdrawn = false;  // With kFailed: its task has said that it deleted the key in order to leave.
   bool is_unready = false;    // With kFailed: its task has said that it deleted the key because its worker is unready.
-  announce::NodeName moved_to{};  // With kFailed: the same task has another port, for which this node stands.
+  announce::NodeName moved_from{};  // With kAlive: this node stood for the same task at its previous port.
 };
 
 /// For Core::on_lease. A key with a lease confirms its endpoint by a renewal (endpoints.h).

@@ -275,12 +275,12 @@ void Registry::set_wish(std::string_view node, announce::Wish wish) {
   });
 }
 
-void Registry::on_key_moved(std::uint32_t from, std::string_view to) {
-  const std::uint32_t index = find(to);
+void Registry::on_key_moved(Instant now, std::string_view from, std::uint32_t to) {
+  const std::uint32_t index = find(from);
   if (index == kNone) return;
-  records_[from].moved_to = index;
-  records_[index].moved_from = from;
-  mark_changed(index);
+  set_member(now, index, {}, MemberStatus::kFailed);
+  records_[index].moved_to = to;
+  records_[to].moved_from = index;
 }
 
 std::uint32_t Registry::remember(Instant now, const LastServer& server) {

@@ -86,8 +86,8 @@ class Registry {
   }
   /// An operator's wish for the node's servers. An unknown node has none.
   void set_wish(std::string_view node, announce::Wish wish);
-  /// The key of the record `from` has moved to another port, where the node `to` stands for it.
-  void on_key_moved(std::uint32_t from, std::string_view to);
+  /// The key of the node `from` has moved to another port, where the record `to` stands for it.
+  void on_key_moved(Instant now, std::string_view from, std::uint32_t to);
   /// A server of the last pool: as if its node were there and had announced it, until gossip says otherwise.
   std::uint32_t remember(Instant now, const LastServer& server);
   /// A word whose origin is beyond doubt. A nonce shows that it was said just now.
