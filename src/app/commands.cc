@@ -39,7 +39,8 @@ int run_command(int argc, char** argv, char** environment) {
   auto parsed = cli::parse_command_line(command_table(), start.arguments);
   if (const auto* error = std::get_if<cli::UsageError>(&parsed)) {
     print_problem("", error->message);
-    if (error->exit_code == config::kExitUsage) std::fprintf(stderr, "Try `shoal --help`.\n");
+    const std::string command = error->topic.empty() ? "shoal" : "shoal " + error->topic;
+    if (error->exit_code == config::kExitUsage) std::fprintf(stderr, "Try `%s --help`.\n", command.c_str());
     return error->exit_code;
   }
   cli::Invocation& invocation = *std::get_if<cli::Invocation>(&parsed);

@@ -83,7 +83,7 @@ class ArgumentWalk {
   [[nodiscard]] std::string usage() const { return std::string(command().usage); }
 
   void fail(const std::string& message, int exit_code = config::kExitUsage) {
-    if (!failed_) failed_ = UsageError{exit_code, config::abridged(message)};
+    if (!failed_) failed_ = UsageError{exit_code, config::abridged(message), topic_};
   }
 
   [[nodiscard]] bool wants_help() const {
@@ -95,7 +95,8 @@ class ArgumentWalk {
   }
 
   void read_command() {
-    if (arguments_.empty()) return fail("name a command or a settings file: shoal sidecar, shoal task, shoal -c FILE");
+    if (arguments_.empty())
+      return fail("name a command or a settings file: shoal proxy, shoal task, shoal sidecar, shoal -c FILE");
     // Options of the whole program may stand before the command: shoal -c FILE config check.
     while (!failed_ && at_ < arguments_.size() && arguments_[at_].substr(0, 1) == "-" && arguments_[at_] != "--") {
       if (arguments_[at_] == "--version" || arguments_[at_] == "-v") {
@@ -244,6 +245,11 @@ class ArgumentWalk {
   }
 
   void read_setting(const std::string& flag) {
+    const bool means_port = flag == "--port" || flag == "-p";
+    if (means_port && out_.role == Role::kTask) return fail("there is no flag " + flag + did_you_mean("--listen"));
+    if ((means_port || flag == "--listen") && out_.role == Role::kProxy) {
+      return fail("shoal proxy has no flag " + flag + did_you_mean("--proxy-http"));
+    }
     if (flag == "--join-srv") {
       std::string name;
       if (take_value(flag, name)) add(*config::find_setting("gossip.join"), "srv:" + name, "--join-srv");
@@ -273,10 +279,9 @@ class ArgumentWalk {
 
   void refuse_flag(const std::string& flag) {
     if (flag == config::long_flag_of(config::kUnsupportedKey)) {
-      return fail(
-          flag + ": " + std::string(config::kUnsupportedKey) + " " + config::kUnsupportedReason +
-              "; leave the flag out",
-          config::kExitBadSettings);
+      return fail(flag + ": " + std::string(config::kUnsupportedKey) + " " + config::kUnsupportedReason +
+                      "; leave the flag out",
+                  config::kExitBadSettings);
     }
     for (const Setting& setting : config::settings()) {
       if (flag_of(setting).empty() && flag == config::long_flag_of(setting.key) && setting.key != "role" &&
@@ -293,7 +298,7 @@ class ArgumentWalk {
       }
       return fail("there is no flag " + flag + did_you_mean(nearest(flag, known)));
     }
-    if (flag == "--role") return fail("--role is not a flag; write shoal sidecar or shoal task");
+    if (flag == "--role") return fail("--role is not a flag; write shoal sidecar or shoal task, or shoal proxy");
     std::vector<std::string> flags = {"--config", "--output", "--help", "--join-srv"};
     for (const Flag& own : find_command(commands_, "")->flags) flags.emplace_back(own.name);
     for (const Setting& setting : config::settings()) {

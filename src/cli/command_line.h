@@ -14,6 +14,7 @@ namespace shoal::cli {
 struct UsageError {
   int exit_code = config::kExitUsage;
   std::string message;  // Names the argument and the nearest known one.
+  std::string topic{};  // This is the command whose help explains more, or empty.
 };
 
 /// `arguments` lack the program's name, and may be anything. REQUIRES: `commands` has a command with the empty name,

@@ -1,7 +1,9 @@
 #include "cli/help.h"
 
+#include <array>
 #include <cstddef>
 
+#include "base/words.h"
 #include "config/report.h"
 #include "config/values.h"
 
@@ -11,8 +13,9 @@ namespace {
 constexpr std::size_t kHelpColumn = 40;
 
 constexpr std::string_view kGeneralOptions =
+    "General flags:\n"
     "  -c, --config FILE                     Read settings from FILE (TOML).\n"
-    "  -h, --help                            Show this help and exit.\n";
+    "  -h, --help                            Show this help and exit.\n\n";
 
 constexpr std::string_view kExitCodes =
     "Exit codes: 0 clean stop; the worker's own status (128+n for a signal); 64 usage;\n"
@@ -22,13 +25,13 @@ constexpr std::string_view kExitCodes =
     "134/139 after the log line `bug: shoal crashed`: a bug in shoal.\n";
 
 constexpr std::string_view kAskHelp =
-    "Flags:\n"
+    "General flags:\n"
     "  -c, --config FILE                     Select a shoal by its settings (control.socket, role, gossip.bind).\n"
     "  --control-socket PATH|@NAME           Select a shoal by its control socket.\n"
     "  -o, --output json|text                Output format.\n"
     "  -h, --help                            Show this help and exit.\n\n"
     "By default the command finds the shoals on this host, preferring those in the same container. If it needs\n"
-    "one and cannot choose, it lists their sockets. SHOAL_ROLE=sidecar or task narrows the choice.\n\n";
+    "one and cannot choose, it lists their sockets. SHOAL_ROLE=proxy, sidecar or task narrows the choice.\n\n";
 
 constexpr std::string_view kAskExitCodes =
     "Exit codes: 0 success; 1 refused, or not completed everywhere; 64 usage; 69 no shoal is running;\n"
@@ -46,34 +49,91 @@ std::string help_line(const std::string& left, std::string_view right) {
   return start + gap + std::string(right) + "\n";
 }
 
-std::string setting_help(const config::Setting& setting) {
+/// A Subject is a section of a role's help.
+struct Subject {
+  std::string_view heading;
+  std::string_view prefixes;  // A setting belongs to the subject with the longest prefix of its key.
+};
+
+// The last subject takes the settings that no other one claims.
+constexpr std::array kSubjects = {
+    Subject{"The service", "task."},
+    Subject{"The worker", "worker. task.attach"},
+    Subject{"Readiness", "worker.ready"},
+    Subject{"Health", "worker.health health."},
+    Subject{"Serving requests", "proxy."},
+    Subject{"HTTPS", "proxy.https proxy.certificates acme."},
+    Subject{"HAProxy and its servers", "haproxy. proxy.lines."},
+    Subject{"Sharing out requests",
+            "haproxy.eject haproxy.shares haproxy.accept_shares haproxy.prefer haproxy.removal_floor"},
+    Subject{"Stopping", "task.drain task.stop worker.stop worker.signal"},
+    Subject{"The cluster", "node. gossip. sidecar."},
+    Subject{"etcd", "etcd."},
+    Subject{"Logs, metrics and commands", ""},
+};
+
+const Subject* subject_of(const config::Setting& setting) {
+  const Subject* best = &kSubjects.back();
+  std::size_t longest = 0;
+  for (const Subject& subject : kSubjects) {
+    for (std::string_view rest = subject.prefixes; !rest.empty();) {
+      const std::string_view prefix = take_word(rest);
+      if (prefix.size() <= longest || !setting.key.starts_with(prefix)) continue;
+      best = &subject;
+      longest = prefix.size();
+    }
+  }
+  return best;
+}
+
+/// `defaults` are the settings of a role that was given none.
+std::string default_text(const config::Setting& setting, const config::Loaded& defaults) {
+  constexpr std::size_t kShownMax = 90;  // The default of server options is longer.
+  if (setting.fallback.empty()) return unset_text(setting, defaults);
+  const config::Given* const value = defaults.value_of(setting.key);
+  std::string text = value != nullptr && value->words.size() == 1 ? value->words[0] : std::string(setting.fallback);
+  if (text.size() <= kShownMax) return text;
+  return defaults.config.proxy.is_on ? "see shoal config print proxy" : "see shoal config reference";
+}
+
+std::string setting_help(const config::Setting& setting, const config::Loaded& defaults) {
   const bool repeatable = setting.type == config::Type::kList || setting.type == config::Type::kTags ||
                           setting.type == config::Type::kServices;
-  std::string help(setting.help);
-  if (repeatable) help += " Repeatable.";
-  std::string out = help_line(flag_of(setting) + " " + std::string(setting.unit), help);
-  // The default of server options is too long for a line; `config reference` shows it whole.
-  const std::string fallback(setting.fallback.empty() ? setting.otherwise : setting.fallback);
-  const std::string shown = fallback.size() > 90 ? "see shoal config reference" : fallback;
-  return out + std::string(kHelpColumn, ' ') + "Default: " + shown + "\n";
+  std::string out = help_line(flag_of(setting) + " " + std::string(setting.unit),
+                              std::string(setting.help) + (repeatable ? " Repeatable." : ""));
+  if (const std::string shown = default_text(setting, defaults); shown != "none")
+    out += help_line("", "Default: " + shown);
+  if (setting.key == "gossip.join") out += help_line("--join-srv NAME", "The same as --join srv:NAME.");
+  if (setting.key == "gossip.profile")
+    out += help_line("--gossip-timing-...", "Individual timings; see shoal config reference.");
+  return out;
 }
 
 std::string role_flags_help(config::Role role) {
-  std::string out = "Flags:\n" + std::string(kGeneralOptions);
-  for (const config::Setting& setting : config::settings()) {
-    if (!concerns_role(setting, role) || flag_of(setting).empty()) continue;
-    // Few people change the timings, so only the reference lists them.
-    if (setting.key.substr(0, 14) == "gossip.timing.") continue;
-    if (setting.key == "worker.command") continue;  // The usage line shows it.
-    out += setting_help(setting);
-    if (setting.key == "gossip.join") out += help_line("--join-srv NAME", "The same as --join srv:NAME.");
+  config::Sources sources;
+  sources.role = role;
+  const config::Loaded defaults = config::load(sources);
+  std::string out;
+  for (const Subject& subject : kSubjects) {
+    std::string lines;
+    for (const config::Setting& setting : config::settings()) {
+      if (!concerns_role(setting, role) || flag_of(setting).empty() || subject_of(setting) != &subject) continue;
+      // Few people change the timings, so only the reference lists them. The usage line shows the worker's command.
+      if (!setting.key.starts_with("gossip.timing.") && setting.key != "worker.command")
+        lines += setting_help(setting, defaults);
+    }
+    if (!lines.empty()) out.append(subject.heading).append(":\n").append(lines).append("\n");
   }
-  out += "  --gossip-timing-...                   Individual timings; see shoal config reference.\n";
-  return out + "\n" + std::string(config::kSourcesHelp) + "\n" + std::string(kExitCodes);
+  return out.append(kGeneralOptions).append(config::kSourcesHelp).append("\n").append(kExitCodes);
 }
 
 std::string overview_help(CommandTable commands) {
-  std::string out = "shoal: adds servers to HAProxy when they start and takes them out before they stop.\n\nUsage:\n";
+  std::string out =
+      "shoal: adds servers to HAProxy when they start and takes them out before they stop.\n\n"
+      "Examples:\n"
+      "  shoal proxy --local --proxy-http 8080                   # Run HAProxy on this machine.\n"
+      "  shoal task --local --route app.localhost -- npm start   # Serve http://app.localhost:8080.\n\n"
+      "Usage:\n";
   for (const Command* command : commands) out += command->overview;
   out += help_line("shoal help COMMAND", "Show the flags of a command (also shoal COMMAND --help).");
   out += "\n`-o json` selects JSON output. Data goes to stdout, logs to stderr.\n\n";
@@ -88,10 +148,10 @@ std::string help_text(CommandTable commands, std::string_view topic) {
   std::string out = std::string(command->help).append(command->details);
   if (const auto role = config::role_named(topic)) out += role_flags_help(*role);
   if (command->scope == Scope::kSettings) out += config::kSourcesHelp;
+  if (!command->asks_shoal()) return out;
+  out += kAskHelp;
   if (command->scope == Scope::kCluster) out += kJoinHelp;
-  if (command->asks_shoal())
-    out.append(kAskHelp).append(command->exit_codes.empty() ? kAskExitCodes : command->exit_codes);
-  return out;
+  return out.append(command->exit_codes.empty() ? kAskExitCodes : command->exit_codes);
 }
 
 }  // namespace shoal::cli

@@ -1,6 +1,7 @@
 #include "config/report.h"
 
 #include <algorithm>
+#include <array>
 #include <vector>
 
 #include "base/json.h"
@@ -18,16 +19,24 @@ std::string padded(std::string text, std::size_t width) {
   return text;
 }
 
-/// Returns what holds for a setting without a value. config/local.h changes that for some of gossip's.
-std::string unset_text(const Setting& setting, const Loaded& loaded) {
-  if (setting.key == "gossip.allow" && loaded.config.gossip.is_allow_implied) {
-    return loaded.config.node.local ? "this host's addresses" : "private addresses, and this host's";
-  }
-  for (const Given& value : loaded.derived) {
-    if (value.setting == &setting && setting.key.starts_with("gossip.")) return value.words[0];
-  }
-  return std::string(setting.otherwise);
-}
+struct RoleDefault {
+  std::string_view key;
+  Role role;
+  std::string_view text;
+};
+
+// These replace `Setting::otherwise`, which speaks for all roles at once.
+constexpr std::array kRoleDefaults = {
+    RoleDefault{"gossip.bind", Role::kTask, "0.0.0.0 and the first free port of 7947 to 7999, else any"},
+    RoleDefault{"gossip.bind", Role::kSidecar, "0.0.0.0:7946"},
+    RoleDefault{"gossip.bind", Role::kProxy, "0.0.0.0:7946"},
+    RoleDefault{"gossip.snapshot_dir", Role::kTask, "off"},
+    RoleDefault{"gossip.snapshot_dir", Role::kSidecar, "./serf-snapshots"},
+    RoleDefault{"gossip.snapshot_dir", Role::kProxy, "proxy.dir"},
+    RoleDefault{"haproxy.state_file", Role::kProxy, "pool.json in proxy.dir"},
+    RoleDefault{"control.socket", Role::kProxy,
+                "/run/shoal/sidecar-<gossip port>.sock, else @shoal/sidecar-<gossip port>"},
+};
 
 std::string or_dash(const std::string& text) { return text.empty() ? "–" : "`" + text + "`"; }
 
@@ -101,6 +110,19 @@ bool shown(const Setting& setting, const Loaded& loaded) {
 }
 
 }  // namespace
+
+std::string unset_text(const Setting& setting, const Loaded& loaded) {
+  if (setting.key == "gossip.allow" && loaded.config.gossip.is_allow_implied) {
+    return loaded.config.node.local ? "this host's addresses" : "private addresses, and this host's";
+  }
+  for (const Given& value : loaded.derived) {
+    if (value.setting == &setting && setting.key.starts_with("gossip.")) return value.words[0];
+  }
+  for (const RoleDefault& own : kRoleDefaults) {
+    if (own.key == setting.key && own.role == loaded.config.role_as_written()) return std::string(own.text);
+  }
+  return std::string(setting.otherwise);
+}
 
 std::string reference_markdown() {
   std::string out = "# Settings of shoal\n\n" + std::string(kSourcesHelp) +

@@ -14,6 +14,9 @@ inline constexpr std::string_view kSourcesHelp =
     "Flags override the environment (SHOAL_GOSSIP_JOIN for gossip.join), which overrides the file.\n"
     "A short flag has a short variable too: SHOAL_JOIN for --join. `shoal config reference` lists all settings.\n";
 
+/// Returns what holds for a setting without a value. That depends on the role, and on node.local.
+[[nodiscard]] std::string unset_text(const Setting& setting, const Loaded& loaded);
+
 /// Every setting with key, flag, variable, unit, default and meaning: Markdown, or a JSON array.
 [[nodiscard]] std::string reference_markdown();
 [[nodiscard]] std::string reference_json();

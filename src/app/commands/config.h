@@ -17,10 +17,13 @@ inline constexpr std::string_view kHelp =
     "Usage: shoal config check [sidecar|task|proxy] [-c FILE] [-o json] [flags]\n"
     "       shoal config print [sidecar|task|proxy] [-c FILE] [-o json] [flags]\n"
     "       shoal config reference [-o json]\n\n"
-    "check      Reads all settings as a run would, reports everything that is wrong, and starts nothing.\n"
-    "           Exit code 0 or 78.\n"
+    "check      Reports everything that is wrong with the settings, and starts nothing. Exits 0 or 78.\n"
     "print      Shows each value and where it came from, in the form of a settings file.\n"
     "reference  Describes every setting, in Markdown.\n\n"
+    "Examples:\n"
+    "  shoal config check -c shoal.toml\n"
+    "  shoal config print proxy --local   # Turn flags into a settings file.\n"
+    "  shoal config reference\n\n"
     "Flags are those of shoal sidecar, shoal task and shoal proxy.\n\n";
 
 inline int check(CommandContext& context) {

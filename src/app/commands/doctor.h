@@ -25,14 +25,23 @@ namespace shoal::app::doctor_command {
 inline constexpr std::string_view kHelp =
     "Usage: shoal doctor [-c FILE] [-o json] [HAPROXY.CFG]...\n"
     "       shoal doctor --diff [-c FILE] [--backend BACKEND]... [HAPROXY.CFG]...\n\n"
-    "Checks the settings, each shoal on this host and HAProxy's configuration, and reports every problem with its\n"
-    "effect and its fix. If no shoal is running, it tests the seeds and HAProxy's socket directly. It changes\n"
-    "nothing. Exits 0 if nothing is wrong (a drain is not a problem), otherwise 1.\n\n"
-    "Given HAProxy's files or directories, it checks only those, and nothing has to run. With --join, it shows\n"
-    "what each proxy and sidecar of the cluster finds, and names those that could not be asked.\n\n"
-    "  --diff             Print the fixes to HAProxy's files and shoal's settings as a diff for `patch -p0`, checked\n"
-    "                     with `haproxy -c`. What needs your decision goes to stderr.\n"
-    "  --backend BACKEND  A backend that tasks will fill; default: those that the settings name, or a guess.\n\n";
+    "Reports every problem with its effect and its fix, and changes nothing. Run it as the user that\n"
+    "shoal runs as. Exits 0 if nothing is wrong (a drain is not a problem), otherwise 1.\n\n"
+    "Examples:\n"
+    "  shoal doctor                                   # Check each shoal on this host.\n"
+    "  shoal doctor --join 10.0.0.10                  # Check each proxy and sidecar of a cluster.\n"
+    "  shoal doctor --diff /etc/haproxy/haproxy.cfg   # Prepare your own HAProxy for a sidecar.\n\n"
+    "Flags:\n"
+    "  --diff                    Print the fixes to HAProxy's files and shoal's settings for `patch -p0`,\n"
+    "                            checked with `haproxy -c`. What needs your decision goes to stderr.\n"
+    "  --backend BACKEND         A backend that tasks will fill. Default: from the settings, or a guess\n\n";
+
+inline constexpr std::string_view kDetails =
+    "What is checked:\n"
+    "  It checks the settings, each shoal on this host and HAProxy's configuration. If no shoal is\n"
+    "  running, it tests the seeds and HAProxy's socket directly. Given HAProxy's files or directories,\n"
+    "  it checks only those, and nothing has to run. With --join, it also names the proxies and sidecars\n"
+    "  that could not be asked.\n\n";
 
 using Options = DoctorOptions;
 
@@ -95,6 +104,7 @@ inline constexpr cli::Command kCommand{
     .reach = cli::Reach::kSidecars,
     .overview = "  shoal doctor                          Find what is wrong, and how to fix it.\n",
     .help = kHelp,
+    .details = kDetails,
     .completion = {.summary = "find problems and their fixes", .operands = cli::Completion::Offer::kFiles},
     .usage = "shoal doctor [-c FILE] [--diff] [--backend BACKEND]... [HAPROXY.CFG]...",
     .flags = kFlags,

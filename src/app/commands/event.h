@@ -13,8 +13,11 @@ namespace shoal::app::event_command {
 
 inline constexpr std::string_view kHelp =
     "Usage: shoal event NAME [PAYLOAD] [--coalesce]\n\n"
-    "Sends a serf user event to every member. --coalesce: receivers may keep only the latest of that name.\n"
-    "A PAYLOAD that begins with a dash goes after --.\n\n";
+    "Sends a serf user event to every member. A PAYLOAD that begins with a dash goes after --.\n\n"
+    "Examples:\n"
+    "  shoal event flush-cache images\n\n"
+    "Flags:\n"
+    "  --coalesce                Receivers may keep only the latest event of that name.\n\n";
 
 struct Options {
   std::string name;

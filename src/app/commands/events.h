@@ -17,9 +17,12 @@ namespace shoal::app::events_command {
 
 inline constexpr std::string_view kHelp =
     "Usage: shoal events [--follow] [-o json]\n\n"
-    "Shows the recent log events of a running shoal, level info and above, regardless of log.level.\n"
-    "-o json prints one object per line.\n\n"
-    "  -f, --follow                          Show the last ten, then stream new events until Ctrl-C.\n\n";
+    "Shows the recent log events of a running shoal, level info and above, regardless of log.level.\n\n"
+    "Examples:\n"
+    "  shoal events --follow\n"
+    "  shoal events -o json   # Print one object per line.\n\n"
+    "Flags:\n"
+    "  -f, --follow              Show the last ten, then stream new events until Ctrl-C.\n\n";
 
 inline constexpr Duration kFollowEvery = 500ms;
 inline constexpr std::size_t kEventsBefore = 10;  // --follow begins with this many past events.

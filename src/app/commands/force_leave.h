@@ -13,8 +13,11 @@ namespace shoal::app::force_leave_command {
 
 inline constexpr std::string_view kHelp =
     "Usage: shoal force-leave NAME [--prune]\n\n"
-    "Marks the failed member NAME as left. A member that is alive stays.\n"
-    "--prune: also remove it from all member lists.\n\n";
+    "Marks the failed member NAME as left. A member that is alive stays.\n\n"
+    "Examples:\n"
+    "  shoal force-leave web-1\n\n"
+    "Flags:\n"
+    "  --prune                   Also remove it from all member lists.\n\n";
 
 struct Options {
   std::string name;

@@ -15,15 +15,21 @@ namespace shoal::app::health_command {
 
 inline constexpr std::string_view kHelp =
     "Usage: shoal health [--ready] [--timeout TIME] [-o json]\n\n"
-    "Exits 0 if the running shoal is healthy, and 1 if it is not or does not answer, with the reason on stderr.\n"
-    "The only other exit code is 64, for a usage error.\n"
-    "For a container's health check, without a shell: HEALTHCHECK CMD [\"/usr/bin/shoal\", \"health\"].\n\n"
-    "A task becomes healthy once it is in rotation in health.min_proxies HAProxies, and stays so while its worker\n"
-    "is healthy: redeploying HAProxy or a sidecar does not affect it. A sidecar is healthy while it responds; if\n"
-    "it supervises HAProxy, that must have started too.\n\n"
-    "  --ready                               Check readiness: a task is in rotation now; a sidecar is connected\n"
-    "                                        to every HAProxy and has reconciled it recently.\n"
-    "  --timeout TIME                        Response timeout, 1ms to 1m. Default: 1s\n\n";
+    "Exits 0 if the running shoal is healthy, and 1 if it is not or does not answer, with the reason on\n"
+    "stderr. In a Dockerfile, write HEALTHCHECK CMD [\"/usr/bin/shoal\", \"health\"].\n\n"
+    "Examples:\n"
+    "  shoal health\n"
+    "  shoal health --ready -c web.toml   # Ask one of several shoals on this host.\n\n"
+    "Flags:\n"
+    "  --ready                   Check readiness: a task is in rotation or on standby now; a proxy or\n"
+    "                            sidecar is connected to every HAProxy, and has reconciled it recently.\n"
+    "  --timeout TIME            Response timeout, 1ms to 1m. Default: 1s\n\n";
+
+inline constexpr std::string_view kDetails =
+    "What healthy means:\n"
+    "  A task becomes healthy once it is in rotation in health.min_proxies HAProxies, and stays so while\n"
+    "  its worker is healthy: redeploying HAProxy or a sidecar does not affect it. A proxy or sidecar is\n"
+    "  healthy while it responds; if it supervises HAProxy, that must have started too.\n\n";
 
 struct Options {
   bool ready = false;
@@ -57,6 +63,8 @@ inline constexpr cli::Command kCommand{
     .scope = cli::Scope::kThisHost,
     .overview = "  shoal health [--ready]                Exit 0 or 1, for a container's health check.\n",
     .help = kHelp,
+    .details = kDetails,
+    .exit_codes = "Exit codes: 0 healthy; 1 not healthy, or no answer; 64 usage.\n",
     .completion = {.summary = "exit 0 or 1, for a health check"},
     .usage = "shoal health [--ready]",
     .flags = kFlags,

@@ -18,8 +18,10 @@ namespace shoal::app::install_command {
 
 inline constexpr std::string_view kHelp =
     "Usage: shoal install DIR [-o json]\n\n"
-    "Copies this program to DIR/shoal, mode 755, so that a container whose image lacks it can run it from a volume.\n"
-    "DIR is created if needed. Exit code 73 if it cannot be written.\n";
+    "Copies this program to DIR/shoal, mode 755, so that a container whose image lacks it can run it\n"
+    "from a volume. DIR is created if needed. Exit code 73 if it cannot be written.\n\n"
+    "Examples:\n"
+    "  shoal install /opt/shoal\n";
 
 inline constexpr int kExitCannotCreate = 73;  // EX_CANTCREAT
 inline constexpr mode_t kRunByAll = 0755;     // The server's container has a user of its own.

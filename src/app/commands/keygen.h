@@ -15,7 +15,9 @@ namespace shoal::app::keygen_command {
 
 inline constexpr std::string_view kHelp =
     "Usage: shoal keygen [-o json]\n\n"
-    "Prints 32 random bytes in base64, a key for gossip.key or a keyring file.\n";
+    "Prints 32 random bytes in base64, a key for SHOAL_GOSSIP_KEY, gossip.key or a keyring file.\n\n"
+    "Examples:\n"
+    "  shoal keygen   # Give the same key to every proxy, sidecar and task.\n";
 
 inline int run(CommandContext& context) {
   std::uint8_t key[32];

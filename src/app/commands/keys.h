@@ -21,17 +21,19 @@ namespace shoal::app::keys_command {
 
 inline constexpr std::string_view kHelp =
     "Usage: shoal keys list [-o json]\n"
-    "       shoal keys install KEY\n"
-    "       shoal keys use KEY\n"
-    "       shoal keys remove KEY\n\n"
+    "       shoal keys install|use|remove KEY\n\n"
     "list     Shows how many members have each key, and how many encrypt with it.\n"
     "install  Adds a decryption key to every member.\n"
     "use      Makes every member encrypt with an installed key.\n"
     "remove   Removes a key from every member, unless it is in use.\n\n"
-    "To rotate the key: install the new one, use it, then remove the old one. Each step must succeed everywhere\n"
-    "before the next. The change survives a restart only with gossip.keyring_file. A KEY on the command line is\n"
-    "visible to other users of the host; `-` reads it from stdin.\n\n"
-    "    shoal keygen | tee new.key | shoal keys install -\n\n";
+    "Examples:\n"
+    "  shoal keys list\n"
+    "  shoal keygen > new.key   # These four steps rotate the key.\n"
+    "  shoal keys install - < new.key\n"
+    "  shoal keys use - < new.key\n"
+    "  shoal keys remove - < old.key\n\n"
+    "Each step must succeed everywhere before the next. The change survives a restart only with\n"
+    "gossip.keyring_file. Other users of the host can see a KEY on the command line; `-` reads stdin.\n\n";
 
 struct Options {
   std::string key;  // "-" stands for the first line of stdin.

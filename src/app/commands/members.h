@@ -17,7 +17,14 @@ namespace shoal::app::members_command {
 inline constexpr std::string_view kHelp =
     "Usage: shoal members [NAME] [--role ROLE] [--status STATUS] [--tag NAME=VALUE] [-o json]\n\n"
     "Lists the cluster members that match all filters, with their address, status and tags.\n"
-    "`*` is a wildcard in NAME and VALUE. STATUS is alive, leaving, left or failed.\n\n";
+    "`*` is a wildcard in NAME and VALUE.\n\n"
+    "Examples:\n"
+    "  shoal members\n"
+    "  shoal members --role task --tag version=2\n\n"
+    "Flags:\n"
+    "  --role ROLE               Only tasks, or only sidecars. A proxy has the role sidecar.\n"
+    "  --status STATUS           Only members that are alive, leaving, left or failed.\n"
+    "  --tag NAME=VALUE          Only members with this tag. Repeatable: all must match.\n\n";
 
 using Options = cli::MemberFilter;
 

@@ -21,21 +21,29 @@ namespace shoal::app::servers_command {
 
 inline constexpr std::string_view kHelp =
     "Usage: shoal servers [NAME] [--tag NAME=VALUE] [--watch] [-o json]\n\n"
-    "Lists the servers that shoal manages, with their state, their traffic, and why they are out of rotation.\n"
-    "Works on any member. NAME filters by task, backend, address or state; `*` is a wildcard.\n\n"
-    "NOW is the requests in flight, REQUESTS the total. REQ/S, ERRORS and RETRIES cover the last 10 to 20 s.\n"
-    "TIME is HAProxy's average response time. WEIGHT is the task's own, before shares and zones.\n\n"
-    "serving   in rotation; `serving 1/2`: in one of two HAProxies\n"
-    "standby   healthy, but its share is 0% (shoal share)\n"
-    "held      kept in rotation although its task seems to be gone (haproxy.removal_floor)\n"
-    "waiting   not in rotation yet; shoal keeps trying\n"
-    "ejected   temporarily out, because it fails requests (haproxy.eject)\n"
-    "refused   cannot enter rotation until the cause is fixed\n"
-    "draining  out of rotation, with requests in flight\n"
-    "out       taken out by an operator, or its worker is not ready\n"
-    "gone      its task has exited; will be deleted\n\n"
-    "  --tag NAME=VALUE                      Only tasks with this tag. Repeatable: all must match.\n"
-    "  --watch                               Refresh every two seconds, until Ctrl-C.\n\n";
+    "Lists the servers that shoal manages, with their state, their traffic, and why they are out of\n"
+    "rotation. Works on any member. NAME filters by task, backend, address or state; `*` is a wildcard.\n\n"
+    "Examples:\n"
+    "  shoal servers\n"
+    "  shoal servers web --watch   # Follow the backend web.\n\n"
+    "Flags:\n"
+    "  --tag NAME=VALUE          Only tasks with this tag. Repeatable: all must match.\n"
+    "  --watch                   Refresh every two seconds, until Ctrl-C.\n\n";
+
+inline constexpr std::string_view kDetails =
+    "States:\n"
+    "  serving   in rotation; `serving 1/2`: in one of two HAProxies\n"
+    "  standby   healthy, but its share is 0% (shoal share)\n"
+    "  held      kept in rotation although its task seems to be gone (haproxy.removal_floor)\n"
+    "  waiting   not in rotation yet; shoal keeps trying\n"
+    "  ejected   temporarily out, because it fails requests (haproxy.eject)\n"
+    "  refused   cannot enter rotation until the cause is fixed\n"
+    "  draining  out of rotation, with requests in flight\n"
+    "  out       taken out by an operator, or its worker is not ready\n"
+    "  gone      its task has exited; will be deleted\n\n"
+    "Columns:\n"
+    "  NOW is the requests in flight, REQUESTS the total. REQ/S, ERRORS and RETRIES cover the last 10 to\n"
+    "  20 s. TIME is HAProxy's average response time. WEIGHT is the task's own, before shares and zones.\n\n";
 
 struct Options {
   std::string pattern;
@@ -86,6 +94,7 @@ inline constexpr cli::Command kCommand{
     .reach = cli::Reach::kSidecars,
     .overview = "  shoal servers [NAME] [--watch]        Show every server, its state, and why it does not serve.\n",
     .help = kHelp,
+    .details = kDetails,
     .completion = {.summary = "show every server, and why it does not serve",
                    .operands = cli::Completion::Offer::kMembers},
     .usage = "shoal servers [NAME] [--tag NAME=VALUE] [--watch]",

@@ -15,12 +15,19 @@ namespace shoal::app::status_command {
 
 inline constexpr std::string_view kHelp =
     "Usage: shoal status [--watch] [--timeout TIME] [-o json]\n\n"
-    "Shows the state of each shoal on this host, sidecars first: a sidecar's HAProxies and servers; a task's\n"
-    "worker, address and status at each sidecar. -o json prints one object per shoal, one per line.\n\n"
-    "For each HAProxy: CLAIMED servers belong to a known task, and MISSING ones should be in rotation but are not.\n"
-    "RECONCILED is the time since the last full comparison. SENT and REFUSED count commands.\n\n"
-    "  --watch                               Refresh every two seconds, until Ctrl-C.\n"
-    "  --timeout TIME                        Response timeout, 1ms to 1m. Default: 5s\n\n";
+    "Shows the state of each shoal on this host: first the HAProxies and servers of a proxy or sidecar,\n"
+    "then each task's worker, its address, and whether it gets requests.\n\n"
+    "Examples:\n"
+    "  shoal status\n"
+    "  shoal status -o json   # Print one line for each shoal.\n\n"
+    "Flags:\n"
+    "  --watch                   Refresh every two seconds, until Ctrl-C.\n"
+    "  --timeout TIME            Response timeout, 1ms to 1m. Default: 5s\n\n";
+
+inline constexpr std::string_view kDetails =
+    "Columns for each HAProxy:\n"
+    "  CLAIMED servers belong to a known task, and MISSING ones should be in rotation but are not.\n"
+    "  RECONCILED is the time since the last full comparison. SENT and REFUSED count commands.\n\n";
 
 struct Options {
   bool watches = false;
@@ -49,6 +56,7 @@ inline constexpr cli::Command kCommand{
     .scope = cli::Scope::kThisHost,
     .overview = "  shoal status [--watch]                Show the state of each shoal on this host.\n",
     .help = kHelp,
+    .details = kDetails,
     .completion = {.summary = "show the state of each shoal on this host"},
     .usage = "shoal status [--watch]",
     .flags = kFlags,

@@ -13,7 +13,11 @@ inline int run(CommandContext& context) { return print(context.format().json ? b
 inline constexpr cli::Command kCommand{
     .name = "version",
     .overview = "  shoal version                         Show the version (also -v).\n",
-    .help = "Usage: shoal version [-o json]\n",
+    .help =
+        "Usage: shoal version [-o json]\n\n"
+        "Shows the version, and how the program was built.\n\n"
+        "Examples:\n"
+        "  shoal version\n",
     .completion = {.summary = "show the version"},
     .run = run,
 };

@@ -16,8 +16,10 @@ namespace shoal::app::weight_command {
 
 inline constexpr std::string_view kHelp =
     "Usage: shoal weight NAME WEIGHT\n\n"
-    "Sets a task's weight, 1 to 256, in every HAProxy and in its key in etcd, until the task exits. It overrides\n"
-    "task.weight for all of the task's services. NAME is as for shoal drain.\n\n";
+    "Sets a task's weight, 1 to 256, in every HAProxy and in its key in etcd, until the task exits.\n"
+    "It overrides task.weight for all of the task's services. NAME is as for shoal drain.\n\n"
+    "Examples:\n"
+    "  shoal weight web-1 50   # Give it half as many requests as a task with the default weight.\n\n";
 
 inline constexpr std::uint32_t kWeightMax = 256;
 

@@ -19,8 +19,10 @@
 #include "app/commands/steer.h"
 #include "app/commands/wait.h"
 #include "app/commands/weight.h"
+#include "base/words.h"
 #include "cli/command_line.h"
 #include "cli/help.h"
+#include "config/text.h"
 
 namespace command_table_test {
 
@@ -409,6 +411,44 @@ TEST_CASE("help names every flag of a role and none of the other") {
   CHECK(has(help_text(command_table(), ""), "shoal config check"));
   CHECK(has(help_text(command_table(), "config"), "reference"));
   CHECK(has(help_text(command_table(), "version"), "-o json"));
+}
+
+/// Returns the arguments that a shell would pass for an example, without the program's name.
+static Words arguments_in(std::string_view example) {
+  Words out;
+  take_word(example);
+  while (!(example = trimmed(example)).empty() && example.find_first_of("#<>|&\\") != 0) {
+    const bool is_quoted = example[0] == '\'' || example[0] == '"';
+    out.emplace_back(take_word(example, is_quoted ? example.substr(0, 1) : " "));
+    if (is_quoted) example.remove_prefix(1);
+  }
+  return out;
+}
+
+TEST_CASE("the first screen of every command's help has valid examples, and flags that exist") {
+  for (const Command* command : command_table()) {
+    if (!command->is_listed() || command->name == "help") continue;
+    const std::string name(command->name);
+    CAPTURE(name);
+    const std::string screen(find_by_first_word(command_table(), command->first_word())->help);
+    CHECK(help_text(command_table(), command->first_word()).starts_with(screen));
+    const auto lines = split(std::string_view(screen).substr(0, screen.find_last_not_of('\n') + 1), '\n');
+    CHECK(lines.size() <= 24);
+    CHECK(has(screen, "\nExamples:\n"));
+    CHECK((command->flags.empty() || has(screen, "\nFlags:\n")));
+    bool has_example = false;
+    for (std::string_view line : lines) {
+      CAPTURE(std::string(line));
+      CHECK(line.size() <= 100);
+      if (line.starts_with("  shoal ") && good(arguments_in(line)).command == command) has_example = true;
+      if (!line.starts_with("  --")) continue;
+      const auto parsed = parse({std::string(command->first_word()), std::string(take_word(line, " ,"))});
+      const auto* const error = std::get_if<UsageError>(&parsed);
+      const bool shares_help = !screen.starts_with("Usage: shoal " + name);
+      CHECK((shares_help || error == nullptr || !has(error->message, "no flag")));
+    }
+    CHECK(has_example);
+  }
 }
 
 TEST_CASE("every command in the table is complete, and is found by its name") {
