@@ -42,12 +42,13 @@ ProxyProcess::ProxyProcess(reactor::Loop& loop, const std::string& socket, Ended
       ended_(std::move(ended)),
       mark_("SHOAL_SUPERVISED=" + socket) {}
 
-Result<pid_t> ProxyProcess::start(const std::vector<std::string>& argv, std::vector<std::string> env) {
+Result<pid_t> ProxyProcess::start(const std::vector<std::string>& argv, std::vector<std::string> env, int stderr_fd) {
   SHOAL_ASSERT(pid() == 0);
   env.push_back(mark_);
   reactor::SpawnOptions options;
   options.argv = argv;
   options.env = std::move(env);
+  options.stderr_fd = stderr_fd;
   options.die_with_parent = false;
   options.drops_unread_output =
       true;  // HAProxy prints each change of a server, and would stop serving until it is read.

@@ -21,7 +21,8 @@ class ProxyProcess {
   ProxyProcess(reactor::Loop& loop, const std::string& socket, Ended ended);
 
   /// `env`: without the mark. It stays when shoal is killed. The error's code is for exec_exit_code.
-  [[nodiscard]] Result<pid_t> start(const std::vector<std::string>& argv, std::vector<std::string> env);
+  /// If `stderr_fd` is -1, HAProxy gets the stderr of this process.
+  [[nodiscard]] Result<pid_t> start(const std::vector<std::string>& argv, std::vector<std::string> env, int stderr_fd);
   /// The process that answers on the socket: takes hold of it, or of the master above it. False when no shoal started
   /// it, or when that cannot be known: it runs in another pid namespace, as another user, the kernel is too old.
   [[nodiscard]] bool adopt(pid_t answering);

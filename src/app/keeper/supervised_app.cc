@@ -17,6 +17,8 @@
 #include "base/rng.h"
 #include "keeper/keeper.h"
 #include "keeper/note_log.h"
+#include "keeper/routine_lines.h"
+#include "reactor/fs/output_relay.h"
 #include "reactor/fs/stall_guard.h"
 #include "reactor/process/process.h"
 #include "reactor/process/process_info.h"
@@ -41,6 +43,13 @@ keeper::Keeper::Options keeper_options(const config::Config& config) {
           .has_template = !config.haproxy.config_file.empty()};
 }
 
+/// Operators of their own HAProxy get all its lines, and so does a proxy with log.level = "debug".
+reactor::FilteredStderr stderr_for_haproxy(const config::Config& config) {
+  if (!config.proxy.is_on || config.log.level == LogLevel::kDebug) return {};
+  keeper::RoutineLines lines;
+  return reactor::FilteredStderr([&lines](std::string_view line) { return lines.is_routine(line); });
+}
+
 class SupervisedApp {
  public:
   SupervisedApp(const config::Config& config, const std::vector<std::string>& arguments, int settings_fd,
@@ -49,6 +58,7 @@ class SupervisedApp {
         arguments_(arguments),
         settings_fd_(settings_fd),
         lock_(lock),
+        haproxy_stderr_(stderr_for_haproxy(config)),
         process_log_(config.log),
         log_(process_log_.log()),
         loop_(kSmallLoop),
@@ -58,8 +68,7 @@ class SupervisedApp {
         signals_(loop_, kSupervisedSignals, [this](int signal, int sender) { on_signal(signal, sender); }),
         look_(loop_, config.haproxy.sockets[0],
               [this](HaproxyLook::Answer answer, pid_t pid) { on_look(answer, pid); }),
-        proxy_(loop_, config.haproxy.sockets[0].text,
-               [this](int status) { drive([&](Instant now) { keeper_.on_proxy_exit(now, {status}, out_); }); }),
+        proxy_(loop_, config.haproxy.sockets[0].text, [this](int status) { on_proxy_exit(status); }),
         idle_watch_(loop_, config, [this] { drive([this](Instant now) { keeper_.on_proxy_idle(now, out_); }); }),
         keeper_(keeper_options(config), Rng(reactor::entropy_u64()), loop_.now()),
         timer_(loop_, [this] { drive([this](Instant now) { keeper_.on_deadline(now, out_); }); }) {}
@@ -112,6 +121,11 @@ class SupervisedApp {
     drive([this](Instant now) { keeper_.on_make_way_signal(now, out_); });
   }
 
+  void on_proxy_exit(int status) {
+    haproxy_stderr_.flush();  // HAProxy's last words belong above the line that reports its end.
+    drive([&](Instant now) { keeper_.on_proxy_exit(now, {status}, out_); });
+  }
+
   void on_sidecar_exit(const reactor::ExitStatus& status) {
     drive([&](Instant now) { keeper_.on_sidecar_exit(now, {status.shell_code()}, out_); });
   }
@@ -154,7 +168,7 @@ class SupervisedApp {
     if (config_.is_host_ipv6_only && !reactor::environment_variable("BIND_IPV6")) {
       environment.emplace_back("BIND_IPV6=1");
     }
-    const auto started = proxy_.start(command, std::move(environment));
+    const auto started = proxy_.start(command, std::move(environment), haproxy_stderr_.fd());
     if (!started.ok()) {
       const int code = reactor::exec_exit_code(started.error());
       log_.error(reactor::is_resource_error(started.error()) ? "HAProxy cannot be started"
@@ -274,6 +288,7 @@ class SupervisedApp {
   const std::vector<std::string>& arguments_;
   const int settings_fd_;
   reactor::AppendFile* const lock_;
+  const reactor::FilteredStderr haproxy_stderr_;
   ProcessLog process_log_;
   Log& log_;
   reactor::Loop loop_;

@@ -1,0 +1,72 @@
+#include "keeper/routine_lines.h"
+
+#include <algorithm>
+#include <array>
+
+#include "base/words.h"
+
+namespace shoal::keeper {
+namespace {
+
+/// A routine message begins with `start`, and contains `part`.
+struct RoutineMessage {
+  std::string_view start;
+  std::string_view part{};
+};
+
+constexpr std::string_view kMasterLoaded = "Loading success.";
+constexpr std::string_view kMasterStops = "Exiting Master process";
+
+constexpr std::array kRoutineMessages = {
+    RoutineMessage{"haproxy version is "},
+    RoutineMessage{"path to executable is "},
+    RoutineMessage{"New worker "},
+    RoutineMessage{"Initializing new worker "},
+    RoutineMessage{"Automatically setting global.maxconn "},
+    RoutineMessage{kMasterLoaded},
+    RoutineMessage{"Reloading HAProxy"},
+    RoutineMessage{"Proxy ", " stopped (cumulated conns: "},
+    RoutineMessage{"Former worker ", " exited with code 0 "},
+    RoutineMessage{kMasterStops},
+    RoutineMessage{"", "New server registered."},
+    RoutineMessage{"", "Server deleted."},
+    RoutineMessage{"Server ", " (leaving forced "},
+    RoutineMessage{"Server ", " is going DOWN for maintenance"},
+    RoutineMessage{"Server ", " was DOWN and now enters maintenance"},
+    RoutineMessage{"Server ", " enters drain state"},
+    RoutineMessage{"Server ", " remains in forced drain mode"},
+};
+
+// A stop ends with SIGTERM, and so with the code 143, when only idle connections are left.
+constexpr std::array kRoutineInStop = {
+    RoutineMessage{"Current worker ", " exited with code 0 "},
+    RoutineMessage{"Current worker ", " exited with code 143 "},
+    RoutineMessage{"Former worker ", " exited with code 143 "},
+    RoutineMessage{"All workers exited."},
+};
+
+/// Returns "Server a/b ..." for "[WARNING]  (7) : CLI : Backup Server a/b ...", and nothing for a line of another form.
+std::string_view message_in(std::string_view line) {
+  const std::string_view level = take_word(line);
+  if (level != "[NOTICE]" && level != "[WARNING]" && level != "[ALERT]") return {};
+  take_until(line, ':');
+  for (const std::string_view prefix : {" ", "CLI : ", "Backup "}) {
+    if (line.starts_with(prefix)) line.remove_prefix(prefix.size());
+  }
+  return line;
+}
+
+}  // namespace
+
+bool RoutineLines::is_routine(std::string_view line) {
+  const std::string_view message = message_in(line);
+  if (message.starts_with(kMasterStops)) is_stopping_ = true;
+  if (message.starts_with(kMasterLoaded)) is_stopping_ = false;
+  const auto matches = [message](const RoutineMessage& known) {
+    return message.starts_with(known.start) && message.find(known.part) != std::string_view::npos;
+  };
+  return std::any_of(kRoutineMessages.begin(), kRoutineMessages.end(), matches) ||
+         (is_stopping_ && std::any_of(kRoutineInStop.begin(), kRoutineInStop.end(), matches));
+}
+
+}  // namespace shoal::keeper

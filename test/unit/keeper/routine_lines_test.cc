@@ -1,0 +1,31 @@
+#include "keeper/routine_lines.h"
+
+#include <doctest/doctest.h>
+
+namespace shoal::keeper::routine_lines_test {
+
+TEST_CASE("a reload and a change of state are routine, and a failure is not") {
+  RoutineLines lines;
+  CHECK(lines.is_routine("[WARNING]  (7) : Proxy www stopped (cumulated conns: FE: 0, BE: 0)."));
+  CHECK(lines.is_routine("[WARNING]  (7) : Former worker (9) exited with code 0 (Exit)"));
+  CHECK(lines.is_routine("[WARNING]  (7) : CLI : Backup Server a/b is UP/READY (leaving forced maintenance)."));
+  for (const char* line : {"[WARNING]  (7) : Former worker (9) exited with code 139 (Segmentation fault)",
+                           "[WARNING]  (7) : Server a/b is DOWN, reason: Layer4 connection problem",
+                           "[WARNING]  (7) : Proxy www hard-stopped (3 remaining conns will be closed).",
+                           "[ALERT]    (7) : backend 'a' has no server available!", "[WARNING]  (7) : Loading failure!",
+                           "10.0.0.1:80 GET /Server deleted.", "[WARNING]", ""}) {
+    CHECK_FALSE(lines.is_routine(line));
+  }
+}
+
+TEST_CASE("the end of the current worker is routine only in a stop") {
+  constexpr std::string_view kEnded = "[ALERT]    (7) : Current worker (9) exited with code 143 (Terminated)";
+  RoutineLines lines;
+  CHECK_FALSE(lines.is_routine(kEnded));
+  CHECK(lines.is_routine("[WARNING]  (7) : Exiting Master process..."));
+  CHECK(lines.is_routine(kEnded));
+  CHECK(lines.is_routine("[NOTICE]   (12) : Loading success."));
+  CHECK_FALSE(lines.is_routine(kEnded));
+}
+
+}  // namespace shoal::keeper::routine_lines_test
