@@ -87,6 +87,7 @@ Health TaskHealth::health(const TaskFacts& facts) const {
   if (facts.registered == Registered::kOutOfReach) {
     return green("the worker is ready, and was registered in etcd, which does not answer now");
   }
+  if (!facts.idle_reason.empty()) return green("the worker is ready, and HAProxy has accepted it");
   return green("the worker is ready, and has been in rotation");
 }
 
@@ -105,7 +106,8 @@ Health TaskHealth::ready(const TaskFacts& facts) const {
   if (facts.registered != Registered::kUnasked && !is_registered) return missing(facts, wanted);
   if (is_registered && !facts.has_sidecars) return green("registered in etcd");
   if (facts.proxies < wanted) return missing(facts, wanted);
-  return green("in rotation in " + proxies_text(facts.proxies) + (is_registered ? ", and registered in etcd" : ""));
+  const std::string state(facts.idle_reason.empty() ? "in rotation" : facts.idle_reason);
+  return green(state + " in " + proxies_text(facts.proxies) + (is_registered ? ", and registered in etcd" : ""));
 }
 
 Health sidecar_health(const SidecarFacts& facts) {

@@ -86,6 +86,7 @@ struct TaskFacts {
   bool has_sidecars = true;         // Some are known. With etcd there need not be any.
   std::string_view worker_fault{};  // Why it is unhealthy or not ready. May be empty.
   bool by_hand = false;             // An operator has taken it out of rotation.
+  std::string_view idle_reason{};   // This is "on standby" or "ejected" if none of `proxies` sends it requests.
 };
 
 class TaskHealth {

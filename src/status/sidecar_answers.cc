@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "announce/idle_reasons.h"
 #include "base/check.h"
 #include "status/server_status.h"
 
@@ -119,6 +120,19 @@ std::string why_not_served(const announce::AnnouncerSet& sidecars, Instant since
   return {};
 }
 
+std::string_view why_idle(const announce::AnnouncerSet& sidecars) {
+  std::string_view why;
+  bool serves = false;
+  for (const announce::AnnouncerSet::Backend& backend : sidecars.backends()) {
+    backend.announcer->each_sidecar([&](const SidecarAnswer& sidecar) {
+      if (!is_here(sidecar.status) || sidecar.proxies_in_rotation == 0) return;
+      serves = serves || !announce::is_idle_reason(sidecar.reason_text);
+      why = sidecar.reason_text == announce::kEjectedReason ? announce::kEjectedReason : announce::kOnStandbyReason;
+    });
+  }
+  return serves ? std::string_view() : why;
+}
+
 bool is_out_only_by_operator(const announce::AnnouncerSet& sidecars) {
   bool has_mark = false;
   bool has_fault = false;
@@ -148,6 +162,10 @@ admin::Server server_row(const SidecarAnswer& sidecar, const admin::ServiceRow& 
   if (row.by_hand || is_withdrawn) if_idle = admin::ServerState::kOut;
   row.state = state_of({.is_serving = sidecar.proxies_in_rotation > 0, .is_draining = sidecar.in_flight > 0}, if_idle);
   if (row.state == admin::ServerState::kDraining) row.requests_now = sidecar.in_flight;
+  if (announce::is_idle_reason(row.reason)) {
+    row.state = row.reason == announce::kEjectedReason ? admin::ServerState::kEjected : admin::ServerState::kStandby;
+    row.proxies_in_rotation = 0;
+  }
   if (!row.reason.empty()) return row;
   if (row.proxies_in_rotation == 0 && is_withdrawn) {
     row.reason = own.stopping ? "its task is stopping" : "its worker is not ready";

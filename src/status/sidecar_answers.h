@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "admin/servers.h"
 #include "admin/status.h"
@@ -26,6 +27,10 @@ enum class Urgency : std::uint8_t {
 /// Returns why the first backend that lacks the task does so, or an empty text. An answer from before `since` counts as
 /// missing.
 [[nodiscard]] std::string why_not_served(const announce::AnnouncerSet& sidecars, Instant since);
+
+/// Returns "on standby" or "ejected" if the task is accepted, but no HAProxy sends it requests. Otherwise returns an
+/// empty text. This allocates nothing.
+[[nodiscard]] std::string_view why_idle(const announce::AnnouncerSet& sidecars);
 
 /// Returns true if the sidecars say that an operator has taken the task out, and nothing else keeps it out.
 [[nodiscard]] bool is_out_only_by_operator(const announce::AnnouncerSet& sidecars);

@@ -3,15 +3,19 @@
 #include <cstdio>
 #include <utility>
 
+#include "status/sidecar_answers.h"
+
 namespace shoal::status {
 
 std::string_view TaskLine::take(const TaskReport& report) {
   const std::uint32_t proxies = report.sidecars.proxies_in_rotation(Instant{});
+  const bool is_idle = !why_idle(report.sidecars).empty();
   const bool same = report.own.worker == shown_.worker && report.own.stopping == shown_.stopping &&
-                    report.own.registered == shown_.registered && proxies == shown_proxies_;
+                    report.own.registered == shown_.registered && proxies == shown_proxies_ && is_idle == shown_idle_;
   if (std::exchange(is_shown_, true) && same) return {};
   shown_ = report.own;
   shown_proxies_ = proxies;
+  shown_idle_ = is_idle;
   const char* state = "";
   switch (report.own.worker) {
     case admin::WorkerPhase::kNone: state = "begins"; break;
@@ -28,8 +32,9 @@ std::string_view TaskLine::take(const TaskReport& report) {
   if (report.own.stopping) {
     size = std::snprintf(text, sizeof text, "stopping; %s", state);
   } else if (report.counts_proxies()) {
-    size = std::snprintf(text, sizeof text, "%s; in rotation in %u %s%s", state, proxies,
-                         proxies == 1 ? "HAProxy" : "HAProxies", etcd);
+    // Nobody tells a task when its standby ends, so the line must stay true after that.
+    size = std::snprintf(text, sizeof text, "%s; %s %u %s%s", state, is_idle ? "accepted by" : "in rotation in",
+                         proxies, proxies == 1 ? "HAProxy" : "HAProxies", etcd);
   } else {
     size = std::snprintf(text, sizeof text, "%s%s", state, etcd);
   }

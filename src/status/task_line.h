@@ -18,6 +18,7 @@ class TaskLine {
   // The last line was made from these.
   TaskCondition shown_;
   std::uint32_t shown_proxies_ = 0;
+  bool shown_idle_ = false;
   bool is_shown_ = false;
   FixedString<160> line_;
 };

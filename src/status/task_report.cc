@@ -19,6 +19,7 @@ admin::TaskFacts health_facts(const TaskReport& report, Instant since, std::stri
   out.etcd_trouble = report.own.etcd_trouble;
   out.worker_fault = report.own.worker_fault;
   out.has_sidecars = report.sidecars.sidecars_here() > 0;
+  out.idle_reason = why_idle(report.sidecars);
   out.by_hand = report.is_out_by_hand();
   return out;
 }
