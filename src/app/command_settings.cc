@@ -54,6 +54,18 @@ void fit_defaults_to_host(config::Loaded& loaded) {
   config::default_to_ipv6(loaded, std::any_of(all.value().begin(), all.value().end(), is_v4_loopback));
 }
 
+/// A task whose --route stands after -- joins the default backend, and nothing else would look wrong.
+void warn_of_late_route(config::Loaded& loaded) {
+  const config::Given* const command = loaded.value_of("worker.command");
+  if (command == nullptr || command->origin.name != config::kAfterDashes) return;
+  if (loaded.is_given("task.route") || loaded.is_given("task.backend") || loaded.is_given("task.service")) return;
+  const auto is_route = [](const std::string& word) { return word == "--route" || word.starts_with("--route="); };
+  if (std::none_of(command->words.begin(), command->words.end(), is_route)) return;
+  loaded.warnings.push_back(
+      {{}, "worker.command", "--route stands after --, so it goes to the worker; write shoal's flags before --"});
+  loaded.config.warnings.push_back(loaded.warnings.back().text);
+}
+
 }  // namespace
 
 config::Loaded load_command_settings(const cli::Invocation& invocation, std::span<const std::string> environment,
@@ -74,6 +86,7 @@ config::Loaded load_command_settings(const cli::Invocation& invocation, std::spa
   if (loaded.errors.empty() && loaded.config.proxy.is_on) name_proxy_files(loaded);
   if (loaded.errors.empty()) {
     if (runs_role) fit_defaults_to_host(loaded);
+    warn_of_late_route(loaded);
     // These checks need gossip's encoding or access to files, which config/ does not have.
     for (const config::Given& given : loaded.values) {
       Result<void> good;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "app/cli/output.h"
+#include "app/common/advice.h"
 #include "app/common/process.h"
 #include "app/common/process_limits.h"
 #include "app/keeper/proxy_lock.h"
@@ -35,12 +36,12 @@ int run_proxy_parent(const config::Config& config, std::vector<std::string> argu
   reactor::AppendFile lock;
   const auto take_lock = [&](const std::string& path) { return lock_proxy_directory(config, path, replaces, lock); };
   if (const Result<void> prepared = prepare_proxy(config, take_lock); !prepared.ok()) {
-    return fail_with(prepared.error());
+    return fail_with(Error{prepared.error().code, adapted(prepared.error().message)});
   }
   lock.keep_only_lock();
   const int code = run_parent(config, std::move(arguments), input, &lock);
   const std::vector<std::string> problems = code == 1 ? port_problems(config) : std::vector<std::string>();
-  print_errors(problems);
+  for (const std::string& problem : problems) print_problem("", adapted(problem));
   return problems.empty() ? code : kExitUnavailable;
 }
 
@@ -57,6 +58,7 @@ int run_role(CommandContext& context, bool replaces) {
     print_warnings(loaded);
     return fail_with(loaded);
   }
+  set_audience(loaded);
   if (replaces && !loaded.config.proxy.is_on) {
     return fail_with(Error{config::kExitUsage, "--replace applies only to shoal proxy"});
   }

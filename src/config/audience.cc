@@ -19,14 +19,16 @@ struct Phrase {
   std::string_view adapted;
 };
 
-// "sidecar" is only replaced together with its article, because it may also be the name of a node.
+// "sidecar" is only replaced together with what precedes it, because it may also be the name of a node.
 constexpr std::array kPhrases = {
     Phrase{PhraseReader::kKnowsProxy, "this sidecar", "this proxy"},
     Phrase{PhraseReader::kKnowsProxy, "that sidecar", "that proxy"},
     Phrase{PhraseReader::kKnowsProxy, "the sidecar", "the proxy"},
     Phrase{PhraseReader::kKnowsProxy, "the sidecars", "the proxies"},
     Phrase{PhraseReader::kKnowsProxy, "a sidecar", "a proxy"},
+    Phrase{PhraseReader::kKnowsProxy, "a proxy or sidecar", "a proxy"},
     Phrase{PhraseReader::kKnowsProxy, "no sidecar", "no proxy"},
+    Phrase{PhraseReader::kKnowsProxy, "; sidecar", "; proxy"},
     Phrase{PhraseReader::kProxy, "in haproxy.cfg", "in proxy.lines"},
     Phrase{PhraseReader::kProxy, "to haproxy.cfg", "to proxy.lines"},
     Phrase{PhraseReader::kProxy, "from haproxy.cfg", "from proxy.lines"},
@@ -110,6 +112,11 @@ Origin::Kind usual_source(const Loaded& loaded) {
 
 }  // namespace
 
+bool has_routes(const Task& task) {
+  return std::any_of(task.services.begin(), task.services.end(),
+                     [](const Service& one) { return !one.routes.empty(); });
+}
+
 class Audience::Writer {
  public:
   explicit Writer(std::span<char> memory) : memory_(memory) {}
@@ -130,10 +137,7 @@ class Audience::Writer {
 Audience::Audience(const Loaded& loaded) : is_proxy_(loaded.config.proxy.is_on) {
   const std::optional<Role> role = loaded.config.role_as_written();
   if (!role) return;
-  knows_proxy_ = is_proxy_;
-  for (const Service& service : loaded.config.task.services) {
-    if (*role == Role::kTask && !service.routes.empty()) knows_proxy_ = true;
-  }
+  knows_proxy_ = is_proxy_ || (*role == Role::kTask && has_routes(loaded.config.task));
   const Origin::Kind usual = usual_source(loaded);
   lacks_file_ = usual != Origin::Kind::kFile;
   for (const Setting& setting : settings()) {

@@ -17,6 +17,9 @@
 
 namespace shoal::config {
 
+/// The user of a task with routes is taken to run `shoal proxy`.
+[[nodiscard]] bool has_routes(const Task& task);
+
 class Audience {
  public:
   /// A fix loses the steps that its reader cannot take. A statement is only reworded.

@@ -2,6 +2,7 @@
 doctor_sources = files(
   'config_findings.cc',
   'hold_script.cc',
+  'host_findings.cc',
   'patch_plan.cc',
 )
 doctor_deps = [base_dep, config_dep, haproxy_dep, admin_dep]

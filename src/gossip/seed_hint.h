@@ -14,6 +14,10 @@ inline constexpr std::string_view kNoWay = "no route to host, or rejected by a f
 inline constexpr std::string_view kFailed = "the connection failed";
 }  // namespace seed_reason
 
+/// This is the hint for a node with --local, where no firewall is in the way.
+inline constexpr std::string_view kNobodyOnLoopback =
+    "check that a proxy or sidecar runs on this machine, or in this container, and has that gossip port";
+
 /// As opposed to somebody who is there and does not let this node in.
 [[nodiscard]] inline bool is_nobody_there(std::string_view reason) {
   using namespace seed_reason;

@@ -145,15 +145,16 @@ void TroubleLog::on_join_failed(Instant now, const serf::JoinEvent& join, bool h
   const AddressText address = to_text(join.to);
   const std::string_view reason = join.error.view();
   const bool needs_this_seed = !has_joined && join.tried && !join.is_rejoin;
+  const std::string_view hint =
+      config_.node.local && is_nobody_there(reason) ? kNobodyOnLoopback : hint_at_seed(reason);
   if (needs_this_seed && is_alone) {
     const std::string seed(address.view());
     troubles_.note(now, GossipTroubles::kSeed + seed,
                    {"gossip.join", "the seed " + seed + " cannot be joined: " + std::string(reason),
-                    GossipTroubles::kAlone, std::string(hint_at_seed(reason))});
+                    GossipTroubles::kAlone, std::string(hint)});
   }
   if (needs_this_seed && seed_trouble_.is_news(now, address.view(), reason)) {
-    log_.warn("cannot reach a seed yet; tried again for ever",
-              {{"seed", address}, {"reason", reason}, {"hint", hint_at_seed(reason)}});
+    log_.warn("cannot reach a seed yet; tried again for ever", {{"seed", address}, {"reason", reason}, {"hint", hint}});
   } else {
     log_.debug("push/pull failed", {{"peer", address}, {"reason", reason}});
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "admin/absences.h"
 #include "status/server_list.h"
 #include "status/sidecar_log.h"
 
@@ -104,6 +105,24 @@ void find_unpublished(const sidecar::HaproxyInstance& proxy, const std::string& 
   }
 }
 
+/// Explains why HAProxy has no server. A task that has joined the cluster may not have offered one yet.
+admin::Finding no_server_finding(const sidecar::Core& core) {
+  admin::Finding out{"tasks", std::string(admin::kNoTaskKnown), "HAProxy has no server to send requests to", "",
+                     admin::kError};
+  for (std::uint32_t i = 0; i < core.registry().size(); ++i) {
+    const sidecar::TaskRecord& record = core.registry()[i];
+    if (!record.used || !record.is_present() || !record.peer.is_task || record.departs()) continue;
+    out.seen = "the task " + std::string(record.node.view()) + " has joined, but has no server here";
+    out.fix = "its worker is not ready, or its address was refused; the task's own findings and its log say why";
+    return out;
+  }
+  out.fix = "start `shoal task`" + std::string(admin::kIfOneRuns);
+  out.fix += core.options().has_keys ? "give it this sidecar's etcd.endpoints and etcd.prefix"
+                                     : "on one machine start both with --local; on several, give the task this "
+                                       "sidecar's address in gossip.join, and the same gossip.key";
+  return out;
+}
+
 }  // namespace
 
 void add_haproxy_blockers(const sidecar::Core& core, const config::Haproxy& haproxy, admin::Blockers& out) {
@@ -153,14 +172,7 @@ void find_in_sidecar(const sidecar::Core& core, const config::Haproxy& haproxy, 
     const admin::Finding finding = finding_of(server, *server.status.severity);
     if (++(finding.intended ? intended : faults) <= kServersMost) out.push_back(finding);
   }
-  if (tasks == 0) {
-    out.push_back(
-        {"tasks", "no task is known here", "HAProxy has no server to send requests to",
-         core.options().has_keys
-             ? "start `shoal task` with this sidecar's etcd.endpoints and etcd.prefix"
-             : "start `shoal task` with this sidecar's address in gossip.join; `shoal members` lists the cluster",
-         admin::kError});
-  }
+  if (tasks == 0) out.push_back(no_server_finding(core));
   for (std::uint32_t i = 0; i < core.registry().size(); ++i) {
     const sidecar::TaskRecord& record = core.registry()[i];
     if (!record.used || !record.announcement.exists() || !record.is_present() || record.by_key || record.is_further())

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "admin/absences.h"
 #include "status/sidecar_answers.h"
 
 namespace shoal::status {
@@ -25,8 +26,17 @@ admin::Finding worker_finding(const TaskReport& report, const HostFacts& host, c
   return out;
 }
 
+std::string no_sidecar_fix(const JoinSetup& join) {
+  std::string out = join.is_local ? "start `shoal proxy --local`" : "start `shoal proxy`";
+  if (!join.has_routes) out += ", or `shoal sidecar` beside your own HAProxy";
+  out += admin::kIfOneRuns;
+  if (!join.has_seeds) return out + "name it in gossip.join, or on one machine start both with --local";
+  return out + "check that gossip.join names its gossip port, and that both have the same gossip.key";
+}
+
 /// Explains why a task whose worker is ready is not in rotation in enough HAProxies.
-admin::Finding rotation_finding(const TaskReport& report, Instant since, const std::string& seen) {
+admin::Finding rotation_finding(const TaskReport& report, const HostFacts& host, Instant since,
+                                const std::string& seen) {
   if (const admin::Blockers found = report.blockers(); !found.empty()) return admin::finding_of(found.front());
   if (report.is_out_by_hand())
     return admin::intended_finding(std::string(report.own.name), seen, "it gets no new requests");
@@ -44,11 +54,11 @@ admin::Finding rotation_finding(const TaskReport& report, Instant since, const s
   const bool was_served =
       std::any_of(backends.begin(), backends.end(),
                   [](const announce::AnnouncerSet::Backend& backend) { return backend.announcer->was_accepted(); });
-  out.seen = "it sees no sidecar";
+  out.seen = std::string(admin::kSeesNo) + "sidecar";
   out.matters = was_served ? "HAProxy keeps its current servers; none is added or removed until a sidecar joins"
                            : "HAProxy does not know this task, and sends it no requests";
   if (!was_served) out.severity = admin::kError;
-  out.fix = "start `shoal sidecar` beside HAProxy; if one is running, check gossip.join and gossip.key";
+  out.fix = no_sidecar_fix(host.join);
   return out;
 }
 
@@ -119,7 +129,7 @@ void find_in_task(const TaskReport& report, const admin::TaskStatus& task, const
   // No sidecar can do anything for a worker that does not serve.
   const bool worker_serves = report.own.worker == admin::WorkerPhase::kReady && !report.own.stopping;
   if (!ready.healthy) {
-    out.push_back(worker_serves ? rotation_finding(report, since, ready.reason)
+    out.push_back(worker_serves ? rotation_finding(report, host, since, ready.reason)
                                 : worker_finding(report, host, ready.reason));
   }
   if (worker_serves) find_silent_sidecars(report, host, out);

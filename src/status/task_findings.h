@@ -12,6 +12,13 @@
 
 namespace shoal::status {
 
+/// How the task was told to find a proxy or sidecar.
+struct JoinSetup {
+  bool is_local = false;
+  bool has_seeds = true;
+  bool has_routes = false;
+};
+
 /// What the task has found out on its host.
 struct HostFacts {
   Endpoint gossip_address{};
@@ -21,6 +28,7 @@ struct HostFacts {
   // These list where a local task's server listens on all addresses, as in "0.0.0.0:3000", and say what to change.
   std::vector<std::string> open_listeners{};
   std::string_view open_listener_fix{};
+  JoinSetup join{};
 };
 
 void find_in_task(const TaskReport& report, const admin::TaskStatus& task, const HostFacts& host, Instant since,

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "cli/command_line.h"
 #include "cli/help.h"
+#include "config/audience.h"
 #include "config/load.h"
 #include "config/report.h"
 #include "config/text.h"
@@ -39,5 +40,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   for (const Problem& problem : loaded.errors) SHOAL_ASSERT(!problem.text.empty());
   if (sources.role_needed && !command.role) SHOAL_ASSERT(!loaded.errors.empty());  // There is no file to name it.
   (void)values_text(loaded);
+  (void)Audience(loaded).adapt(all, Audience::Text::kFix);
   return 0;
 }

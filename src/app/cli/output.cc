@@ -9,6 +9,7 @@
 #include "app/cli/control_exchange.h"
 #include "app/common/process.h"
 #include "base/safe_text.h"
+#include "config/audience.h"
 #include "config/exit_codes.h"
 #include "config/limits.h"
 #include "reactor/system.h"
@@ -18,6 +19,15 @@ namespace {
 
 constexpr Duration kWatchEvery = 2s;
 constexpr const char* kClearScreen = "\x1b[H\x1b[2J";
+
+/// A problem reads "PLACE: KEY = VALUE: ADVICE". Only the advice is adapted, because the rest quotes the user.
+std::string adapted_text(const config::Problem& problem, const config::Loaded& loaded) {
+  const config::Given* const given = loaded.value_of(problem.key);
+  if (given == nullptr) return problem.text;
+  const std::string quoted = config::problem_with(*given, "").text;
+  if (!problem.text.starts_with(quoted)) return problem.text;
+  return quoted + config::Audience(loaded).adapt(std::string_view(problem.text).substr(quoted.size()));
+}
 
 }  // namespace
 
@@ -45,11 +55,11 @@ void print_errors(const std::vector<std::string>& errors) {
 }
 
 void print_warnings(const config::Loaded& loaded) {
-  for (const config::Problem& warning : loaded.warnings) print_problem("warning: ", warning.text);
+  for (const config::Problem& warning : loaded.warnings) print_problem("warning: ", adapted_text(warning, loaded));
 }
 
 int fail_with(const config::Loaded& loaded) {
-  for (const config::Problem& error : loaded.errors) print_problem("", error.text);
+  for (const config::Problem& error : loaded.errors) print_problem("", adapted_text(error, loaded));
   return config::kExitBadSettings;
 }
 

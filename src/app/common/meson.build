@@ -1,5 +1,5 @@
 # What every role needs: the process, its settings file, the service manager.
-app_common_sources = files('haproxy_request.cc', 'host_settings.cc',
+app_common_sources = files('advice.cc', 'haproxy_request.cc', 'host_settings.cc',
   'process_limits.cc', 'reload_signal.cc', 'service_manager.cc',
   'settings_input.cc')
 app_common_deps = [base_dep, config_dep, reactor_dep, admin_dep]

@@ -1,6 +1,7 @@
 // What both roles need of the process: a log on stderr, and the stop.
 #pragma once
 
+#include "app/common/advice.h"
 #include "base/log.h"
 #include "config/config.h"
 #include "reactor/process/crash_report.h"
@@ -17,6 +18,7 @@ class ProcessLog {
   explicit ProcessLog(const config::LogSettings& settings)
       : sink_(2),
         log_(settings.level, format_of(settings.format), &reactor::LogSink::write, &sink_, &reactor::wall_clock_ms) {
+    log_.set_editor(&adapt_log_field);
     reactor::set_crash_report_format(format_of(settings.format));
   }
   /// What waits in the sink has its last chance.

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "app/common/advice.h"
 #include "app/control/stall_report.h"
 #include "config/settings.h"
 
@@ -12,25 +13,22 @@ namespace shoal::app {
 
 StatusDesk::StatusDesk(reactor::Loop& loop, const config::Config& config, GossipDriver& gossip, RoleView& view,
                        admin::ApiDispatcher& api)
-    : loop_(loop),
-      config_(config),
-      gossip_(gossip),
-      view_(view),
-      started_(loop.now()),
-      timer_(loop, [this] { settle(); }) {
+    : loop_(loop), config_(config), gossip_(gossip), view_(view), started_(loop.now()), timer_(loop, [this] {
+        settle();
+      }) {
   using admin::ApiReply;
   using admin::ApiRequest;
   const auto on_health = [this](const ApiRequest&, ApiReply reply) {
-    ask({Question::kHealth, [this, reply](Instant) { reply.health(health()); }});
+    ask({Question::kHealth, [this, reply](Instant) { reply.health(adapted(health())); }});
   };
   const auto on_ready = [this](const ApiRequest&, ApiReply reply) {
-    ask({Question::kReady, [this, reply](Instant since) { reply.health(ready(since)); }});
+    ask({Question::kReady, [this, reply](Instant since) { reply.health(adapted(ready(since))); }});
   };
   api.handle("/v1/health", on_health);
   api.handle("/livez", on_health);
   api.handle("/v1/ready", on_ready);
   api.handle("/readyz", on_ready);
-  api.handle("/joinedz", [this](const ApiRequest&, ApiReply reply) { reply.health(view_.joined()); });
+  api.handle("/joinedz", [this](const ApiRequest&, ApiReply reply) { reply.health(adapted(view_.joined())); });
   api.handle("/v1/status", [this](const ApiRequest&, ApiReply reply) {
     ask({Question::kStatus, [this, reply](Instant since) { reply.json(to_json(status(since))); }});
   });
@@ -128,7 +126,10 @@ void StatusDesk::answer(const Waiting& waiting) {
 void StatusDesk::deliver_findings(const Waiting& waiting, std::vector<admin::Finding> found) {
   gossip_.find_trouble(found);
   StallReport::find_trouble(found);
-  for (admin::Finding& finding : found) finding.node = gossip_.name();
+  for (admin::Finding& finding : found) {
+    finding.node = gossip_.name();
+    adapt(finding);
+  }
   waiting.on_findings(std::move(found));
 }
 
@@ -167,6 +168,7 @@ admin::Status StatusDesk::status(Instant since) const {
     out.left = count(serf::Status::kLeft);
     out.failed = count(serf::Status::kFailed);
   }
+  adapt(out);
   return out;
 }
 

@@ -14,6 +14,7 @@
 #include "cli/cluster_findings.h"
 #include "cli/findings_text.h"
 #include "config/config.h"
+#include "doctor/host_findings.h"
 #include "gossip/exposure.h"
 #include "reactor/dns/resolver.h"
 #include "reactor/net/connect_probe.h"
@@ -142,7 +143,8 @@ void look_without_a_shoal(const config::Loaded& loaded, Findings& out) {
                  "start it, or name its control socket with --control-socket"});
   if (loaded.config.role) look_at_exposure(loaded.config.gossip, out);
   if (loaded.config.gossip.enabled) SeedLook(loaded.config.gossip, out).run();
-  if (loaded.config.role != config::Role::kSidecar) return;
+  // A proxy starts and configures its own HAProxy, so there is none to look at.
+  if (loaded.config.role_as_written() != config::Role::kSidecar) return;
   for (const config::RuntimeSocket& socket : loaded.config.haproxy.sockets) {
     reactor::Loop loop;
     HaproxyLook::Answer found = HaproxyLook::Answer::kSilent;
@@ -206,6 +208,27 @@ Asked look_at_shoals(const std::vector<std::string>& sockets, const config::Hapr
   return asked;
 }
 
+Asked look_at_host(const config::Loaded& loaded, Findings& out) {
+  std::vector<std::string> sockets = control_sockets_here(loaded);
+  const Asked asked = look_at_shoals(sockets, loaded.config.haproxy, out);
+  const std::vector<ControlPlace> closed = other_users_places(loaded);
+  for (const ControlPlace& place : closed) {
+    out.push_back(doctor::other_user_finding(place.socket, asked.answered > 0));
+    sockets.push_back(place.socket);
+  }
+  doctor::RolesOnHost roles;
+  for (const ControlPlace& place : fitting_places(sockets, loaded))
+    (place.role == "task" ? roles.has_task : roles.has_sidecar) = true;
+  doctor::correct_absences(roles, out);
+  if (asked.answered + asked.silent > 0 || !closed.empty()) return asked;
+  look_without_a_shoal(loaded, out);
+  config::Loaded files = loaded;
+  files.warnings.clear();
+  if (!loaded.config.proxy.is_on) check_written_file(files);
+  add_problems(files, "HAProxy gets no servers", out);
+  return asked;
+}
+
 }  // namespace
 
 cli::Outcome run_doctor(const DoctorOptions& command, cli::Format format, const config::Loaded& loaded,
@@ -216,14 +239,7 @@ cli::Outcome run_doctor(const DoctorOptions& command, cli::Format format, const 
   if (loaded.errors.empty() && !command.paths.empty()) {
     check_named_files(command, loaded, found);
   } else if (loaded.errors.empty()) {
-    asked = look_at_shoals(control_sockets_here(loaded), loaded.config.haproxy, found);
-    if (asked.answered + asked.silent == 0) {
-      look_without_a_shoal(loaded, found);
-      config::Loaded files = loaded;
-      files.warnings.clear();
-      check_written_file(files);
-      add_problems(files, "HAProxy gets no servers", found);
-    }
+    asked = look_at_host(loaded, found);
   }
   std::string why;
   for (const std::string& error : cluster_errors) why += (why.empty() ? "" : "; ") + error;

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "status/task_findings.h"
+#include "config/audience.h"
 #include "status/task_metrics.h"
 
 namespace shoal::app {
@@ -14,7 +14,7 @@ TaskView::TaskView(Announcements& announcements, const config::Config& config, S
     : announcements_(announcements),
       source_(std::move(source)),
       health_(config.health.min_proxies),
-      is_local_(config.node.local) {}
+      join_{config.node.local, !config.gossip.join.empty(), config::has_routes(config.task)} {}
 
 status::TaskReport TaskView::report() const { return {announcements_.announcers(), health_, source_.facts()}; }
 
@@ -54,9 +54,10 @@ void TaskView::find_trouble(Instant now, Instant since, std::vector<admin::Findi
   const admin::TaskStatus task = own_status(now);
   const diagnosis::WorkerTrouble& trouble = source_.worker_trouble();
   status::HostFacts host{announcements_.own_address(), trouble.seen, trouble.fix, {}, diagnosis::kListenOnLoopback};
+  host.join = join_;
   for (const admin::ServiceRow& service : task.services) {
     const std::optional<Endpoint> listen = Endpoint::parse(service.listen);
-    std::string places = is_local_ && listen ? wildcard_listeners_at(listen->port) : "";
+    std::string places = join_.is_local && listen ? wildcard_listeners_at(listen->port) : "";
     if (!places.empty()) host.open_listeners.push_back(std::move(places));
   }
   status::find_in_task(report(), task, host, since, out);

@@ -8,6 +8,7 @@
 #include "app/task/announcements.h"
 #include "app/worker/worker.h"
 #include "config/config.h"
+#include "status/task_findings.h"
 #include "status/task_line.h"
 #include "status/task_report.h"
 
@@ -48,7 +49,7 @@ class TaskView final : public RoleView {
   Announcements& announcements_;
   Source source_;
   admin::TaskHealth health_;
-  const bool is_local_;
+  const status::JoinSetup join_;
   status::TaskLine line_;
 };
 
