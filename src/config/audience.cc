@@ -198,12 +198,16 @@ bool Audience::take_setting(std::string_view& rest, Writer& out) const {
     if (!value || spelling->kind == Origin::Kind::kFile || spelling->setting->type == Type::kCommand) return false;
   } else if (is_switch && word.starts_with("--")) {
     value = "true";
+  } else if (word.starts_with("--") && after.size() > 1 && after[0] == ' ' &&
+             leading_word(after.substr(1)) == after.substr(1)) {
+    value = std::exchange(after, {}).substr(1);  // The text ends like "join it with --backend web".
   }
   out.put(spelling->name);
   const bool is_flag = spelling->kind == Origin::Kind::kFlag;
   if (value && !(is_flag && is_switch && *value == "true")) {
     out.put(is_flag ? " " : spelling->kind == Origin::Kind::kFile ? kEquals : "=");
-    out.put(*value);
+    const std::string_view quote = spelling->kind == Origin::Kind::kFile && !is_switch ? "\"" : "";
+    for (const std::string_view piece : {quote, *value, quote}) out.put(piece);
   }
   // A second spelling, as in "--local (node.local = true)", would only repeat the first.
   if (after.starts_with(" (") && find(leading_word(after.substr(2))) == spelling)

@@ -40,6 +40,7 @@ TEST_CASE_FIXTURE(ThreeTasks, "a setting is spelled in the way that the user gav
   CHECK(flags.adapt("gossip.label = \"a b\"") == "--gossip-label \"a b\"");
   CHECK(flags.adapt("with --local (node.local = true).") == "with --local.");
   CHECK(variables.adapt("with --local") == "with SHOAL_LOCAL=true");
+  CHECK(file.adapt("with --backend web") == "with task.backend = \"web\"");
   CHECK(file.adapt("with --local") == "with node.local = true");
 }
 

@@ -47,7 +47,7 @@ def test_gossip_without_a_key_is_an_error_on_a_public_address_and_an_info_on_a_p
         make_public(hosts, 1)
         wait_verdict(early, "error", "public address 203.0.113.1")
         task = member(scene, hosts, 1, "task", role="task", join=["127.0.0.1"])
-        task.log.wait_for(OPEN + ".*203.0.113.1.*--local.*SHOAL_GOSSIP_KEY", 10)
+        task.log.wait_for(OPEN + ".*203.0.113.1.*node.local.*SHOAL_GOSSIP_KEY", 10)
         wait_verdict(task, "error", "public address 203.0.113.1")
         for closed in (member(scene, hosts, 1, "keyed", bind="0.0.0.0:8001", key=KEY_TEXT),
                        member(scene, hosts, 1, "hidden", bind="127.0.0.1:8002")):
@@ -80,7 +80,7 @@ def test_the_page_has_a_banner_while_strangers_can_join(scene):
     for verb, wanted in (("add", True), ("del", False)):
         run("ip", "address", verb, "203.0.113.1/32", "dev", "lo")
         wait_until(lambda w=wanted: w == browser.look(
-            "/Open to strangers.*203.0.113.1.*--local/.test(document.body?.innerText)"), 30, f"the banner: {wanted}")
+            "/Open to strangers.*203.0.113.1.*node.local/.test(document.body?.innerText)"), 30, f"the banner: {wanted}")
     check(shoal.running() and browser.errors() == [], f"errors: {browser.errors()}")
 
 

@@ -69,7 +69,7 @@ def test_a_proxy_that_cannot_start_says_what_to_do(scene):
     check_does_not_start(Proxy(scene, "low", more={"proxy": {"http": ":80"}}, start=False), 69, "CAP_NET_BIND_SERVICE")
     with socket.create_server(("127.0.0.1", 0)) as taken:
         more = {"proxy": {"http": f"127.0.0.1:{taken.getsockname()[1]}"}}
-        check_does_not_start(Proxy(scene, "taken", more=more, start=False), 69, "is in use", "--proxy-http")
+        check_does_not_start(Proxy(scene, "taken", more=more, start=False), 69, "is in use", "proxy.http")
     first = Proxy(scene, "first")
     check_does_not_start(Proxy(scene, "second", more={"proxy": {"dir": first.dir}}, start=False), 69, "another proxy")
     first.client.expect({APP: 404})

@@ -132,6 +132,9 @@ class Proxy(Shoal):
         wait_until(lambda: says_why(self.server_row(task).get("reason", "")), timeout,
                    f"{self.name} to refuse {task.name} with {words}", every=0.1)
         if task.gossips:
+            # The task was started with a file, so it names the key instead of the flag.
+            words = [re.sub(r"--backend (\S+)", r'--backend = \\"\1\\"', word).replace("--backend", "task.backend")
+                     for word in words]
             wait_until(lambda: says_why(json.dumps(task.get("/v1/status"))), timeout, f"{task.name} to be told {words}")
 
     def metrics(self):
