@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "config/placeholders.h"
+#include "config/worker_socket.h"
 
 namespace shoal::diagnosis {
 namespace {
@@ -132,7 +133,7 @@ WorkerTrouble say_not_ready(Log& log, const config::Worker& settings, const Read
     cause = {": it has not said READY=1, which worker.ready = \"notify\" waits for",
              "it has not sent READY=1 (worker.ready = \"notify\")", ""};
     level = LogLevel::kInfo;
-  } else if (port.is_optional && (!late.claims || !others.empty())) {
+  } else if (port.is_optional && !command_wants_port(settings) && (!late.claims || !others.empty())) {
     cause = {"", "it accepts connections neither on the port in PORT nor on the passed socket (descriptor 3)", ""};
     level = LogLevel::kInfo;
   } else if (listeners.is_ipv4_only) {
@@ -196,13 +197,15 @@ const char* fix_for_listener(const IpAddress& listener, const IpAddress& wanted)
                                              : "make the server listen on all addresses, or set gossip.advertise";
 }
 
-WorkerTrouble say_no_port_chosen(Log& log, const task::PortVerdict& verdict, const task::PortLook& look,
-                                 const IpAddress& wanted) {
+WorkerTrouble say_no_port_chosen(Log& log, const config::Worker& settings, const task::PortVerdict& verdict,
+                                 const task::PortLook& look, const IpAddress& wanted) {
   using Kind = task::PortVerdict::Kind;
   std::vector<std::string> listeners;
   for (const task::OpenPort& port : look.ports) listeners.emplace_back(to_text(port.at).view());
   const std::string places = places_of(listeners);
-  NotReadyCause cause{"", "", "make the server listen on the port in PORT, or set task.listen to the port for requests"};
+  NotReadyCause cause{"", "", "make the server listen on the port in PORT, or set task.listen to its port"};
+  // Jupyter and Vite move on to the next port when the one that they are told is taken.
+  if (config::tells_port_to_bind(settings)) cause.fix = kReserve;
   if (verdict.kind == Kind::kSeveral) {
     cause.reason = "it listens on several ports (" + places + "), and shoal does not guess which one is for requests";
   } else if (verdict.kind == Kind::kUnfit) {

@@ -73,7 +73,8 @@ void say_nobody_accepts(Log& log, const config::Service& service, const ProbedPo
 void say_ended_early(Log& log, const config::Worker& settings, bool had_port = false);
 /// Logs why none of the worker's ports is announced, and returns that. If the verdict needs no explanation, the result
 /// is empty. HAProxy connects to the address `wanted`.
-[[nodiscard]] WorkerTrouble say_no_port_chosen(Log& log, const task::PortVerdict& verdict, const task::PortLook& look,
+[[nodiscard]] WorkerTrouble say_no_port_chosen(Log& log, const config::Worker& settings,
+                                               const task::PortVerdict& verdict, const task::PortLook& look,
                                                const IpAddress& wanted);
 
 /// Returns what to do about a server that listens on one address, while HAProxy connects to another.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "config/worker_socket.h"
 #include "reactor/process/process_info.h"
 #include "reactor/process/worker_sockets.h"
 #include "reactor/system.h"
@@ -144,15 +145,18 @@ task::PortLook PortFinder::survey(const Search& search) const {
   };
   for (const reactor::ListeningSocket& listener : sockets.listeners(passed)) {
     const std::uint16_t port = listener.at.port;
-    // A listener without a descriptor is only guessed to be the worker's, by its user.
-    if (listener.descriptor < 0 || is_known(port)) continue;
+    if (!listener.path.empty() || is_known(port)) continue;
     const PortReach reach = reach_at({search.wanted, port}, sockets);
     task::PortHint hint = task::hint_about(port, words_of_server(config_.worker, listener.pid));
     const bool serves_metrics = port == search.asked_port && task::looks_like_metrics(metrics_.response());
     if (serves_metrics) hint = std::max(hint, task::PortHint::kSidePort);
-    if (is_port_of_check(config_, port)) hint = std::max(hint, task::PortHint::kNoService);
+    if (is_port_of_check(config_, port) || config::tells_port_to_bind(config_.worker)) {
+      hint = std::max(hint, task::PortHint::kNoService);
+    }
     // With SO_REUSEPORT, the previous worker may still listen on the same port.
     if (reach.reaches_stranger && port != search.previous_port) hint = task::PortHint::kNoService;
+    // A listener without a descriptor is only guessed to be the worker's, by its user.
+    if (listener.descriptor < 0) hint = task::PortHint::kNoService;
     look.ports.push_back({.at = listener.at,
                           .hint = hint,
                           .is_ephemeral = reactor::is_ephemeral_port(port),
@@ -172,7 +176,7 @@ void PortFinder::follow(Search& search, const task::PortVerdict& verdict, const 
   if (search.is_ready && verdict.kind != Kind::kOffered) return;
   if (std::exchange(search.told, verdict.kind) != verdict.kind) {
     search.told_at = loop_.now();
-    handler_.on_port_trouble(diagnosis::say_no_port_chosen(log_, verdict, look, search.wanted));
+    handler_.on_port_trouble(diagnosis::say_no_port_chosen(log_, config_.worker, verdict, look, search.wanted));
   }
   if (verdict.kind == Kind::kOffered) return probe_at(search, search.offered);
   if (verdict.kind == Kind::kOwn) {

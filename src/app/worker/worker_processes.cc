@@ -209,7 +209,8 @@ bool WorkerProcesses::wants_second_start(const Generation& generation, const rea
   const bool knows_port = config::tells_port_to_bind(config_.worker) ||
                           std::any_of(config_.task.services.begin(), config_.task.services.end(), is_chosen);
   const bool took_socket = generation.accepts != 0 || reactor::is_nonblocking(probed_[0].listener());
-  if (!knows_port || took_socket || status.by_signal() || status.code == 0) return false;
+  // Status 0 counts too: Node's cluster module and many wrapper scripts end with it when their server has failed.
+  if (!knows_port || took_socket || status.by_signal() || went_into_background(generation, status)) return false;
   second_start_.plan = Plan::kWithReservedPorts;
   return true;
 }
