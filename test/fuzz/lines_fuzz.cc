@@ -8,6 +8,7 @@
 #include "input.h"
 #include "target.h"
 #include "task/line_log.h"
+#include "task/port_choice.h"
 
 namespace {
 
@@ -44,6 +45,9 @@ struct Lines {
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  // A worker's arguments are any bytes too. They give no hint about a port that they do not contain.
+  const std::string_view words = as_text(Bytes(data, size));
+  SHOAL_ASSERT(task::hint_about(80, words) == task::PortHint::kNone || words.find("80") != words.npos);
   fuzz::Input in(data, size);
   const std::size_t most = 4 + in.u8() % 60;
   Lines lines{{}, Log(LogLevel::kError, in.flag() ? LogFormat::kJson : LogFormat::kText, &check_line, nullptr, [] {

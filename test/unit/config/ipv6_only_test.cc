@@ -28,6 +28,7 @@ TEST_CASE("addresses that nobody has set take IPv6") {
     CHECK(text_of(config.task.listen) == "[::]:0");
     CHECK(text_of(config.task.services[0].listen) == "[::]:0");
   }
+  CHECK(text_of(on_ipv6(worker + "task.listen = 3000").task.services[0].listen) == "[::]:3000");
   CHECK(text_of(on_ipv6("task.attach = 9000").task.services[0].listen) == "[::]:9000");
 }
 

@@ -5,8 +5,12 @@
 #include <csignal>
 #include <variant>
 
+#include "base/rng.h"
 #include "command_line.h"
+#include "config/placeholders.h"
 #include "config/report.h"
+#include "config/variables.h"
+#include "config/worker_socket.h"
 
 namespace load_test {
 
@@ -262,13 +266,13 @@ TEST_CASE("a worker that binds its port itself is given no descriptor to name") 
   CHECK(good(run).worker.socket == WorkerSocket::kReserve);
   CHECK(good(run).worker.on_hup == OnHup::kForward);
   run.file = "[worker]\non_hup = 'renew'\n";
-  CHECK(error(run).find("two generations of the worker cannot listen on one port") != std::string::npos);
+  CHECK(good(run).worker.on_hup == OnHup::kRenew);
   run.file = "[worker]\nbacklog_wait = '1s'\n";
   CHECK(error(run).find("worker.backlog_wait = \"1s\": needs worker.socket") != std::string::npos);
   run.arguments[4] = "pass";
   CHECK(good(run).worker.on_hup == OnHup::kRenew);
   run.arguments[4] = "close";
-  CHECK(error(run).find("is not one of pass, reserve, reserve-close") != std::string::npos);
+  CHECK(error(run).find("is not one of auto, pass, reserve, reserve-close") != std::string::npos);
 }
 
 TEST_CASE("a value that a shell would have filled in is warned of") {
@@ -284,24 +288,54 @@ TEST_CASE("a value that a shell would have filled in is warned of") {
   CHECK(good(run).warnings.empty());
 }
 
-TEST_CASE("a server that is told a port where shoal listens itself is warned of, and nobody else") {
-  const auto warnings_of = [](std::vector<std::string> words) {
-    Run run;
-    run.arguments = {"task", "--join", "a"};
-    run.arguments.insert(run.arguments.end(), words.begin(), words.end());
-    return good(run).warnings;
+TEST_CASE("a worker may ignore its socket unless a setting shows that it takes it") {
+  const auto may_ignore = [](std::vector<std::string> words) {
+    words.insert(words.begin(), {"task", "--join", "a"});
+    const Config config = good(Run{words, {}, {}});
+    CHECK(config.warnings.empty());
+    return may_ignore_socket(config);
   };
-  const auto binds = warnings_of({"--", "./server", "--port", "{port}"});
-  REQUIRE(binds.size() == 1);
-  CHECK(binds[0].find("after --: worker.command = [\"./server\", \"--port\", \"{port}\"]: has {port}, but shoal "
-                      "listens there itself") == 0);
-  CHECK(binds[0].find("set worker.socket = \"pass\"") != std::string::npos);
-  // It binds the port itself; the operator knows; it is told the descriptor; the port is a part of a name.
-  CHECK(warnings_of({"--worker-socket", "reserve", "--", "./server", "--port", "{port}"}).empty());
-  CHECK(warnings_of({"--worker-socket", "pass", "--", "./server", "--port", "{port}"}).empty());
-  CHECK(warnings_of({"--", "./server", "--fd={fd}", "--say", "{port}"}).empty());
-  CHECK(warnings_of({"--", "gunicorn", "--bind", "fd://3", "--name", "web:{port}"}).empty());
-  CHECK(warnings_of({"--", "./server", "--pid-file", "/run/web-{port}.pid"}).empty());
+  CHECK(may_ignore({"--", "./server", "--port", "{port}"}));
+  CHECK(may_ignore({"--", "sh", "-c", ". bin/activate; /releases/3fd2/server --log /dev/fd/1"}));
+  CHECK_FALSE(may_ignore({"--worker-socket", "pass", "--", "./server"}));
+  CHECK_FALSE(may_ignore({"--worker-backlog-wait", "1s", "--", "./server"}));
+  CHECK_FALSE(may_ignore({"--worker-env", "SOCKET={fd}", "--", "./server"}));
+  CHECK_FALSE(may_ignore({"--", "gunicorn", "--bind", "fd://3", "--name", "web:{port}"}));
+}
+
+TEST_CASE("worker.env adds up over its sources, and no value is changed or printed") {
+  Run run{{"task", "--local", "--worker-env", "A= 'hush', B=2 ", "--worker-env", "E=", "--", "./w"},
+          "[worker.env]\nA = 'file'\nN = 3\n",
+          {"SHOAL_WORKER_ENV=HOSTS=hush,b,C=x=y"}};
+  CHECK(good(run).worker.env == Words{"N=3", "HOSTS=hush,b", "C=x=y", "A= 'hush', B=2 ", "E="});
+  CHECK((values_text(run.load()) + values_json(run.load())).find("hush") == std::string::npos);
+  for (const char* wrong : {"hush", "=hush", "a hush=1", "LISTEN_FDS=hush"}) {
+    run.arguments[3] = wrong;
+    CHECK(error(run).find("hush") == std::string::npos);
+  }
+}
+
+TEST_CASE("a variable's value survives splitting and filling in, apart from known placeholders") {
+  const PlaceholderValues::Service services[] = {{"web", 80, 3}};
+  const PlaceholderValues values{"::1", services};
+  CHECK(fill_variable("A={port} {port_web} {{port} {port_db} {{x}}", values) == "A=80 80 {port} {port_db} {{x}}");
+  Rng rng(1);
+  constexpr std::string_view kBytes = "ab,{} \"'$";
+  for (int round = 0; round < 1000; ++round) {
+    std::string word = "A=";
+    for (auto size = rng.below(12); size > 0; --size) word += kBytes[rng.below(kBytes.size())];
+    CHECK(variables_from_text(word + ",B=1") == Words{word, "B=1"});
+    CHECK(fill_variable(word, values) == word);
+  }
+}
+
+TEST_CASE("a bare port is on all addresses, or on loopback for a local task") {
+  const auto listen = [](const char* flag, const char* file) {
+    return std::string(to_text(good(Run{{"task", flag, "--", "./w"}, file, {}}).task.services.at(0).listen).view());
+  };
+  CHECK(listen("--join=a", "task.listen = 3000") == "0.0.0.0:3000");
+  CHECK(listen("--local", "task.listen = ':3000'") == "127.0.0.1:3000");
+  CHECK(listen("--local", "[[task.service]]\nname = 'a'\nlisten = 3000") == "127.0.0.1:3000");
 }
 
 TEST_CASE("the same tag twice is refused, from flags too") {
@@ -584,8 +618,8 @@ TEST_CASE("what proves nothing about a worker is refused, with what does") {
     run.file = std::string(lines);
     return error(run);
   };
-  CHECK(refused("[worker]\nready = 'tcp'\n").find("use auto") != std::string::npos);
-  CHECK(refused("[worker]\nhealth = 'tcp'\n").find("use queue") != std::string::npos);
+  CHECK(refused("[worker]\nsocket = 'pass'\nready = 'tcp'\n").find("use auto") != std::string::npos);
+  CHECK(refused("[worker]\nsocket = 'pass'\nhealth = 'tcp'\n").find("use queue") != std::string::npos);
   CHECK(refused("[worker]\nready = 'delay:60s'\n").find("worker.ready_timeout") != std::string::npos);
   CHECK(refused("[worker]\nsocket = 'reserve'\nhealth = 'queue'\n").find("use tcp") != std::string::npos);
   CHECK(refused("[worker]\nsocket = 'reserve'\n[task]\nadaptive_weight = true\n").find("worker.socket") !=

@@ -102,7 +102,7 @@ TEST_CASE("a file, a variable and flags say the same") {
     CHECK(services[1].listen.port == 0);
     CHECK(services[1].weight == 50);
     CHECK(services[1].advertise_port == 443);
-    CHECK(services[1].health == WorkerHealth::kQueue);  // shoal listens there: a connection proves nothing.
+    CHECK(services[1].health == WorkerHealth::kTcp);
   }
 }
 

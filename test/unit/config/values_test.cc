@@ -115,12 +115,12 @@ TEST_CASE("advertise takes auto, an address, a network or an interface") {
   }
 }
 
-TEST_CASE("the service socket needs a literal address and a port") {
+TEST_CASE("the service socket needs a port, and its address must be literal") {
   Endpoint listen;
   CHECK(read_listen("0.0.0.0:0", listen).empty());
   CHECK(read_listen("[::1]:80", listen).empty());
   CHECK(listen.port == 80);
-  for (const char* bad : {"", ":80", "localhost:80", "0.0.0.0", "::1:80", "0.0.0.0:65536"}) {
+  for (const char* bad : {"", ":", "65536", "localhost:80", "0.0.0.0", "::1:80", "0.0.0.0:65536"}) {
     CAPTURE(bad);
     CHECK_FALSE(read_listen(bad, listen).empty());
   }

@@ -252,7 +252,7 @@ TEST_CASE("where the worker binds the port itself, READY=1 and a delay need a co
 }
 
 TEST_CASE("where the worker binds the port itself a connection is tried until it succeeds, and must be accepted") {
-  for (const Readiness::Options& options : {Readiness::Options{.mode = ReadyMode::kTcp},
+  for (const Readiness::Options& options : {Readiness::Options{.mode = ReadyMode::kTcp, .socket_is_passed = false},
                                             Readiness::Options{.mode = ReadyMode::kAuto, .socket_is_passed = false}}) {
     Trace t(options);
     CHECK(t.started() == "connect");

@@ -117,4 +117,17 @@ TEST_CASE("PORT is for a worker that binds for itself, and somebody else's stays
   CHECK(count(worker_environment(around), "PORT") == 1);
 }
 
+TEST_CASE("worker.env and worker.dir replace what is inherited or offered") {
+  WorkerSurroundings around = surroundings();
+  const std::vector<const char*> parent = {"PWD=/"};
+  around.parent_environment = parent;
+  around.offered_port = 40001;
+  CHECK(has(worker_environment(around), "PORT=40001"));
+  around.directory = "/srv/v2";
+  around.own_variables = {"PORT=3000"};
+  const std::vector<std::string> got = worker_environment(around);
+  CHECK((has(got, "PORT=3000") && has(got, "PWD=/srv/v2")));
+  CHECK(count(got, "PORT") + count(got, "PWD") == 2);
+}
+
 }  // namespace shoal::task::worker_env_test

@@ -15,7 +15,7 @@ def test_a_worker_at_the_wrong_port_is_told_with_its_fix_and_no_sidecar_is_blame
     proxy = scene.sidecar(scene.haproxy())
     port = free_port()
     server = [PYTHON, "-m", "http.server", str(port), "--bind", "127.0.0.1"]
-    task = scene.task(proxy, "a", more={"worker": {"command": server}})
+    task = scene.task(proxy, "a", more={"worker": {"command": server, "socket": "pass"}})
     told, others = wait_for(task, "the worker is not ready yet: it listens on a port of its own")
     check(f"127.0.0.1:{port}" in told["seen"] and 'worker.socket = "reserve"' in told["fix"], f"the finding: {told}")
     check(not others, f"something else is blamed: {others}")
@@ -46,7 +46,8 @@ def test_an_unready_worker_keeps_its_released_event_and_gets_the_reason_that_doc
         ({"command": idle, "ready": "notify"},
          'it has not said READY=1, which worker.ready = "notify" waits for', "has not sent READY=1")]
     proxy = scene.sidecar(scene.haproxy())
-    tasks = [scene.task(proxy, f"t{number}", more={"worker": case[0]}) for number, case in enumerate(cases)]
+    tasks = [scene.task(proxy, f"t{number}", more={"worker": {"socket": "pass", **case[0]}})
+             for number, case in enumerate(cases)]
     lines = [task.log.wait_for(re.escape(json.dumps("the worker is not ready yet: " + event)), 40)
              for task, (_, event, _) in zip(tasks, cases)]
     for task, line, (_, _, part) in zip(tasks, lines, cases):

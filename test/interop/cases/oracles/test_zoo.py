@@ -14,7 +14,7 @@ from rig import PROGRAMS, ROOT, as_user, check, free_port, own_network, test, wa
 from rig.clients import Load
 from rig.haproxy.reloads import ReloadedHAProxy
 from rig.zoo.proxies import PROXIES
-from rig.zoo.servers import SERVERS
+from rig.zoo.servers import SERVERS, WITHOUT_FLAGS
 
 TOLD_WITHIN = 10
 WWW_DATA = 33  # The user of the tasks.
@@ -75,7 +75,7 @@ class Questions(threading.Thread):
         return {"ok": self.ok, "failed": len(self.errors), "errors": self.errors}
 
 
-def start_task(scene, sidecar, server, name):
+def start_task(scene, sidecar, server, name, has_flags=True):
     port, own, folder = free_port(), free_port(), scene.path(f"{name}.files")
     shutil.copytree(os.path.join(PROGRAMS, "zoo"), folder)
     places = {"@PORT@": str(port), "@OWN@": str(own), "@DIR@": folder}
@@ -95,6 +95,9 @@ def start_task(scene, sidecar, server, name):
         subprocess.run([*as_user(WWW_DATA), "/bin/sh", "-c", placed(server.prepare)], cwd=folder, check=True,
                        stdout=subprocess.DEVNULL)
     worker = {**server.worker, "command": [placed(word) for word in server.worker["command"]]}
+    if not has_flags:
+        worker.pop("socket", None)
+        port = 0
     task = scene.task(sidecar, name, start=False,
                       more={"worker": worker, "task": {"listen": f"0.0.0.0:{port}"},
                             "gossip": {"bind": f"{HOST}:{free_port()}"}},
@@ -135,13 +138,33 @@ def is_told_why(task, haproxy, reason):
     return told
 
 
+def start_proxy(scene, proxy):
+    # Whatever ports other programs of this machine have.
+    own_network([f"{HOST}/32"])
+    os.chmod(scene.dir, 0o777)
+    haproxy = ConfiguredHAProxy(scene, proxy).as_root().start()
+    more = {"haproxy": proxy.settings, "gossip": {"bind": f"{HOST}:{free_port()}"}}
+    return haproxy, scene.sidecar(haproxy, more=more)
+
+
+def without_flags(server, proxy):
+    def run(scene):
+        haproxy, sidecar = start_proxy(scene, proxy)
+        task = start_task(scene, sidecar, server, "first", has_flags=False)
+        task.log.wait_for('"event":"worker ready"', 40)
+        task.service_port = task.get("/v1/status")["task"]["port"]
+        haproxy.wait_serves(task)
+        load = talk(haproxy, server, proxy)
+        haproxy.wait_requests(20)
+        result = load.result(more_than=10)
+        check(result["failed"] == 0 and result["ok"] > 10, f"the clients saw {result}")
+        check(task.stop(30) == 0, "the task did not end with 0")
+    return run
+
+
 def pair(server, proxy):
     def run(scene):
-        # Whatever ports other programs of this machine have.
-        own_network([f"{HOST}/32"])
-        os.chmod(scene.dir, 0o777)
-        haproxy = ConfiguredHAProxy(scene, proxy).as_root().start()
-        sidecar = scene.sidecar(haproxy, more={"haproxy": proxy.settings, "gossip": {"bind": f"{HOST}:{free_port()}"}})
+        haproxy, sidecar = start_proxy(scene, proxy)
         first = start_task(scene, sidecar, server, "first")
         if first.refused or proxy.refused:
             scene.say(is_told_why(first, haproxy, first.refused or proxy.refused))
@@ -182,6 +205,11 @@ def add_tests(place):
     for server, proxy in [*sample, *((s, p) for s, p in fit if not (s.refused and p.refused))]:
         function = test(seconds=150, home=None if (server, proxy) in sample else "long-zoo")(pair(server, proxy))
         function.__name__ = f"test_zoo_{server.name}_behind_{proxy.name}"
+        place[function.__name__] = function
+    for server in WITHOUT_FLAGS:
+        proxy = next(p for p in PROXIES if set(server.speaks) & set(p.takes) and not p.refused)
+        function = test(seconds=150, home="long-zoo" if server in SERVERS else None)(without_flags(server, proxy))
+        function.__name__ = f"test_zoo_{server.name}_without_flags"
         place[function.__name__] = function
 
 

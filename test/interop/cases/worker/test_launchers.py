@@ -75,8 +75,9 @@ def test_a_launcher_that_closes_the_socket_is_named_and_works_with_a_port(scene)
     check(all(shutil.which(name) for name in launchers), f"one of {launchers} is not installed")
     for launcher in launchers:
         port = free_port()
-        stray = scene.task(proxy, f"{launcher}-stray", more={
-            "worker": {"command": below(scene, launcher, f"{launcher}-stray", "--listen-elsewhere", port, "--notify")}})
+        stray = scene.task(proxy, f"{launcher}-stray", more={"worker": {
+            "socket": "pass",
+            "command": below(scene, launcher, f"{launcher}-stray", "--listen-elsewhere", port, "--notify")}})
         scene.task(proxy, launcher, more={
             "worker": {"command": below(scene, launcher, launcher, "--bind", "reuse"), "socket": "reserve"}})
         line = stray.log.wait_for(rf'"level":"warn","event":"the worker is not ready yet.*"127\.0\.0\.1:{port}"', 40)

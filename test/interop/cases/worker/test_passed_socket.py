@@ -38,10 +38,11 @@ def test_a_worker_that_says_ready_and_serves_elsewhere_is_not_ready_and_told_why
     proxy = scene.sidecar(haproxy)
     ports = {name: free_port() for name in ("shell", "notify", "delay", "auto")}
     shell = f"{wsgi(scene)} --bind 127.0.0.1:{ports['shell']} wsgi:app; echo ended"
-    tasks = {"shell": scene.task(proxy, "shell", more={"worker": {"command": ["/bin/sh", "-c", shell]}})}
+    tasks = {"shell": scene.task(proxy, "shell",
+                                 more={"worker": {"command": ["/bin/sh", "-c", shell], "socket": "pass"}})}
     for name, ready in (("notify", "notify"), ("delay", "delay:100ms"), ("auto", "auto")):
         tasks[name] = scene.task(proxy, name, worker=["--notify", "--listen-elsewhere", ports[name]],
-                                 more={"worker": {"ready": ready}})
+                                 more={"worker": {"ready": ready, "socket": "pass"}})
     deaf = scene.task(proxy, "deaf", worker=["--notify", "--never-accept"], more={"worker": {"ready": "notify"}})
     for name, task in tasks.items():
         line = task.log.wait_for(r'"level":"warn","event":"the worker is not ready yet', 10)

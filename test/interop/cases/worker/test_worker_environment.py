@@ -18,11 +18,13 @@ def nobody():
 def test_the_worker_gets_of_socket_activation_only_what_is_true_for_it(scene):
     env = {**OF_SHOAL, "JOURNAL_STREAM": "8:99"}
     inherits = scene.task(nobody(), "inherits", env=env).worker.wait_for("start")
-    wrapped = scene.task(nobody(), "wrapped", env=env, more={"worker": {"log": "wrap"}}).worker.wait_for("start")
+    wrapped = scene.task(nobody(), "wrapped", env=env,
+                         more={"worker": {"log": "wrap", "socket": "pass"}}).worker.wait_for("start")
     for start in (inherits, wrapped):
         got = {key: value for key, value in start["env"].items() if key in OF_SHOAL}
         check(got == {"LISTEN_PID": str(start["pid"]), "LISTEN_FDS": "1", "LISTEN_FDNAMES": "shoal"}, f"it got {got}")
-        check("PORT" not in start["env"], "PORT beside a socket that is passed")
+    check("PORT" not in wrapped["env"], "PORT with worker.socket = pass")
+    check(inherits["env"]["PORT"] != inherits["env"]["SHOAL_PORT"], "PORT is the port on which shoal listens")
     check(inherits["env"].get("JOURNAL_STREAM") == "8:99", "its output goes to the journal, and it does not know")
     check("JOURNAL_STREAM" not in wrapped["env"], "its output goes to shoal")
 

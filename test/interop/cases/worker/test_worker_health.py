@@ -71,7 +71,8 @@ def test_a_worker_that_is_not_ready_in_time_ends_the_task_with_75_in_each_mode(s
 def test_a_worker_that_listens_elsewhere_is_told_what_to_set(scene):
     nobody = [f"127.0.0.1:{free_port()}"]
     port = free_port()
-    task = scene.task(nobody, "stray", worker=["--listen-elsewhere", port], more={"worker": {"ready_timeout": "10s"}})
+    task = scene.task(nobody, "stray", worker=["--listen-elsewhere", port],
+                      more={"worker": {"ready_timeout": "10s", "socket": "pass"}})
     line = rf'"level":"warn".*worker\.socket = .*reserve.*"listens_on":"127\.0\.0\.1:{port}"'
     reserved = scene.task(nobody, "astray", worker=["--listen-elsewhere", free_port()],
                           more={"worker": {"socket": "reserve"}})

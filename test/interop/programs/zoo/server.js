@@ -1,4 +1,4 @@
-// node server.js fd|PORT [cluster]: as most applications listen, or on the descriptor that shoal passes.
+// node server.js [fd|PORT [cluster]]: as most applications listen, or on the descriptor that shoal passes.
 'use strict';
 const cluster = require('cluster');
 const http = require('http');
@@ -12,5 +12,5 @@ if (many && cluster.isPrimary) {
     request.resume();
     request.on('end', () => response.end('hello\n'));
   });
-  server.listen(where === 'fd' ? {fd: 3} : Number(where));
+  server.listen(where === 'fd' ? {fd: 3} : Number(where || process.env.PORT));
 }

@@ -80,10 +80,21 @@ SERVERS = [
     Server("node_own_port", "node server.js @OWN@", refused=ELSEWHERE),
     Server("caddy_own_port", "caddy run --config Caddyfile.own", refused=ELSEWHERE),
     Server("supervisord_own_port", "supervisord -n -c supervisord.own.conf", refused=ELSEWHERE),
-    Server("port_with_pass", "node server.js {port}", refused=r"worker\.socket.*reserve"),
+    Server("port_with_pass", "node server.js {port}", refused=r"worker\.socket.*reserve", socket="pass"),
     Server("npm_start_passed", "npm start -- fd", refused="descriptor 3.*npm|npm.*descriptor 3"),
     reserve("nginx_daemon", "nginx -c @DIR@/nginx.conf", refused="background"),
     reserve("gunicorn_daemon", "gunicorn -D -b 0.0.0.0:{port} app:app", refused="background"),
     reserve("uvicorn_on_localhost", "uvicorn --port {port} app:asgi", refused="not only on loopback"),
     reserve("other_port", "node server.js @OWN@", refused=r"SHOAL_PORT.*@OWN@"),
+]
+
+# These run with neither worker.socket nor task.listen, so @PORT@ is a port of their own too.
+WITHOUT_FLAGS = [
+    *(server for server in SERVERS if not server.refused),
+    Server("npm_reads_port", "npm start"),
+    Server("node_inspected", "node --inspect server.js @OWN@"),
+    Server("gunicorn_reads_port", "tini -- gunicorn app:app"),
+    Server("puma_reads_port", "puma config.ru"),
+    Server("puma_own_port", "puma -p @OWN@ config.ru"),
+    Server("java_own_port", "java Server @OWN@", prepare="ecj -17 -proc:none Server.java"),
 ]
