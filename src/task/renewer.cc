@@ -132,7 +132,8 @@ void Renewer::judge_change(Instant now, bool holds_requests, SupervisorOutbox& o
   if (holds_requests && supervisor_.drain_phase() == Drain::Phase::kStepAside)
     return supervisor_.on_verdict(now, Drain::Outcome::kAside, out);
   if (generation_ != supervisor_.generation()) return;
-  if (supervisor_.is_serving()) return finish(RenewalFault::kNone);
+  // The old worker can take requests from the shared socket until it is gone.
+  if (supervisor_.is_serving() && supervisor_.can_renew()) return finish(RenewalFault::kNone);
   if (supervisor_.state() != Supervisor::State::kReady) finish(RenewalFault::kUnhealthy);
 }
 

@@ -6,7 +6,7 @@ happened to it.
               [--never-accept] [--accept-after SECONDS] [--notify] [--ignore-term] [--bind reuse|plain]
               [--status-file FILE] [--listen-elsewhere PORT] [--one-at-a-time] [--notify-after SECONDS]
               [--further N] [--further-after SECONDS] [--hang-file FILE] [--pause-after-first SECONDS]
-              [--bind-address ADDRESS]
+              [--bind-address ADDRESS] [--die-on-term]
 
 Answers every request with its name and process id. `/slow?ms=N` answers after N milliseconds, `/exit?status=N` exits
 with that status after the answer, `/status` has the status that stands in --status-file (200 without one),
@@ -258,6 +258,7 @@ def main():
     parser.add_argument("--accept-after", type=float, default=0, metavar="SECONDS")
     parser.add_argument("--notify", action="store_true", help="says READY=1 at once")
     parser.add_argument("--ignore-term", action="store_true")
+    parser.add_argument("--die-on-term", action="store_true", help="exits without finishing its requests")
     parser.add_argument("--bind", choices=("reuse", "plain"), help="binds for itself, with SO_REUSEADDR or without")
     parser.add_argument("--bind-address", default="127.0.0.1")
     parser.add_argument("--status-file", help="what /status answers")
@@ -299,6 +300,8 @@ def main():
             book.write("signal", number=int(number))
             if number in (signal.SIGTERM, signal.SIGINT, signal.SIGQUIT) and not options.ignore_term:
                 break
+    if options.die_on_term:
+        os._exit(0)
     table = ask_haproxy(*options.ask_on_term) if options.ask_on_term else None
     for one in [server, *further]:
         one.terminated = True

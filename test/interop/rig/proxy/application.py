@@ -14,11 +14,11 @@ ON_PORT = "--bind reuse --listen-elsewhere $PORT"
 class Application:
     def __init__(self, scene, words="", by_etcd=False, budget="12s", **worker):
         """`words` are for worker.py, and `worker` has further keys of [worker]. A drain gets 60% of `budget`."""
-        self._scene, self._words, self._budget = scene, words, budget
+        self._scene, self._words, self._budget = scene, f"--die-on-term {words}", budget
         self._script = pathlib.Path(scene.path("app.sh"))
         etcd = Cluster(scene) if by_etcd else None
         self.proxy = Proxy(scene, more=etcd and etcd.settings())
-        self._settings = merged({"worker": {"command": ["/bin/sh", str(self._script)], "stop_signal": "SIGUSR2", **worker}},
+        self._settings = merged({"worker": {"command": ["/bin/sh", str(self._script)], **worker}},
                                 etcd and etcd.settings(value="json"))
         self._seeds = [] if by_etcd else [self.proxy]
         self.install("v1")
