@@ -19,7 +19,7 @@ def restart(app, *tasks):
 
 
 @test()
-def a_restart_of_the_only_task_with_an_idle_websocket_fails_no_request(scene):
+def test_a_restart_of_the_only_task_with_an_idle_websocket_fails_no_request(scene):
     app = Application(scene)
     websocket = app.websocket()
     restart(app, app.task)
@@ -27,7 +27,7 @@ def a_restart_of_the_only_task_with_an_idle_websocket_fails_no_request(scene):
 
 
 @test()
-def a_restart_of_all_tasks_with_websockets_fails_no_request(scene):
+def test_a_restart_of_all_tasks_with_websockets_fails_no_request(scene):
     app = Application(scene)
     second = app.add_task("second")
     websockets = [app.websocket() for _ in range(6)]
@@ -36,7 +36,7 @@ def a_restart_of_all_tasks_with_websockets_fails_no_request(scene):
 
 
 @test()
-def a_restart_of_the_only_task_in_etcd_with_an_event_stream_fails_no_request(scene):
+def test_a_restart_of_the_only_task_in_etcd_with_an_event_stream_fails_no_request(scene):
     app = Application(scene, by_etcd=True, budget="18s")
     stream = app.proxy.client.connect(HOST)
     stream.request("GET", "/stream?ms=200&parts=300")
@@ -45,7 +45,7 @@ def a_restart_of_the_only_task_in_etcd_with_an_event_stream_fails_no_request(sce
 
 
 @test()
-def the_only_task_serves_until_another_does_and_keeps_its_websocket(scene):
+def test_the_only_task_serves_until_another_does_and_keeps_its_websocket(scene):
     app = Application(scene, budget="28s")
     websocket = app.websocket()
     app.task.signal(signal.SIGTERM)
@@ -60,7 +60,7 @@ def the_only_task_serves_until_another_does_and_keeps_its_websocket(scene):
 
 
 @test()
-def the_only_task_stops_as_soon_as_its_download_has_ended(scene):
+def test_the_only_task_stops_as_soon_as_its_download_has_ended(scene):
     app = Application(scene, budget="28s")
     download = app.proxy.client.connect(HOST)
     download.request("GET", "/stream?ms=200&parts=30")
@@ -70,7 +70,7 @@ def the_only_task_stops_as_soon_as_its_download_has_ended(scene):
 
 
 @test()
-def a_health_restart_of_the_only_task_with_a_websocket_fails_no_request(scene):
+def test_a_health_restart_of_the_only_task_with_a_websocket_fails_no_request(scene):
     status = scene.path("status")
     app = Application(scene, f"--status-file {status}", health="http:/status", health_interval="300ms",
                       health_action="restart")

@@ -24,17 +24,17 @@ def renew_on_new_port(app):
 
 
 @test()
-def a_worker_renewed_on_a_new_port_keeps_its_websocket_for_the_drain(scene):
+def test_a_worker_renewed_on_a_new_port_keeps_its_websocket_for_the_drain(scene):
     renew_on_new_port(Application(scene, ON_PORT))
 
 
 @test()
-def a_worker_renewed_on_a_new_socket_in_etcd_keeps_its_websocket_for_the_drain(scene):
+def test_a_worker_renewed_on_a_new_socket_in_etcd_keeps_its_websocket_for_the_drain(scene):
     renew_on_new_port(Application(scene, by_etcd=True))
 
 
 @test()
-def a_worker_renewed_on_the_same_socket_fails_no_post(scene):
+def test_a_worker_renewed_on_the_same_socket_fails_no_post(scene):
     app = Application(scene, socket="pass")
     websocket = app.websocket()
     renew(app, "v2")
@@ -44,7 +44,7 @@ def a_worker_renewed_on_the_same_socket_fails_no_post(scene):
 
 
 @test()
-def a_worker_renewed_by_a_broken_one_serves_on(scene):
+def test_a_worker_renewed_by_a_broken_one_serves_on(scene):
     app = Application(scene, health="http:/status", health_interval="500ms")
     websocket, status = app.websocket(), scene.path("status")
     pathlib.Path(status).write_text("503")
@@ -57,7 +57,7 @@ def a_worker_renewed_by_a_broken_one_serves_on(scene):
 
 
 @test()
-def a_worker_renewed_stop_first_fails_no_request_and_a_failed_start_is_mended(scene):
+def test_a_worker_renewed_stop_first_fails_no_request_and_a_failed_start_is_mended(scene):
     app = Application(scene, f"--bind reuse --listen-elsewhere {free_port()}")
     websocket = app.websocket()
     renew(app, "v2")
