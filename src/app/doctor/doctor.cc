@@ -192,7 +192,7 @@ Asked look_at_shoals(const std::vector<std::string>& sockets, const config::Hapr
                    body.ok() ? "the program on this socket is not shoal, or an older version"
                              : without_place(body.error().message, sockets[i]),
                    "its checks were skipped",
-                   hangs ? "check whether the process is stopped (SIGSTOP) or starved of CPU" : ""});
+                   hangs ? "check whether the process has just exited, is stopped (SIGSTOP) or starved of CPU" : ""});
   }
   const auto statuses = ask_each_for(answering, "/v1/status");
   for (std::size_t i = 0; i < answering.size(); ++i) {

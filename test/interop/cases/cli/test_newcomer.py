@@ -71,6 +71,7 @@ def test_a_newcomer_who_does_everything_right_sees_no_warning(scene):
     proxy = root.start("proxy", *PROXY, "--local")
     root.is_told(["doctor"], "start `shoal task`", "--local", never=r"sidecar|gossip\.join")
     root.start("old", *TASK, "--local", "--tag", "v=1", *SERVER).log.wait_for('"accepted"', 30)
+    root.start("shop", "task", "--local", "--route", "shop.localhost", *SERVER).log.wait_for('"accepted"', 30)
     root.is_told(["share", "app.localhost", "v=2", "0%"], code=0)
     own = ("--control-socket", scene.path("new.sock"))
     new = root.start("new", *TASK, "--local", "--tag", "v=2", *own, *SERVER)
@@ -149,7 +150,8 @@ def test_commands_say_that_a_shoal_belongs_to_another_user(scene):
         proxy = owner.start(f"proxy-{name}", *PROXY, "--local")
         for command, code in (("doctor", 1), ("health", 1), ("status", 69), ("routes", 69)):
             guest.is_told([command], "belongs to another user", "sudo", code=code, never="not running|no shoal runs")
-        task = guest.start(f"task-{name}", *TASK, "--local", "--", PYTHON, scene.public_copy(WORKER))
+        task = guest.start(f"task-{name}", *TASK, "--local", "--", PYTHON, "-m", "http.server", "--bind", "127.0.0.1",
+                           "{port}")
         for user in (guest, owner):
             user.is_told(["doctor"], "belongs to another user", "not everything was checked", code=0)
         task.stop(40)
