@@ -162,6 +162,9 @@ class ShareReport {
     row.tasks = static_cast<std::uint32_t>(tasks_[side]);
     row.healthy = static_cast<std::uint32_t>(healthy_[side]);
     row.unanswered = static_cast<std::uint32_t>(unanswered_[side]);
+    row.ejected = static_cast<std::uint32_t>(ejected_[side]);
+    row.failing = static_cast<std::uint32_t>(failing_[side]);
+    row.held = static_cast<std::uint32_t>(held_[side]);
     if (found_ == nullptr) return;
     const sidecar::SideCounters& counters = found_->counters[side];
     const share::Counts& counts = counters.counts();
@@ -175,9 +178,6 @@ class ShareReport {
     row.crashes = counts.crashes;
     row.ejections = static_cast<std::uint32_t>(counts.ejections);
     row.cold_ejections = static_cast<std::uint32_t>(counts.cold_ejections);
-    row.ejected = static_cast<std::uint32_t>(ejected_[side]);
-    row.failing = static_cast<std::uint32_t>(failing_[side]);
-    row.held = static_cast<std::uint32_t>(held_[side]);
     row.recent_requests = counters.recent(now_).requests;
     row.recent_failures = counters.recent(now_).failures();
   }
