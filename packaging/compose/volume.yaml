@@ -19,7 +19,7 @@ services:
   app:
     image: python:3-slim
     # A new entry point discards the image's command too: write both of them after --.
-    entrypoint: [/shoal/shoal, task, --worker-socket, reserve, --listen, "0.0.0.0:8000", --]
+    entrypoint: [/shoal/shoal, task, --]
     command: [python3, -m, http.server, "8000"]
     environment:
       SHOAL_GOSSIP_JOIN: haproxy

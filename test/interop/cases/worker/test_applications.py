@@ -38,7 +38,7 @@ def renew_and_deploy_on_a_fixed_port(scene, application):
 
 
 def refuse_a_failing_version(scene, application):
-    site, users = start(scene, application, "--worker-ready", "http:/", "--worker-ready-timeout", "20s")
+    site, users = start(scene, application, "--ready", "http:/", "--worker-ready-timeout", "20s")
     users.expect_refusal("renew", site.renew, FAILING, saying="500")
     users.expect_refusal("deploy", site.deploy, FAILING, saying="500")
     users.finish()

@@ -1,11 +1,12 @@
 """Three ways to run a real application behind `shoal proxy`: from a shell, under systemd and with Compose.
 
-Each site begins with version v1. Its `renew` and `deploy` install a version, and return the running command.
+A site's `renew` and `deploy` install a version, and return the running command.
 """
 import itertools
 import json
 import os
 import pathlib
+import re
 import shlex
 import shutil
 import subprocess
@@ -13,6 +14,7 @@ import subprocess
 from rig import AS_ROOT, ROOT, SHOAL, own_run_directory, toml_text, wait_until
 from rig.applications.sources import ENVIRONMENT
 from rig.applications.users import HOST
+from rig.documents import text_of
 from rig.platforms.engine import PACKAGING, base_images
 from rig.platforms.release_program import releases
 
@@ -80,7 +82,8 @@ class SystemdSite:
         self._install(name, version)
         self.machine.write(f"/etc/shoal/{name}.toml", toml_text({
             "role": "task", "node": {"local": True}, "node.tags": {"version": version}, "task": {"route": [HOST]},
-            "worker": {"command": self.application.command.split(), "dir": f"/srv/{name}"}}))
+            "worker": {"command": self.application.command.split(), "dir": f"/srv/{name}"},
+            "worker.env": {"HOME": "/tmp"}}))  # npm needs a home, and the unit's dynamic user has none.
         return f"shoal-task@{name}"
 
     def _start(self, command):
@@ -99,12 +102,13 @@ class SystemdSite:
 
 
 class ComposeSite:
-    """Uses packaging/compose.yaml for the proxy, and packaging/compose/versions.yaml with an image for each version."""
+    """Uses the commands of docs/containers.md with the shipped files, and builds an image for each version."""
     port = 8080
 
     def __init__(self, scene, engine, application):
         self.scene, self.engine, self.application = scene, engine, application
         engine.env["SHOAL_GOSSIP_KEY"] = subprocess.check_output([SHOAL, "keygen"], text=True).strip()
+        (engine.folder / "bin/shoal").symlink_to(SHOAL)
         engine.load_release()
         engine.build_targets("haproxy")
         tree = shlex.quote(os.path.join(base_images("server"), "server"))
@@ -122,9 +126,9 @@ class ComposeSite:
             ENTRYPOINT {json.dumps(["/usr/bin/shoal", "task", "--", *self.application.command.split()])}
             """, encoding="utf-8")
         self.engine.build("--layers=false", f"--tag=docker.io/library/my-app:{version}", folder)
-        command = (f"deploy --join {self.engine.address('shoal-haproxy-1')} {HOST} version={version} --count 2 -- "
-                   "docker compose -f packaging/compose/versions.yaml up --detach")
-        return start_command(self.scene, [*AS_ROOT, SHOAL, *command.split()], env=self.engine.env, folder=ROOT)
+        commands = re.search(r"(?s)test/long deploys runs it -->\n```sh\n(.*?)```", text_of("docs/containers.md"))[1]
+        return start_command(self.scene, [*AS_ROOT, "sh", "-ec", commands.replace("v2", version)],
+                             env=self.engine.env, folder=ROOT)
 
     def wait_stopped(self, version):
         wait_until(lambda: not self.engine.podman("ps", "--quiet", f"--filter=name=app-{version}-"), 60,

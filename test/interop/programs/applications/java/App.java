@@ -31,7 +31,7 @@ public class App extends HttpServlet {
     Tomcat tomcat = new Tomcat();
     tomcat.setBaseDir(Files.createTempDirectory("tomcat").toString());
     tomcat.setPort(Integer.parseInt(System.getenv("PORT")));
-    tomcat.getConnector();
+    tomcat.getConnector().setThrowOnFailure(true);
     Context context = tomcat.addContext("", null);
     context.addServletContainerInitializer(new WsSci(), Set.of(App.class));
     Tomcat.addServlet(context, "app", new App()).addMapping("/");
