@@ -25,6 +25,7 @@ class UrlJudge {
     out_.nearest = lookup_.nearest;
     lookup_.route ? judge_backend(*lookup_.route) : judge_missing_route();
     add_claims();
+    add_unannounced_tasks();
     if (lookup_.is_challenge) {
       conclude(UrlResult::kChallenge, 0, "the proxy answers this path itself, for ACME's challenges", "");
     }
@@ -53,15 +54,29 @@ class UrlJudge {
     out_.fix = fix;
   }
 
+  [[nodiscard]] bool names_backend(const admin::Member& member, std::string_view backend) const {
+    for (std::string_view rest = tag_of(member, admin::kBackendsTag); !rest.empty();) {
+      const std::string_view name = take_word(rest);
+      if (name == admin::kDefaultBackend ? lookup_.default_backend == backend : name == backend) return true;
+    }
+    return false;
+  }
+
+  /// A task tells in a tag how its worker has failed, and gossip keeps the tag after the task has ended.
+  void note_failed_worker(std::string_view backend) {
+    for (const admin::Member& member : members_) {
+      const std::string_view failure = tag_of(member, admin::kFailureTag);
+      if (failure.empty() || !names_backend(member, backend)) continue;
+      return out_.notes.push_back("the last worker of the task " + member.name + " " +
+                                  std::string(failure.substr(0, failure.rfind(" @"))) + "; read that task's log");
+    }
+  }
+
   /// Returns a task of the backend whose worker has not been ready yet, or null. An empty name stands for any backend.
   [[nodiscard]] const admin::Member* find_starting(std::string_view backend) const {
     for (const admin::Member& member : members_) {
       if (!is_living_task(member) || member.task_state() != admin::TaskState::kStarting) continue;
-      if (backend.empty()) return &member;
-      for (std::string_view rest = tag_of(member, admin::kBackendsTag); !rest.empty();) {
-        const std::string_view name = take_word(rest);
-        if (name == admin::kDefaultBackend ? lookup_.default_backend == backend : name == backend) return &member;
-      }
+      if (backend.empty() || names_backend(member, backend)) return &member;
     }
     return nullptr;
   }
@@ -101,10 +116,11 @@ class UrlJudge {
     std::size_t tasks = 0;
     std::size_t by_hand = 0;
     for (const admin::Server& server : out_.servers) {
-      if (server.state == admin::ServerState::kGone) continue;
+      if (server.state == admin::ServerState::kGone || (server.node.empty() && server.key.empty())) continue;
       ++tasks;
       by_hand += server.by_hand ? 1 : 0;
     }
+    note_failed_worker(row.backend);
     if (const admin::Member* const starting = find_starting(row.backend)) {
       conclude(UrlResult::kStarting, 503, starting_text(*starting), kAwaitWorker);
     } else if (tasks == 0 && row.tasks == 0) {
@@ -157,11 +173,16 @@ class UrlJudge {
       add_claim(is_refused ? UrlResult::kRefused : UrlResult::kStarting, std::move(text),
                 is_refused ? "do what the refusal says; the proxy then grants the route by itself" : kAwaitWorker);
     }
-    // A starting task tells only its backends. Unless it has named them, they are named after its routes.
+  }
+
+  /// A task that has never been ready tells only its backends. By default those are named after its routes.
+  void add_unannounced_tasks() {
     for (const std::string& better : route::routes_matching(url_.host + url_.path)) {
       if (lookup_.route && lookup_.route->route == better) return;
       const std::string backend = better == route::kAnyHost ? lookup_.default_backend : route::backend_name_of(better);
-      const admin::Member* const task = backend.empty() ? nullptr : find_starting(backend);
+      if (backend.empty()) continue;
+      note_failed_worker(backend);
+      const admin::Member* const task = find_starting(backend);
       if (task == nullptr) continue;
       return add_claim(UrlResult::kStarting, starting_text(*task) + "; only then can it claim the route " + better,
                        kAwaitWorker);

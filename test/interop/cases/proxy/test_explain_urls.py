@@ -3,7 +3,7 @@ import json
 import pathlib
 import subprocess
 
-from rig import check, etcd, free_port, own_run_directory, test, wait_until
+from rig import check, etcd, free_port, own_run_directory, released, test, wait_until
 from rig.cli.commands import asking, run, said
 from rig.cli.pipeline import Pipeline
 from rig.proxy.authorities import Authority
@@ -50,6 +50,9 @@ def test_explain_finds_the_route_that_haproxy_takes(scene):
     proxy.wait_refused(routed_task(scene, proxy, "stranger", "other.test"), "proxy.domains")
     proxy.wait_refused(routed_task(scene, proxy, "rival", f"{APP}/api", backend="rival"), "belongs to")
     proxy.wait_status("late", "alive", 20)
+    routed_task(scene, proxy, "dud", "dud.example.com",
+                more={"worker": {"command": ["false"]}}, start=False).start(False)
+    proxy.wait_status("dud", "left", 20)
     served = [APP, f"HTTP://me:secret@{APP.upper()}.:81/api/x?y=/z#top", f"{APP}/apix", f"{APP}/API", f"{APP}?/api",
               f"{APP}//api", f"{APP}/%61pi", f"{APP}/api/{'x' * 2000}", "a.wild.example.com/ä", "only.example.com/v1/"]
     check_verdicts(proxy, {
@@ -63,6 +66,7 @@ def test_explain_finds_the_route_that_haproxy_takes(scene):
         "http://[::1]:8080/x": ["no_route"],
         "other.test/x": ["refused", "stranger", "is not under proxy.domains"],
         "late.example.com/x": ["starting", "the task late"],
+        "dud.example.com": ["no_route", "the task dud exited with status 1"],
         "tea.example.com": ["own_lines"],
         f"https://{APP}": ["not_listening", "does not serve HTTPS"]})
     check("secret" not in run(proxy, f"explain {served[1]}", says=["is served", f"{APP}:api"]), "it shows a password")
@@ -80,7 +84,8 @@ def test_explain_finds_the_route_that_haproxy_takes(scene):
 @test(seconds=120)
 def test_a_route_that_no_task_can_serve_is_not_active_and_explain_says_why(scene):
     proxy, answer = Proxy(scene), pathlib.Path(scene.path("answer"))
-    tasks = {name: routed_task(scene, proxy, name, f"{name}.test") for name in ("maint", "drain", "down", "gone", "next")}
+    tasks = {name: routed_task(scene, proxy, name, f"{name}.test")
+             for name in ("maint", "drain", "down", "gone", "next")}
     ill = routed_task(scene, proxy, "ill", "ill.test", worker=["--status-file", str(answer)],
                       more={"worker": {"health": "http:/status", "health_interval": "200ms"}})
     proxy.wait_serving(ill, *tasks.values())
@@ -126,6 +131,16 @@ def test_explain_tells_of_redirects_and_missing_certificates(scene):
         f"https://{APP}:{plain}/": ["not_listening", f"on port {secure}"],
     }, ["--cacert", authority.ca_file, "--connect-to", f":80:127.0.0.1:{plain}",
         "--connect-to", f":443:127.0.0.1:{secure}", "--connect-to", "::127.0.0.1:"])
+
+
+@test()
+def test_explain_names_a_proxy_that_is_too_old_for_urls(scene):
+    old = Proxy(scene, "older", start=False)
+    released.start(old, released.program_of("6494ee9"))
+    run(old, f"explain http://{APP}", 1, ["too old"])
+    outside = Pipeline()
+    outside.key = scene.key
+    check("too old" in outside.run("explain", APP, code=1, join=old.gossip), "from outside, it gives no reason")
 
 
 def check_from_outside(scene, source):
