@@ -30,6 +30,7 @@ using namespace shoal::app;
 using namespace shoal::cli;
 using namespace shoal::config;
 using namespace std::chrono_literals;
+using shoal::take_word;
 
 namespace {
 
