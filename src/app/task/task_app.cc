@@ -158,6 +158,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   std::string steer(const announce::Steering& wanted, std::string_view from) {
     if (supervisor_.is_stopping()) {
       const bool wants_it_out = wanted.stop || wanted.wish != announce::Wish::kNone;
+      if (wants_it_out && !wanted.stop) departure_.set_held_out(true);
       return std::string(wants_it_out ? "" : admin::kTaskIsStopping);
     }
     if (wanted.stop) {

@@ -42,20 +42,22 @@ void TaskDeparture::poll() {
   if (!last_resort_.is_active()) return;
   timer_.at(task_.loop.now() + kLastResortPoll);
   const Announcements& gossip = task_.announcements;
-  const bool is_last = !is_held_out_ && (gossip.others() == announce::Others::kNone || task_.etcd.is_needed());
+  const bool is_last = gossip.others() == announce::Others::kNone || task_.etcd.is_needed();
   std::vector<task::LongRequests::Connection> open;
   std::uint64_t requests = gossip.in_flight().requests;
   if (is_last || last_resort_.serves()) {
     const task::Drain::Traffic traffic = drain_.look(&open);
     if (requests == 0 && task_.etcd.is_on()) requests = traffic.requests;  // etcd carries no counts.
+    if (requests == 0 && is_stop_) requests = drain_.count_former(task::Evidence::kOpen);
   }
   if (last_resort_.serves()) long_requests_.update(open);
-  const auto statement = last_resort_.poll(task_.loop.now(), {.is_last_server = is_last,
-                                                              .has_requests = requests > 0,
-                                                              .has_sidecars = gossip.sidecars_here() > 0,
-                                                              .is_accepted = gossip.is_aside(),
-                                                              .uses_etcd = task_.etcd.is_on(),
-                                                              .long_requests_ended = long_requests_.have_ended()});
+  const task::LastResort::Facts facts{.is_last_server = is_last,
+                                      .has_requests = requests > 0,
+                                      .has_sidecars = gossip.sidecars_here() > 0,
+                                      .is_accepted = gossip.is_aside(),
+                                      .uses_etcd = task_.etcd.is_on(),
+                                      .long_requests_ended = long_requests_.have_ended()};
+  const auto statement = is_held_out_ ? last_resort_.end() : last_resort_.poll(task_.loop.now(), facts);
   if (!statement) return;
   if (*statement == Statement::kReady) {
     task_.log.info("no other task can serve; this one serves on while it drains", {{"in_flight", requests}});

@@ -4,6 +4,7 @@ import pathlib
 import signal
 
 from rig import check, test, wait_until
+from rig.cli.commands import run
 from rig.proxy.application import HOST, Application
 
 SERVES_ON = "this one serves on while it drains"
@@ -24,6 +25,19 @@ def test_a_restart_of_the_only_task_with_an_idle_websocket_fails_no_request(scen
     websocket = app.websocket()
     restart(app, app.task)
     websocket.close()
+
+
+@test()
+def test_a_stop_of_the_only_task_right_after_a_renewal_spares_the_old_workers_websocket(scene):
+    app = Application(scene, budget="28s")
+    websocket = app.websocket()
+    run(app.task, f"renew {app.task.name}")
+    app.task.signal(signal.SIGTERM)
+    app.task.log.wait_for(SERVES_ON, 10)
+    app.load.finish()
+    websocket.check_echoes()
+    websocket.close()
+    check(app.task.wait(30) == 0 and not app.task.log.count("drain cut short"), "the drain was cut short")
 
 
 @test()
