@@ -202,10 +202,10 @@ def test_the_units_shoal_renew_reloads_that_very_task(scene):
     reload(a, code=1, says=["status 3", "still serving"])
     install(scene, "v3")
     for task in (a, b):
-        changed = merged(task.settings, {"node": {"tags": {"read": "again"}}})
+        changed = merged(task.settings, {"log": {"level": "debug"}})
         pathlib.Path(task.config).write_text(toml_text(changed), encoding="utf-8")
         reload(task)
-        check(task.members()[task.name]["tags"].get("read") == "again", f"{task.name} has not reread its settings")
+        task.log.wait_for("changed settings are in force.*log.level", 10)
     check_served_by(haproxy, "a v3", "b v1")
     wait_until(lambda: os.path.exists(scene.path("hup-b")), 10, "SIGHUP at the worker of b")
     check(not os.path.exists(scene.path("hup-a")), "the worker of a got SIGHUP")
