@@ -1,10 +1,5 @@
-// Keeps a reader of stdout or stderr that has stopped from stopping those who write there, and reads back what was
-// written if they lead to a file.
+// Keeps a reader of stdout or stderr that has stopped from stopping those who write there.
 #pragma once
-
-#include <cstddef>
-#include <cstdint>
-#include <string>
 
 #include "reactor/fd.h"
 
@@ -20,15 +15,5 @@ void stop_waiting_for_reader(int fd);
 
 /// Whether `fd` has no room for a line now.
 [[nodiscard]] bool is_output_full(int fd);
-
-/// Returns the size of the regular file behind `fd`, or -1 if it is something else or on a remote file system.
-[[nodiscard]] std::int64_t output_file_size(int fd);
-
-/// Returns the last `bytes_max` bytes of what that file has gained since it had `size_before` bytes. The result is
-/// empty if this process may not read the file.
-[[nodiscard]] std::string read_output_since(int fd, std::int64_t size_before, std::size_t bytes_max);
-
-/// Returns true if systemd has connected `fd` to its journal.
-[[nodiscard]] bool is_journal(int fd);
 
 }  // namespace shoal::reactor

@@ -6,7 +6,7 @@
 
 #include "admin/output_lines.h"
 #include "reactor/fs/directory.h"
-#include "reactor/output.h"
+#include "reactor/fs/file.h"
 #include "reactor/system.h"
 
 namespace shoal::app {

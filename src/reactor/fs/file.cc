@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <utility>
@@ -72,6 +73,8 @@ bool write_all(int fd, Bytes bytes) {
 }
 
 /// The file that a symbolic link leads to, so that the link stays one. A link to nothing is left as it stands.
+std::string link_to(int fd) { return "/proc/self/fd/" + std::to_string(fd); }
+
 }  // namespace
 
 Result<void> read_file_pieces(const std::string& path, std::uint64_t size_max_bytes,
@@ -293,6 +296,30 @@ Result<void> AppendFile::rename_to(const std::string& path) const {
   if (::fsync(fd_.get()) != 0) return file_error(errno, "sync", path_);
   if (::rename(path_.c_str(), path.c_str()) != 0) return file_error(errno, "rename " + path_ + " to", path);
   return sync_directory(directory_of(path));
+}
+
+std::int64_t output_file_size(int fd) {
+  struct stat info {};
+  return !may_stall(link_to(fd)) && ::fstat(fd, &info) == 0 && S_ISREG(info.st_mode) ? info.st_size : -1;
+}
+
+std::string read_output_since(int fd, std::int64_t size_before, std::size_t bytes_max) {
+  const std::int64_t size = output_file_size(fd);
+  if (size < 0 || size_before < 0) return {};
+  if (size < size_before) size_before = 0;  // The log has been rotated by truncation.
+  const std::int64_t from = std::max(size_before, size - static_cast<std::int64_t>(bytes_max));
+  const OwnedFd file(::open(link_to(fd).c_str(), O_RDONLY | O_CLOEXEC));
+  if (!file.open()) return {};
+  std::string text(static_cast<std::size_t>(size - from), '\0');
+  text.resize(static_cast<std::size_t>(std::max<ssize_t>(::pread(file.get(), text.data(), text.size(), from), 0)));
+  return text;
+}
+
+bool is_journal(int fd) {
+  const auto stream = environment_variable("JOURNAL_STREAM");
+  struct stat info {};
+  return stream && !may_stall(link_to(fd)) && ::fstat(fd, &info) == 0 &&
+         *stream == std::to_string(info.st_dev) + ":" + std::to_string(info.st_ino);
 }
 
 }  // namespace shoal::reactor

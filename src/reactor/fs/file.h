@@ -119,4 +119,14 @@ class AppendFile {
   std::string path_;
 };
 
+/// Returns the size of the regular file behind `fd`, or -1 if it is something else or on a remote file system.
+[[nodiscard]] std::int64_t output_file_size(int fd);
+
+/// Returns the last `bytes_max` bytes of what that file has gained since it had `size_before` bytes. The result is
+/// empty if this process may not read the file.
+[[nodiscard]] std::string read_output_since(int fd, std::int64_t size_before, std::size_t bytes_max);
+
+/// Returns true if systemd has connected `fd` to its journal.
+[[nodiscard]] bool is_journal(int fd);
+
 }  // namespace shoal::reactor
