@@ -120,6 +120,10 @@ std::vector<std::string_view> environment() {
   return out;
 }
 
+void give_dynamic_user_a_home() {
+  if (is_dynamic_user(::geteuid()) && environment_variable("INVOCATION_ID")) ::setenv("HOME", "/tmp", /*replace=*/0);
+}
+
 void fill_standard_descriptors() {
   for (int fd = 0; fd <= 2; ++fd) {
     // The lowest free number is given out first, so this is `fd` itself. Kept over exec: the worker inherits it.

@@ -45,6 +45,12 @@ void fill_with_entropy(MutableBytes out);
 /// All of it, NAME=VALUE each.
 [[nodiscard]] std::vector<std::string_view> environment();
 
+/// Returns true for the user ids that systemd gives to units with DynamicUser.
+[[nodiscard]] constexpr bool is_dynamic_user(std::uint32_t uid) { return uid >= 61184 && uid <= 65519; }
+/// systemd sets no HOME for a dynamic user, and programs such as npm fail without one. This sets it to /tmp, which is
+/// private to such a unit. The unit cannot do so itself, because that would override the home of a User= in a drop-in.
+void give_dynamic_user_a_home();
+
 [[nodiscard]] bool is_terminal(int fd);
 
 /// Opens /dev/null in the place of each of descriptors 0 to 2 that is closed, so that none of them becomes a socket

@@ -17,6 +17,7 @@
 #include "reactor/loop.h"
 #include "reactor/net/client_stream.h"
 #include "reactor/net/unix_names.h"
+#include "reactor/system.h"
 
 namespace shoal::app {
 namespace {
@@ -24,14 +25,11 @@ namespace {
 constexpr Duration kLookWait = 1s;
 constexpr Duration kJoinWait = 2s;
 constexpr Duration kJoinPoll = 50ms;
-// systemd gives these to units with DynamicUser, and to nobody else.
-constexpr uid_t kDynamicUserFirst = 61184;
-constexpr uid_t kDynamicUserLast = 65519;
 
 /// Behind an abstract name, which anybody can take. Root asks the services of systemd's units, too: their user is
 /// another one at each start, and no command could run as that.
 bool may_be_asked(uid_t uid) {
-  return reactor::is_trusted_uid(uid) || (::geteuid() == 0 && uid >= kDynamicUserFirst && uid <= kDynamicUserLast);
+  return reactor::is_trusted_uid(uid) || (::geteuid() == 0 && reactor::is_dynamic_user(uid));
 }
 
 /// One request on one connection, until its answer, its end or the deadline. Several may be under way on one loop.

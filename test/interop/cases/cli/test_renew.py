@@ -239,3 +239,15 @@ def test_with_etcd_alone_shoal_renew_reaches_all_tasks_of_the_host(scene):
     install(scene, "v3")
     typed("renew", "b")
     check_served_by(haproxy, "a v2", "b v3", "elsewhere v1")
+
+
+@test(seconds=90)
+def test_a_dynamic_user_has_a_home_and_can_run_the_units_shoal_renew(scene):
+    install(scene, "v1", "print('home is', os.environ.get('HOME'), flush=True)")
+    for name, given, wanted in (("a", {"HOME": "/srv"}, "/srv"), ("b", {}, "/tmp")):
+        task = task_of(scene, (), name, start=False).run_as(61200)
+        task.env = {"INVOCATION_ID": "a" * 32, **given}
+        task.start().log.wait_for(f"home is {wanted}", 20)
+    done = subprocess.run([*task.inside, task.binary, "renew", "--reload", str(task.pid)], timeout=50, check=False,
+                          capture_output=True, text=True)
+    check(done.returncode == 0 and starts(scene, "v1") == ["a", "b", "b"], done.stdout + done.stderr)
