@@ -133,7 +133,7 @@ def test_explain_tells_of_redirects_and_missing_certificates(scene):
         "--connect-to", f":443:127.0.0.1:{secure}", "--connect-to", "::127.0.0.1:"])
 
 
-@test()
+@test(home="extra", needs_released=True)
 def test_explain_names_a_proxy_that_is_too_old_for_urls(scene):
     old = Proxy(scene, "older", start=False)
     released.start(old, released.program_of("6494ee9"))
