@@ -135,6 +135,7 @@ WorkerTrouble say_not_ready(Log& log, const config::Worker& settings, const Read
     level = LogLevel::kInfo;
   } else if (port.is_optional && !command_wants_port(settings) && (!late.claims || !others.empty())) {
     cause = {"", "it accepts connections neither on the port in PORT nor on the passed socket (descriptor 3)", ""};
+    if (listeners.has_tcp_port) cause.reason = "shoal waits a few seconds for it to open more ports";
     level = LogLevel::kInfo;
   } else if (listeners.is_ipv4_only) {
     cause = {": it listens for IPv4 alone; let it listen on [::], which takes IPv6", "it listens on IPv4 only",

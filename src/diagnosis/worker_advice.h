@@ -28,6 +28,7 @@ struct ProbedPort {
 struct ListenerSurvey {
   std::vector<std::string> elsewhere{};  // These addresses and paths are not the service's port.
   int pid = 0;                           // This process listens on the first of them.
+  bool has_tcp_port = false;             // They are TCP ports, and not unix sockets.
   bool is_ipv4_only = false;             // The port was reserved for IPv6, and the worker has bound it for IPv4.
   bool is_closed_by_launcher = false;    // The passed socket has not reached the server.
 };

@@ -20,10 +20,10 @@ enum class PortSource : std::uint8_t { kNone, kPassed, kOffered, kOwn };
 /// A PortHint is what a process's arguments or variables say about a port. Later values override earlier ones.
 enum class PortHint : std::uint8_t {
   kNone,
-  kNamed,     // The number occurs there, so the kernel has not picked it.
-  kSidePort,  // It may be for metrics or administration only.
+  kNamed,      // The number occurs there, so the kernel has not picked it.
+  kSidePort,   // It may be for metrics or administration only.
   kNoService,  // It is for a debugger or for checks.
-  kInPort,    // It is the value of PORT.
+  kInPort,     // It is the value of PORT.
 };
 
 /// `words` holds arguments and NAME=VALUE entries, separated by NULs or spaces.
@@ -43,7 +43,7 @@ struct OpenPort {
 
 struct PortLook {
   std::vector<OpenPort> ports{};
-  Duration processor_time{};      // All of the worker's processes have used this much so far.
+  Duration processor_time{};        // All of the worker's processes have used this much so far.
   bool has_touched_socket = false;  // The worker has changed the options of the passed socket.
 };
 

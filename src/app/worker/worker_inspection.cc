@@ -68,6 +68,7 @@ diagnosis::ListenerSurvey survey_listeners(const WatchedWorker& worker) {
     survey.elsewhere.push_back(other.path.empty() ? std::string(to_text(other.at).view()) : other.path);
   }
   if (!others.empty()) survey.pid = others[0].pid;
+  survey.has_tcp_port = !others.empty() && others[0].path.empty();
   survey.is_ipv4_only = listens_for_ipv4_alone(sockets, worker);
   survey.is_closed_by_launcher = worker.listener_fd >= 0 && is_closed_on_the_way(sockets, worker, others);
   return survey;

@@ -17,8 +17,8 @@ struct WatchedWorker {
   WorkerFamily family;
   int listener_fd = -1;  // Passed on to it; -1: it binds the port itself.
   Endpoint port;
-  bool is_shared = false;    // An older worker accepts on the same port.
-  bool has_offer = false;    // It has been offered a port in PORT beside the passed socket.
+  bool is_shared = false;  // An older worker accepts on the same port.
+  bool has_offer = false;  // It has been offered a port in PORT beside the passed socket.
 };
 
 /// Returns how strongly the worker's sockets suggest that it will not accept connections.

@@ -7,9 +7,9 @@
 // Every orphan below us becomes our child (a subreaper does what PID 1 does anyway). So a group's end is seen when its
 // last process is waited for, and a descendant that has left the group does not outlive the task: end_all() ends it.
 //
-// With worker.socket = "auto", a worker that cannot use what it was given gets a second start, until one has been ready.
-// For example, `python3 -m http.server {port}` exits because shoal listens on that port. It is then started again with
-// the port reserved, as the same generation, and the handler does not hear of the first exit.
+// With worker.socket = "auto", a worker that cannot use what it was given gets a second start, unless an earlier one
+// has served. For example, `python3 -m http.server {port}` exits because shoal listens on that port. It is then started
+// again with the port reserved, as the same generation, and the handler does not hear of the first exit.
 #pragma once
 
 #include <sys/types.h>

@@ -90,7 +90,8 @@ SERVERS = [
 
 # These run with neither worker.socket nor task.listen, so @PORT@ is a port of their own too.
 WITHOUT_FLAGS = [
-    *(server for server in SERVERS if not server.refused),
+    # uWSGI takes a passed socket without being asked, and speaks its own protocol there.
+    *(server for server in SERVERS if not server.refused and server.name != "uwsgi"),
     Server("npm_reads_port", "npm start"),
     Server("node_inspected", "node --inspect server.js @OWN@"),
     Server("gunicorn_reads_port", "tini -- gunicorn app:app"),
