@@ -127,6 +127,7 @@ void WorkerProcesses::report_no_start(const diagnosis::WorkerTrouble& trouble, i
 
 int WorkerProcesses::spawn(std::uint32_t generation) {
   const WorkerOutput::Ends output = output_.open();
+  new_checks_.directory.clear();
   if (!config_.worker.dir.empty()) {
     const Result<std::string> directory = reactor::resolve_directory(config_.worker.dir);
     if (!directory.ok()) {

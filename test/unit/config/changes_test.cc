@@ -67,7 +67,7 @@ TEST_CASE("a backend's method waits for a restart, while the rest of its table c
 TEST_CASE("every setting of the list reaches its field") {
   Loaded in_force = read("node.tags.zone = 'a'\n");
   const Changes changes = take_changes(
-      read("node.tags.zone = 'a'\n"
+      read("node.tags.zone = 'a'\nworker.dir = '/srv'\nworker.env.A = '1'\n"
            "gossip.join = \"10.0.0.1\"\ngossip.allow = \"10.0.0.0/8\"\nsidecar.solicit_interval = \"7s\"\n"
            "log.level = \"error\"\n[haproxy]\nbackends = \"web\"\nadopt = \"c*\"\nserver_options = \"check\"\n"
            "reconcile_interval = \"9s\"\ngrace = \"11s\"\nremoval_floor = \"1%\"\neject = true\n"
@@ -82,6 +82,8 @@ TEST_CASE("every setting of the list reaches its field") {
                                  [](const Setting& s) { return s.same_as.empty() && can_change(s); });
   CHECK(changes.taken.size() == static_cast<std::size_t>(all));
   const Config& now = in_force.config;
+  CHECK(now.worker.dir == "/srv");
+  CHECK(now.worker.env == Keys{"A=1"});
   CHECK(now.haproxy.eject_slow == 1s);
   CHECK(now.gossip.join.size() == 1);
   CHECK(now.gossip.allow.size() == 1);
