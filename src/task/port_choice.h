@@ -39,6 +39,7 @@ struct OpenPort {
   bool is_ephemeral = false;
   bool is_reachable = true;  // HAProxy's connections would reach the worker, and no other program.
   bool has_socket = true;    // The listening process also holds the passed socket, and might still accept on it.
+  int pid = 0;
 };
 
 struct PortLook {

@@ -66,8 +66,12 @@ PortFinder::PortFinder(reactor::Loop& loop, const config::Config& config, Log& l
                timer_.at(loop_.now());
              }),
       metrics_(loop, "/metrics",
-               [this](WorkerProbe::Result, int) {
-                 if (search_) search_->answer_by = loop_.now() + kMetricsBodyWithin;
+               [this](WorkerProbe::Result result, int) {
+                 if (!search_) return;
+                 search_->answer_by = loop_.now() + kMetricsBodyWithin;
+                 const config::Service& service = config_.task.services[0];
+                 const bool needs_http = !service.routes.empty() && !service.speaks_http2();
+                 if (needs_http && result != WorkerProbe::Result::kAnswered) search_->has_doubt = true;
                }),
       timer_(loop, [this] {
         if (search_) look(*search_);
@@ -148,8 +152,9 @@ task::PortLook PortFinder::survey(const Search& search) const {
     if (!listener.path.empty() || is_known(port)) continue;
     const PortReach reach = reach_at({search.wanted, port}, sockets);
     task::PortHint hint = task::hint_about(port, words_of_server(config_.worker, listener.pid));
-    const bool serves_metrics = port == search.asked_port && task::looks_like_metrics(metrics_.response());
-    if (serves_metrics) hint = std::max(hint, task::PortHint::kSidePort);
+    if (port == search.asked_port && (search.has_doubt || task::looks_like_metrics(metrics_.response()))) {
+      hint = std::max(hint, task::PortHint::kSidePort);
+    }
     if (is_port_of_check(config_, port) || config::tells_port_to_bind(config_.worker)) {
       hint = std::max(hint, task::PortHint::kNoService);
     }
@@ -161,7 +166,8 @@ task::PortLook PortFinder::survey(const Search& search) const {
                           .hint = hint,
                           .is_ephemeral = reactor::is_ephemeral_port(port),
                           .is_reachable = reach.reaches_worker,
-                          .has_socket = sockets.holds(listener.pid, passed) != reactor::Holds::kNo});
+                          .has_socket = sockets.holds(listener.pid, passed) != reactor::Holds::kNo,
+                          .pid = listener.pid});
   }
   // /proc hides the sockets of another user's process. Only the worker has been told the offered port, though.
   const Endpoint offered{search.wanted, search.offered.bound().port};
@@ -185,7 +191,7 @@ void PortFinder::follow(Search& search, const task::PortVerdict& verdict, const 
     const bool is_everywhere = port.at.addr.unmapped().is_unspecified();
     if (is_everywhere) port.at.addr = search.passed.bound().addr;
     if (!is_everywhere && reactor::is_own_address(search.wanted)) port.at.addr = search.wanted;
-    if (has_asked_for_metrics(search, port)) probe_at(search, ServiceSocket::of_worker(port.at));
+    if (is_examined(search, port)) probe_at(search, ServiceSocket::of_worker(port.at));
     return;
   }
   probe_at(search, search.passed);
@@ -194,11 +200,12 @@ void PortFinder::follow(Search& search, const task::PortVerdict& verdict, const 
   if (misuses_offer && loop_.now() - search.told_at >= kOfferMisusedAfter) handler_.on_offer_misused();
 }
 
-/// Asks a port once whether it is a metrics exporter. Returns true when the latest survey has had the answer.
-bool PortFinder::has_asked_for_metrics(Search& search, const task::OpenPort& port) {
+/// Looks once for signs that a port is not meant for requests. Returns true when the latest survey has had the result.
+bool PortFinder::is_examined(Search& search, const task::OpenPort& port) {
   if (port.at.port == search.previous_port || port.hint > task::PortHint::kNamed) return true;
   if (std::exchange(search.asked_port, port.at.port) != port.at.port) {
     search.answer_by = loop_.now() + std::min(kMetricsAnswerWithin, config_.worker.ready_timeout / 16);
+    search.has_doubt = port.has_socket && has_code_for_passed_socket(port.pid);
     metrics_.aim(port.at);
     metrics_.get();
   }

@@ -52,12 +52,13 @@ class PortFinder {
     Instant told_at{};
     std::uint16_t asked_port = 0;  // `metrics_` has asked this port.
     Instant answer_by{};
+    bool has_doubt = false;  // The worker's code, or the lack of an HTTP response, speaks against `asked_port`.
   };
 
   void look(Search& search);
   [[nodiscard]] task::PortLook survey(const Search& search) const;
   void follow(Search& search, const task::PortVerdict& verdict, const task::PortLook& look);
-  [[nodiscard]] bool has_asked_for_metrics(Search& search, const task::OpenPort& port);
+  [[nodiscard]] bool is_examined(Search& search, const task::OpenPort& port);
   void probe_at(Search& search, const ServiceSocket& socket);
 
   reactor::Loop& loop_;

@@ -5,8 +5,12 @@
 #include <string_view>
 #include <vector>
 
+#include "base/words.h"
+#include "reactor/fs/file.h"
+#include "reactor/fs/stall_guard.h"
 #include "reactor/net/listener.h"
 #include "reactor/net/tcp_table.h"
+#include "reactor/process/process_info.h"
 #include "reactor/process/worker_sockets.h"
 
 namespace shoal::app {
@@ -43,7 +47,43 @@ bool listens_for_ipv4_alone(const reactor::WorkerSockets& sockets, const Watched
   return !all.empty() && std::all_of(all.begin(), all.end(), [](const auto& s) { return s.at.addr.is_v4(); });
 }
 
+bool file_mentions(const std::string& path, std::uint64_t bytes_max, std::initializer_list<std::string_view> words) {
+  return reactor::guarded_value(path, false, [&] {
+    if (reactor::mark_of(path).size_bytes == 0) return false;  // Devices and FIFOs have no size, and are never opened.
+    bool is_found = false;
+    std::string text;
+    static_cast<void>(reactor::read_file_pieces(path, bytes_max, [&](Bytes piece) {
+      constexpr std::size_t kOverlap = 32;  // A word may span two pieces.
+      text.erase(0, text.size() - std::min(text.size(), kOverlap)).append(as_text(piece));
+      for (const std::string_view word : words) is_found = is_found || text.find(word) != std::string::npos;
+    }));
+    return is_found;
+  });
+}
+
 }  // namespace
+
+bool has_code_for_passed_socket(pid_t pid) {
+  constexpr std::uint64_t kScriptBytesMax = 1U << 20;
+  constexpr std::uint64_t kProgramBytesMax = 32U << 20;
+  constexpr int kArgumentsMax = 8;
+  const std::initializer_list<std::string_view> signs = {"SHOAL_LISTENER_FD", "LISTEN_FDS", "fileno=3", "fromfd(3",
+                                                         "for_fd(3",          "fd: 3",      "fd:3"};
+  const std::string folder = "/proc/" + std::to_string(pid);
+  const std::string arguments = reactor::text_of(pid, "cmdline");
+  for (const std::string_view sign : signs) {
+    if (arguments.find(sign) != std::string::npos) return true;
+  }
+  std::string_view rest = arguments;
+  take_until(rest, '\0');
+  for (int i = 0; i < kArgumentsMax && !rest.empty(); ++i) {
+    std::string path(take_until(rest, '\0'));
+    if (!path.starts_with('/')) path.insert(0, folder + "/cwd/");
+    if (file_mentions(path, kScriptBytesMax, signs)) return true;
+  }
+  // General servers and runtimes contain LISTEN_FDS whether or not they are set up to use it.
+  return file_mentions(folder + "/exe", kProgramBytesMax, {"SHOAL_LISTENER_FD"});
+}
 
 task::Doubt doubt_about(const WatchedWorker& worker) {
   const reactor::WorkerSockets sockets(worker.family.processes());

@@ -25,6 +25,10 @@ struct WatchedWorker {
 [[nodiscard]] task::Doubt doubt_about(const WatchedWorker& worker);
 [[nodiscard]] diagnosis::ListenerSurvey survey_listeners(const WatchedWorker& worker);
 
+/// Returns true if the process's program, or a script in its arguments, has the words with which code takes a passed
+/// socket. This may read megabytes.
+[[nodiscard]] bool has_code_for_passed_socket(pid_t pid);
+
 /// Returns the sockets that listen on this port at all of the host's addresses, as in "0.0.0.0:3000, [::]:3000". A
 /// socket on a single other address is left out, because it may belong to another program.
 [[nodiscard]] std::string wildcard_listeners_at(std::uint16_t port);

@@ -62,8 +62,12 @@ def test_auto_announces_no_side_port_and_says_what_to_set(scene):
     gate, debugger = scene.path("gate"), free_port()
     late = {"ready_timeout": "100s"}
     then = [f"wait:{gate}", "app@socket"]
+    script = pathlib.Path(scene.path("activated.py"))
+    script.write_text(pathlib.Path(PORT_WORKER).read_text().replace("fileno=PASSED", "fileno=3"))
     reasons = {
-        site.task("exporter", f"gauges@{free_port()}", *then, **late): "shoal waits",
+        site.task("activated", command=[PYTHON, script.name, f"side@{free_port()}", *then], dir=scene.dir, **late):
+            "waits in case",
+        site.task("exporter", f"gauges@{free_port()}", *then, **late): "waits in case",
         site.task("debugger", f"side@{debugger}", *then, inherited={"OPTIONS": f"--inspect={debugger}"}, **late):
             "not meant for requests",
         site.task("several", f"side@{free_port()}", f"side@{free_port()}", *then, **late): "several ports.*listen",
@@ -149,7 +153,9 @@ def test_worker_dir_and_env_reach_each_worker_and_its_checks(scene):
     task.signal(signal.SIGHUP)
     task.log.wait_for("worker.dir: cannot enter .*current: No such file", 20)
     current.symlink_to("v2")
+    settings = pathlib.Path(task.config)
+    settings.write_text(settings.read_text().replace("{addr}", "{addr} edited"))
     task.signal(signal.SIGHUP)
     site.expect("web", "v2", after=first)
-    check((root / "v2" / "token").read_text() == token + "127.0.0.1\n", "the variable has changed on its way")
+    check((root / "v2" / "token").read_text() == token + "127.0.0.1 edited\n", "the variable is wrong")
     check("hush" not in task.log.text() + task.command("status", "-o", "json"), "the value is shown")

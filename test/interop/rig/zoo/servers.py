@@ -93,7 +93,7 @@ WITHOUT_FLAGS = [
     # uWSGI takes a passed socket without being asked, and speaks its own protocol there.
     *(server for server in SERVERS if not server.refused and server.name != "uwsgi"),
     Server("npm_reads_port", "npm start"),
-    Server("node_inspected", "node --inspect server.js @OWN@"),
+    Server("node_inspected", "node --inspect -e http.createServer((_,a)=>a.end('hello')).listen(@OWN@)"),
     Server("gunicorn_reads_port", "tini -- gunicorn app:app"),
     Server("puma_reads_port", "puma config.ru"),
     Server("puma_own_port", "puma -p @OWN@ config.ru"),
