@@ -110,3 +110,13 @@ def test_real_express_loses_no_request_when_its_only_task_restarts(scene):
 @long_test
 def test_real_aiohttp_loses_no_request_when_its_only_task_restarts(scene):
     restart_the_only_task(scene, AIOHTTP)
+
+
+@long_test
+def test_real_express_on_a_fixed_port_has_no_server_after_a_broken_renewal_until_the_next_one(scene):
+    site, users = start(scene, EXPRESS.on_port(3000))
+    users.finish()
+    command = site.renew(BROKEN)
+    check(command.wait(90) == 1 and MISSING in command.log.text(), f"renew says: {command.log.text()}")
+    check(users.client.who(HOST) == "GET got 503", "something answers in place of the old worker")
+    check(site.renew("v2").wait(90) == 0 and users.client.who(HOST) == "app-v2", "the mended version does not serve")

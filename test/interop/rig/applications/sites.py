@@ -89,9 +89,9 @@ class SystemdSite:
     def _start(self, command):
         return start_command(self.scene, self.machine.shell(command))
 
-    def renew(self, version, verb="reload"):
+    def renew(self, version, command="systemctl reload shoal-task@app-v1"):
         self._install("app-v1", version)
-        return self._start(f"systemctl {verb} shoal-task@app-v1")
+        return self._start(command)
 
     def deploy(self, version):
         return self._start(f"shoal deploy {HOST} version={version} --keep-old -- "
