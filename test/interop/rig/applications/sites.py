@@ -82,8 +82,7 @@ class SystemdSite:
         self._install(name, version)
         self.machine.write(f"/etc/shoal/{name}.toml", toml_text({
             "role": "task", "node": {"local": True}, "node.tags": {"version": version}, "task": {"route": [HOST]},
-            "worker": {"command": self.application.command.split(), "dir": f"/srv/{name}"},
-            "worker.env": {"HOME": "/tmp"}}))  # npm needs a home, and the unit's dynamic user has none.
+            "worker": {"command": self.application.command.split(), "dir": f"/srv/{name}"}}))
         return f"shoal-task@{name}"
 
     def _start(self, command):
