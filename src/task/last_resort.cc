@@ -1,5 +1,6 @@
 #include "task/last_resort.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace shoal::task {
@@ -15,6 +16,14 @@ constexpr Duration kKeyServesAfter = 2s;
 constexpr Duration kLastMomentOfRestart = 1s;
 constexpr Duration kLastMomentOfStop = 250ms;
 constexpr Duration kShortestReturn = 500ms;
+constexpr Duration kSlowRequestMargin = 300ms;
+
+/// Returns how much earlier the task has to leave so that such requests can end. Slower ones, such as long polls, could
+/// only be saved by letting others wait for longer than HAProxy holds them.
+Duration lead_for(Duration slowest_request) {
+  const Duration needed = slowest_request + kSlowRequestMargin;
+  return needed > kLaterPatience ? Duration{} : std::max(Duration{}, needed - kLastMomentOfRestart);
+}
 
 }  // namespace
 
@@ -33,7 +42,7 @@ std::optional<LastResort::Statement> LastResort::end() {
 }
 
 std::optional<LastResort::Statement> LastResort::poll(Instant now, const Facts& facts) {
-  if (!is_active() || now >= last_moment_) return end();
+  if (!is_active() || now + lead_for(facts.slowest_request) >= last_moment_) return end();
   if (stage_ == Stage::kWithdrawn) return poll_withdrawn(now, facts);
   const bool is_relieved = stage_ == Stage::kHeld && facts.has_sidecars && facts.is_accepted;
   // Close to the end, the waits of this withdrawal and of the restart would add up to more than HAProxy holds a

@@ -28,6 +28,7 @@ class LastResort final {
     bool is_accepted = false;     // All such sidecars have put the last statement into force.
     bool uses_etcd = false;
     bool long_requests_ended = false;  // See LongRequests.
+    Duration slowest_request{};        // This is the longest wait of a request that came after the return.
   };
 
   /// The task has just withdrawn, for a drain that is cut short at `ends_at`.

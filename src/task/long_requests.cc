@@ -13,18 +13,23 @@ bool was_answered(const Conversation& before, const Conversation& now) {
 
 }  // namespace
 
-void LongRequests::begin(std::span<const Connection> open, std::uint64_t requests, std::uint32_t guess) {
+void LongRequests::begin(Instant now, std::span<const Connection> open, std::uint64_t requests, std::uint32_t guess) {
   open = open.first(std::min(open.size(), kFollowedMax));
   followed_.assign(open.begin(), open.end());
   idle_ = guess <= 2 && requests < open.size() ? open.size() - requests : 0;
   trusts_answers_ = guess == 1;
   have_ended_ = false;
+  began_ = now;
 }
 
-void LongRequests::update(std::span<const Connection> open) {
+void LongRequests::update(Instant now, std::span<const Connection> open) {
+  for (const Connection& connection : open) {
+    const Conversation& it = connection.conversation;
+    if (is_waiting(it) && it.since_received < now - began_) slowest_ = std::max(slowest_, it.since_received);
+  }
   const std::size_t ended = std::erase_if(followed_, [&](const Connection& before) {
-    const auto now = std::find_if(open.begin(), open.end(), [&](const Connection& it) { return it.id == before.id; });
-    return now == open.end() || (trusts_answers_ && was_answered(before.conversation, now->conversation));
+    const auto found = std::find_if(open.begin(), open.end(), [&](const Connection& it) { return it.id == before.id; });
+    return found == open.end() || (trusts_answers_ && was_answered(before.conversation, found->conversation));
   });
   if (ended > 0) have_ended_ = followed_.size() <= idle_;
 }

@@ -26,16 +26,20 @@ class LongRequests final {
   };
 
   /// `open` are the connections of a task that has been out of rotation for a while. `guess` counts from 1.
-  void begin(std::span<const Connection> open, std::uint64_t requests, std::uint32_t guess);
-  void update(std::span<const Connection> open);
+  void begin(Instant now, std::span<const Connection> open, std::uint64_t requests, std::uint32_t guess);
+  void update(Instant now, std::span<const Connection> open);
   /// Stays false if the kernel has shown no connection at the beginning.
   [[nodiscard]] bool have_ended() const { return have_ended_; }
+  /// Returns the longest time for which a request that came after `begin` was seen to wait for its answer.
+  [[nodiscard]] Duration slowest_new_request() const { return slowest_; }
 
  private:
   static constexpr std::size_t kFollowedMax = 64;  // Of more connections, these are a sample.
 
   std::vector<Connection> followed_;  // Each is stored as it was at the beginning.
   std::size_t idle_ = 0;              // So many of them may carry no request.
+  Instant began_{};
+  Duration slowest_{};
   bool trusts_answers_ = false;
   bool have_ended_ = false;
 };

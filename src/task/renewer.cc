@@ -93,6 +93,7 @@ void Renewer::step(Instant now, const Facts& facts, SupervisorOutbox& out) {
 void Renewer::begin(Instant now, RenewalWay way, SupervisorOutbox& out) {
   if (!is_wanted_) return;
   if (supervisor_.state() == Supervisor::State::kBackingOff) return supervisor_.renew(now, out);
+  if (supervisor_.is_retrying()) return supervisor_.start_over(now, out);
   if (!supervisor_.can_renew()) return;
   if (way == RenewalWay::kStopFirst) {
     stopped_first_for_ = supervisor_.next_generation();

@@ -183,6 +183,8 @@ class Supervisor final {
   // generation has served at another port, and has not been told to stop.
   /// Drains and stops the worker, and then starts the next one. REQUIRES: can_renew().
   void renew_stop_first(Instant now, SupervisorOutbox& out);
+  /// Ends the worker that is starting, and then starts the next one. REQUIRES: is_retrying().
+  void start_over(Instant now, SupervisorOutbox& out);
   /// The newcomer is ready, so ready_timeout does not apply to it any more.
   void keep_newcomer_waiting() { renewal_.on_ready(); }
   /// Announces the ready newcomer. The former generation takes over again if it exits before `retire_former`.
@@ -195,6 +197,8 @@ class Supervisor final {
   /// The serving worker has exited, and the newcomer takes over at once.
   void on_exit_beside_ready_newcomer(Instant now, WorkerExit exit, SupervisorOutbox& out);
   [[nodiscard]] bool can_renew() const;
+  /// Returns true if a worker is starting, and none has proved good since a stop-first renewal.
+  [[nodiscard]] bool is_retrying() const { return state_ == State::kStarting && worker_.sequel == Sequel::kRetry; }
   [[nodiscard]] std::uint32_t next_generation() const { return last_generation_ + 1; }
   [[nodiscard]] std::uint32_t newcomer() const { return renewal_.is_coming() ? renewal_.generation() : 0; }
   [[nodiscard]] std::uint32_t former() const { return renewal_.is_former() ? renewal_.generation() : 0; }

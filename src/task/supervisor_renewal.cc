@@ -30,6 +30,16 @@ void Supervisor::renew_stop_first(Instant now, SupervisorOutbox& out) {
   limit_drain(now, budget_.drain_share);
 }
 
+void Supervisor::start_over(Instant now, SupervisorOutbox& out) {
+  tick(now, out);
+  SHOAL_ASSERT(is_retrying());
+  worker_.sequel = Sequel::kRenewal;
+  state_ = State::kEnding;
+  deadline(Timer::kReady) = kNever;
+  tell_ending(now, out);
+  deadline(Timer::kWorkerKill) = now + budget_.kill_at - budget_.drain_share;
+}
+
 void Supervisor::move_to_newcomer(Instant now, SupervisorOutbox& out) {
   tick(now, out);
   out.note(Kind::kMoving, renewal_.elapsed(now), static_cast<std::int32_t>(newcomer()));

@@ -14,6 +14,7 @@ void TaskDeparture::begin(Duration timeout, bool is_stop) {
   timeout_ = timeout;
   is_stop_ = is_stop;
   if (!may_return()) return say(is_stop ? Statement::kDepart : Statement::kWithdraw);
+  long_requests_ = {};
   last_resort_.begin(task_.loop.now(), task_.supervisor.drain_ends_at(), is_stop);
   timer_.at(task_.loop.now() + kLastResortPoll);
   say(Statement::kWithdraw);
@@ -50,18 +51,19 @@ void TaskDeparture::poll() {
     if (requests == 0 && task_.etcd.is_on()) requests = traffic.requests;  // etcd carries no counts.
     if (requests == 0 && is_stop_) requests = drain_.count_former(task::Evidence::kOpen);
   }
-  if (last_resort_.serves()) long_requests_.update(open);
-  const task::LastResort::Facts facts{.is_last_server = is_last,
+  if (last_resort_.serves()) long_requests_.update(task_.loop.now(), open);
+  const task::LastResort::Facts facts{.is_last_server = is_last && !statements_.is_stopped(0),
                                       .has_requests = requests > 0,
                                       .has_sidecars = gossip.sidecars_here() > 0,
                                       .is_accepted = gossip.is_aside(),
                                       .uses_etcd = task_.etcd.is_on(),
-                                      .long_requests_ended = long_requests_.have_ended()};
+                                      .long_requests_ended = long_requests_.have_ended(),
+                                      .slowest_request = long_requests_.slowest_new_request()};
   const auto statement = is_held_out_ ? last_resort_.end() : last_resort_.poll(task_.loop.now(), facts);
   if (!statement) return;
   if (*statement == Statement::kReady) {
     task_.log.info("no other task can serve; this one serves on while it drains", {{"in_flight", requests}});
-    long_requests_.begin(open, requests, last_resort_.returns());
+    long_requests_.begin(task_.loop.now(), open, requests, last_resort_.returns());
   }
   drain_.follow(last_resort_.serves());
   say(*statement);

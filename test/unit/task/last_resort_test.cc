@@ -65,6 +65,15 @@ TEST_CASE("a wrong guess that the long requests have ended pauses the task, but 
   CHECK(task.until(30s) == "19750 depart");
 }
 
+TEST_CASE("the task leaves earlier for slow requests, but not for long polls") {
+  for (const Duration slowest : {2s, 10s}) {
+    Draining task(true);
+    task.until(2s);
+    task.facts.slowest_request = slowest;
+    CHECK(task.until(30s) == (slowest == 2s ? "18450 depart" : "19750 depart"));
+  }
+}
+
 TEST_CASE("with etcd alone, the readers get time to put the task back") {
   Draining task(true);
   task.facts.has_sidecars = false;

@@ -13,8 +13,8 @@ constexpr Conversation kStreaming{.received = 90, .packets_sent = 7, .since_rece
 
 bool have_ended(const Open& before, const Open& after, std::uint32_t guess) {
   LongRequests requests;
-  requests.begin(before, 1, guess);
-  requests.update(after);
+  requests.begin(Instant{}, before, 1, guess);
+  requests.update(Instant{1s}, after);
   return requests.have_ended();
 }
 
@@ -32,6 +32,15 @@ TEST_CASE("only the first guess takes an answer for the end of a request") {
 TEST_CASE("only the first two guesses allow for idle connections") {
   CHECK(have_ended({{1, kQuiet}, {2, kQuiet}}, {{2, kQuiet}}, 2));
   CHECK_FALSE(have_ended({{1, kQuiet}, {2, kQuiet}}, {{2, kQuiet}}, 3));
+}
+
+TEST_CASE("only requests that came after the return show how slow the worker is") {
+  LongRequests requests;
+  requests.begin(Instant{}, {}, 1, 1);
+  requests.update(Instant{1s}, Open{{1, kWaiting}});
+  CHECK(requests.slowest_new_request() == 0s);
+  requests.update(Instant{9s}, Open{{2, kWaiting}, {3, kQuiet}});
+  CHECK(requests.slowest_new_request() == 2s);
 }
 
 TEST_CASE("a kernel that shows no connections gives no guess") { CHECK_FALSE(have_ended({}, {}, 1)); }

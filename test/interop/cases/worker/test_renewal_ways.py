@@ -56,7 +56,7 @@ def test_a_worker_renewed_by_a_broken_one_serves_on(scene):
     app.load.finish()
 
 
-@test()
+@test(seconds=90)
 def test_a_worker_renewed_stop_first_fails_no_request_and_a_failed_start_is_mended(scene):
     app = Application(scene, f"--bind reuse --listen-elsewhere {free_port()}")
     websocket = app.websocket()
@@ -65,5 +65,8 @@ def test_a_worker_renewed_stop_first_fails_no_request_and_a_failed_start_is_mend
     websocket.close()
     app.install("v3", before="exit 42")
     run(app.task, f"renew {app.task.name}", 1, ["42"])
-    wait_until(lambda: app.task.log.count("the worker is started anew") >= 3, 15, "further tries")
+    wait_until(lambda: app.task.log.count("the worker is started anew") >= 2, 15, "further tries")
+    hangs = pathlib.Path(scene.path("hangs"))
+    app.install("v3", before=f"touch {hangs}; sleep 100")
+    wait_until(hangs.exists, 20, "a try that hangs")
     renew(app, "v4")
