@@ -566,6 +566,9 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     if (e.kind == Kind::kHaproxyFault && config_.proxy.is_on &&
         e.text.view().find("option redispatch 1") != std::string_view::npos)
       return;
+    // A proxy reports once that its HAProxy is away, and not again for each task.
+    if (e.kind == Kind::kTaskWaits && config_.proxy.is_on && e.text.view().starts_with("HAProxy is unreachable"))
+      return;
     status::log_event(log_, e, socket_text(e.proxy), core_->session(e.proxy).info().version.view());
     if (e.kind == Kind::kHaproxyDown || e.kind == Kind::kOldProcessEnded || e.kind == Kind::kOldProcessGivenUp) {
       if (!any_haproxy()) stop(Stop::Event::kAlone);
