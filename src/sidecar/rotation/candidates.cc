@@ -37,6 +37,9 @@ class CandidateBuilder {
     const bool is_ousted = out_.ownership >= Ownership::kDoubted || out_.cause == Cause::kSuperseded;
     if (const TaskRecord* const moved = moved_task_of(server_, registry_)) {
       add_move(*moved, table);
+    } else if (task_ != nullptr && task_->moved_to != Registry::kNone && out_.position == Position::kClosed) {
+      out_.intent = Intent::kRemove;  // Its key has moved twice since.
+      out_.cause = Cause::kMoved;
     } else if (is_ousted && awaits_successor(table)) {
       out_.ownership = Ownership::kPending;
       out_.intent = Intent::kServe;
