@@ -20,7 +20,7 @@
 --
 -- That holds only until the servers are restored. Later an empty backend shows the page at once.
 --
--- A request waits for 5 s at most, or for 30 s while a task of its backend stops its worker to start a new one. The
+-- A request waits for 5 s at most, or for 30 s during a planned renewal or restart of a task of its backend. The
 -- sidecar says so by keeping proc.shoal_await_HEX in the future, where HEX is the backend's name in hexadecimal.
 --
 -- A waiting request keeps its connection. So that an empty backend leaves connections for the others, no request waits

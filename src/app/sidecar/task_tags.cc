@@ -1,6 +1,8 @@
 #include "app/sidecar/task_tags.h"
 
 #include "admin/servers.h"
+#include "admin/states.h"
+#include "haproxy/words.h"
 
 namespace shoal::app {
 
@@ -28,6 +30,12 @@ std::optional<std::string_view> TaskTags::find(const sidecar::TaskRecord& task, 
   }
   if (task.by_key && etcd_ != nullptr) return etcd_->tag_of(task.node.view(), name);
   return std::nullopt;
+}
+
+bool TaskTags::is_starting_for(const sidecar::TaskRecord& node, std::string_view backend) const {
+  const auto tag = [&](std::string_view name) { return find(node, name).value_or(std::string_view()); };
+  return tag("state") == word_of(admin::TaskState::kStarting) && tag(admin::kFailureTag).empty() &&
+         haproxy::is_one_of(backend.empty() ? admin::kDefaultBackend : backend, tag(admin::kBackendsTag));
 }
 
 Tags TaskTags::of(const sidecar::TaskRecord& task) const {

@@ -25,6 +25,7 @@ class TaskTags final : public sidecar::TagSource {
 
   [[nodiscard]] std::optional<std::string_view> find(const sidecar::TaskRecord& task,
                                                      std::string_view name) const override;
+  [[nodiscard]] bool is_starting_for(const sidecar::TaskRecord& node, std::string_view backend) const override;
   /// Without shoal's own.
   [[nodiscard]] Tags of(const sidecar::TaskRecord& task) const;
   /// The sidecar's, with which haproxy.prefer compares them.

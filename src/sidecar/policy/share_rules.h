@@ -25,6 +25,10 @@ class TagSource {
  public:
   /// Empty if the task has no such tag; nothing if the task is not known (any more).
   [[nodiscard]] virtual std::optional<std::string_view> find(const TaskRecord& task, std::string_view name) const = 0;
+  /// Returns true if the node is starting its first worker, and will join this backend. An empty name is the default.
+  [[nodiscard]] virtual bool is_starting_for(const TaskRecord& /*node*/, std::string_view /*backend*/) const {
+    return false;
+  }
 
  protected:
   ~TagSource() = default;
@@ -97,6 +101,7 @@ class ShareRules {
 
   /// It outlives this. Without one no task has tags.
   void set_tag_source(const TagSource* source) { tags_ = source; }
+  [[nodiscard]] const TagSource* tag_source() const { return tags_; }
   /// An empty rule ends the backend's. False if nothing has changed, or there is no room.
   bool set_rule(std::string_view backend, const share::Rule& rule, const RuleSource& source = {});
   /// An empty `tag`: no zones. False if nothing has changed.

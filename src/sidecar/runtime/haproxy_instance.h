@@ -146,7 +146,7 @@ class HaproxyInstance final {
   QueueDrains queues_{shared_.goal_inputs(), table_, backends_, reader_, schedule_};
   InstanceStatus status_{shared_, number_, session_, table_, backends_, slots_, adoption_, old_, queues_};
   ProcessVariables variables_{session_};
-  LongHolds long_holds_{registry_, variables_};
+  LongHolds long_holds_{shared_, variables_};
   Batch batch_;
   ProxyCounts counts_;
   StepReplies replies_;

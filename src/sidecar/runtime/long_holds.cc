@@ -1,24 +1,63 @@
 #include "sidecar/runtime/long_holds.h"
 
+#include <algorithm>
+
 namespace shoal::sidecar {
 namespace {
 
 constexpr Duration kLongHoldRenewalGap = 1s;
+constexpr Duration kSuccessorStartsWithin = 1min;
 
 bool is_expected_back(const TaskRecord& task) {
   if (!task.is_returning || !task.servable || task.wish != announce::Wish::kNone) return false;
   return task.by_key || (task.is_present() && !task.announcement.is_outdated() && !task.silence.is_silent());
 }
 
+bool has_just_stopped(Instant now, const TaskRecord& task) {
+  return task.stopped_at != kNever && now - task.stopped_at < kSuccessorStartsWithin;
+}
+
+using NewNodes = InlineVector<std::uint32_t, 64>;
+
+/// Returns the tasks whose present start has announced nothing yet.
+NewNodes find_new_nodes(const Registry& registry) {
+  NewNodes nodes;
+  for (std::uint32_t i = 0; i < registry.size() && !nodes.full(); ++i) {
+    const TaskRecord& node = registry[i];
+    const bool is_new =
+        !node.announcement.exists() || node.announcement.is_outdated() || registry.claim_of(node).is_displaced();
+    if (node.peer.is_task && node.is_present() && is_new) nodes.push_back(i);
+  }
+  return nodes;
+}
+
 }  // namespace
+
+bool LongHolds::has_successor(const TaskRecord& task, std::span<const std::uint32_t> nodes) const {
+  const TagSource* const tags = shared_.shares.tag_source();
+  const bool is_default = task.announcement->pool == shared_.options.registry.default_pool;
+  return tags != nullptr && std::any_of(nodes.begin(), nodes.end(), [&](std::uint32_t index) {
+           const TaskRecord& node = shared_.registry[index];
+           return tags->is_starting_for(node, task.announcement->pool) ||
+                  (is_default && tags->is_starting_for(node, {}));
+         });
+}
 
 void LongHolds::renew(Instant now) {
   if (now < next_deadline()) return;
   renew_at_ = now + kLongHoldRenewalGap;
-  records_.erase_if([this](std::uint32_t index) { return !is_expected_back(registry_[index]); });
-  for (std::size_t i = 0; i < records_.size(); ++i) {
-    const auto backend = haproxy::BackendName::parse(registry_[records_[i]].announcement->pool);
-    if (backend && !variables_.extend_hold(*backend)) return;
+  const Registry& registry = shared_.registry;
+  records_.erase_if(
+      [&](std::uint32_t i) { return !is_expected_back(registry[i]) && !has_just_stopped(now, registry[i]); });
+  const NewNodes nodes = find_new_nodes(registry);
+  InlineVector<std::string_view, 64> extended;
+  for (std::size_t i = 0; i < records_.size() && !extended.full(); ++i) {
+    const TaskRecord& task = registry[records_[i]];
+    const std::string_view name = task.announcement->pool;
+    if (std::find(extended.begin(), extended.end(), name) != extended.end()) continue;
+    if (!is_expected_back(task) && !has_successor(task, {nodes.begin(), nodes.size()})) continue;
+    const auto backend = haproxy::BackendName::parse(name);
+    if (backend && variables_.extend_hold(*backend)) extended.push_back(name);
   }
 }
 

@@ -352,6 +352,7 @@ void Registry::take(Instant now, std::uint32_t index, const announce::Departure&
   mark_changed(index);
   if (record.announcement.has_departed()) return;
   record.crashes.has_died = !word.returns && word.timeout_seconds == 0 && word.generation.start_id != 0;
+  if (!word.returns && word.timeout_seconds > 0) record.stopped_at = now;
   if (!word.returns) return end_start(now, index);
   record.announcement.set_outdated(false);
   update_claim(now, index);
@@ -455,6 +456,7 @@ void Registry::take_word(Instant now, std::uint32_t index, const announce::Annou
     record.reachability = Reachability{};
   }
   record.is_returning = false;
+  record.stopped_at = kNever;
   record.has_changed_port = word.has_moved || (same_start && record.has_changed_port);
   const bool had_word = record.announcement.exists();
   if (had_word && !(record.announcement->pool == word.pool)) record.server_changed = true;

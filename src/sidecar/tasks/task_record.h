@@ -221,6 +221,7 @@ struct TaskRecord {
 
   bool has_failing_flag = false;  // The task of this key says that its worker is unhealthy or restarting.
   bool is_returning = false;      // Its task has withdrawn it for a planned renewal, and asks that requests wait.
+  Instant stopped_at = kNever;    // Its task departed for good then, with a drain.
 
   bool has_changed_port = false;  // This start has had another port, and may be back at its first one.
   // A key that changes its port gets a new record. These two link the records, and count only while they agree.
