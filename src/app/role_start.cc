@@ -17,6 +17,7 @@
 #include "config/exit_codes.h"
 #include "config/settings_file.h"
 #include "reactor/fs/output_relay.h"
+#include "reactor/system.h"
 
 namespace shoal::app {
 namespace {
@@ -78,6 +79,7 @@ int run_role(CommandContext& context, bool replaces) {
     reactor::relay_appended_stdout();  // The shipped haproxy.cfg logs there.
     return run_parent(loaded.config, start.arguments, start.input);
   }
+  if (is_task) reactor::give_dynamic_user_a_home();
   config::SettingsFile settings(std::move(loaded), reload);
   return is_task ? run_task(settings) : run_sidecar(settings);
 }
