@@ -215,8 +215,8 @@ WorkerTrouble say_no_port_chosen(Log& log, const config::Worker& settings, const
     cause.reason = "it listens on a port of its own (" + places + "), and shoal waits in case it opens another one";
   } else if (verdict.kind == Kind::kUnreachable) {
     const std::string address(to_text(wanted).view());
-    cause.reason = "it listens on " + std::string(to_text(verdict.port.at).view()) +
-                   " only, but HAProxy connects to " + address;
+    cause.reason =
+        "it listens on " + std::string(to_text(verdict.port.at).view()) + " only, but HAProxy connects to " + address;
     cause.fix = wanted.is_loopback() ? "make the server listen on " + address + "; localhost may mean another address"
                                      : fix_for_listener(verdict.port.at.addr, wanted);
   } else {

@@ -20,7 +20,7 @@ struct ProbedPort {
   std::uint16_t number = 0;
   bool is_passed = false;  // shoal listens, and passes the socket on. Otherwise the worker binds the port itself.
   bool accepts = false;
-  bool is_queued = false;  // The connection waits in the accept queue.
+  bool is_queued = false;    // The connection waits in the accept queue.
   bool is_optional = false;  // The socket is passed, but the worker may listen on a port instead.
 };
 

@@ -72,8 +72,7 @@ class PortChoice {
     std::uint16_t previous_port = 0;
   };
 
-  PortChoice(const Options& options, Instant now)
-      : options_(options), started_(now), changed_at_(now), busy_at_(now) {}
+  PortChoice(const Options& options, Instant now) : options_(options), started_(now), changed_at_(now), busy_at_(now) {}
 
   [[nodiscard]] PortVerdict on_look(Instant now, const PortLook& look);
 

@@ -22,7 +22,7 @@ struct WorkerService {
 };
 
 struct WorkerSurroundings {
-  IpAddress addr;  // The address that peers reach.
+  IpAddress addr;                                   // The address that peers reach.
   std::vector<WorkerService> services;              // At least one, in the order of their descriptors.
   bool socket_is_passed = true;                     // Else the worker binds their ports itself, and gets no descriptor.
   std::string notify_socket;                        // Empty = none.

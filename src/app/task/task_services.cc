@@ -14,8 +14,7 @@ etcd::Binding binding_of(const config::Config& config, std::size_t service) {
   if (advertise == Kind::kAddress) return {its.listen.addr, Access::kForwarded};  // Perhaps a NAT's.
   // Of an attached server loopback is only where shoal reaches it.
   if (config.task.attach && its.listen.addr.is_loopback()) return {its.listen.addr, Access::kForwarded};
-  if (config.worker.gets_socket() && !its.advertise_port)
-    return {its.listen.addr, Access::kDirect};
+  if (config.worker.gets_socket() && !its.advertise_port) return {its.listen.addr, Access::kDirect};
   return {its.listen.addr, advertise == Kind::kAuto ? Access::kUnknown : Access::kForwarded};
 }
 

@@ -80,7 +80,7 @@ PortFinder::PortFinder(reactor::Loop& loop, const config::Config& config, Log& l
 }
 
 void PortFinder::start(const WorkerFamily& family, const GenerationPorts& ports, const GenerationPorts& previous,
-                       bool shares_socket, const IpAddress& advertised) {
+                       const IpAddress& advertised) {
   stop();
   if (!ports.offered) return;
   const Endpoint& passed = ports.given[0].bound();
@@ -95,7 +95,6 @@ void PortFinder::start(const WorkerFamily& family, const GenerationPorts& ports,
                    .wanted = passed.addr.is_unspecified() ? advertised : passed.addr,
                    .started = loop_.now(),
                    .previous_port = options.previous_port,
-                   .shares_socket = shares_socket,
                    .probed_port = passed.port};
   timer_.at(loop_.now() + kSurveyPauseMin);
 }
@@ -130,7 +129,7 @@ void PortFinder::look(Search& search) {
     if (!reactor::each_listener_at(offered, [&](const reactor::PortListener&) { is_open = true; }) || !is_open) return;
   }
   const task::PortLook look = survey(search);
-  if (!look.ports.empty() && !search.shares_socket && !std::exchange(search.has_knocked, true)) {
+  if (!look.ports.empty() && !std::exchange(search.has_knocked, true)) {
     knock_.aim(search.passed.bound());
     knock_.connect();
   }

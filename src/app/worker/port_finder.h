@@ -27,10 +27,9 @@ class PortFinder {
  public:
   PortFinder(reactor::Loop& loop, const config::Config& config, Log& log, PortFinderHandler& handler);
 
-  /// Does nothing if `ports` has no offered port. `previous` belongs to the last worker that served. `shares_socket`
-  /// says that it still accepts on the same passed socket.
+  /// Does nothing if `ports` has no offered port. `previous` belongs to the last worker that served.
   void start(const WorkerFamily& family, const GenerationPorts& ports, const GenerationPorts& previous,
-             bool shares_socket, const IpAddress& advertised);
+             const IpAddress& advertised);
   /// Says that the worker is ready at the socket that was found last, or at the passed one if none was.
   void on_ready();
   void stop();
@@ -44,7 +43,6 @@ class PortFinder {
     IpAddress wanted;  // HAProxy connects to this address.
     Instant started;
     std::uint16_t previous_port = 0;
-    bool shares_socket = false;
     std::uint16_t probed_port = 0;
     bool is_ready = false;
     bool has_knocked = false;  // A connection of `knock_` waits in the passed socket's queue.

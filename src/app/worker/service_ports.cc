@@ -55,8 +55,9 @@ task::RenewalWay ServicePorts::renewal_way() const {
   const config::WorkerRenewal wanted = config_.worker.renewal;
   if (wanted == config::WorkerRenewal::kStopFirst) return Way::kStopFirst;
   const std::vector<config::Service>& services = config_.task.services;
-  const bool can_move = config_.worker.socket != config::WorkerSocket::kPass &&
-                        serving().source() != task::PortSource::kOwn &&
+  // With worker.backlog_wait, clients queue on a crashed worker's socket, so its successor must have the same one.
+  const bool keeps_socket = config_.worker.socket == config::WorkerSocket::kPass || config_.worker.backlog_wait > 0s;
+  const bool can_move = !keeps_socket && serving().source() != task::PortSource::kOwn &&
                         std::none_of(services.begin(), services.end(), &config::has_fixed_port);
   if (can_move) return Way::kNewPort;
   // Two workers can bind one port if both set SO_REUSEPORT, which only the user can know.
@@ -136,8 +137,8 @@ bool ServicePorts::is_over(const GenerationPorts& ports) const { return ports.is
 bool ServicePorts::is_needed(const ServiceSocket& socket) const {
   const auto is_same = [&socket](const ServiceSocket& other) { return other.bound() == socket.bound(); };
   return std::any_of(all_.begin(), all_.end(), [&](const GenerationPorts& ports) {
-    return !is_over(ports) && (std::any_of(ports.given.begin(), ports.given.end(), is_same) ||
-                               (ports.offered && is_same(*ports.offered)));
+    return !is_over(ports) &&
+           (std::any_of(ports.given.begin(), ports.given.end(), is_same) || (ports.offered && is_same(*ports.offered)));
   });
 }
 

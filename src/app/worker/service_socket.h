@@ -16,8 +16,7 @@ namespace shoal::app {
 class ServiceSocket {
  public:
   /// With WorkerSocket::kAuto the socket is passed.
-  explicit ServiceSocket(config::WorkerSocket how)
-      : how_(how), socket_(std::make_shared<reactor::ServiceListener>()) {}
+  explicit ServiceSocket(config::WorkerSocket how) : how_(how), socket_(std::make_shared<reactor::ServiceListener>()) {}
   /// Describes a port that the worker has chosen and bound by itself. shoal holds nothing there.
   [[nodiscard]] static ServiceSocket of_worker(const Endpoint& bound);
 

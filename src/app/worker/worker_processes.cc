@@ -172,13 +172,14 @@ void WorkerProcesses::watch(std::uint32_t generation) {
   const GenerationPorts& ports = ports_->of(generation);
   probed_ = ports.given;
   WorkerFamily family{new_checks_.serving, probes_.front()->mark()};
-  finder_.start(family, ports, ports_->serving(), is_shared(0, probed_[0]), new_checks_.advertised);
+  // While the old worker accepts on the same socket, the finder could not tell whether the new one takes it too.
+  const bool searches = ports.offered && !(is_shared(0, probed_[0]) && ports_->serving().was_ready);
+  if (searches) finder_.start(family, ports, ports_->serving(), new_checks_.advertised);
   if (generations_.size() == 1) family.mark.clear();
   for (std::size_t i = 0; i < probed_.size(); ++i) {
     const ServiceSocket& socket = probed_[i];
-    probes_[i]->worker_started(
-        {family, socket.listener(), socket.bound(), is_shared(i, socket), ports.offered.has_value()},
-        new_checks_.advertised);
+    probes_[i]->worker_started({family, socket.listener(), socket.bound(), is_shared(i, socket), searches},
+                               new_checks_.advertised);
   }
 }
 
@@ -213,6 +214,8 @@ bool WorkerProcesses::wants_second_start(const Generation& generation, const rea
   // Status 0 counts too: Node's cluster module and many wrapper scripts end with it when their server has failed.
   if (!knows_port || took_socket || status.by_signal() || went_into_background(generation, status)) return false;
   second_start_.plan = Plan::kWithReservedPorts;
+  // A worker that was not told the port may need descriptor 3. Its second exit would then hide the real failure.
+  if (!config::tells_port_to_bind(config_.worker)) second_start_.exit_to_report = status;
   return true;
 }
 
@@ -251,6 +254,7 @@ void WorkerProcesses::signal(std::uint32_t generation, int signal, bool whole_gr
   if (found == nullptr) return;
   if (generation == watched_ && (signal == SIGKILL || signal == config_.worker.stop_signal)) {
     second_start_.plan = SecondStart::Plan::kRuledOut;
+    second_start_.exit_to_report.reset();
     finder_.stop();
   }
   if (signal == SIGKILL && found->in_background) {
@@ -381,7 +385,9 @@ void WorkerProcesses::on_leader_or_orphan_exit(pid_t pid, const reactor::ExitSta
     for (const auto& probe : probes_) {
       if (number == watched_) probe->worker_ended(!status.by_signal() && !in_background);
     }
-    handler_.on_worker_exit(number, status, in_background);
+    const bool fails_again = number == watched_ && found->ready_at == kNever && !status.by_signal() && !in_background;
+    handler_.on_worker_exit(number, fails_again ? second_start_.exit_to_report.value_or(status) : status,
+                            in_background);
     tell_if_ready();  // Where it was waited for until it took what this one served.
   }
   look_for_gone();  // Any orphan may have been the last of a group.
@@ -411,9 +417,8 @@ bool WorkerProcesses::went_into_background(const Generation& generation, const r
 
 std::vector<reactor::LeftBehind> WorkerProcesses::left_behind_by(const Generation& generation) const {
   auto left = reactor::left_behind_by(generation.pid, generations_.size() == 1 && generation.number == 1);
-  std::erase_if(left, [this](const reactor::LeftBehind& one) {
-    return checks_.owns(one.pid) || new_checks_.owns(one.pid);
-  });
+  std::erase_if(left,
+                [this](const reactor::LeftBehind& one) { return checks_.owns(one.pid) || new_checks_.owns(one.pid); });
   return left;
 }
 

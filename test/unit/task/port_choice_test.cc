@@ -77,7 +77,10 @@ TEST_CASE("arguments and variables say what a port is for") {
 
 TEST_CASE("a port is found among any words, but not as a part of a longer number") {
   Rng rng(1);
-  constexpr std::string_view kBytes("ab-=: \0\xff" "12", 10);
+  constexpr std::string_view kBytes(
+      "ab-=: \0\xff"
+      "12",
+      10);
   for (int round = 0; round < 1000; ++round) {
     std::string noise;
     for (auto size = rng.below(20); size > 0; --size) noise += kBytes[rng.below(kBytes.size())];

@@ -113,6 +113,9 @@ def test_auto_starts_a_worker_once_more_if_it_cannot_use_what_it_was_given(scene
     for name, words, starts in (("broken", ["{port}"], 2), ("plain", [], 1), ("passed", ["{port}", "{fd}"], 1)):
         task = site.task(name, command=["/bin/sh", "-c", "exit 7", *words])
         check((task.wait(30), starts_of(task)) == (7, starts), f"{name} was started {starts_of(task)} times")
+    task = site.task("needs", command=["/bin/sh", "-c", "[ -S /dev/fd/3 ] && exit 3; exit 9"],
+                     task={"listen": f"127.0.0.1:{free_port()}"})
+    check(task.wait(30) == 3, "the second start hides the status of the first")
 
 
 @test(seconds=120)
