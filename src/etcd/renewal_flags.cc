@@ -6,13 +6,14 @@
 namespace shoal::etcd {
 namespace {
 
-constexpr Flag kMoveFlags[] = {Flag::kPortUnreachable, Flag::kOldPortOpen, Flag::kOldPortBusy};
+constexpr Flag kMoveFlags[] = {Flag::kPortUnreachable, Flag::kOldPortOpen, Flag::kOldPortBusy, Flag::kPortSeen};
 constexpr Duration kRenewalFollowedFor = 10min;
 constexpr Duration kWithdrawalFollowedFor = 1min;
 constexpr Duration kRenewalLookGap = 100ms;
 constexpr Duration kRenewalLookGapPerKey = 1ms;
 // A controller that raises no flags has written its file and reloaded HAProxy within this time.
 constexpr Duration kObjectionWithin = 2s;
+constexpr Duration kUnseenMoveTakes = 10s;
 // A flag expires after LeaseFlags::kTtl, and its owner may take more than 3 s to raise it again.
 constexpr Duration kRaisedAgainWithin = 5s;
 
@@ -29,6 +30,7 @@ void KeyRenewal::follow(Instant now, const Key& key) {
   // Nobody has read the old port of a key that never had a lease.
   if (key.port != key_.port && key_.lease != 0) {
     move_ = PortMove::kOldPortOpen;
+    is_seen_ = false;
     moved_at_ = open_at_ = busy_at_ = now;
   }
   if (!key.is_stored || !key_.is_stored) open_at_ = busy_at_ = now;
@@ -49,6 +51,10 @@ void KeyRenewal::follow(Instant now, const Key& key) {
 }
 
 void KeyRenewal::take_move_result(Instant now, const LeaseFlags::Result& result) {
+  if (result.id.flag == Flag::kPortSeen) {
+    is_seen_ = is_seen_ || result.is_raised;
+    return;
+  }
   if (result.id.flag == Flag::kPortUnreachable) {
     if (result.is_raised && move_ == PortMove::kOldPortOpen) move_ = PortMove::kUnreachable;
     return;
@@ -57,6 +63,7 @@ void KeyRenewal::take_move_result(Instant now, const LeaseFlags::Result& result)
   Instant& raised_at = is_about_opening ? open_at_ : busy_at_;
   if (result.is_raised || !result.is_answered) raised_at = now;
   if (now - raised_at < (now - moved_at_ < LeaseFlags::kTtl ? kObjectionWithin : kRaisedAgainWithin)) return;
+  if (!is_seen_ && now - moved_at_ < kUnseenMoveTakes) return;
   if (is_about_opening) move_ = std::max(move_, PortMove::kOldPortBusy);
   if (!is_about_opening && move_ == PortMove::kOldPortBusy) move_ = PortMove::kDone;
 }
@@ -89,12 +96,13 @@ void SidecarRenewals::follow(Instant now, const Servers& servers) {
 
 bool SidecarRenewals::follow_move(Instant now, std::int64_t id, const Followed& key, const Servers& servers) {
   const PortMove move = now - key.since < kRenewalFollowedFor ? servers.status_of(key.node).move : PortMove::kDone;
+  const bool goes_on = move != PortMove::kDone || now - key.since < kObjectionWithin;
   // A stage raises its own flag and those of the later stages.
   for (std::size_t stage = 0; stage < std::size(kMoveFlags); ++stage) {
     const LeaseFlags::Id flag{id, kMoveFlags[stage]};
-    static_cast<std::size_t>(move) <= stage ? flags_.raise(now, flag) : flags_.drop(now, flag);
+    goes_on&& static_cast<std::size_t>(move) <= stage ? flags_.raise(now, flag) : flags_.drop(now, flag);
   }
-  return move != PortMove::kDone;
+  return goes_on;
 }
 
 bool SidecarRenewals::follow_withdrawal(Instant now, std::int64_t lease, Followed& key, const Servers& servers) {

@@ -6,9 +6,11 @@
 //   kPortUnreachable   any sidecar   The key has a new port, and the sidecar cannot connect to it.
 //   kOldPortOpen       any sidecar   A HAProxy may still send new requests to the key's previous port.
 //   kOldPortBusy       any sidecar   A HAProxy may still have requests in flight there.
+//   kPortSeen          any sidecar   It has read the new port.
 //
-// The IDs of the last three include the new port, so a flag of one move says nothing of the next. A task does not know
-// who reads its key. It takes a move as done when nobody has objected for a while.
+// The IDs of the last four include the new port, so a flag of one move says nothing of the next. A task does not know
+// who reads its key. It takes a move as done when nobody has objected for a while, and waits longer if no sidecar
+// has seen the move, since one may be restarting.
 #pragma once
 
 #include <cstddef>
@@ -63,6 +65,7 @@ class KeyRenewal {
   // These are the last times at which the old port may have been open, and busy.
   Instant open_at_{};
   Instant busy_at_{};
+  bool is_seen_ = false;
   bool is_needed_ = false;
 };
 

@@ -50,7 +50,11 @@ etcd::SidecarRenewals::Status renewal_status(const sidecar::Core& core, std::str
   if (index == sidecar::Registry::kNone || core.options().dry_run) return {};
   const sidecar::TaskRecord& record = core.registry()[index];
   const announce::Standing standing = core.standing(record, {});
-  const MoveStage stage = record.moved_to == sidecar::Registry::kNone ? standing.move : MoveStage::kDone;
+  // A sidecar that could not reach the old port either loses nothing by the move.
+  const bool is_unaffected = standing.move == MoveStage::kBlocked && record.moved_from != sidecar::Registry::kNone &&
+                             core.registry()[record.moved_from].reachability.failures() > 0;
+  const MoveStage stage =
+      record.moved_to == sidecar::Registry::kNone && !is_unaffected ? standing.move : MoveStage::kDone;
   return {.move = stage == MoveStage::kBlocked    ? PortMove::kUnreachable
                   : stage == MoveStage::kMoving   ? PortMove::kOldPortOpen
                   : stage == MoveStage::kDraining ? PortMove::kOldPortBusy
