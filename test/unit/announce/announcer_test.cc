@@ -864,4 +864,56 @@ TEST_CASE("what a further backend's announcer says is marked, and after a solici
   CHECK(t.take_one().departure().further);
 }
 
+TEST_CASE("a new port is followed until the old one has no request, and the first port gets its name back") {
+  Trace t;
+  t.sidecar("a");
+  t.ready();
+  AnnounceAnswer answer = yes();
+  answer.move = MoveStage::kDone;
+  t.answer(t.take_one(), answer);
+  CHECK(t.announcer.can_move());
+  t.ready(web(8081));
+  CHECK(t.announcer.move_progress().stage == MoveStage::kMoving);
+  for (const MoveStage stage : {MoveStage::kBlocked, MoveStage::kMoving, MoveStage::kDraining, MoveStage::kDone}) {
+    const Sent asked = t.take_one();
+    CHECK(asked.announcement().has_moved);
+    answer.move = stage;
+    t.answer(asked, answer);
+    CHECK(t.announcer.move_progress().stage == stage);
+    t.after(200ms);
+  }
+  CHECK(t.announcer.next_deadline() == kNever);
+  t.ready();
+  CHECK(!t.take_one().announcement().has_moved);
+}
+
+TEST_CASE("a move waits briefly for a sidecar that has gone, and does not end while none is left") {
+  Trace t;
+  serve(t, 2);
+  CHECK(!t.announcer.can_move());  // Their answers have no stage.
+  t.sidecar("a", MemberStatus::kFailed);
+  t.ready(web(8081));
+  t.answer(t.take_one(), yes());
+  CHECK(t.announcer.move_progress().stage == MoveStage::kMoving);
+  t.after(11s);
+  CHECK(t.announcer.move_progress().stage == MoveStage::kDone);
+  t.sidecar("b", MemberStatus::kFailed, true, 2);
+  CHECK(!t.announcer.can_move());
+  t.ready(web(8082));
+  t.after(1min);
+  CHECK(t.announcer.move_progress().stage == MoveStage::kMoving);
+}
+
+TEST_CASE("a task takes back its wish for a longer hold with a newer departure") {
+  Trace t;
+  serve(t, 1);
+  t.announcer.hold_requests(t.now, true, t.out);
+  t.depart_for_a_while();
+  const Departure planned = t.take_one().departure();
+  t.announcer.hold_requests(t.now, false, t.out);
+  t.drain();
+  const Departure failed = t.take_one().departure();
+  CHECK((planned.holds_requests && !failed.holds_requests && planned.generation < failed.generation));
+}
+
 }  // namespace shoal::announce::announcer_test

@@ -19,6 +19,7 @@ unit_etcd_sources = files(
   'recorded_connection_test.cc',
   'registration_test.cc',
   'registration_weather_test.cc',
+  'renewal_flags_test.cc',
   'route_mirror_test.cc',
   'rule_mirror_test.cc',
   'service_key_test.cc',

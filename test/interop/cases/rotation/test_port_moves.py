@@ -1,0 +1,165 @@
+"""A backend's only task renews a worker that binds its own port: it moves to a new port, or its requests wait."""
+import pathlib
+import time
+
+from rig import POOL, PYTHON, WORKER, Failure, HAProxy, check, etcd, merged, released, test, wait_until
+from rig.address_reuse import OTHER
+from rig.clients import HeldRequest, Load, ask
+from rig.haproxy.written_file import Reloading
+from rig.hosts import run
+from rig.modes import site_of
+from rig.proxy.client import Client, Websocket
+
+
+def install(scene, name, before="true"):
+    """Puts a version of the application on the disk, and returns the settings of a task that runs it."""
+    script = pathlib.Path(scene.path("application.sh"))
+    script.write_text(f"{before}; exec {PYTHON} {WORKER} --bind reuse --bind-address 0.0.0.0 --name {name}\n", "utf-8")
+    return {"worker": {"command": ["sh", str(script)], "socket": "reserve"}}
+
+
+def renew(task):
+    """Returns why the renewal has failed, or an empty text."""
+    try:
+        task.command("renew", "web", timeout=90)
+    except Failure as failure:
+        return str(failure)
+    return ""
+
+
+def light_load(haproxy, backend=POOL):
+    return Load(haproxy.http_port, 150, clients=3, rate=20, host=backend)
+
+
+def check_served(loads, *workers):
+    for load in loads:
+        result = load.result()
+        check(result["failed"] == 0 and set(result["by_worker"]) <= set(workers) and result["ok"], f"clients: {result}")
+
+
+def open_ports(haproxy, backend=POOL):
+    return [server.port for server in haproxy.servers(backend) or [] if server.in_rotation]
+
+
+def move_in_each_mode(scene, **options):
+    """The HAProxies neither retry nor hold a request, so that they hide no gap."""
+    with site_of(scene, 2, bare=True, **options) as site:
+        task = site.task(2, "web", install(scene, "v1"), backend=OTHER)
+        site.wait_serving("v1", backend=OTHER)
+        haproxies = [proxy.haproxy for proxy in site.proxies]
+        loads = [light_load(haproxy, OTHER) for haproxy in haproxies]
+        websockets = [Websocket(Client(haproxy.http_port), "test/") for haproxy in haproxies]
+        requests = [HeldRequest(scene, haproxy.http_port, "POST") for haproxy in haproxies]
+        install(scene, "v2")
+        check(not (failure := renew(task)), failure)
+        site.wait_answers("v2", streak=5, timeout=0, backend=OTHER)
+        for websocket, request in zip(websockets, requests):
+            websocket.check_echoes()
+            websocket.close()
+            check(request.release() == 200, "a request to the old worker was lost")
+
+        [port] = open_ports(haproxies[0], OTHER)
+        chain = "add table inet wall; add chain inet wall in { type filter hook input priority 0; }"
+        rule = f"add rule inet wall in ip saddr 10.77.0.1 tcp flags == syn tcp dport != {{ {port}, 7946-7999 }} drop"
+        run(*site.hosts.on(2, "nft", f"{chain}; {rule}"))
+        install(scene, "v3")
+        check("firewall" in (failure := renew(task)), f"behind a firewall the renewal says: {failure!r}")
+        site.wait_answers("v2", streak=10, timeout=0, backend=OTHER)
+        check_served(loads, "v1", "v2")
+
+
+@test(seconds=180)
+def test_a_task_moves_to_a_new_port_in_each_mode_unless_a_firewall_closes_it(scene):
+    move_in_each_mode(scene)
+
+
+@test(seconds=180)
+def test_a_task_moves_to_a_new_port_through_etcd_unless_a_firewall_closes_it(scene):
+    move_in_each_mode(scene, with_etcd=True, more={"haproxy": {"backend": OTHER}})
+
+
+@test(seconds=180)
+def test_a_task_moves_in_two_backends_by_gossip_and_etcd_and_keeps_its_server_through_restarts(scene):
+    store = etcd.Cluster(scene)
+    written = Reloading(scene, pools=(POOL, OTHER))
+    haproxy = written.start()
+    sidecar = scene.sidecar(haproxy, more=merged(written.settings(state_file=scene.path("servers.json")),
+                                                 store.settings(gossip=True)))
+    own = {"backend": None, "listen": None, "service": [{"name": "http", "backend": [POOL, OTHER]}]}
+    task = scene.task(sidecar, "web", more={**install(scene, "v1"), **store.settings(gossip=True, value="json"),
+                                            "task": own})
+    for backend in (POOL, OTHER):
+        haproxy.wait_in_rotation("web", pool=backend)
+    loads = [light_load(haproxy, backend) for backend in (POOL, OTHER)]
+    install(scene, "v2")
+    check(not (failure := renew(task)), failure)
+    check_served(loads, "v1", "v2")
+    [port] = open_ports(haproxy)
+    wait_until(lambda: str(port) in pathlib.Path(scene.path("servers.json")).read_text("utf-8"), 20, "the state file")
+    names = {server.name for server in haproxy.servers()}
+    sidecar.kill()
+    sidecar.start()
+    scene.settle()
+    check({server.name for server in haproxy.servers()} <= names, f"the new sidecar has added to {names}")
+    check(open_ports(haproxy) == [port] and ask(haproxy.http_port)[0] == "v2", f"servers: {haproxy.servers()}")
+
+
+@test(seconds=120)
+def test_a_task_moves_to_no_other_port_beside_a_released_sidecar(scene):
+    haproxy = HAProxy(scene).start()
+    sidecar = released.start(scene.sidecar(haproxy, start=False), released.program_of("6494ee9"))
+    task = scene.task(sidecar, "web", more=install(scene, "v1"))
+    haproxy.wait_in_rotation("web")
+    ports, load = open_ports(haproxy), light_load(haproxy)
+    install(scene, "v2")
+    check(not (failure := renew(task)), failure)
+    check(ask(haproxy.http_port)[0] == "v2" and open_ports(haproxy) == ports, f"servers: {haproxy.servers()}")
+    check_served([load], "v1", "v2")
+
+
+def status_of_a_request(haproxy):
+    with Client(haproxy.http_port).socket_to("test") as client:
+        client.sendall(b"GET / HTTP/1.0\r\n\r\n")
+        return int(client.recv(100).split()[1])
+
+
+def renew_slowly(scene, discovery):
+    backend = "slow-app.v1"  # HAProxy's variables cannot have this name.
+    haproxy = HAProxy(scene, pools=(backend,)).start()
+    common = merged(discovery, {"haproxy": {"backend": backend}})
+    sidecar = scene.sidecar(haproxy, more=common)
+    own = merged(install(scene, "v1"), {"worker": {"renewal": "stop-first"}, "task": {"backend": backend}})
+    task = scene.task([] if discovery else sidecar, "web", more={**own, **discovery})
+    wait_until(lambda: any(server.in_rotation for server in haproxy.servers(backend)), 30, "the server")
+    load = light_load(haproxy)
+    install(scene, "v2", before="sleep 7")
+    check(not (failure := renew(task)), failure)
+    check(ask(haproxy.http_port)[0] == "v2", "the new worker does not serve")
+    check_served([load], "v1", "v2")
+    return haproxy, task
+
+
+@test(seconds=180)
+def test_requests_wait_for_a_slow_renewal_but_not_for_a_failed_one(scene):
+    haproxy, task = renew_slowly(scene, {})
+    install(scene, "v3", before="exit 1")
+    check(renew(task), "the renewal of a broken version has succeeded")
+    began = time.monotonic()
+    check(status_of_a_request(haproxy) == 503 and time.monotonic() - began < 20, "the request was held too long")
+
+
+@test(seconds=120)
+def test_requests_wait_for_a_slow_restart_of_the_only_task(scene):
+    haproxy = HAProxy(scene).start()
+    task = scene.task(scene.sidecar(haproxy), "web", more=install(scene, "v1"))
+    haproxy.wait_in_rotation("web")
+    install(scene, "v2", before="sleep 8")
+    task.stop()
+    task.start(wait=False)
+    task.wait_for_control_socket()
+    check(status_of_a_request(haproxy) == 200, "the request has not waited for the new task")
+
+
+@test(seconds=180)
+def test_requests_wait_for_a_slow_renewal_through_etcd(scene):
+    renew_slowly(scene, etcd.Cluster(scene).settings())

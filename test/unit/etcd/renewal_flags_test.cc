@@ -1,0 +1,96 @@
+#include "etcd/renewal_flags.h"
+
+#include "doctest/doctest.h"
+#include "support/etcd_store.h"
+
+namespace shoal::etcd::renewal_flags_test {
+
+struct Renewal {
+  Renewal() { pass(1s); }
+  void pass(Duration time) {
+    for (const Instant end = now + time; now < end; now += 50ms) {
+      store.pass(now);
+      calls.run(now);
+      task.on_deadline(now);
+      task.follow(now, key);
+      sidecar.follow(now,
+                     {[this](std::string_view node) { return node == present ? status : SidecarRenewals::Status{}; },
+                      [this](std::string_view, bool returns) { ++(returns ? returning : ended); }});
+    }
+  }
+  void move_to(std::uint16_t port, PortMove stage) {
+    key.port = port;
+    status.move = stage;
+    present = std::to_string(port);
+    sidecar.on_moved(now, present, key.lease, port);
+  }
+  [[nodiscard]] bool is_idle() const { return earlier(task.next_deadline(), sidecar.next_deadline()) == kNever; }
+
+  Instant now = Instant{} + 1h;
+  test::EtcdStore store;
+  test::EtcdCalls calls{store};
+  KeyRenewal task{calls, Rng(1)};
+  SidecarRenewals sidecar{calls, 10, Rng(2)};
+  KeyRenewal::Key key{.lease = 77, .port = 8080, .is_stored = true};
+  std::string present = "8080";
+  SidecarRenewals::Status status;
+  int returning = 0;
+  int ended = 0;
+};
+
+TEST_CASE_FIXTURE(Renewal, "a move waits for the sidecar at each stage, although its flags expire meanwhile") {
+  CHECK(is_idle());
+  move_to(8081, PortMove::kOldPortOpen);
+  for (const PortMove stage : {PortMove::kOldPortOpen, PortMove::kOldPortBusy, PortMove::kDone}) {
+    status.move = stage;
+    pass(1min);
+    CHECK(task.move() == stage);
+  }
+  CHECK(is_idle());
+}
+
+TEST_CASE_FIXTURE(Renewal, "an unreachable port is reported, and does not block the way back") {
+  move_to(8081, PortMove::kUnreachable);
+  pass(1s);
+  CHECK(task.move() == PortMove::kUnreachable);
+  move_to(8080, PortMove::kDone);
+  pass(1s);
+  CHECK(task.move() == PortMove::kOldPortOpen);
+  pass(3s);
+  CHECK(task.move() == PortMove::kDone);
+}
+
+TEST_CASE_FIXTURE(Renewal, "a move that no sidecar has seen leaves time for one to restart") {
+  key.port = 8081;
+  pass(9s);
+  CHECK(task.move() == PortMove::kOldPortOpen);
+  pass(4s);
+  CHECK(task.move() == PortMove::kDone);
+}
+
+TEST_CASE_FIXTURE(Renewal, "a move does not end before etcd has the new port") {
+  key.port = 8081;
+  key.is_stored = false;
+  pass(1min);
+  CHECK(task.move() == PortMove::kOldPortOpen);
+}
+
+TEST_CASE_FIXTURE(Renewal, "a backend's last task hears that it is needed, and is awaited while it says so") {
+  key.departs = key.returns = true;
+  status.is_drained = false;
+  sidecar.on_withdrawn(now, present, key.lease);
+  pass(2s);
+  CHECK(!task.is_needed());
+  status.is_last = true;
+  pass(1s);
+  CHECK(task.is_needed());
+  status.is_drained = true;
+  pass(2min);
+  CHECK((returning > 0 && ended == 0));
+  key.departs = key.returns = false;
+  pass(7s);
+  CHECK(ended == 1);
+  CHECK(is_idle());
+}
+
+}  // namespace shoal::etcd::renewal_flags_test
