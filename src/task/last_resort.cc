@@ -10,8 +10,8 @@ namespace {
 constexpr Duration kFirstPatience = 1s;
 // A later withdrawal lasts longer, so that a steady flow of slow requests can end too. HAProxy holds a request for 5 s.
 constexpr Duration kLaterPatience = 3s;
-// Readers of etcd confirm nothing. They have put a new key's server into rotation by then.
-constexpr Duration kKeyServesAfter = 2s;
+// Readers of etcd have to find the flag of a stopping task before its leave lowers it.
+constexpr Duration kLeadForEtcd = 750ms;
 // The task leaves rotation this long before its drain is cut short. A stop then waits another second for its leave.
 constexpr Duration kLastMomentOfRestart = 1s;
 constexpr Duration kLastMomentOfStop = 250ms;
@@ -42,15 +42,16 @@ std::optional<LastResort::Statement> LastResort::end() {
 }
 
 std::optional<LastResort::Statement> LastResort::poll(Instant now, const Facts& facts) {
-  if (!is_active() || now + lead_for(facts.slowest_request) >= last_moment_) return end();
+  const Duration lead =
+      std::max(lead_for(facts.slowest_request), is_stop_ && facts.uses_etcd ? kLeadForEtcd : Duration{});
+  if (!is_active() || now + lead >= last_moment_) return end();
   if (stage_ == Stage::kWithdrawn) return poll_withdrawn(now, facts);
   const bool is_relieved = stage_ == Stage::kHeld && facts.has_sidecars && facts.is_accepted;
   // Close to the end, the waits of this withdrawal and of the restart would add up to more than HAProxy holds a
   // request.
   const bool may_try = facts.long_requests_ended && now + kLaterPatience + 2 * kShortestReturn < last_moment_;
   if (is_relieved || may_try) return enter(now, Stage::kWithdrawn, Statement::kWithdraw);
-  const bool is_in_rotation = facts.is_accepted && (!facts.uses_etcd || now - since_ >= kKeyServesAfter);
-  if (stage_ == Stage::kReturning && is_in_rotation) return enter(now, Stage::kHeld, Statement::kUnready);
+  if (stage_ == Stage::kReturning && facts.is_accepted) return enter(now, Stage::kHeld, Statement::kUnready);
   return std::nullopt;
 }
 

@@ -326,6 +326,7 @@ void Supervisor::back_off(Instant now, SupervisorOutbox& out) {
     return spawn(now, out);
   }
   const Duration was_ready = worker_.ready_at == kNever ? Duration{} : now - worker_.ready_at;
+  if (was_ready >= kProvenAfter) worker_.sequel = Sequel::kByPolicy;
   restarts_in_a_row_ = was_ready >= Backoff::kSteadyAfter ? 1 : restarts_in_a_row_ + 1;
   const Duration wait = backoff_.next(was_ready, rng_);
   worker_is_gone();

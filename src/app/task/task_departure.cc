@@ -29,6 +29,13 @@ bool TaskDeparture::may_return() {
   return is_told && !is_held_out_ && drain_.look().has_connection;
 }
 
+bool TaskDeparture::worker_answers() const {
+  // An unhealthy worker that still answers HTTP is better than none, as it is for the removal floor.
+  const std::string_view fault = task_.services.worker_fault();
+  return !statements_.is_stopped(0) && (fault.empty() || fault.starts_with(to_text(task::HealthFault::kBadStatus)) ||
+                                        fault.starts_with(to_text(task::HealthFault::kOtherStatus)));
+}
+
 void TaskDeparture::follow() {
   using Phase = task::Drain::Phase;
   const Phase phase = task_.supervisor.drain_phase();
@@ -52,7 +59,7 @@ void TaskDeparture::poll() {
     if (requests == 0 && is_stop_) requests = drain_.count_former(task::Evidence::kOpen);
   }
   if (last_resort_.serves()) long_requests_.update(task_.loop.now(), open);
-  const task::LastResort::Facts facts{.is_last_server = is_last && !statements_.is_stopped(0),
+  const task::LastResort::Facts facts{.is_last_server = is_last && worker_answers(),
                                       .has_requests = requests > 0,
                                       .has_sidecars = gossip.sidecars_here() > 0,
                                       .is_accepted = gossip.is_aside(),
@@ -72,11 +79,8 @@ void TaskDeparture::poll() {
 void TaskDeparture::say(Statement statement) {
   using Depart = EtcdRegistrar::Depart;
   if (statement == Statement::kReady) return statements_.say_all();
-  if (statement == Statement::kUnready) {
-    // The floor would hold an unready key through a withdrawal too. Only a stop overrules it.
-    if (is_stop_) task_.etcd.step_aside();
-    return task_.announcements.set_unready();
-  }
+  // The key in etcd stays ready, because its readers would be slow to notice the departure of a key that is gone.
+  if (statement == Statement::kUnready) return task_.announcements.set_unready();
   task_.etcd.depart(!is_stop_ ? Depart::kForAWhile : timeout_ == Duration{} ? Depart::kAtOnce : Depart::kForGood);
   task_.announcements.depart(timeout_, statement == Statement::kWithdraw);
 }

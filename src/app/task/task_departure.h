@@ -25,6 +25,7 @@ class TaskDeparture {
   using Statement = task::LastResort::Statement;
 
   [[nodiscard]] bool may_return();
+  [[nodiscard]] bool worker_answers() const;
   void poll();
   void say(Statement statement);
 

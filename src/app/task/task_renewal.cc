@@ -1,5 +1,6 @@
 #include "app/task/task_renewal.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace shoal::app {
@@ -21,7 +22,7 @@ void TaskRenewal::step(task::SupervisorOutbox& out) {
   move_obstacle_ = move.reason;
   renewer_.step(task_.loop.now(),
                 {.way = way(),
-                 .health = check_ != nullptr ? check_->result() : Check::kPending,
+                 .health = open_check() != nullptr ? open_check()->result() : Check::kPassed,
                  .move = move.stage == announce::MoveStage::kBlocked  ? Check::kFailed
                          : move.stage == announce::MoveStage::kMoving ? Check::kPending
                                                                       : Check::kPassed,
@@ -34,8 +35,10 @@ task::RenewalWay TaskRenewal::way() const {
   const task::RenewalWay allowed = task_.services.renewal_way();
   if (allowed != task::RenewalWay::kNewPort) return allowed;
   const Announcements& gossip = task_.announcements;
+  // A passed socket need not move, so it does so only if every HAProxy can confirm that.
   if (task_.services.first().is_passed())
-    return gossip.can_move() && !gossip.history().has_lost() ? allowed : task::RenewalWay::kSameSocket;
+    return gossip.can_move() && !gossip.history().has_lost() && !task_.etcd.is_on() ? allowed
+                                                                                    : task::RenewalWay::kSameSocket;
   // While all sidecars are away, nobody would hold requests for a stop. A move waits for one, or fails without harm.
   return gossip.can_move() || gossip.sidecars_here() == 0 ? allowed : task::RenewalWay::kStopFirst;
 }
@@ -57,7 +60,7 @@ bool TaskRenewal::is_former_port_idle(announce::MoveStage stage) {
     former_busy_at_ = now;
     return false;
   }
-  return !history.has_lost() || now - former_busy_at_ >= kFormerQuietFor;
+  return (!history.has_lost() && !task_.etcd.is_on()) || now - former_busy_at_ >= kFormerQuietFor;
 }
 
 void TaskRenewal::on_sighup(task::SupervisorOutbox& out) {
@@ -75,6 +78,8 @@ void TaskRenewal::on_worker_ready(std::uint32_t generation, task::SupervisorOutb
 }
 
 void TaskRenewal::on_worker_gone(std::uint32_t generation) {
+  const bool was_left = generation <= newest_served_ && task_.services.port_of(generation, 0) != task_.services.port(0);
+  if (!was_left) return task_.services.release(generation);
   kept_ports_.push_back(generation);
   // A reader of etcd may be away without anybody knowing.
   const bool may_be_used = task_.etcd.is_on() || task_.announcements.history().has_lost() ||
@@ -89,19 +94,29 @@ void TaskRenewal::on_worker_gone(std::uint32_t generation) {
 
 void TaskRenewal::follow(const task::SupervisorOutbox& out) {
   renewer_.observe(out);
+  newest_served_ = std::max(newest_served_, task_.supervisor.generation());
   task_.announcements.hold_requests(renewer_.is_between_workers());
   task_.etcd.hold_requests(renewer_.is_between_workers());
   timer_.at(renewer_.is_busy() ? task_.loop.now() + kRenewalPoll : kNever);
   if (std::exchange(on_trial_, renewer_.on_trial()) == renewer_.on_trial()) return;
-  if (check_ == nullptr)
-    check_ = std::make_unique<TrialCheck>(task_.loop, task_.config.worker, task_.workers.new_checks());
-  on_trial_ != 0 ? check_->start() : check_->stop();
+  for (std::size_t i = 0; i < task_.services.size(); ++i) {
+    if (i == checks_.size())
+      checks_.push_back(std::make_unique<TrialCheck>(task_.loop, task_.config, i, task_.workers.new_checks()));
+    on_trial_ != 0 ? checks_[i]->start((task_.workers.accepts(on_trial_) >> i & 1U) != 0) : checks_[i]->stop();
+  }
+}
+
+const TrialCheck* TaskRenewal::open_check() const {
+  for (const auto& check : checks_) {
+    if (check->result() != task::Renewer::Check::kPassed) return check.get();
+  }
+  return nullptr;
 }
 
 diagnosis::WorkerTrouble TaskRenewal::trouble_of(const task::RenewalProgress& outcome) const {
   using Fault = task::RenewalFault;
   if (outcome.fault == Fault::kExited || outcome.fault == Fault::kNotReady) return task_.workers.trouble();
-  if (outcome.fault == Fault::kUnhealthy && check_ != nullptr) return {check_->failure(), {}};
+  if (outcome.fault == Fault::kUnhealthy && open_check() != nullptr) return {open_check()->failure(), {}};
   return {outcome.fault == Fault::kNotInRotation ? move_obstacle_ : std::string(), {}};
 }
 

@@ -36,6 +36,8 @@ class TaskRenewal {
 
  private:
   [[nodiscard]] task::RenewalWay way() const;
+  /// Returns the check of the first service that has not passed, or null.
+  [[nodiscard]] const TrialCheck* open_check() const;
   [[nodiscard]] announce::MoveProgress move_progress() const;
   [[nodiscard]] bool is_former_port_idle(announce::MoveStage stage);
 
@@ -43,7 +45,8 @@ class TaskRenewal {
   TaskDrain& drain_;
   task::Renewer renewer_;
   reactor::Timer timer_;
-  std::unique_ptr<TrialCheck> check_;  // This is made for the first trial.
+  std::vector<std::unique_ptr<TrialCheck>> checks_;  // The first trial makes one for each service.
+  std::uint32_t newest_served_ = 0;
   std::uint32_t on_trial_ = 0;
   std::string move_obstacle_;
   Instant former_busy_at_{};

@@ -1,5 +1,5 @@
-// Runs worker.health against a renewal's new worker until it has passed once. The worker gets as much time as a serving
-// one would need to be called unhealthy.
+// Runs a service's health check against a renewal's new worker until it has passed once. The worker gets as much time
+// as a serving one would need to be called unhealthy.
 #pragma once
 
 #include <string>
@@ -13,9 +13,10 @@ namespace shoal::app {
 class TrialCheck {
  public:
   /// `context` describes the new worker, and outlives this object.
-  TrialCheck(reactor::Loop& loop, const config::Worker& settings, CheckContext& context);
+  TrialCheck(reactor::Loop& loop, const config::Config& config, std::size_t service, CheckContext& context);
 
-  void start();
+  /// A service at which the worker does not accept has nothing to pass.
+  void start(bool accepts);
   void stop();
   [[nodiscard]] task::Renewer::Check result() const { return result_; }
   /// Returns why the last try has failed.
@@ -29,6 +30,11 @@ class TrialCheck {
 
   reactor::Loop& loop_;
   const config::Worker& settings_;
+  const std::size_t service_;
+  const config::Service& own_;
+  const config::WorkerHealth how_;
+  const config::Check& check_;
+  const std::string& path_;
   CheckContext& context_;
   WorkerProbe probe_;
   CheckCommand command_;

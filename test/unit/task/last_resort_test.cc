@@ -74,11 +74,11 @@ TEST_CASE("the task leaves earlier for slow requests, but not for long polls") {
   }
 }
 
-TEST_CASE("with etcd alone, the readers get time to put the task back") {
+TEST_CASE("with etcd alone, the readers get time to take the task out") {
   Draining task(true);
   task.facts.has_sidecars = false;
   task.facts.uses_etcd = true;
-  CHECK(task.until(30s) == "1000 ready, 3000 unready, 19750 depart");
+  CHECK(task.until(30s) == "1000 ready, 1050 unready, 19000 depart");
 }
 
 TEST_CASE("a stop that ends early departs for good, once") {

@@ -96,3 +96,16 @@ def test_a_health_restart_of_the_only_task_with_a_websocket_fails_no_request(sce
     wait_until(lambda: app.versions() == {"v2"}, 30, "the new worker", every=0.5)
     app.load.finish()
     websocket.close()
+
+
+@test()
+def test_the_only_task_does_not_serve_on_with_a_worker_that_hangs(scene):
+    hang = pathlib.Path(scene.path("hang"))
+    app = Application(scene, f"--hang-file {hang}", budget="6s", health="http:/", health_interval="300ms",
+                      health_action="restart")
+    websocket = app.websocket()
+    app.load.finish()
+    hang.touch()
+    app.task.log.wait_for("drain cut short", 30)
+    check(not app.task.log.count(SERVES_ON), "the hung worker has returned to rotation")
+    websocket.close()

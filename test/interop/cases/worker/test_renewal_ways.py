@@ -29,8 +29,8 @@ def test_a_worker_renewed_on_a_new_port_keeps_its_websocket_for_the_drain(scene)
 
 
 @test()
-def test_a_worker_renewed_on_a_new_socket_in_etcd_keeps_its_websocket_for_the_drain(scene):
-    renew_on_new_port(Application(scene, by_etcd=True))
+def test_a_worker_renewed_on_a_new_port_in_etcd_keeps_its_websocket_for_the_drain(scene):
+    renew_on_new_port(Application(scene, ON_PORT, by_etcd=True))
 
 
 @test()
