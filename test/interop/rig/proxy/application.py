@@ -1,4 +1,4 @@
-"""An application behind `shoal proxy` whose program a test can replace. Its worker dies at once when it is told to stop,
+"""An application behind `shoal proxy` whose program a test can replace. Its worker dies at once on SIGTERM,
 so any request that is in flight then fails."""
 import pathlib
 
