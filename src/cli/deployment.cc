@@ -9,7 +9,7 @@
 namespace shoal::cli {
 namespace {
 
-constexpr Duration kDeployProgressEvery = 10s;
+constexpr Duration kDeployProgressEvery = 15s;
 constexpr std::uint64_t kFailedRequestsLeast = 5;
 
 bool is_viable_task(const DeployTask& task) { return task.is_viable(); }
@@ -64,8 +64,7 @@ std::string find_obstacle(const DeployOptions& options, const admin::ShareAnswer
 
 }  // namespace
 
-DeployStep Deployment::next(Instant now, DeployLook look) {
-  now_ = now;
+void Deployment::on_look(DeployLook look) {
   look_ = std::move(look);
   name_tasks_of_keys(look_.cluster);
   for (const admin::SidecarShares& sidecar : look_.shares.sidecars) {
@@ -74,6 +73,10 @@ DeployStep Deployment::next(Instant now, DeployLook look) {
   }
   tasks_ = deploy_tasks(look_, options_.backend, options_.tag);
   rule_ = rule_in_force(look_.shares, options_.backend);
+}
+
+DeployStep Deployment::next(Instant now) {
+  now_ = now;
   switch (phase_) {
     case Phase::kBeginning: return begin();
     case Phase::kStaging: return start_tasks();
@@ -135,11 +138,22 @@ DeployStep Deployment::begin() {
     was_serving_ = was_serving_ || is_serving_new_task(task) ||
                    (task.is_new() && task.has_share && rule_.find(options_.tag) != nullptr);
   }
-  count_ = options_.count > 0 ? options_.count : std::max(count_where(tasks_, is_chosen_old_task), 1U);
+  count_ = options_.count > 0 ? options_.count : std::max(count_replaced_tasks(), 1U);
   watch_.emplace(options_, count_, tasks_, unix_ms_);
   enter(Phase::kStaging);
   return was_serving_ || is_unknown_backend(look_.shares, options_.backend) || old_versions_.empty() ? start_tasks()
                                                                                                      : stage();
+}
+
+std::uint32_t Deployment::count_replaced_tasks() const {
+  if (!has_amount(share::kWhole)) return count_where(tasks_, is_chosen_old_task);
+  // An earlier run has switched already, so the tasks that it has replaced are those that a rollback would return to.
+  const Result<share::Rule> back = plan_rollback(look_, options_.backend);
+  if (!back.ok()) return count_where(tasks_, is_chosen_old_task);
+  const share::Share* const previous = back.value().whole();
+  return static_cast<std::uint32_t>(std::count_if(tasks_.begin(), tasks_.end(), [previous](const DeployTask& task) {
+    return is_healthy_old_task(task) && (previous == nullptr || task.version == previous->value.view());
+  }));
 }
 
 DeployStep Deployment::stage() {
@@ -285,7 +299,11 @@ DeployStep Deployment::confirm() {
 }
 
 DeployStep Deployment::switch_back(const std::string& why) {
-  if (way_back_.empty() || count_where(tasks_, is_healthy_old_task) == 0) return leave_unfinished(why);
+  if (count_where(tasks_, is_healthy_old_task) == 0) return leave_unfinished(why);
+  // A version that has passed its rollout, or may have served for days, is not taken back on so little evidence.
+  if (way_back_.empty()) {
+    return leave_unfinished(why + "; `shoal deploy " + options_.backend + " --rollback` returns to the old version");
+  }
   static_cast<void>(fail(why));
   tell("rollback", "switching back to the old version");
   return {DeployStep::Kind::kSetShares, way_back_};
@@ -417,7 +435,9 @@ DeployStep Deployment::give_way() {
 }
 
 DeployStep Deployment::leave_unfinished(const std::string& why, int exit_code) {
-  return finish(exit_code, "unfinished", why + "; no task was stopped, and the same command resumes the deployment");
+  const bool is_signal = exit_code > 128;
+  return finish(exit_code, is_signal ? "interrupted" : "unfinished",
+                why + "; no task was stopped, and the same command resumes the deployment");
 }
 
 DeployStep Deployment::finish(int exit_code, std::string_view result, std::string message) {

@@ -69,8 +69,9 @@ class Deployment {
   /// `unix_ms` is the wall clock's time.
   Deployment(const DeployOptions& options, std::int64_t unix_ms) : options_(options), unix_ms_(unix_ms) {}
 
-  /// REQUIRES: `look` is newer than the last step.
-  [[nodiscard]] DeployStep next(Instant now, DeployLook look);
+  void on_look(DeployLook look);
+  /// REQUIRES: there has been a look since the last step.
+  [[nodiscard]] DeployStep next(Instant now);
   /// Takes the outcome of the last step, if that has failed.
   void on_step_failed(const Outcome& outcome);
   /// `status` is a shell's.
@@ -131,6 +132,7 @@ class Deployment {
   [[nodiscard]] std::string find_failure();
   /// Returns what keeps the new tasks from being ready at every sidecar, or nothing.
   [[nodiscard]] std::string why_not_ready() const;
+  [[nodiscard]] std::uint32_t count_replaced_tasks() const;
   [[nodiscard]] bool is_overtaken() const;
   [[nodiscard]] bool has_amount(std::uint16_t amount) const;
   [[nodiscard]] std::string tag() const { return share::tag_text(options_.tag); }
@@ -156,7 +158,7 @@ class Deployment {
   Instant told_at_{};
   std::optional<StartWatch> watch_;
   share::Rule staged_;    // The deployment has set these shares first. The last is its own, or the one it rolls back.
-  share::Rule way_back_;  // This change undoes the switch. It is empty if there is nothing to return to.
+  share::Rule way_back_;  // This change undoes the switch, if this run has made it in one step.
   std::uint64_t version_before_switch_ = 0;
   bool old_tasks_failed_ = false;     // They failed most of their requests before the switch.
   std::vector<std::string> stopped_;  // These old tasks were told to stop.

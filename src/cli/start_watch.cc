@@ -1,5 +1,6 @@
 #include "cli/start_watch.h"
 
+#include <algorithm>
 #include <charconv>
 
 namespace shoal::cli {
@@ -36,6 +37,10 @@ std::string StartWatch::check(Instant now, const DeployLook& look, const DeployT
   last_ = tasks;
   if (!failure_.empty() && !(expects_leftovers_ && is_outlived(now, tasks, command_runs))) return failure_;
   mistake_ = find_mistake(look, tasks);
+  if (mistake_.empty() && !command_runs && is_overdue(look, tasks)) {
+    mistake_ = "the command has ended, but no task with " + share::tag_text(options_.tag) +
+               " has joined; look for an error in its log, or give --timeout to wait longer";
+  }
   mistake_since_ = mistake_.empty() ? kNever : earlier(mistake_since_, now);
   return !mistake_.empty() && now - mistake_since_ >= kMistakeTime ? mistake_ : "";
 }
@@ -43,6 +48,17 @@ std::string StartWatch::check(Instant now, const DeployLook& look, const DeployT
 bool StartWatch::is_newcomer(const DeployTask& task) const {
   const DeployTask* const known = find_task(before_, task.name);
   return known == nullptr || !known->runs;
+}
+
+/// A task with wrong settings exits before it can join. An orchestrator may take minutes to start a task, but a cluster
+/// on the loopback address has none.
+bool StartWatch::is_overdue(const DeployLook& look, const DeployTasks& tasks) const {
+  const auto is_local = [](const admin::Member& member) {
+    return member.port != 0 && (member.addr.starts_with("127.") || member.addr == "::1");
+  };
+  return !options_.command.empty() && options_.timeout == Duration{} &&
+         count_where(tasks, [](const DeployTask& task) { return task.is_new(); }) == 0 &&
+         std::any_of(look.cluster.members.begin(), look.cluster.members.end(), is_local);
 }
 
 bool StartWatch::has_failed_anew(const DeployTask& task) const {

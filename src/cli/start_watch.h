@@ -19,7 +19,7 @@ class StartWatch {
  public:
   /// A task that has been started is a member within this time.
   static constexpr Duration kJoinTime = 2s;
-  /// Tasks that are refused, or have the wrong tag or backend, fail the deployment after this time.
+  /// Tasks that are refused or overdue, or have the wrong tag or backend, fail the deployment after this time.
   static constexpr Duration kMistakeTime = 10s;
 
   /// `before` has the tasks at the start of the watch, which is `unix_ms` by the wall clock.
@@ -27,12 +27,13 @@ class StartWatch {
 
   /// Returns why the new version has failed, or nothing.
   [[nodiscard]] std::string check(Instant now, const DeployLook& look, const DeployTasks& tasks, bool command_runs);
-  /// Describes a task that the command seems to have started by mistake, or returns nothing.
+  /// Says what the command seems to have done wrong, or returns nothing.
   [[nodiscard]] const std::string& mistake() const { return mistake_; }
   /// Returns true if the task was not running at the start of the watch.
   [[nodiscard]] bool is_newcomer(const DeployTask& task) const;
 
  private:
+  [[nodiscard]] bool is_overdue(const DeployLook& look, const DeployTasks& tasks) const;
   [[nodiscard]] bool has_failed_anew(const DeployTask& task) const;
   void note_failures(const DeployTasks& tasks);
   void note_failure(const std::string& name, const std::string& what);

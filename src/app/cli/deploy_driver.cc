@@ -47,6 +47,7 @@ class DeployDriver {
       // The exit is taken before the look, so that the look has what the command's tasks said last.
       if (const auto status = command_.take_exit()) deployment_.on_command_ended(*status);
       Result<cli::DeployLook> seen = look_patiently();
+      if (seen.ok()) deployment_.on_look(seen.value());
       pause({});
       if (signal_ != 0) return interrupted({128 + signal_, "interrupted"});
       if (!seen.ok())
@@ -54,7 +55,7 @@ class DeployDriver {
       if (!std::exchange(has_looked_, true) && cli::is_unknown_backend(seen->shares, options_.backend)) {
         tell({"note", "no sidecar has the backend " + options_.backend + " yet" + client().suggest_backend()});
       }
-      const cli::DeployStep step = deployment_.next(loop_.now(), std::move(seen.value()));
+      const cli::DeployStep step = deployment_.next(loop_.now());
       for (const cli::DeployNews& news : deployment_.take_news()) tell(news);
       if (step.kind == Kind::kEnd) return finish(deployment_.end());
       if (step.kind == Kind::kWait) continue;

@@ -99,7 +99,8 @@ struct Site {
     for (elapsed = {}; steps.size() < steps_most && elapsed < 10min; elapsed += 500ms) {
       DeployLook seen = look();
       if (meanwhile) meanwhile(seen);
-      const DeployStep step = deployment.next(Instant{} + elapsed, seen);
+      deployment.on_look(seen);
+      const DeployStep step = deployment.next(Instant{} + elapsed);
       for (const DeployNews& news : deployment.take_news()) said += news.message + "\n";
       carry_out(step, deployment);
       if (step.kind != Kind::kEnd) continue;
@@ -142,6 +143,14 @@ TEST_CASE("a deployment that is interrupted after any step starts its tasks once
     if (done == 1 || done == 2) wanted.insert(wanted.begin() + static_cast<int>(done), "v=1 100% v=2 0%");
     CHECK(site.steps == wanted);
   }
+}
+
+TEST_CASE_FIXTURE(Site, "a second run after the switch still wants as many tasks as the old version has") {
+  tasks = {{"old", "1"}, {"old-2", "1"}, {"new", "2"}};
+  started.clear();
+  set_rule("v=2 100%");
+  CHECK(deploy() == "failed");
+  CHECK(steps == Lines{"start"});
 }
 
 TEST_CASE_FIXTURE(Site, "a first version needs neither standby nor steps") {
@@ -190,6 +199,14 @@ TEST_CASE_FIXTURE(Site, "a start that goes wrong fails within seconds, and the o
     reason = "the command exited with status 7";
   }
   SUBCASE("the task is refused") { started[0].refusal = reason = "the route is taken"; }
+  SUBCASE("no task joins a cluster on one host") {
+    started.clear();
+    meanwhile = [](DeployLook& seen) {
+      seen.cluster.members[0].addr = "127.0.0.1";
+      seen.cluster.members[0].port = 7946;
+    };
+    reason = "no task with v=2 has joined";
+  }
   SUBCASE("the backend is wrong") {
     started[0].backends = {"wbe"};
     reason = "in the backend wbe";
