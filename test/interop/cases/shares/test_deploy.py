@@ -135,7 +135,8 @@ def test_deploy_starts_a_first_version_takes_back_one_that_answers_500_and_judge
     service.check_serves("first")
     wait_until(lambda: not runs(bad), 10, "the end of the failed task")
 
-    service.deploy("version=v3 --steps 50 --hold 1s --min-requests 5 --keep-old", foreground(good), says=["step 2 of 2"])
+    service.deploy("version=v3 --steps 50 --hold 1s --min-requests 5 --keep-old", foreground(good),
+                   says=["step 2 of 2"])
     service.check_serves("good")
     service.deploy("--rollback")
     service.deploy("--rollback", code=1, says=["version=v3 is rolled back already"])
