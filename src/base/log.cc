@@ -1,6 +1,7 @@
 #include "base/log.h"
 
 #include <algorithm>
+#include <array>
 #include <cstdio>
 #include <utility>
 
@@ -146,7 +147,7 @@ void put_key(Line& line, bool json, std::string_view key) {
 
 void put_fields(Line& line, bool json, std::initializer_list<Field> fields, Log::Editor editor) {
   for (Field field : fields) {
-    char edited[kValueBytesMax];
+    std::array<char, kValueBytesMax> edited;
     if (editor != nullptr && field.kind == Field::Kind::kText) field.text = editor(field.key, field.text, edited);
     const bool fits = line.whole([&] {
       put_key(line, json, field.key);
