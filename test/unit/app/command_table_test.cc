@@ -150,7 +150,7 @@ TEST_CASE("an unknown flag, command or leftover argument is named with the neare
   CHECK(says({"sidecar", "x"}, "unexpected argument \"x\""));
   CHECK(says({"-x"}, "no flag -x"));
   CHECK(says({"task", "-"}, "unexpected argument \"-\""));
-  CHECK(says({}, "shoal sidecar, shoal task"));
+  CHECK(says({}, "shoal proxy, shoal task, shoal sidecar"));
   CHECK(good({"doctor"}).command->name == "doctor");
   CHECK(says({"version", "x"}, "unexpected argument"));
   CHECK(says({"task", "--role", "task"}, "shoal sidecar or shoal task"));
