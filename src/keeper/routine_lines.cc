@@ -31,8 +31,8 @@ constexpr std::array kRoutineMessages = {
     RoutineMessage{"", "New server registered."},
     RoutineMessage{"", "Server deleted."},
     RoutineMessage{"Server ", " (leaving forced "},
-    RoutineMessage{"Server ", " is going DOWN for maintenance"},
-    RoutineMessage{"Server ", " was DOWN and now enters maintenance"},
+    RoutineMessage{"Server ", " is going DOWN for maintenance."},
+    RoutineMessage{"Server ", " was DOWN and now enters maintenance."},
     RoutineMessage{"Server ", " enters drain state"},
     RoutineMessage{"Server ", " remains in forced drain mode"},
 };

@@ -11,6 +11,7 @@ TEST_CASE("a reload and a change of state are routine, and a failure is not") {
   CHECK(lines.is_routine("[WARNING]  (7) : CLI : Backup Server a/b is UP/READY (leaving forced maintenance)."));
   for (const char* line : {"[WARNING]  (7) : Former worker (9) exited with code 139 (Segmentation fault)",
                            "[WARNING]  (7) : Server a/b is DOWN, reason: Layer4 connection problem",
+                           "[WARNING]  (7) : Server a/b is going DOWN for maintenance (DNS NX status). 0 active",
                            "[WARNING]  (7) : Proxy www hard-stopped (3 remaining conns will be closed).",
                            "[ALERT]    (7) : backend 'a' has no server available!", "[WARNING]  (7) : Loading failure!",
                            "10.0.0.1:80 GET /Server deleted.", "[WARNING]", ""}) {
