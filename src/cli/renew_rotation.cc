@@ -55,6 +55,11 @@ RenewedRotation judge_new_server(const admin::SidecarServers& sidecar, const std
 
 }  // namespace
 
+bool has_answering_sidecar(const ClusterLook& look) {
+  return std::any_of(look.sidecars.begin(), look.sidecars.end(),
+                     [](const admin::SidecarServers& sidecar) { return sidecar.error.empty(); });
+}
+
 RenewedRotation judge_renewed(const std::string& task, std::span<const std::uint32_t> ports, const ClusterLook& before,
                               const ClusterLook& now) {
   for (const admin::Member& member : now.members) {
@@ -62,9 +67,7 @@ RenewedRotation judge_renewed(const std::string& task, std::span<const std::uint
   }
   RenewedRotation worst;
   bool has_server = false;
-  bool has_answer = false;
   for (const admin::SidecarServers& sidecar : now.sidecars) {
-    has_answer = has_answer || sidecar.error.empty();
     const admin::SidecarServers none;
     const admin::SidecarServers* earlier = &none;
     for (const admin::SidecarServers& list : before.sidecars) {
@@ -84,8 +87,9 @@ RenewedRotation judge_renewed(const std::string& task, std::span<const std::uint
     }
   }
   if (has_server) return worst;
-  if (has_answer) return {RotationKind::kAbsent, "no sidecar has a server for it"};
-  return {RotationKind::kSettled, "no sidecar answers, so HAProxy was not checked"};
+  if (has_answering_sidecar(now)) return {RotationKind::kAbsent, "no sidecar has a server for it"};
+  return {has_answering_sidecar(before) ? RotationKind::kLost : RotationKind::kSettled,
+          "no sidecar answers, so HAProxy was not checked"};
 }
 
 }  // namespace shoal::cli

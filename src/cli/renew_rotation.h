@@ -21,6 +21,8 @@ struct RenewedRotation {
   std::string note{};  // This says why the task gets no requests. It is empty if the task serves everywhere.
 };
 
+[[nodiscard]] bool has_answering_sidecar(const ClusterLook& look);
+
 /// `ports` are those of the new worker.
 [[nodiscard]] RenewedRotation judge_renewed(const std::string& task, std::span<const std::uint32_t> ports,
                                             const ClusterLook& before, const ClusterLook& now);

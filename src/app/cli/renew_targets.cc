@@ -11,6 +11,7 @@
 #include "app/cli/share_client.h"
 #include "cli/control_text.h"
 #include "cli/member_views.h"
+#include "cli/renew_rotation.h"
 #include "cli/task_choice.h"
 #include "config/exit_codes.h"
 
@@ -29,6 +30,7 @@ struct ReachableTasks {
   std::vector<admin::Member> members;
   std::map<std::string, std::string> sockets;  // This maps each member's name to the socket that leads to it.
   std::vector<admin::Server> servers;
+  bool has_sidecar = false;  // Some sidecar has listed its servers.
 };
 
 /// Without gossip nobody passes a request on, so each task of this host is asked at its own socket. The result has no
@@ -75,6 +77,7 @@ std::optional<cli::Outcome> find_reachable(const config::Loaded& loaded, std::st
   // A task has to stay within reach while no sidecar answers.
   if (const auto look = look_at_cluster_afresh(out.socket, kRenewAnswerWait); look.ok()) {
     out.servers = all_servers(look.value());
+    out.has_sidecar = cli::has_answering_sidecar(look.value());
   }
   for (const admin::Member& member : out.members) cli::set_node_of_keys(out.servers, member.name);
   return std::nullopt;
@@ -143,6 +146,13 @@ std::optional<cli::Outcome> find_tasks_to_renew(const cli::SteerOptions& choice,
   }
   cli::TaskChoice chosen = cli::choose_tasks(choice, reach.members, reach.servers, shares);
   for (const std::string& warning : chosen.warnings) print_problem("warning: ", warning);
+  // Without gossip, a task cannot tell a sidecar that is down from none at all, and moves to its new port anyway.
+  if (!reach.has_sidecar && choice.names.empty() && !chosen.tasks.empty() &&
+      cli::is_without_gossip({reach.members[0]})) {
+    chosen.errors.emplace_back(
+        "no sidecar answers through etcd, so HAProxy might not learn the new workers' ports; start the sidecar, or "
+        "name the tasks to renew them anyway");
+  }
   if (!chosen.errors.empty()) {
     chosen.errors.emplace_back("nothing was changed");
     return cli::Outcome{cli::kExitFailed, {}, chosen.errors};

@@ -35,6 +35,7 @@ Kind kind_of(const ClusterLook& before, const ClusterLook& now) {
 TEST_CASE("renew: the new worker must serve wherever the old one did") {
   const ClusterLook before = look_with(8081, 2);
   CHECK(kind_of(before, look_with(81, 2)) == Kind::kSettled);
+  CHECK(kind_of(before, {}) == Kind::kLost);
   CHECK(kind_of(before, before) == Kind::kLost);
   CHECK(kind_of(before, look_with(81, 1)) == Kind::kLost);
   CHECK(kind_of(look_with(8081, 1), look_with(81, 1)) == Kind::kAbsent);

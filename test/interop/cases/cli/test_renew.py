@@ -227,7 +227,7 @@ def test_with_etcd_alone_shoal_renew_reaches_all_tasks_of_the_host(scene):
     own_tmpfs("/run")
     install(scene, "v1")
     cluster, haproxy = etcd.Cluster(scene), scene.haproxy(balance="roundrobin")
-    scene.sidecar(haproxy, more=cluster.settings())
+    proxy = scene.sidecar(haproxy, more=cluster.settings())
     for name, value in (("a", "address"), ("b", "json")):
         at_the_default_place(task_of(scene, (), name, cluster.settings(value=value), start=False))
     task_of(scene, (), "elsewhere", cluster.settings())  # A command does not find its socket.
@@ -239,6 +239,8 @@ def test_with_etcd_alone_shoal_renew_reaches_all_tasks_of_the_host(scene):
     install(scene, "v3")
     typed("renew", "b")
     check_served_by(haproxy, "a v2", "b v3", "elsewhere v1")
+    proxy.kill()
+    typed("renew", "--backend", POOL, code=1, says=["no sidecar answers", "nothing was changed"])
 
 
 @test(seconds=90)
