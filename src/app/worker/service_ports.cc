@@ -99,8 +99,9 @@ Result<void> ServicePorts::reopen_all(GenerationPorts& ports, config::WorkerSock
   return result;
 }
 
-Result<void> ServicePorts::reserve_instead(std::uint32_t generation) {
-  Result<void> reserved = reopen_all(all_[index_of(serving_)], config::WorkerSocket::kReserve);
+Result<void> ServicePorts::reserve_instead(std::uint32_t generation, config::WorkerSocket how) {
+  Result<void> reserved = reopen_all(all_[index_of(serving_)], how);
+  for (ServiceSocket& socket : sockets_) socket.before_worker();
   GenerationPorts& ports = all_[index_of(generation)];
   ports.given = ports.used = sockets_;
   ports.offered.reset();

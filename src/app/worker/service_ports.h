@@ -53,7 +53,7 @@ class ServicePorts {
   /// `own_port`, a passed socket is not shared either, if the settings allow another.
   [[nodiscard]] Result<void> prepare(std::uint32_t generation, bool overlaps, bool own_port);
   /// Turns the passed sockets into reservations of the same ports. REQUIRES: no worker holds them.
-  [[nodiscard]] Result<void> reserve_instead(std::uint32_t generation);
+  [[nodiscard]] Result<void> reserve_instead(std::uint32_t generation, config::WorkerSocket how);
   void withdraw_offer(std::uint32_t generation) { all_[index_of(generation)].offered.reset(); }
   /// Records that the generation is ready, and where it accepts for the first service.
   void on_ready(std::uint32_t generation, const ServiceSocket& first);

@@ -47,6 +47,9 @@ bool listens_for_ipv4_alone(const reactor::WorkerSockets& sockets, const Watched
   return !all.empty() && std::all_of(all.begin(), all.end(), [](const auto& s) { return s.at.addr.is_v4(); });
 }
 
+constexpr std::uint64_t kScriptBytesMax = 1U << 20;
+constexpr std::size_t kArgumentsMax = 8;
+
 bool file_mentions(const std::string& path, std::uint64_t bytes_max, std::initializer_list<std::string_view> words) {
   return reactor::guarded_value(path, false, [&] {
     if (reactor::mark_of(path).size_bytes == 0) return false;  // Devices and FIFOs have no size, and are never opened.
@@ -64,9 +67,7 @@ bool file_mentions(const std::string& path, std::uint64_t bytes_max, std::initia
 }  // namespace
 
 bool has_code_for_passed_socket(pid_t pid) {
-  constexpr std::uint64_t kScriptBytesMax = 1U << 20;
   constexpr std::uint64_t kProgramBytesMax = 32U << 20;
-  constexpr int kArgumentsMax = 8;
   const std::initializer_list<std::string_view> signs = {"SHOAL_LISTENER_FD", "LISTEN_FDS", "fileno=3", "fromfd(3",
                                                          "for_fd(3",          "fd: 3",      "fd:3"};
   const std::string folder = "/proc/" + std::to_string(pid);
@@ -76,13 +77,28 @@ bool has_code_for_passed_socket(pid_t pid) {
   }
   std::string_view rest = arguments;
   take_until(rest, '\0');
-  for (int i = 0; i < kArgumentsMax && !rest.empty(); ++i) {
+  for (std::size_t i = 0; i < kArgumentsMax && !rest.empty(); ++i) {
     std::string path(take_until(rest, '\0'));
     if (!path.starts_with('/')) path.insert(0, folder + "/cwd/");
     if (file_mentions(path, kScriptBytesMax, signs)) return true;
   }
   // General servers and runtimes contain LISTEN_FDS whether or not they are set up to use it.
   return file_mentions(folder + "/exe", kProgramBytesMax, {"SHOAL_LISTENER_FD"});
+}
+
+bool has_code_without_reuseaddr(std::span<const std::string> command, const std::string& directory) {
+  const auto mentions = [&](std::initializer_list<std::string_view> signs) {
+    for (const std::string& word : command.first(std::min(command.size(), kArgumentsMax))) {
+      const auto is_in_word = [&word](std::string_view sign) { return word.find(sign) != std::string::npos; };
+      if (std::any_of(signs.begin(), signs.end(), is_in_word)) return true;
+      std::string path = word;
+      if (!path.starts_with('/') && !directory.empty()) path.insert(0, directory + "/");
+      if (file_mentions(path, kScriptBytesMax, signs)) return true;
+    }
+    return false;
+  };
+  return mentions({"TCPServer((", ".bind(("}) && mentions({"\"PORT\"", "'PORT'", "{port}"}) &&
+         !mentions({".SO_REUSEADDR", "allow_reuse_address"});
 }
 
 task::Doubt doubt_about(const WatchedWorker& worker) {

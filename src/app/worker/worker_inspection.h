@@ -29,6 +29,10 @@ struct WatchedWorker {
 /// socket. This may read megabytes.
 [[nodiscard]] bool has_code_for_passed_socket(pid_t pid);
 
+/// Returns true if the command seems to run a Python script that binds shoal's port without SO_REUSEADDR, which fails
+/// while the port is reserved. Python's `socketserver` lacks that option by default, unlike other languages' servers.
+[[nodiscard]] bool has_code_without_reuseaddr(std::span<const std::string> command, const std::string& directory);
+
 /// Returns the sockets that listen on this port at all of the host's addresses, as in "0.0.0.0:3000, [::]:3000". A
 /// socket on a single other address is left out, because it may belong to another program.
 [[nodiscard]] std::string wildcard_listeners_at(std::uint16_t port);

@@ -212,7 +212,10 @@ bool WorkerProcesses::wants_second_start(const Generation& generation, const rea
                           std::any_of(config_.task.services.begin(), config_.task.services.end(), is_chosen);
   const bool took_socket = generation.accepts != 0 || reactor::is_nonblocking(probed_[0].listener());
   // Status 0 counts too: Node's cluster module and many wrapper scripts end with it when their server has failed.
-  if (!knows_port || took_socket || status.by_signal() || went_into_background(generation, status)) return false;
+  if (took_socket || status.by_signal() || went_into_background(generation, status)) return false;
+  const bool needs_free_port = has_code_without_reuseaddr(config_.worker.command, generation.directory);
+  if (!knows_port && !needs_free_port) return false;
+  if (needs_free_port) second_start_.reservation = config::WorkerSocket::kReserveClose;
   second_start_.plan = Plan::kWithReservedPorts;
   // A worker that was not told the port may need descriptor 3. Its second exit would then hide the real failure.
   if (!config::tells_port_to_bind(config_.worker)) second_start_.exit_to_report = status;
@@ -229,10 +232,12 @@ bool WorkerProcesses::start_again() {
     ports_->withdraw_offer(watched_);
     log_.info("the worker is started again",
               {{"reason", "HAProxy cannot reach it on the port in PORT; without PORT it may take the passed socket"}});
-  } else if (plan == Plan::kWithReservedPorts && ports_->reserve_instead(watched_).ok()) {
+  } else if (plan == Plan::kWithReservedPorts && ports_->reserve_instead(watched_, second_start_.reservation).ok()) {
+    const bool is_kept = second_start_.reservation == config::WorkerSocket::kReserve;
     log_.info("the worker is started again",
-              {{"reason", "it has failed while shoal listened on its port; this time it can bind the port itself"},
-               {"fix", "to skip the first attempt, set worker.socket = \"reserve\""}});
+              {{"reason", "it has failed while shoal held its port; this time it can bind the port itself"},
+               {"fix", is_kept ? "to skip the first attempt, set worker.socket = \"reserve\""
+                               : "to skip the first attempt, make the server bind with SO_REUSEADDR"}});
   } else {
     return false;
   }

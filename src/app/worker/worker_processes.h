@@ -94,6 +94,7 @@ class WorkerProcesses final : public Worker, private PortFinderHandler {
   struct SecondStart {
     enum class Plan : std::uint8_t { kRuledOut, kPossible, kWithReservedPorts, kWithoutOffer };
     Plan plan = Plan::kRuledOut;
+    config::WorkerSocket reservation = config::WorkerSocket::kReserve;
     std::optional<reactor::ExitStatus> first_exit{};  // This exit is held back until the process group is empty.
     /// If the second run also exits before it is ready, this status takes the place of its own.
     std::optional<reactor::ExitStatus> exit_to_report{};

@@ -119,6 +119,22 @@ def test_auto_starts_a_worker_once_more_if_it_cannot_use_what_it_was_given(scene
 
 
 @test(seconds=120)
+def test_auto_serves_and_renews_a_python_script_without_reuseaddr(scene):
+    site = Site(scene)
+    pathlib.Path(scene.path("index.html")).write_text("app")
+    pathlib.Path(scene.path("plain.py")).write_text(
+        "import http.server, os, socketserver\n"
+        "socketserver.ThreadingTCPServer(('127.0.0.1', int(os.environ['PORT'])),\n"
+        "                                http.server.SimpleHTTPRequestHandler).serve_forever()\n")
+    task = site.task("plain", command=[PYTHON, "plain.py"], dir=scene.dir)
+    site.expect("plain")
+    old_port = site.port("plain")
+    task.signal(signal.SIGHUP)
+    wait_until(lambda: site.port("plain") not in (None, old_port), 40, "the new worker's port")
+    site.expect("plain")
+
+
+@test(seconds=120)
 def test_auto_renews_on_a_new_port_and_checks_the_worker_there(scene):
     site = Site(scene)
     health = {"health": "http:/", "health_interval": "100ms", "health_timeout": "10s", "health_fall": 1}
