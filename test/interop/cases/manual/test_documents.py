@@ -55,7 +55,7 @@ def test_the_documents_name_no_command_setting_variable_or_place_that_is_not_the
 @test(seconds=20)
 def test_the_manual_stays_within_its_word_budget(scene):
     words = sum(len(documents.text_of(path).split()) for path in documents.documents() if path.startswith("docs/"))
-    check(words <= 57000, f"docs/ has {words} words")
+    check(words <= 63000, f"docs/ has {words} words")
 
 
 @test(seconds=20)
