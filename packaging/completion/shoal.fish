@@ -27,7 +27,7 @@ complete -c shoal -n '__fish_seen_subcommand_from routes' -l remove
 complete -c shoal -n '__fish_seen_subcommand_from routes' -l join
 complete -c shoal -n __fish_use_subcommand -a events -d 'show recent events'
 complete -c shoal -n '__fish_seen_subcommand_from events' -l follow
-complete -c shoal -n __fish_use_subcommand -a explain -d 'show why a server is in its state'
+complete -c shoal -n __fish_use_subcommand -a explain -d 'show why a server is in its state, or why a URL fails'
 complete -c shoal -n '__fish_seen_subcommand_from explain' -a '(shoal members 2>/dev/null | sed \'1d; s/ .*//\')'
 complete -c shoal -n __fish_use_subcommand -a doctor -d 'find problems and their fixes'
 complete -c shoal -n '__fish_seen_subcommand_from doctor' -l diff
@@ -73,6 +73,31 @@ complete -c shoal -n '__fish_seen_subcommand_from ready' -a '(shoal members 2>/d
 complete -c shoal -n __fish_use_subcommand -a weight -d 'change the weight of a task'
 complete -c shoal -n '__fish_seen_subcommand_from weight' -l join
 complete -c shoal -n '__fish_seen_subcommand_from weight' -a '(shoal members 2>/dev/null | sed \'1d; s/ .*//\')'
+complete -c shoal -n __fish_use_subcommand -a renew -d 'replace the workers of running tasks'
+complete -c shoal -n '__fish_seen_subcommand_from renew' -l backend
+complete -c shoal -n '__fish_seen_subcommand_from renew' -l tag
+complete -c shoal -n '__fish_seen_subcommand_from renew' -l timeout
+complete -c shoal -n '__fish_seen_subcommand_from renew' -l reload
+complete -c shoal -n '__fish_seen_subcommand_from renew' -l join
+complete -c shoal -n '__fish_seen_subcommand_from renew' -a '(shoal members 2>/dev/null | sed \'1d; s/ .*//\')'
+complete -c shoal -n __fish_use_subcommand -a deploy -d 'replace a backend\'s tasks with a new version'
+complete -c shoal -n '__fish_seen_subcommand_from deploy' -l count
+complete -c shoal -n '__fish_seen_subcommand_from deploy' -l keep-old
+complete -c shoal -n '__fish_seen_subcommand_from deploy' -l rollback
+complete -c shoal -n '__fish_seen_subcommand_from deploy' -l steps
+complete -c shoal -n '__fish_seen_subcommand_from deploy' -l hold
+complete -c shoal -n '__fish_seen_subcommand_from deploy' -l min-requests
+complete -c shoal -n '__fish_seen_subcommand_from deploy' -l max-4xx-rise
+complete -c shoal -n '__fish_seen_subcommand_from deploy' -l max-3xx-rise
+complete -c shoal -n '__fish_seen_subcommand_from deploy' -l max-abort-rise
+complete -c shoal -n '__fish_seen_subcommand_from deploy' -l max-slowdown
+complete -c shoal -n '__fish_seen_subcommand_from deploy' -l slow-above
+complete -c shoal -n '__fish_seen_subcommand_from deploy' -l max-crashes
+complete -c shoal -n '__fish_seen_subcommand_from deploy' -l check
+complete -c shoal -n '__fish_seen_subcommand_from deploy' -l check-timeout
+complete -c shoal -n '__fish_seen_subcommand_from deploy' -l keep-clients
+complete -c shoal -n '__fish_seen_subcommand_from deploy' -l timeout
+complete -c shoal -n '__fish_seen_subcommand_from deploy' -l join
 complete -c shoal -n __fish_use_subcommand -a wait -d 'wait until tasks serve, or are gone'
 complete -c shoal -n '__fish_seen_subcommand_from wait' -l backend
 complete -c shoal -n '__fish_seen_subcommand_from wait' -l tag
@@ -148,7 +173,7 @@ complete -c shoal -n '__fish_seen_subcommand_from task' -l health-any-of -r -d '
 complete -c shoal -n '__fish_seen_subcommand_from task' -l health-min-proxies -r -d 'HAProxies that must have the task in rotation before shoal health first passes; 0: readiness suffices.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l http -r -d 'Read-only HTTP server for metrics, health and status; a bare port binds loopback.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l join -r -d 'Seeds: members to join the cluster through.'
-complete -c shoal -n '__fish_seen_subcommand_from task' -l listen -r -d 'Service listen address; port 0 picks a free port.'
+complete -c shoal -n '__fish_seen_subcommand_from task' -l listen -r -d 'The service\'s port, with or without an address; port 0 picks a free port.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l local -x -a 'false true' -d 'For one machine: gossip and a task\'s listener stay on loopback, and a task needs no --join.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l log-format -x -a 'auto text json' -d 'Log format; auto is text on a terminal, otherwise JSON.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l log-level -x -a 'debug info warn error' -d 'Minimum level to log.'
@@ -174,6 +199,8 @@ complete -c shoal -n '__fish_seen_subcommand_from task' -l warm-up -r -d 'How lo
 complete -c shoal -n '__fish_seen_subcommand_from task' -l weight -r -d 'Server weight in HAProxy.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l worker -r -d 'Worker command; {addr}, {port} and {fd} are substituted, {{ is a brace.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-backlog-wait -r -d 'How long a crashed worker stays in rotation, queueing connections for its replacement.'
+complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-dir -r -d 'Working directory of the worker and its checks.'
+complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-env -r -d 'Variables for the worker and its checks; {addr}, {port} and {fd} are substituted.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-health-action -x -a 'withdraw restart' -d 'Take an unhealthy worker out of rotation, or restart it.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-health-command -r -d 'Health command, run without a shell; 0 means healthy.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-health-fall -r -d 'Consecutive failures to become unhealthy.'
@@ -191,8 +218,9 @@ complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-ready-host -r 
 complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-ready-port -r -d 'Port for HTTP or TCP readiness checks.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-ready-status -r -d 'Statuses that pass HTTP readiness checks.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-ready-timeout -r -d 'Startup timeout; then the task exits 75, or restarts the worker.'
+complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-renewal -x -a 'auto overlap stop-first' -d 'Start a new worker beside the old one, or stop the old one first; auto overlaps if it can.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-signal-scope -x -a 'group leader' -d 'Signal the worker\'s process group, or only its leader.'
-complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-socket -x -a 'pass reserve reserve-close' -d 'pass: the worker inherits the listener; otherwise it binds SHOAL_PORT itself.'
+complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-socket -x -a 'auto pass reserve reserve-close' -d 'pass: the worker inherits the listener; reserve: it binds PORT; auto: shoal finds out.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-stop-signal -r -d 'Signal that stops the worker; nginx needs SIGQUIT.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-terminal -x -a 'false true' -d 'Let the worker read shoal\'s terminal; Ctrl-C still drains.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -F

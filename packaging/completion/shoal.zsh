@@ -18,7 +18,7 @@ _shoal() {
     'servers:show every server, and why it does not serve'
     'routes:show the routes, or where a URL goes'
     'events:show recent events'
-    'explain:show why a server is in its state'
+    'explain:show why a server is in its state, or why a URL fails'
     'doctor:find problems and their fixes'
     'keys:change the keys of the cluster'
     'keygen:generate a key'
@@ -28,6 +28,8 @@ _shoal() {
     'maint:take tasks out of rotation'
     'ready:put tasks back into rotation'
     'weight:change the weight of a task'
+    'renew:replace the workers of running tasks'
+    'deploy:replace a backend'\''s tasks with a new version'
     'wait:wait until tasks serve, or are gone'
     'share:give tasks with a tag a share of the requests'
     'rollout:raise a share in steps, or roll back'
@@ -84,7 +86,7 @@ _shoal() {
         '--health-min-proxies[HAProxies that must have the task in rotation before shoal health first passes; 0\: readiness suffices.]:value:_files' \
         '--http[Read-only HTTP server for metrics, health and status; a bare port binds loopback.]:value:_files' \
         '*--join[Seeds\: members to join the cluster through.]:value:_files' \
-        '--listen[Service listen address; port 0 picks a free port.]:value:_files' \
+        '--listen[The service'\''s port, with or without an address; port 0 picks a free port.]:value:_files' \
         '--local[For one machine\: gossip and a task'\''s listener stay on loopback, and a task needs no --join.]:value:(false true)' \
         '--log-format[Log format; auto is text on a terminal, otherwise JSON.]:value:(auto text json)' \
         '--log-level[Minimum level to log.]:value:(debug info warn error)' \
@@ -110,6 +112,8 @@ _shoal() {
         '--weight[Server weight in HAProxy.]:value:_files' \
         '--worker[Worker command; {addr}, {port} and {fd} are substituted, {{ is a brace.]:value:_files' \
         '--worker-backlog-wait[How long a crashed worker stays in rotation, queueing connections for its replacement.]:value:_files' \
+        '--worker-dir[Working directory of the worker and its checks.]:value:_files' \
+        '--worker-env[Variables for the worker and its checks; {addr}, {port} and {fd} are substituted.]:value:_files' \
         '--worker-health-action[Take an unhealthy worker out of rotation, or restart it.]:value:(withdraw restart)' \
         '--worker-health-command[Health command, run without a shell; 0 means healthy.]:value:_files' \
         '--worker-health-fall[Consecutive failures to become unhealthy.]:value:_files' \
@@ -127,8 +131,9 @@ _shoal() {
         '--worker-ready-port[Port for HTTP or TCP readiness checks.]:value:_files' \
         '--worker-ready-status[Statuses that pass HTTP readiness checks.]:value:_files' \
         '--worker-ready-timeout[Startup timeout; then the task exits 75, or restarts the worker.]:value:_files' \
+        '--worker-renewal[Start a new worker beside the old one, or stop the old one first; auto overlaps if it can.]:value:(auto overlap stop-first)' \
         '--worker-signal-scope[Signal the worker'\''s process group, or only its leader.]:value:(group leader)' \
-        '--worker-socket[pass\: the worker inherits the listener; otherwise it binds SHOAL_PORT itself.]:value:(pass reserve reserve-close)' \
+        '--worker-socket[pass\: the worker inherits the listener; reserve\: it binds PORT; auto\: shoal finds out.]:value:(auto pass reserve reserve-close)' \
         '--worker-stop-signal[Signal that stops the worker; nginx needs SIGQUIT.]:value:_files' \
         '--worker-terminal[Let the worker read shoal'\''s terminal; Ctrl-C still drains.]:value:(false true)' \
         '-c[Settings file]:file:_files' --help '*::worker:_normal' ;;
@@ -305,6 +310,8 @@ _shoal() {
     maint) _arguments --stop --tag --backend --wait --timeout --yes --join --help '*:member:_shoal_members' ;;
     ready) _arguments --tag --backend --wait --timeout --join --help '*:member:_shoal_members' ;;
     weight) _arguments --join --help '*:member:_shoal_members' ;;
+    renew) _arguments --backend --tag --timeout --reload --join --help '*:member:_shoal_members' ;;
+    deploy) _arguments --count --keep-old --rollback --steps --hold --min-requests --max-4xx-rise --max-3xx-rise --max-abort-rise --max-slowdown --slow-above --max-crashes --check --check-timeout --keep-clients --timeout --join --help ;;
     wait) _arguments --backend --tag --serving --gone --timeout --join --help ;;
     share) _arguments --clear --move-clients --timeout --join --help ;;
     rollout) _arguments --steps --hold --min-requests --max-4xx-rise --max-3xx-rise --max-abort-rise --max-slowdown --slow-above --max-crashes --check --check-timeout --keep-clients --timeout --join --help ;;
