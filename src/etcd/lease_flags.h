@@ -39,7 +39,7 @@ enum class Flag : std::int64_t {
   kPortUnreachable = 0x5348'0000'0009'0000,
   kOldPortOpen = 0x5348'0000'000a'0000,
   kOldPortBusy = 0x5348'0000'000b'0000,
-  kPortSeen = 0x5348'0000'000c'0000,
+  kPortMoved = 0x5348'0000'000c'0000,
 };
 
 class LeaseFlags final : private CallHandler {

@@ -16,6 +16,7 @@ etcd_sources = files(
   'registration.cc',
   'renewal_flags.cc',
   'responder.cc',
+  'roll_call.cc',
   'route_mirror.cc',
   'rule_mirror.cc',
   'service_key.cc',

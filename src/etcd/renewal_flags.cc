@@ -6,7 +6,7 @@
 namespace shoal::etcd {
 namespace {
 
-constexpr Flag kMoveFlags[] = {Flag::kPortUnreachable, Flag::kOldPortOpen, Flag::kOldPortBusy, Flag::kPortSeen};
+constexpr Flag kMoveFlags[] = {Flag::kPortUnreachable, Flag::kOldPortOpen, Flag::kOldPortBusy, Flag::kPortMoved};
 constexpr Duration kRenewalFollowedFor = 10min;
 constexpr Duration kWithdrawalFollowedFor = 1min;
 constexpr Duration kRenewalLookGap = 100ms;
@@ -30,7 +30,8 @@ void KeyRenewal::follow(Instant now, const Key& key) {
   // Nobody has read the old port of a key that never had a lease.
   if (key.port != key_.port && key_.lease != 0) {
     move_ = PortMove::kOldPortOpen;
-    is_seen_ = false;
+    is_confirmed_ = has_objection_ = false;
+    was_serving_ = key_.wants_requests;
     moved_at_ = open_at_ = busy_at_ = now;
   }
   if (!key.is_stored || !key_.is_stored) open_at_ = busy_at_ = now;
@@ -50,9 +51,13 @@ void KeyRenewal::follow(Instant now, const Key& key) {
   }
 }
 
+bool KeyRenewal::awaits_confirmation() const {
+  return key_.needs_confirmation && was_serving_ && key_.wants_requests && !is_confirmed_;
+}
+
 void KeyRenewal::take_move_result(Instant now, const LeaseFlags::Result& result) {
-  if (result.id.flag == Flag::kPortSeen) {
-    is_seen_ = is_seen_ || result.is_raised;
+  if (result.id.flag == Flag::kPortMoved) {
+    is_confirmed_ = is_confirmed_ || result.is_raised;
     return;
   }
   if (result.id.flag == Flag::kPortUnreachable) {
@@ -62,8 +67,9 @@ void KeyRenewal::take_move_result(Instant now, const LeaseFlags::Result& result)
   const bool is_about_opening = result.id.flag == Flag::kOldPortOpen;
   Instant& raised_at = is_about_opening ? open_at_ : busy_at_;
   if (result.is_raised || !result.is_answered) raised_at = now;
+  if (is_about_opening) has_objection_ = result.is_raised;
   if (now - raised_at < (now - moved_at_ < LeaseFlags::kTtl ? kObjectionWithin : kRaisedAgainWithin)) return;
-  if (!is_seen_ && now - moved_at_ < kUnseenMoveTakes) return;
+  if (awaits_confirmation() || (!is_confirmed_ && now - moved_at_ < kUnseenMoveTakes)) return;
   if (is_about_opening) move_ = std::max(move_, PortMove::kOldPortBusy);
   if (!is_about_opening && move_ == PortMove::kOldPortBusy) move_ = PortMove::kDone;
 }
@@ -94,13 +100,16 @@ void SidecarRenewals::follow(Instant now, const Servers& servers) {
   look_at_ = keys_.empty() ? kNever : now + kRenewalLookGap + kRenewalLookGapPerKey * static_cast<int>(keys_.size());
 }
 
-bool SidecarRenewals::follow_move(Instant now, std::int64_t id, const Followed& key, const Servers& servers) {
-  const PortMove move = now - key.since < kRenewalFollowedFor ? servers.status_of(key.node).move : PortMove::kDone;
-  const bool goes_on = move != PortMove::kDone || now - key.since < kObjectionWithin;
-  // A stage raises its own flag and those of the later stages.
+bool SidecarRenewals::follow_move(Instant now, std::int64_t id, Followed& key, const Servers& servers) {
+  const Status status = now - key.since < kRenewalFollowedFor ? servers.status_of(key.node) : Status{};
+  if (status.move != PortMove::kDone) key.active_at = now;
+  const bool goes_on = now - key.active_at < kRaisedAgainWithin;
   for (std::size_t stage = 0; stage < std::size(kMoveFlags); ++stage) {
     const LeaseFlags::Id flag{id, kMoveFlags[stage]};
-    goes_on&& static_cast<std::size_t>(move) <= stage ? flags_.raise(now, flag) : flags_.drop(now, flag);
+    // A stage raises its own objection and those of the later stages.
+    const bool applies = flag.flag == Flag::kPortMoved ? status.is_managed && status.move >= PortMove::kOldPortBusy
+                                                       : static_cast<std::size_t>(status.move) <= stage;
+    goes_on&& applies ? flags_.raise(now, flag) : flags_.drop(now, flag);
   }
   return goes_on;
 }

@@ -6,11 +6,11 @@
 //   kPortUnreachable   any sidecar   The key has a new port, and the sidecar cannot connect to it.
 //   kOldPortOpen       any sidecar   A HAProxy may still send new requests to the key's previous port.
 //   kOldPortBusy       any sidecar   A HAProxy may still have requests in flight there.
-//   kPortSeen          any sidecar   It has read the new port.
+//   kPortMoved         any sidecar   None of its HAProxies sends new requests to the previous port.
 //
-// The IDs of the last four include the new port, so a flag of one move says nothing of the next. A task does not know
-// who reads its key. It takes a move as done when nobody has objected for a while, and waits longer if no sidecar
-// has seen the move, since one may be restarting.
+// The IDs of the last four include the new port, so a flag of one move says nothing of the next. A move is done when a
+// sidecar has confirmed it and none has objected for a while. A move that needs no confirmation, such as the way back
+// after a failure, also ends after a longer silence.
 #pragma once
 
 #include <cstddef>
@@ -41,6 +41,8 @@ class KeyRenewal {
     bool is_stored = false;  // etcd has the key as the task wants it.
     bool departs = false;
     bool returns = false;  // The task is in a planned renewal.
+    bool wants_requests = false;
+    bool needs_confirmation = false;
   };
 
   /// `calls` outlives this object.
@@ -52,10 +54,13 @@ class KeyRenewal {
   [[nodiscard]] Instant next_deadline() const { return flags_.next_deadline(); }
 
   [[nodiscard]] PortMove move() const { return move_; }
+  /// Returns true if the move needs a confirmation, and no sidecar confirms it or has just objected.
+  [[nodiscard]] bool is_unanswered() const { return awaits_confirmation() && !has_objection_; }
   /// Returns true if a sidecar has said during the present departure that the backend has no other server.
   [[nodiscard]] bool is_needed() const { return is_needed_; }
 
  private:
+  [[nodiscard]] bool awaits_confirmation() const;
   void take_move_result(Instant now, const LeaseFlags::Result& result);
 
   LeaseFlags flags_;
@@ -65,7 +70,9 @@ class KeyRenewal {
   // These are the last times at which the old port may have been open, and busy.
   Instant open_at_{};
   Instant busy_at_{};
-  bool is_seen_ = false;
+  bool was_serving_ = false;  // The key wanted requests at the old port. Otherwise sidecars see a new key, and no move.
+  bool is_confirmed_ = false;
+  bool has_objection_ = false;
   bool is_needed_ = false;
 };
 
@@ -79,6 +86,7 @@ class SidecarRenewals {
     PortMove move = PortMove::kDone;
     bool is_last = false;  // Its backend has no other server.
     bool is_drained = true;
+    bool is_managed = false;  // The sidecar knows the key, and is not in a dry run.
   };
   struct Servers {
     std::function<Status(std::string_view node)> status_of;
@@ -102,12 +110,12 @@ class SidecarRenewals {
     std::string node;
     bool is_move = false;  // Otherwise the key is withdrawn.
     Instant since{};
-    Instant active_at{};            // The withdrawn key's server last had requests then.
+    Instant active_at{};            // The server last had requests, or was still moving, then.
     Instant returning_at = kNever;  // kReturning was last seen raised then.
   };
 
   // These two return false when nothing is left to follow.
-  bool follow_move(Instant now, std::int64_t id, const Followed& key, const Servers& servers);
+  bool follow_move(Instant now, std::int64_t id, Followed& key, const Servers& servers);
   bool follow_withdrawal(Instant now, std::int64_t lease, Followed& key, const Servers& servers);
 
   LeaseFlags flags_;

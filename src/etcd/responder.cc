@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "etcd/messages.h"
+#include "etcd/roll_call.h"
 
 namespace shoal::etcd {
 
@@ -34,7 +35,7 @@ void Responder::update(Instant now, bool is_present) {
   if (call_ != 0 || requests_.empty()) return;
   const Request request = std::move(requests_.front());
   requests_.erase(requests_.begin());
-  std::string text = answer_(request.question);
+  std::string text = request.question == kMovesQuestion ? request.question : answer_(request.question);
   if (text.size() > kAnswerBytesMax) text.clear();
   const std::string key = keys_.answer(request.question, presence_.key().substr(keys_.sidecar().size()));
   call_ = calls_.start(now, Method::kPut, as_bytes(encode(PutRequest{key, text, request.lease})), *this);

@@ -60,7 +60,8 @@ etcd::SidecarRenewals::Status renewal_status(const sidecar::Core& core, std::str
                   : stage == MoveStage::kDraining ? PortMove::kOldPortBusy
                                                   : PortMove::kDone,
           .is_last = standing.others == announce::Others::kNone,
-          .is_drained = standing.drained || standing.others == announce::Others::kUnknown};
+          .is_drained = standing.drained || standing.others == announce::Others::kUnknown,
+          .is_managed = true};
 }
 
 }  // namespace

@@ -115,6 +115,17 @@ std::uint32_t EtcdKeys::take_shared_failures() {
   return services;
 }
 
+void EtcdKeys::call_roll(etcd::RollCall& roll_call) {
+  if (!is_on() || !roll_call.begin_survey(loop_.now())) return;
+  rules_->ask_each(std::string(etcd::kMovesQuestion), {}, [this, &roll_call](const EtcdRuleStore::Answers& answers) {
+    roll_call.on_answers(loop_.now(), answers.sidecars);
+  });
+}
+
+void EtcdKeys::require_confirmation(bool is_required) {
+  for (const auto& key : keys_) key->require_confirmation(is_required);
+}
+
 announce::MoveProgress EtcdKeys::move_progress() const {
   announce::MoveProgress progress;
   for (const auto& key : keys_) progress.add(key->move_progress());

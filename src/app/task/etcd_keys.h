@@ -12,6 +12,7 @@
 #include "app/etcd/etcd_rule_store.h"
 #include "app/task/etcd_registrar.h"
 #include "config/task_backends.h"
+#include "etcd/roll_call.h"
 
 namespace shoal::app {
 
@@ -45,6 +46,10 @@ class EtcdKeys {
   /// Returns a bit for each service whose failure a sidecar has called shared since the last call.
   [[nodiscard]] std::uint32_t take_shared_failures();
 
+  /// Asks the sidecars whether they follow moves, if `roll_call` is due. It outlives the loop's last turn.
+  void call_roll(etcd::RollCall& roll_call);
+  /// Sets whether a move to a new port is only done when a sidecar has confirmed it.
+  void require_confirmation(bool is_required);
   /// Returns how far the readers of etcd have followed the last change of a port by `say_ready`.
   [[nodiscard]] announce::MoveProgress move_progress() const;
   /// Returns true if a sidecar has said during the present departure that one of the backends has no other server.

@@ -26,7 +26,9 @@ void EtcdRegistrar::settle() {
                                 .port = key_.port(),
                                 .is_stored = key_.registration().is_there() || key_.registration().is_gone(),
                                 .departs = key_.departs(),
-                                .returns = holds_requests_ && key_.is_failing()});
+                                .returns = holds_requests_ && key_.is_failing(),
+                                .wants_requests = key_.wants_requests(),
+                                .needs_confirmation = needs_confirmation_});
   timer_.at(std::min({key_.next_deadline(), notices_.next_deadline(), renewal_.next_deadline()}));
   if (key_.registration().is_gone() && std::exchange(was_there_, false)) {
     log_.info("no longer in etcd", {{"key", key_.registration().key()}});
@@ -67,9 +69,11 @@ announce::MoveProgress EtcdRegistrar::move_progress() const {
       return {MoveStage::kBlocked,
               "the new port cannot be reached from the proxy; open it in the task's firewall or security group"};
     case etcd::PortMove::kOldPortOpen:
-      return {MoveStage::kMoving, key_.registration().is_there()
-                                      ? "a HAProxy still uses the old port; `shoal servers` at its sidecar says why"
-                                      : "etcd has not stored the new port"};
+      if (!key_.registration().is_there()) return {MoveStage::kMoving, "etcd has not stored the new port"};
+      return {MoveStage::kMoving, renewal_.is_unanswered()
+                                      ? "no sidecar has confirmed the new port through etcd; start the sidecar, or "
+                                        "set worker.renewal = \"stop-first\""
+                                      : "a HAProxy still uses the old port; `shoal servers` at its sidecar says why"};
     case etcd::PortMove::kOldPortBusy: return {MoveStage::kDraining};
     case etcd::PortMove::kDone: break;
   }

@@ -28,6 +28,7 @@ class EtcdRegistrar {
   [[nodiscard]] etcd::ServiceKey& key() { return key_; }
   [[nodiscard]] etcd::KeyNotices& notices() { return notices_; }
   void hold_requests(bool holds) { holds_requests_ = holds; }
+  void require_confirmation(bool is_required) { needs_confirmation_ = is_required; }
   void settle();
 
   [[nodiscard]] announce::MoveProgress move_progress() const;
@@ -48,6 +49,7 @@ class EtcdRegistrar {
   etcd::KeyRenewal renewal_;
   reactor::Timer timer_;
   bool holds_requests_ = false;
+  bool needs_confirmation_ = false;
   bool was_there_ = false;
   admin::Registered told_ = admin::Registered::kUnwanted;
   std::string trouble_told_;

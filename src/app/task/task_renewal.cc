@@ -6,6 +6,8 @@
 namespace shoal::app {
 namespace {
 
+using Readers = etcd::RollCall::Readers;
+
 constexpr Duration kRenewalPoll = 100ms;
 // A HAProxy without a sidecar sends requests to the former port for as long as it is open. This is a pause in them.
 constexpr Duration kFormerQuietFor = 2s;
@@ -18,7 +20,14 @@ TaskRenewal::TaskRenewal(const TaskParts& task, TaskDrain& drain, std::function<
 
 void TaskRenewal::step(task::SupervisorOutbox& out) {
   using Check = task::Renewer::Check;
-  const announce::MoveProgress move = move_progress();
+  if (needs_roll_call() && roll_call_.readers() == Readers::kUnasked) return task_.etcd.call_roll(roll_call_);
+  announce::MoveProgress move = move_progress();
+  if (task_.supervisor.has_fallback() && move.stage >= announce::MoveStage::kDraining &&
+      roll_call_.misses_a_sidecar()) {
+    task_.etcd.call_roll(roll_call_);
+    move = {announce::MoveStage::kMoving,
+            "a sidecar has stopped answering through etcd, and its HAProxy may still use the old port"};
+  }
   move_obstacle_ = move.reason;
   renewer_.step(task_.loop.now(),
                 {.way = way(),
@@ -39,8 +48,21 @@ task::RenewalWay TaskRenewal::way() const {
   if (task_.services.first().is_passed())
     return gossip.can_move() && !gossip.history().has_lost() && !task_.etcd.is_on() ? allowed
                                                                                     : task::RenewalWay::kSameSocket;
+  if (task_.etcd.is_on() && roll_call_.readers() != Readers::kAllFollow && !has_only_gossip_sidecars())
+    return task::RenewalWay::kStopFirst;
   // While all sidecars are away, nobody would hold requests for a stop. A move waits for one, or fails without harm.
   return gossip.can_move() || gossip.sidecars_here() == 0 ? allowed : task::RenewalWay::kStopFirst;
+}
+
+bool TaskRenewal::needs_roll_call() const {
+  const task::RenewalStage serving = renewer_.progress(task_.supervisor.generation()).stage;
+  return task_.etcd.is_on() && renewer_.is_renewing() && task_.supervisor.can_renew() &&
+         serving != task::RenewalStage::kStarting && serving != task::RenewalStage::kSwitching &&
+         task_.services.renewal_way() == task::RenewalWay::kNewPort && !task_.services.first().is_passed();
+}
+
+bool TaskRenewal::has_only_gossip_sidecars() const {
+  return roll_call_.readers() <= Readers::kNone && task_.announcements.sidecars_here() > 0;
 }
 
 announce::MoveProgress TaskRenewal::move_progress() const {
@@ -96,6 +118,9 @@ void TaskRenewal::follow(const task::SupervisorOutbox& out) {
   renewer_.observe(out);
   newest_served_ = std::max(newest_served_, task_.supervisor.generation());
   task_.announcements.hold_requests(renewer_.is_between_workers());
+  // The answers count for one renewal only.
+  if (!needs_roll_call() && task_.supervisor.newcomer() == 0 && !task_.supervisor.has_fallback()) roll_call_.reset();
+  task_.etcd.require_confirmation(task_.supervisor.has_fallback() && !has_only_gossip_sidecars());
   task_.etcd.hold_requests(renewer_.is_between_workers());
   timer_.at(renewer_.is_busy() ? task_.loop.now() + kRenewalPoll : kNever);
   if (std::exchange(on_trial_, renewer_.on_trial()) == renewer_.on_trial()) return;

@@ -11,6 +11,7 @@
 #include "app/task/task_parts.h"
 #include "app/task/trial_check.h"
 #include "diagnosis/worker_advice.h"
+#include "etcd/roll_call.h"
 #include "task/renewer.h"
 
 namespace shoal::app {
@@ -36,6 +37,10 @@ class TaskRenewal {
 
  private:
   [[nodiscard]] task::RenewalWay way() const;
+  /// Returns true if a renewal is about to begin, and its way depends on the readers of etcd.
+  [[nodiscard]] bool needs_roll_call() const;
+  /// Returns true if the task knows sidecars by gossip, and none through etcd.
+  [[nodiscard]] bool has_only_gossip_sidecars() const;
   /// Returns the check of the first service that has not passed, or null.
   [[nodiscard]] const TrialCheck* open_check() const;
   [[nodiscard]] announce::MoveProgress move_progress() const;
@@ -44,6 +49,7 @@ class TaskRenewal {
   const TaskParts& task_;
   TaskDrain& drain_;
   task::Renewer renewer_;
+  etcd::RollCall roll_call_;
   reactor::Timer timer_;
   std::vector<std::unique_ptr<TrialCheck>> checks_;  // The first trial makes one for each service.
   std::uint32_t newest_served_ = 0;

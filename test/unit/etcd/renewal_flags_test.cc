@@ -1,6 +1,7 @@
 #include "etcd/renewal_flags.h"
 
 #include "doctest/doctest.h"
+#include "etcd/roll_call.h"
 #include "support/etcd_store.h"
 
 namespace shoal::etcd::renewal_flags_test {
@@ -31,9 +32,9 @@ struct Renewal {
   test::EtcdCalls calls{store};
   KeyRenewal task{calls, Rng(1)};
   SidecarRenewals sidecar{calls, 10, Rng(2)};
-  KeyRenewal::Key key{.lease = 77, .port = 8080, .is_stored = true};
+  KeyRenewal::Key key{.lease = 77, .port = 8080, .is_stored = true, .wants_requests = true, .needs_confirmation = true};
   std::string present = "8080";
-  SidecarRenewals::Status status;
+  SidecarRenewals::Status status{.is_managed = true};
   int returning = 0;
   int ended = 0;
 };
@@ -60,7 +61,40 @@ TEST_CASE_FIXTURE(Renewal, "an unreachable port is reported, and does not block 
   CHECK(task.move() == PortMove::kDone);
 }
 
-TEST_CASE_FIXTURE(Renewal, "a move that no sidecar has seen leaves time for one to restart") {
+TEST_CASE_FIXTURE(Renewal, "silence does not confirm a move") {
+  SUBCASE("nobody reads the key") { key.port = 8081; }
+  SUBCASE("the sidecar reads the new port and then falls silent") {
+    move_to(8081, PortMove::kOldPortOpen);
+    pass(2s);
+    CHECK(!task.is_unanswered());
+    status = {};
+  }
+  pass(1min);
+  CHECK(task.move() == PortMove::kOldPortOpen);
+  CHECK(task.is_unanswered());
+}
+
+TEST_CASE("a roll call needs each sidecar twice, and its answers count for one renewal") {
+  RollCall call;
+  Instant now{};
+  const auto survey = [&](const std::vector<Survey::Sidecar>& sidecars) {
+    REQUIRE(call.begin_survey(now += 2s));
+    CHECK(!call.begin_survey(now));
+    call.on_answers(now, sidecars);
+  };
+  survey({{"a", "moves"}, {"b", "moves"}});
+  CHECK(call.readers() == RollCall::Readers::kAllFollow);
+  survey({{"a", "moves"}, {"c", "moves"}});
+  CHECK(call.misses_a_sidecar());
+  survey({{"b", "moves"}});
+  CHECK(!call.misses_a_sidecar());
+  call.reset();
+  survey({{"a", "moves"}, {"older", ""}});
+  CHECK(call.readers() == RollCall::Readers::kSomeCannotFollow);
+}
+
+TEST_CASE_FIXTURE(Renewal, "a move that needs no confirmation leaves time for a sidecar to restart") {
+  key.needs_confirmation = false;
   key.port = 8081;
   pass(9s);
   CHECK(task.move() == PortMove::kOldPortOpen);

@@ -1,5 +1,6 @@
 """A backend's only task renews a worker that binds its own port: it moves to a new port, or its requests wait."""
 import pathlib
+import subprocess
 import time
 
 from rig import POOL, PYTHON, WORKER, Failure, HAProxy, check, etcd, merged, released, test, wait_until
@@ -115,6 +116,93 @@ def test_a_task_moves_to_no_other_port_beside_a_released_sidecar(scene):
     check(not (failure := renew(task)), failure)
     check(ask(haproxy.http_port)[0] == "v2" and open_ports(haproxy) == ports, f"servers: {haproxy.servers()}")
     check_served([load], "v1", "v2")
+
+
+def reload(task):
+    """Renews as `systemctl reload` does, which looks for no sidecar. Returns why that has failed, or an empty text."""
+    done = subprocess.run([*task.inside, task.binary, "renew", "--reload", str(task.pid)], timeout=90, check=False,
+                          capture_output=True, text=True)
+    return f"{done.returncode}: {done.stdout}{done.stderr}" if done.returncode else ""
+
+
+def etcd_task(scene, store, haproxy):
+    """Returns a task that uses etcd alone, and its open ports in HAProxy."""
+    own = merged(install(scene, "v1"), {"worker": {"on_hup": "renew"}})
+    task = scene.task([], "web", more={**own, **store.settings()})
+    return task, wait_until(lambda: open_ports(haproxy), 30, "the server")
+
+
+def check_renews_on_the_same_port(scene, task, haproxy, ports):
+    install(scene, "last")
+    check(not (failure := reload(task)), failure)
+    wait_until(lambda: open_ports(haproxy) == ports and status_of_a_request(haproxy) == 200, 30, "the same port")
+    check(ask(haproxy.http_port)[0] == "last", "the new worker does not serve")
+
+
+@test(seconds=180)
+def test_a_task_keeps_its_port_when_the_sidecar_of_etcd_has_stopped(scene):
+    store, haproxy = etcd.Cluster(scene), HAProxy(scene).start()
+    sidecar = scene.sidecar(haproxy, more=store.settings())
+    task, ports = etcd_task(scene, store, haproxy)
+    load = light_load(haproxy)
+    install(scene, "v2", before=f"kill -KILL {sidecar.pid}")  # The sidecar has said by then that it can follow.
+    check("no sidecar has confirmed" in (failure := reload(task)), f"the renewal says: {failure!r}")
+    sidecar.kill()
+    check_served([load], "v1")
+    check_renews_on_the_same_port(scene, task, haproxy, ports)
+
+
+@test(seconds=120)
+def test_a_task_keeps_its_port_when_one_sidecar_of_etcd_is_a_released_one(scene):
+    store, haproxy = etcd.Cluster(scene), HAProxy(scene).start()
+    released.start(scene.sidecar(haproxy, more=store.settings(), start=False), released.program_of("6494ee9"))
+    scene.sidecar(HAProxy(scene, "second").start(), "current", more=store.settings())
+    task, ports = etcd_task(scene, store, haproxy)
+    check_renews_on_the_same_port(scene, task, haproxy, ports)
+
+
+def move_two_services(scene, of_sidecar, of_task):
+    """Each service has a process of its own, whose name shows whether a request has reached the wrong one."""
+    script = pathlib.Path(scene.path("services.sh"))
+    services = {"http": POOL, "api": OTHER}
+
+    def install_both(version):
+        script.write_text("".join(f"SHOAL_PORT=$SHOAL_PORT_{name.upper()} {PYTHON} {WORKER} --bind reuse "
+                                  f"--name {name}-{version} &\n" for name in services) + "wait\n", "utf-8")
+
+    install_both("v1")
+    haproxy = HAProxy(scene, pools=(POOL, OTHER)).start()
+    sidecar = scene.sidecar(haproxy, more=of_sidecar)
+    declared = [{"name": name, "backend": backend, "listen": "127.0.0.1:0"} for name, backend in services.items()]
+    task = scene.task([] if of_sidecar else sidecar, "web", more={
+        **of_task, "worker": {"command": ["sh", str(script)], "socket": "reserve"},
+        "task": {"backend": None, "listen": None, "service": declared}})
+    wait_until(lambda: open_ports(haproxy) and open_ports(haproxy, OTHER), 30, "both servers")
+    before = open_ports(haproxy) + open_ports(haproxy, OTHER)
+    loads = {name: light_load(haproxy, backend) for name, backend in services.items()}
+    install_both("v2")
+    check(not (failure := renew(task)), failure)
+    wait_until(lambda: not any(map(accepts, before)), 40, "the end of the old worker")
+    after = open_ports(haproxy) + open_ports(haproxy, OTHER)
+    check(len(set(before + after)) == 4, f"the ports were {before} and are {after}")
+    for name, load in loads.items():
+        result = load.result()
+        check(result["failed"] == 0 and set(result["by_worker"]) == {f"{name}-v1", f"{name}-v2"}, f"{name}: {result}")
+
+
+def accepts(port):
+    return f":{port:04X} 00000000:0000 0A" in pathlib.Path("/proc/net/tcp").read_text("ascii")
+
+
+@test(seconds=120)
+def test_two_services_move_although_the_sidecar_reads_only_gossip(scene):
+    move_two_services(scene, {}, etcd.Cluster(scene).settings(gossip=True, value="json"))
+
+
+@test(seconds=120)
+def test_two_services_move_through_etcd(scene):
+    store = etcd.Cluster(scene)
+    move_two_services(scene, store.settings(), store.settings(value="json"))
 
 
 def status_of_a_request(haproxy):

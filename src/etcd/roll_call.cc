@@ -1,0 +1,41 @@
+#include "etcd/roll_call.h"
+
+namespace shoal::etcd {
+namespace {
+
+constexpr Duration kRollCallGap = 1s;
+
+}  // namespace
+
+bool RollCall::begin_survey(Instant now) {
+  if (now < ask_at_ || (readers_ != Readers::kUnasked && awaited_.empty())) return false;
+  ask_at_ = kNever;
+  is_survey_stale_ = false;
+  return true;
+}
+
+void RollCall::on_answers(Instant now, std::span<const Survey::Sidecar> sidecars) {
+  ask_at_ = now + kRollCallGap;
+  if (is_survey_stale_) return;
+  const bool is_first = readers_ == Readers::kUnasked;
+  for (const Survey::Sidecar& sidecar : sidecars) {
+    if (sidecar.answer != kMovesQuestion) continue;
+    if (is_first) {
+      awaited_.push_back(sidecar.name);
+    } else {
+      std::erase(awaited_, sidecar.name);
+    }
+  }
+  if (!is_first) return;
+  readers_ = sidecars.empty()                    ? Readers::kNone
+             : awaited_.size() < sidecars.size() ? Readers::kSomeCannotFollow
+                                                 : Readers::kAllFollow;
+}
+
+void RollCall::reset() {
+  readers_ = Readers::kUnasked;
+  awaited_.clear();
+  is_survey_stale_ = true;
+}
+
+}  // namespace shoal::etcd
