@@ -25,6 +25,7 @@ using config::Words;
 
 /// If two commands are equally near to `word`, one that needs neither operands nor a running shoal is suggested.
 std::string no_such_command(CommandTable commands, const std::string& word) {
+  if (word == "rollback") return "there is no command \"rollback\"; did you mean `shoal deploy BACKEND --rollback`?";
   std::vector<std::string_view> known;
   for (const bool wants_simple : {true, false}) {
     for (const Command* command : commands) {

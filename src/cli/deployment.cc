@@ -215,7 +215,8 @@ DeployStep Deployment::await_tasks() {
     return fail("timed out after " + config::duration_text(options_.longest_wait()) + " (--timeout): " + missing +
                 (command_runs_ ? "; the command has not ended" : ""));
   }
-  if (now_ - told_at_ >= kDeployProgressEvery) tell("wait", missing);
+  const bool is_about_to_fail = watch_ && !watch_->mistake().empty();
+  if (!is_about_to_fail && now_ - told_at_ >= kDeployProgressEvery) tell("wait", missing);
   return {};
 }
 
@@ -249,6 +250,12 @@ bool Deployment::is_overtaken() const {
 DeployStep Deployment::switch_over() {
   const bool has_old = count_where(tasks_, is_healthy_old_task) > 0;
   version_before_switch_ = look_.shares.version;
+  if (has_old && !has_amount(share::kWhole)) {
+    if (rule_.whole() != nullptr) way_back_.shares.push_back(*rule_.whole());
+    way_back_.shares.push_back({options_.tag.tag, options_.tag.value, 0});
+    way_back_.moves_clients = !options_.keeps_clients;
+    old_tasks_failed_ = fails_most_requests(look_.shares, options_.backend, 1);
+  }
   if (options_.has_steps && has_old) {
     enter(Phase::kRollingOut);
     return {DeployStep::Kind::kRollOut};
@@ -256,12 +263,6 @@ DeployStep Deployment::switch_over() {
   if (options_.has_steps) tell("note", "there is no healthy old task to compare with, so the steps are skipped");
   enter(Phase::kSwitching);
   if (has_amount(share::kWhole)) return {};
-  if (has_old) {
-    if (rule_.whole() != nullptr) way_back_.shares.push_back(*rule_.whole());
-    way_back_.shares.push_back({options_.tag.tag, options_.tag.value, 0});
-    way_back_.moves_clients = !options_.keeps_clients;
-  }
-  old_tasks_failed_ = fails_most_requests(look_.shares, options_.backend, 1);
   tell("switch", "switching to " + tag());
   DeployStep step{DeployStep::Kind::kSetShares};
   step.shares.shares.push_back({options_.tag.tag, options_.tag.value, share::kWhole});
@@ -277,7 +278,7 @@ DeployStep Deployment::after_switch() {
 DeployStep Deployment::after_rollout() {
   const bool is_rolled_back = has_amount(0) && look_.shares.version != version_before_switch_;
   if (step_error_.code == kExitFailed && is_rolled_back) return fail(step_error_.message);
-  watch_.emplace(options_, count_, tasks_, unix_ms_);  // The rollout has judged the crashes so far.
+  if (watch_) watch_->forget_failures(tasks_);  // The rollout has judged the crashes so far.
   return after_switch();
 }
 
@@ -285,8 +286,7 @@ DeployStep Deployment::confirm() {
   if (!has_amount(share::kWhole)) return give_way();
   if (const std::string why = find_failure(); !why.empty()) return switch_back(why);
   const bool has_old = count_where(tasks_, is_healthy_old_task) > 0;
-  if (has_old && !options_.has_steps && !old_tasks_failed_ &&
-      fails_most_requests(look_.shares, options_.backend, kFailedRequestsLeast)) {
+  if (has_old && !old_tasks_failed_ && fails_most_requests(look_.shares, options_.backend, kFailedRequestsLeast)) {
     return switch_back("the new tasks fail most of their requests");
   }
   const std::vector<PendingSidecar> pending = pending_sidecars(look_.shares, options_.backend, look_.shares.version);
@@ -300,7 +300,7 @@ DeployStep Deployment::confirm() {
 
 DeployStep Deployment::switch_back(const std::string& why) {
   if (count_where(tasks_, is_healthy_old_task) == 0) return leave_unfinished(why);
-  // A version that has passed its rollout, or may have served for days, is not taken back on so little evidence.
+  // A version that may have served for days is not taken back on so little evidence.
   if (way_back_.empty()) {
     return leave_unfinished(why + "; `shoal deploy " + options_.backend + " --rollback` returns to the old version");
   }

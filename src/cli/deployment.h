@@ -158,7 +158,7 @@ class Deployment {
   Instant told_at_{};
   std::optional<StartWatch> watch_;
   share::Rule staged_;    // The deployment has set these shares first. The last is its own, or the one it rolls back.
-  share::Rule way_back_;  // This change undoes the switch, if this run has made it in one step.
+  share::Rule way_back_;  // This change undoes the switch, if this run has made it.
   std::uint64_t version_before_switch_ = 0;
   bool old_tasks_failed_ = false;     // They failed most of their requests before the switch.
   std::vector<std::string> stopped_;  // These old tasks were told to stop.

@@ -1,10 +1,13 @@
 #include "cli/renew_text.h"
 
+#include <algorithm>
 #include <array>
 #include <string_view>
 
+#include "base/ascii.h"
 #include "base/json.h"
 #include "base/safe_text.h"
+#include "config/text.h"
 
 namespace shoal::cli {
 namespace {
@@ -64,11 +67,44 @@ void tell_renewal_problem(const TaskRenewal& task, std::vector<std::string>& lin
   tell_worker_output(report.output, lines);
   if (!report.fix.empty()) lines.push_back("fix: " + report.fix);
   if (task.result != RenewResult::kFailed) return;
-  lines.push_back(task.name +
-                  (report.old_worker_serves ? ": the old worker is still serving" : ": the old worker is NOT serving"));
+  if (report.old_worker_serves) return lines.push_back(task.name + ": the old worker is still serving");
+  lines.push_back(task.name + ": the old worker is NOT serving; put a working program in place, and run `shoal renew " +
+                  task.name + "`, or start the task again if it has exited");
+}
+
+/// A match must begin a word, unlike "lock" in "block" or "package-lock.json". It must not follow a quotation mark,
+/// because shoal's own advice quotes such errors.
+bool speaks_of(std::string_view output, std::initializer_list<std::string_view> phrases) {
+  const std::string text = " " + config::lowered(output);
+  for (const std::string_view phrase : phrases) {
+    for (std::size_t at = text.find(phrase); at != text.npos; at = text.find(phrase, at + 1)) {
+      const char before = text[at - 1];
+      if (!is_ascii_letter(before) && before != '-' && before != '"') return true;
+    }
+  }
+  return false;
+}
+
+bool speaks_of_running_twice(const std::string& line) {
+  return speaks_of_taken_port(line) ||
+         speaks_of(line, {"lock", "flock", "pid file", "pidfile", "pid-file", "already running"});
 }
 
 }  // namespace
+
+bool speaks_of_taken_port(std::string_view output) {
+  return speaks_of(output, {"address already in use", "address in use", "eaddrinuse"});
+}
+
+void fit_fix_to_output(admin::RenewReport& report) {
+  const std::vector<std::string>& lines = report.output.lines;
+  std::string& fix = report.fix;
+  const std::size_t guess = fix.find("if a lock or a pid file");
+  if (guess == fix.npos || std::any_of(lines.begin(), lines.end(), speaks_of_running_twice)) return;
+  if (!lines.empty()) fix.resize(guess);
+  fix.insert(0, "mend the program and renew again; ");
+  if (fix.ends_with("; ")) fix.resize(fix.size() - 2);
+}
 
 Outcome tell_renewals(const std::vector<TaskRenewal>& tasks, Format format) {
   Outcome out;
@@ -88,7 +124,7 @@ Outcome tell_renewals(const std::vector<TaskRenewal>& tasks, Format format) {
     if (result != RenewResult::kUntouched) tell_renewal_problem(task, out.errors);
   }
   if (out.exit_code == 0 && !has_begun && !tasks.empty() && tasks[0].result == RenewResult::kSkipped) {
-    out = failed(kExitFailed, "all of these tasks are stopping");
+    out = failed(kExitFailed, "all of these tasks are stopping or on standby");
   }
   if (out.exit_code != 0 && !has_begun) {
     out.errors.emplace_back("nothing was changed");

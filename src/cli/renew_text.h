@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "admin/renewal.h"
@@ -16,7 +17,7 @@ struct TaskRenewal {
     kUntouched,
     kRenewed,
     kReloaded,  // See admin::RenewState::kReloaded.
-    kSkipped,   // The task is stopping, and was not chosen by its name.
+    kSkipped,   // The task is stopping or on standby, and was not chosen by its name.
     kRefused,
     kFailed,
     kUnknown,  // The command has lost track of the renewal, which may go on.
@@ -30,6 +31,13 @@ struct TaskRenewal {
     return result == Result::kRenewed || result == Result::kReloaded || result == Result::kSkipped;
   }
 };
+
+/// Returns true if a program's output says that its port is taken.
+[[nodiscard]] bool speaks_of_taken_port(std::string_view output);
+
+/// A task guesses at a lock whenever its new worker fails beside the old one. This checks the guess against the
+/// worker's output, which the task itself cannot always read.
+void fit_fix_to_output(admin::RenewReport& report);
 
 [[nodiscard]] Outcome tell_renewals(const std::vector<TaskRenewal>& tasks, Format format);
 

@@ -147,7 +147,7 @@ std::string serving_text(const std::vector<std::string>& tags) {
   std::string text;
   for (const std::string& tag : tags)
     text.append(text.empty() ? "" : " and ").append(tag == kOthersText ? "the other tasks" : tag);
-  return "serving now: " + (text.empty() ? "no task is known to" : text);
+  return text.empty() ? "no task is known to serve this backend" : "serving now: " + text;
 }
 
 }  // namespace shoal::cli

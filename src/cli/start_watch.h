@@ -31,6 +31,8 @@ class StartWatch {
   [[nodiscard]] const std::string& mistake() const { return mistake_; }
   /// Returns true if the task was not running at the start of the watch.
   [[nodiscard]] bool is_newcomer(const DeployTask& task) const;
+  /// Makes `check` report only the failures that come after this look.
+  void forget_failures(const DeployTasks& tasks);
 
  private:
   [[nodiscard]] bool is_overdue(const DeployLook& look, const DeployTasks& tasks) const;

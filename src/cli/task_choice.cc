@@ -8,6 +8,7 @@
 #include "base/pattern.h"
 #include "cli/control_text.h"
 #include "cli/member_views.h"
+#include "cli/share_answer.h"
 #include "cli/task_names.h"
 #include "config/text.h"
 #include "share/rule.h"
@@ -30,6 +31,11 @@ void choose_by_name(const SteerOptions& command, const std::string& name, const 
   nodes.reserve(members.size());
   for (const admin::Member& member : members) nodes.push_back(member.name);
   const ResolvedTask task = resolve_task(name, nodes, servers);
+  const auto is_of_backend = [&name](const admin::Server& server) { return server.pool == name; };
+  if (task.node.empty() && command.wish == "renew" && std::any_of(servers.begin(), servers.end(), is_of_backend)) {
+    out.errors.push_back(plain_text(name + " is a backend; `shoal renew --backend " + name + "` renews its tasks"));
+    return;
+  }
   if (task.node.empty()) {
     const SteerCommand typed{command.wish, name, command.stop};
     std::string error = task.http_status == 404 ? etcd_server_error(typed, servers) : "";
@@ -116,6 +122,12 @@ std::string_view value_in(const admin::TagPairs& tags, std::string_view name) {
   return found == tags.end() ? std::string_view() : found->second;
 }
 
+bool has_zero_share(const share::Rule& rule, const admin::Server& server) {
+  if (!server.tags) return false;
+  const admin::TagPairs& tags = *server.tags;
+  return rule.wanted(rule.side_of([&tags](std::string_view name) { return value_in(tags, name); })) == 0;
+}
+
 /// Whether the backend's healthy servers are all of these tasks, and all have a share of 0%.
 bool is_served_only_by_standby(const admin::BackendShares& backend, const std::vector<admin::Server>& servers,
                                const std::vector<std::string>& tasks) {
@@ -125,9 +137,8 @@ bool is_served_only_by_standby(const admin::BackendShares& backend, const std::v
   for (const admin::Server& server : servers) {
     if (server.pool != backend.backend || server.proxies_in_rotation + server.proxies_standby == 0) continue;
     if (server.backup > 0) continue;
-    if (!server.tags || !std::binary_search(tasks.begin(), tasks.end(), task_name_of(server))) return false;
-    const admin::TagPairs& tags = *server.tags;
-    if (rule.wanted(rule.side_of([&tags](std::string_view name) { return value_in(tags, name); })) > 0) return false;
+    if (!std::binary_search(tasks.begin(), tasks.end(), task_name_of(server))) return false;
+    if (!has_zero_share(rule, server)) return false;
     is_served = true;
   }
   return is_served;
@@ -211,6 +222,27 @@ TaskChoice choose_tasks(const SteerOptions& command, const std::vector<admin::Me
                          "; `shoal servers` shows the tags");
   }
   return out;
+}
+
+std::set<std::string> tasks_on_standby(const std::string& backend, const std::vector<admin::Server>& servers,
+                                       const std::vector<admin::SidecarShares>& shares) {
+  share::Rule rule;
+  for (const admin::SidecarShares& sidecar : shares) {
+    const admin::BackendShares* const own = backend_at(sidecar, backend);
+    if (own != nullptr && rule.empty() && !share::parse_rule(own->rule, rule).empty()) rule = {};
+  }
+  std::set<std::string> tasks;
+  bool other_serves = false;
+  for (const admin::Server& server : servers) {
+    if (server.pool != backend || server.backup > 0 || server.state == admin::ServerState::kGone) continue;
+    if (has_zero_share(rule, server)) {
+      tasks.insert(task_name_of(server));
+    } else if (server.proxies_in_rotation > 0) {
+      other_serves = true;
+    }
+  }
+  if (!other_serves) tasks.clear();
+  return tasks;
 }
 
 std::map<std::string, std::set<std::string>> emptied_backends(const std::vector<admin::Server>& servers,

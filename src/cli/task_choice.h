@@ -38,6 +38,11 @@ struct TaskChoice {
                                       const std::vector<admin::Server>& servers,
                                       const std::vector<admin::SidecarShares>& shares);
 
+/// Returns the tasks that the backend's rule keeps at 0% while a version with a share serves. Backups do not count.
+[[nodiscard]] std::set<std::string> tasks_on_standby(const std::string& backend,
+                                                     const std::vector<admin::Server>& servers,
+                                                     const std::vector<admin::SidecarShares>& shares);
+
 /// Returns the backends that have no server left once `names` are out of rotation, each with the tasks that it loses.
 /// `names` are sorted, and those of nodes or servers.
 [[nodiscard]] std::map<std::string, std::set<std::string>> emptied_backends(const std::vector<admin::Server>& servers,

@@ -13,7 +13,7 @@ std::string url_headline(const UrlVerdict& verdict) {
     case UrlResult::kServed: return "is served";
     case UrlResult::kOwnLines: return "reaches your own lines";
     case UrlResult::kChallenge: return "is answered by the proxy";
-    case UrlResult::kHeld: return "reaches a failing task";
+    case UrlResult::kHeld: return "reaches a task that is stopping or failing";
     case UrlResult::kAdding: return "is not served yet";
     case UrlResult::kNoCertificate: return "fails in the TLS handshake";
     case UrlResult::kStarting:

@@ -98,9 +98,10 @@ class UrlJudge {
                       "try again in a moment; if it stays so, `shoal doctor` says why");
     }
     if (row.state == admin::RouteState::kHeld) {
+      // A stopping task that serves on for its open connections tells a sidecar the same as a failing one.
       return conclude(UrlResult::kHeld, 0,
-                      "no task is healthy, so the request goes to a failing one that haproxy.removal_floor keeps",
-                      "mend the tasks, whose logs say why they fail, or start another one");
+                      "no task is ready, so the request goes to one that haproxy.removal_floor keeps",
+                      "start another task; the log of a held task says whether it is stopping, or why it fails");
     }
     if (in_rotation > 0 || (row.state == admin::RouteState::kActive && !lookup_.is_own_backend)) {
       return conclude(UrlResult::kServed, 0, "a worker gets the request, so a 404 or 503 comes from the application",

@@ -18,6 +18,7 @@
 #include "base/safe_text.h"
 #include "cli/deployment.h"
 #include "cli/member_views.h"
+#include "cli/renew_text.h"
 #include "cli/share_report.h"
 #include "cli/task_choice.h"
 #include "reactor/process/detached_process.h"
@@ -56,7 +57,7 @@ class DeployDriver {
         tell({"note", "no sidecar has the backend " + options_.backend + " yet" + client().suggest_backend()});
       }
       const cli::DeployStep step = deployment_.next(loop_.now());
-      for (const cli::DeployNews& news : deployment_.take_news()) tell(news);
+      for (const cli::DeployNews& news : deployment_.take_news()) pass_on(news);
       if (step.kind == Kind::kEnd) return finish(deployment_.end());
       if (step.kind == Kind::kWait) continue;
       if (const cli::Outcome done = carry_out(step); done.exit_code != 0) deployment_.on_step_failed(done);
@@ -80,6 +81,7 @@ class DeployDriver {
     timer_.at(time_now() + time);
     loop_.run();
     const std::string output = command_.take_output();
+    is_port_taken_ = is_port_taken_ || cli::speaks_of_taken_port(output);
     static_cast<void>(std::fwrite(output.data(), 1, output.size(), stderr));
   }
 
@@ -227,9 +229,22 @@ class DeployDriver {
     if (const std::string path = command_.release_output(); !path.empty()) {
       tell({"note", "further output of what the command has started goes to " + path});
     }
+    if (is_port_taken_ && end.result == "failed") {
+      tell({"note",
+            "the new version found its port in use; an application with a fixed port cannot run twice, so let it "
+            "listen on $PORT, or use `shoal renew --backend " +
+                options_.backend + "`"});
+    }
     const std::string message = end.message + "; " + cli::serving_text(deployment_.serving());
     if (json_ || end.exit_code == 0) tell({"end", message}, end.result);
     return end.exit_code == 0 ? cli::Outcome() : cli::failed(end.exit_code, plain_text(message));
+  }
+
+  /// The last line names a failure, so people read it earlier only as the reason for a step that follows.
+  void pass_on(const cli::DeployNews& news) {
+    if (!untold_failure_.empty()) tell({"failure", std::exchange(untold_failure_, {})});
+    if (json_ || news.event != "failure") return tell(news);
+    untold_failure_ = news.message;
   }
 
   void tell(const cli::DeployNews& news, std::string_view result = {}) {
@@ -276,7 +291,9 @@ class DeployDriver {
   cli::DeployLook last_;
   std::vector<admin::Member> members_;     // The member that is asked can reach these.
   std::set<std::string> local_new_tasks_;  // These are control sockets.
+  std::string untold_failure_;
   int signal_ = 0;
+  bool is_port_taken_ = false;  // The command's output has said so.
   bool has_looked_ = false;
   bool has_stopped_member_ = false;  // The member that is asked was an old task, so the last look has to do.
   bool is_stdout_closed_ = false;

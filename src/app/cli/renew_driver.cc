@@ -62,6 +62,8 @@ class OneRenewal {
     take_refusal();
   }
 
+  void say_skipped() { say("skipped; " + task_.report.reason); }
+
   void renew() {
     cli::ClusterLook before;
     if (auto look = look_at_cluster_afresh(task_.socket, kRotationLookWait); look.ok())
@@ -74,6 +76,7 @@ class OneRenewal {
         task_.result = RenewResult::kFailed;
         // What a reload prints goes into the same journal, right below the worker's lines.
         if (!run_.is_reload) add_lines_from_journal(task_.report.output);
+        cli::fit_fix_to_output(task_.report);
         return;
       case RenewState::kStopping:
         if (!has_begun_) return take_refusal();
@@ -139,7 +142,7 @@ class OneRenewal {
   void take_refusal() {
     const bool is_skipped = task_.report.state == RenewState::kStopping && !run_.are_named;
     task_.result = is_skipped ? RenewResult::kSkipped : RenewResult::kRefused;
-    if (is_skipped) say("skipped; " + task_.report.reason);
+    if (is_skipped) say_skipped();
   }
 
   void end(RenewResult result, std::string reason) {
@@ -174,7 +177,9 @@ cli::Outcome run_renew(const RenewRun& run, std::vector<cli::TaskRenewal> tasks)
   reactor::ignore_sigpipe();  // A reader of the progress lines that goes away must not leave half of the tasks renewed.
   bool goes_on = true;
   for (cli::TaskRenewal& task : tasks) {
-    if (task.socket.empty()) {
+    if (task.result == RenewResult::kSkipped) {
+      OneRenewal(run, task).say_skipped();
+    } else if (task.socket.empty()) {
       // With etcd alone no host reaches all tasks, so this does not hold up the others.
       task.result = RenewResult::kRefused;
       task.report.reason = "it is known only from etcd; run `shoal renew` on its host or in its container";

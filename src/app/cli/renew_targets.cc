@@ -139,7 +139,7 @@ std::optional<cli::Outcome> find_tasks_to_renew(const cli::SteerOptions& choice,
   if (choice.names.empty() && choice.tags.empty() && choice.backend.empty()) return find_own_task(client, tasks);
   ReachableTasks reach;
   if (auto failure = find_reachable(client.loaded, choice.names.empty() ? "" : choice.names[0], reach)) return failure;
-  std::vector<admin::SidecarShares> shares;  // These name each sidecar's default backend.
+  std::vector<admin::SidecarShares> shares;  // These name each sidecar's default backend and rules.
   if (!choice.backend.empty()) {
     ask_for_unknown_backends(choice, reach);
     if (auto answer = ShareClient(reach.socket, {}).look(); answer.ok()) shares = std::move(answer.value().sidecars);
@@ -157,7 +157,16 @@ std::optional<cli::Outcome> find_tasks_to_renew(const cli::SteerOptions& choice,
     chosen.errors.emplace_back("nothing was changed");
     return cli::Outcome{cli::kExitFailed, {}, chosen.errors};
   }
-  for (const std::string& name : chosen.tasks) tasks.push_back({name, reach.sockets[name]});
+  // A rollback returns to the tasks on standby, so they must keep their program unless the user asks for them.
+  std::set<std::string> spared;
+  if (choice.names.empty() && choice.tags.empty())
+    spared = cli::tasks_on_standby(choice.backend, reach.servers, shares);
+  for (const std::string& name : chosen.tasks) {
+    tasks.push_back({name, reach.sockets[name]});
+    if (!spared.contains(name)) continue;
+    tasks.back().result = cli::TaskRenewal::Result::kSkipped;
+    tasks.back().report.reason = "it has a share of 0% while another version serves; name it to renew it";
+  }
   return std::nullopt;
 }
 

@@ -142,7 +142,11 @@ class RolloutDriver {
     const std::size_t steps = rollout_.plan().steps.size();
     if (begins_step) {
       const std::string which = std::to_string(rollout_.step() + 1) + " of " + std::to_string(steps);
-      tell({"step", rollout_.step(), {}, "step " + which + ": " + plain_text(set_rule_)});
+      // A deployment's user has written no rule, and may not know that 100% in one means all the rest.
+      const std::string what = command_.deployment_began_at
+                                   ? tag() + " gets " + share::amount_text(rollout_.amount()) + " of the requests"
+                                   : set_rule_;
+      tell({"step", rollout_.step(), {}, "step " + which + ": " + plain_text(what)});
       notes_.warn_of_step(steps - 1);
     }
     return answer;

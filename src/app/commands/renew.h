@@ -30,7 +30,7 @@ inline constexpr std::string_view kHelp =
     "  shoal renew web-1 web-2\n"
     "  shoal renew                 # In a task's container, this renews that task.\n\n"
     "Flags:\n"
-    "  --backend BACKEND         Renew the tasks of this backend.\n"
+    "  --backend BACKEND         Renew the tasks of this backend, except those of a version on standby.\n"
     "  --tag NAME=VALUE          Renew the tasks that have this tag. Repeatable: all must match.\n"
     "  --timeout TIME            Stop waiting for a task after this time. Default: 10m\n\n";
 

@@ -30,7 +30,7 @@ inline constexpr std::string_view kHelp =
 inline constexpr std::string_view kDetails =
     "States of a route:\n"
     "  active                    A healthy task, or a backend of your own, gets its requests.\n"
-    "  held                      Only failing tasks get its requests.\n"
+    "  held                      Only stopping or failing tasks get its requests.\n"
     "  unavailable               It has tasks, but none is in rotation. `shoal explain URL` says why.\n"
     "  empty                     It has no task.\n"
     "  adding, removing          HAProxy does not have the change yet.\n\n";

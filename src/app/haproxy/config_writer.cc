@@ -297,7 +297,7 @@ std::string ConfigWriter::why_without_shares(std::string_view backend) const {
   const bool is_overdue = seen_shares_ == core_->shares().changes() && loop_.now() >= shares_due_at_;
   if (uses_socket && (is_overdue || !fault.empty())) return {};
   if (rendered_shares_ != core_->shares().changes() || sync_->is_writing() || !fault.empty()) {
-    return haproxy_.config_file + " has not been written yet" + (fault.empty() ? "" : ": " + fault);
+    return "the latest change is not in " + haproxy_.config_file + " yet" + (fault.empty() ? "" : ": " + fault);
   }
   if (uses_socket || sidecar::are_shares_loaded(*core_, sync_->file_servers(), backend)) return {};
   return "HAProxy has not loaded " + haproxy_.config_file + " yet";

@@ -47,6 +47,7 @@ std::string renewal_fault_text(const task::RenewalProgress& progress, const conf
 }
 
 /// A worker that finds its lock or pid file taken by the old one either exits or waits.
+/// cli::fit_fix_to_output recognises the advice about this by its first words.
 bool may_have_met_a_lock(const task::RenewalProgress& progress) {
   return progress.old_serves &&
          (progress.fault == task::RenewalFault::kExited || progress.fault == task::RenewalFault::kNotReady);

@@ -61,6 +61,7 @@ TEST_CASE("flags and operands fill the command's own options, and the other fiel
 }
 
 TEST_CASE("the errors of a command come from its declaration") {
+  CHECK(error_of({"rollback"}).ends_with("`shoal deploy BACKEND --rollback`?"));
   CHECK(error_of({"cach"}) == "there is no command \"cach\"; did you mean cache?");
   CHECK(error_of({"cache"}) == "shoal cache needs one of drop, show");
   CHECK(error_of({"cache", "drop"}) == "an argument is missing; write shoal cache drop NAME");

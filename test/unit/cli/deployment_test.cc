@@ -267,6 +267,28 @@ TEST_CASE_FIXTURE(Site, "a version that fails right after the switch is taken ba
   CHECK_FALSE(task("new").is_alive);
 }
 
+TEST_CASE_FIXTURE(Site, "a version that fails right after its last step is taken back") {
+  options.has_steps = true;
+  command_status = -1;
+  meanwhile = [this](DeployLook&) {
+    if (has_switched()) task("new").failure = kExit3;
+  };
+  CHECK(deploy() == "failed");
+  CHECK(has_said("exited with status 3"));
+  CHECK(to_text(rule) == "v=2 0% move-clients");
+  CHECK(task("old").is_alive);
+}
+
+TEST_CASE_FIXTURE(Site, "a mistake is not told as progress before it is told as the failure") {
+  started.clear();
+  meanwhile = [this](DeployLook&) {
+    if (elapsed == 8s) tasks.push_back({.name = "new", .version = "2", .backends = {"wbe"}});
+  };
+  CHECK(deploy() == "failed");
+  CHECK(has_said("in the backend wbe"));
+  CHECK_FALSE(has_said("--backend web\nthe task new"));
+}
+
 TEST_CASE_FIXTURE(Site, "the old tasks stay while a sidecar may still need them") {
   SUBCASE("it has not switched") {
     meanwhile = [this](DeployLook& seen) { seen.shares.sidecars[0].backends[0].waits_for = has_switched() ? "x" : ""; };

@@ -82,5 +82,22 @@ TEST_CASE("renew: any output becomes a few short lines that are safe to show") {
   }
 }
 
+TEST_CASE("renew: the advice about a lock stays only if the worker's output allows for one") {
+  const std::string guess = "if a lock or a pid file is the cause, stop first";
+  const auto fix_for = [&guess](const Lines& lines) {
+    admin::RenewReport report;
+    report.fix = guess;
+    report.output.lines = lines;
+    fit_fix_to_output(report);
+    return report.fix;
+  };
+  CHECK(fix_for({"Cannot find module 'block'", "see package-lock.json"}) == "mend the program and renew again");
+  CHECK(fix_for({}) == "mend the program and renew again; " + guess);
+  for (const char* line : {"database is locked", "PID file exists", "Already running", "listen EADDRINUSE"}) {
+    CHECK(fix_for({line}) == guess);
+  }
+  CHECK_FALSE(speaks_of_taken_port(R"(if it said "Address already in use", set worker.socket)"));
+}
+
 }  // namespace
 }  // namespace shoal::cli::renew_test

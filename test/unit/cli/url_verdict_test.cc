@@ -48,4 +48,11 @@ TEST_CASE_FIXTURE(Site, "a refusal from the network cannot steer the terminal") 
   CHECK(url_verdict_text(judge("a.com/x"), {}).find("is refused: ?[2J") != std::string::npos);
 }
 
+TEST_CASE_FIXTURE(Site, "a held task is not blamed, because it may only be stopping") {
+  lookup.route = admin::RouteRow{"a.com", "web", false, "tasks", admin::RouteState::kHeld, 1};
+  const std::string text = url_verdict_text(judge("a.com"), {});
+  CHECK(text.find("stopping or failing") != std::string::npos);
+  CHECK(text.find("mend") == std::string::npos);
+}
+
 }  // namespace shoal::cli::url_verdict_test

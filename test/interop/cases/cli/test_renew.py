@@ -96,7 +96,8 @@ def test_shoal_renew_goes_task_by_task_and_stops_at_the_first_failure(scene):
                          "    sys.stderr.write('\\x1b[31mno database\\x1b[0m\\x07')\n"
                          "    sys.exit(3)")
     run(proxy, f"renew --backend {POOL}", 1,
-        ["a: renewed\n", "b: the new worker exited with status 3", "| line 49", "| no database?\n", '"stop-first"',
+        ["a: renewed\n", "b: the new worker exited with status 3", "| line 49", "| no database?\n",
+         "fix: mend the program and renew again",
          "b: the old worker is still serving", "shoal: renewed: a\n", "not renewed: b, c\n"])
     check(starts(scene, "v2") == ["a", "b"], f"v2 was started at {starts(scene, 'v2')}")
     check_served_by(haproxy, "a v2", "b v1", "c v1")
@@ -144,6 +145,9 @@ def test_shoal_renew_ends_for_tasks_that_get_no_requests(scene):
     typed("renew", "--tag", "canary=yes", "--join", proxy.gossip, says=["b: renewed; it is on standby"])
     end(without_sidecar, says=["lone: renewed; no sidecar answers"])
     check_served_by(haproxy, "a v1")
+    install(scene, "v3")
+    run(proxy, f"renew --backend {POOL}", says=["b: skipped; it has a share of 0%", "a: renewed"])
+    run(proxy, f"renew {POOL}", 1, [f"`shoal renew --backend {POOL}`"])
     run(proxy, "maint a --wait")
     run(proxy, "renew a", says=["a: renewed; an operator keeps it out"])
     check_served_by(haproxy, "b v2")
@@ -154,7 +158,7 @@ def test_shoal_renew_says_that_nobody_serves_after_stopping_first_and_mends_a_cr
     haproxy, proxy, _ = site(scene, a={"worker": {"renewal": "stop-first", "restart": "always"}})
     install(scene, "v2", "sys.exit('bad settings')")
     run(proxy, "renew a", 1, ["exited with status 1", "| bad settings", "the old worker is NOT serving"])
-    run(proxy, f"renew --backend {POOL}", 1, ["| bad settings", "NOT serving"])
+    run(proxy, f"renew --backend {POOL}", 1, ["| bad settings", "NOT serving", "run `shoal renew a`"])
     install(scene, "v3")
     run(proxy, f"renew --backend {POOL}", says=["a: renewed\n"])
     check_served_by(haproxy, "a v3")

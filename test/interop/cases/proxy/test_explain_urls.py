@@ -102,7 +102,7 @@ def test_a_route_that_no_task_can_serve_is_not_active_and_explain_says_why(scene
                         "next": "empty", "ill": "held"}.items():
         proxy.wait_state(f"{name}.test", state, 40)
     check_verdicts(proxy, {
-        "ill.test": ["held", "no task is healthy"],
+        "ill.test": ["held", "no task is ready"],
         "maint.test": ["unavailable", "in maintenance", "shoal ready maint"],
         "drain.test": ["unavailable", "drained", "shoal ready drain"],
         "down.test": ["unavailable", "check"],

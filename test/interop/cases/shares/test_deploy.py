@@ -105,6 +105,9 @@ def test_deploy_from_outside_says_why_a_version_fails_and_the_mended_one_replace
     traffic = Traffic(service.port, rate=20, seconds=150)
     service.deploy("version=v2", ["/bin/sh", "-c", "echo no $DEPLOY_VERSION; exit 7"], 1, ["no v2", "status 7"])
     check(not list(pathlib.Path(scene.dir).glob("shoal-deploy-*")), "the command's output is left behind")
+    progress = service.deploy("version=v2", ["/bin/sh", "-c", "echo bind: Address already in use; exit 7"], 1,
+                              ["status 7", f"`shoal renew --backend {POOL}`"])
+    check("status 7" not in progress, f"stdout repeats the failure: {progress}")
     missing = service.task("missing", "v3", more={"worker": {"command": ["/no/such/program"]}})
     service.deploy("version=v3", background(missing), 1, ["its worker could not be run (status 127)"])
     looping = service.task("looping", "v4", more=LOOPS)
@@ -136,7 +139,7 @@ def test_deploy_starts_a_first_version_takes_back_one_that_answers_500_and_judge
     wait_until(lambda: not runs(bad), 10, "the end of the failed task")
 
     service.deploy("version=v3 --steps 50 --hold 1s --min-requests 5 --keep-old", foreground(good),
-                   says=["step 2 of 2"])
+                   says=["step 1 of 2: version=v3 gets 50% of the requests", "step 2 of 2"])
     service.check_serves("good")
     service.deploy("--rollback")
     service.deploy("--rollback", code=1, says=["version=v3 is rolled back already"])
