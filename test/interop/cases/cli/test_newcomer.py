@@ -1,6 +1,7 @@
 """A newcomer's usual mistakes, with the default ports and sockets, and what shoal says about each."""
 import json
 import os
+import pathlib
 import re
 import shutil
 import signal
@@ -192,3 +193,20 @@ def test_the_help_of_a_role_shows_the_defaults_that_it_runs_with(scene):
             if setting["value"] == "false|true" and setting["default"] and setting["key"] in values:
                 check(shown[setting["flag"]] == values[setting["key"]]["value"], f"{role} {setting['flag']}")
     check("pool.json" in shown["--haproxy-state-file"], "the proxy's help does not name its state file")
+
+
+@test(seconds=120, home="extra")
+def test_the_command_that_an_error_advises_serves(scene):
+    root = new_machine(scene)
+    code, text = root.ask("task", "--local")
+    advice = re.search(r"`shoal (task [^`]+)`", text)
+    check(code == 78 and advice, text)
+    pathlib.Path(scene.path("package.json")).write_text('{"scripts": {"start": "node server.js"}}')
+    pathlib.Path(scene.path("server.js")).write_text(
+        "require('http').createServer((_, response) => response.end('hello')).listen(process.env.PORT, '127.0.0.1')")
+    root.start("proxy", *PROXY, "--local")
+    task = root.start("task", *advice.group(1).split(), HOME=scene.dir, npm_config_update_notifier="false")
+    task.log.wait_for('"accepted"', 60)
+    page = subprocess.check_output(["curl", "-s", "--noproxy", "*", "app.localhost:8080"], text=True, timeout=30)
+    check(page == "hello", f"the page is {page!r}")
+    check(task.stop(40) == 0, "the task did not end with 0")

@@ -1,7 +1,6 @@
 """The shortest ways to a task that shoal itself names, taken at their word: each ends in a page from HAProxy."""
 import os
 import re
-import subprocess
 import sys
 
 from rig import POOL, ROOT, SHOAL, Say, check, free_port, http_get, test
@@ -47,11 +46,3 @@ def test_the_minimal_task_of_the_example_file_serves(scene):
     with open(scene.path("task.toml"), "w", encoding="utf-8") as f:
         f.write(text)
     served(scene, "example", ["-c", "task.toml", "--join", "SEED"])
-
-
-@test(seconds=60)
-def test_the_command_that_an_error_advises_serves(scene):
-    done = subprocess.run([SHOAL, "task", "--join", "127.0.0.1"], capture_output=True, text=True, check=False)
-    advice = re.search(r"`shoal (task [^`]+)`", done.stderr)
-    check(done.returncode == 78 and advice, done)
-    served(scene, "advised", advice.group(1).replace("HOST", "SEED").split())
