@@ -115,7 +115,7 @@ struct Invocation {
   std::vector<config::Given> flags;  // Each setting that was given as a flag has one entry, even if it was repeated.
   std::vector<std::string> operands;
   std::vector<std::string> program;  // See `Operands::takes_program`. This is empty if there was no `--`.
-  std::any options;  // This holds the command's own struct; see `options_in`.
+  std::any options;                  // This holds the command's own struct; see `options_in`.
 };
 
 /// Returns the command's options, and creates them with their defaults on first use.
