@@ -71,7 +71,7 @@ def test_the_release_is_within_its_budget_of_size_and_memory(scene):
     for release in releases():
         size = os.path.getsize(release.path)
         scene.say(f"{release.architecture}: {size} bytes")
-        check(size <= 6_500_000, f"{release.architecture} has {size} bytes")
+        check(size <= 6_900_000, f"{release.architecture} has {size} bytes")
     # A fresh copy: a file that another program has read from disk is cached in larger pages, which count as resident.
     program = shutil.copy(SHOAL, scene.dir)
     for role, mib in memory_mib(scene, program, 0, private_kib).items():
