@@ -32,7 +32,7 @@ def test_too_little_address_space_is_named_with_the_setting_that_helps(scene):
                 check(status == 71 and shoal.log.find(rf"Lower gossip\.members_max.*{named}.* {mib} MiB"),
                       f"{shoal.name} ended with {status}")
     # Nearly as many members as the message's figures allow.
-    check_serves_under(scene, f"--as={256 * MIB}", {"gossip": {"members_max": 5800}})
+    check_serves_under(scene, f"--as={256 * MIB}", {"gossip": {"members_max": 5650}})
 
 
 @test(seconds=60)
