@@ -157,7 +157,7 @@ BROKEN = [  # (file, where, what stands there instead, what has to be said)
      "is capped by task.stop_timeout"),
     ("worker-task.json", C + "environment/4/value", "91s", "startPeriod 90 s is less"),
     ("worker-task.json", C + "environment/0/name", "SHOAL_GOSSIP_JOINS", "SHOAL_GOSSIP_JOINS"),
-    ("worker-task.json", C + "environment/2/value", "8080", "task.listen"),
+    ("worker-task.json", C + "environment/2/value", "80800", "task.listen"),
     ("worker-task.json", C + "command", ["task", "--weights", "1", "--", "/app/server"], "--weights"),
     ("worker-task.json", C + "linuxParameters/initProcessEnabled", True, "shoal is process 1 itself"),
     ("worker-task.json", C + "readonlyRootFilesystem", False, "it needs neither root nor"),

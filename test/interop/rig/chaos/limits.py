@@ -69,7 +69,7 @@ class Limit(enum.Enum):
     DROPS_CONNECTIONS = DRAINS, "Dropping new connections makes HAProxy's health check fail"
 
     GIVEN_UP = SILENT, "HAProxy retries idempotent ones; others get 502"
-    RENEWED_IN_ROTATION = "workers.md#restart-and-renewal", "or reaches no sidecar, stays in rotation"
+    RENEWED_IN_ROTATION = "workers.md#sighup", "or reaches no sidecar, stays in rotation"
     OUTLASTS_DRAIN = DRAINS, "can thus send requests for 15 s, and long ones outlast the drain"
     UNKNOWN_SIDECAR = DRAINS, "A task cannot wait for a sidecar that failed before the task started"
 
