@@ -8,6 +8,12 @@ from rig import ROOT, check, documents, offer_cluster, offer_proxy, offer_shares
 
 # Their default says now what held then, too: a stop ended 2 s before task.stop_timeout, whatever this one said.
 SAID_OTHERWISE = {"task.drain_timeout"}
+# Each of these defaults has a successor that includes it: `auto` passes the socket as `pass` does, and prefers it.
+WIDENED = {"worker.socket": {"pass": "auto"}}
+
+
+def default_today(key, released_default):
+    return WIDENED[key].get(released_default, released_default) if key in WIDENED else released_default
 
 
 def differences(then, now):
@@ -35,11 +41,13 @@ def test_each_released_setting_has_its_flag_its_variable_and_its_default(scene, 
             check(is_named_when_retired(key, setting, scene.dir), f"{key} is gone without a word")
             continue
         same = ("flag", "variable") if key in reworded else ("flag", "variable", "default")
-        wrong = differences({name: setting[name] for name in same}, now[key])
+        expected = {**setting, "default": default_today(key, setting["default"])}
+        wrong = differences({name: expected[name] for name in same}, now[key])
         check(not wrong, f"{key}: {wrong}")
         check(now[key]["for"] in (setting["for"], "both"), f"{key} was for {setting['for']}, now {now[key]['for']}")
     for role, values in then["defaults"].items():
-        wrong = differences({key: value for key, value in values.items() if key not in reworded}, defaults[role])
+        expected = {key: default_today(key, value) for key, value in values.items() if key not in reworded}
+        wrong = differences(expected, defaults[role])
         check(not wrong, f"a {role} without settings: {wrong}")
 
 
