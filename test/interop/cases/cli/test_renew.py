@@ -180,7 +180,7 @@ def test_shoal_renew_changes_nothing_if_one_task_cannot_renew(scene):
     check(starts(scene, "v1") == ["a"], "a worker was started")
 
 
-@test(seconds=120, needs_released=True)
+@test(seconds=120, home="extra", needs_released=True)
 def test_shoal_renew_is_refused_by_released_tasks_and_their_reload_is_a_signal(scene):
     haproxy, proxy, _ = site(scene, a={})
     passed = released.start(scene.task(proxy, "passed", start=False), released.program_of("a81b911"))

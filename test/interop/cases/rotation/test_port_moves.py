@@ -105,7 +105,7 @@ def test_a_task_moves_in_two_backends_by_gossip_and_etcd_and_keeps_its_server_th
     check(open_ports(haproxy) == [port] and ask(haproxy.http_port)[0] == "v2", f"servers: {haproxy.servers()}")
 
 
-@test(seconds=120)
+@test(seconds=120, home="extra", needs_released=True)
 def test_a_task_moves_to_no_other_port_beside_a_released_sidecar(scene):
     haproxy = HAProxy(scene).start()
     sidecar = released.start(scene.sidecar(haproxy, start=False), released.program_of("6494ee9"))
@@ -152,7 +152,7 @@ def test_a_task_keeps_its_port_when_the_sidecar_of_etcd_has_stopped(scene):
     check_renews_on_the_same_port(scene, task, haproxy, ports)
 
 
-@test(seconds=120)
+@test(seconds=120, home="extra", needs_released=True)
 def test_a_task_keeps_its_port_when_one_sidecar_of_etcd_is_a_released_one(scene):
     store, haproxy = etcd.Cluster(scene), HAProxy(scene).start()
     released.start(scene.sidecar(haproxy, more=store.settings(), start=False), released.program_of("6494ee9"))

@@ -25,7 +25,7 @@ class Site:
     def answer(self, name):
         """Returns what is answered at the port that HAProxy has for the task."""
         port = self.port(name)
-        with contextlib.suppress(OSError):
+        with contextlib.suppress(OSError, ValueError, IndexError):
             return port and http_get(port)[2]
         return None
 
