@@ -98,7 +98,7 @@ class UrlJudge {
                       "try again in a moment; if it stays so, `shoal doctor` says why");
     }
     if (row.state == admin::RouteState::kHeld) {
-      // A stopping task that serves on for its open connections tells a sidecar the same as a failing one.
+      // A sidecar cannot tell a failing task from a stopping one that still serves, so this text fits both.
       return conclude(UrlResult::kHeld, 0,
                       "no task is ready, so the request goes to one that haproxy.removal_floor keeps",
                       "start another task; the log of a held task says whether it is stopping, or why it fails");

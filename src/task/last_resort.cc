@@ -10,7 +10,7 @@ namespace {
 constexpr Duration kFirstPatience = 1s;
 // A later withdrawal lasts longer, so that a steady flow of slow requests can end too. HAProxy holds a request for 5 s.
 constexpr Duration kLaterPatience = 3s;
-// Readers of etcd have to find the flag of a stopping task before its leave lowers it.
+// A task departs at least this long before it deletes its keys, so that sidecars can read in etcd that it is stopping.
 constexpr Duration kLeadForEtcd = 750ms;
 // The task leaves rotation this long before its drain is cut short. A stop then waits another second for its leave.
 constexpr Duration kLastMomentOfRestart = 1s;
@@ -61,8 +61,8 @@ std::optional<LastResort::Statement> LastResort::poll_withdrawn(Instant now, con
     ++returns_;
     return enter(now, Stage::kReturning, Statement::kReady);
   }
-  // A task that was relieved stays at hand, because the task that relieved it may be stopping too. Without sidecars in
-  // gossip there is nobody to whom a final departure would say more.
+  // The task stays able to return to rotation, because the task that took over may be stopping too. It also does so
+  // with etcd alone, since only sidecars in gossip need to hear that a departure is final.
   const bool stays_at_hand = !is_stop_ || !facts.has_sidecars || (returns_ > 0 && facts.has_requests);
   return stays_at_hand ? std::nullopt : end();
 }

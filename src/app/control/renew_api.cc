@@ -11,7 +11,7 @@ namespace shoal::app {
 namespace {
 
 constexpr std::array<Duration, 3> kRenewWaits = {1s, 1s, 3s};
-constexpr std::size_t kRenewsPendingMax = 6;  // SteerApi and ServersApi leave this much of their QueryClient.
+constexpr std::size_t kRenewsPendingMax = 6;  // Other commands need the rest of the shared slots for queries.
 constexpr std::size_t kRenewReportBytesMax = 32'768;
 
 }  // namespace
