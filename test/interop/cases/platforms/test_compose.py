@@ -22,7 +22,9 @@ def test_compose_the_proxy_routes_reloads_scales_and_stops_softly(scene):
             engine.check_confined(name)
             engine.wait_healthy(name)
             found = engine.run("podman", "exec", name, "shoal", "doctor", may_fail=True)
-            check("SHOAL_" not in found.stdout.replace("SHOAL_GOSSIP_KEY", ""), f"doctor in {name}: {found.stdout}")
+            # The example has no gossip key, and the advice about that is the only line that may name variables.
+            others = [line for line in found.stdout.splitlines() if "SHOAL_GOSSIP_KEY" not in line]
+            check("SHOAL_" not in "".join(others), f"doctor in {name}: {found.stdout}")
         engine.podman("exec", HAPROXY, "shoal", "doctor")
         engine.run("curl", "--fail", "http://localhost:8080/api")
         wait_until(lambda: " localhost:api/shoal-" in engine.logs(HAPROXY), 10, "the api's request in the access log")
