@@ -26,7 +26,7 @@ Result<cli::ControlReply> post_renew(const std::string& socket, const admin::Ren
 
 /// The tasks that a command can reach, and their servers.
 struct ReachableTasks {
-  std::string socket;  // This shoal is asked about the sidecars.
+  std::string socket;  // The command asks at this control socket which servers the sidecars have.
   std::vector<admin::Member> members;
   std::map<std::string, std::string> sockets;  // This maps each member's name to the socket that leads to it.
   std::vector<admin::Server> servers;

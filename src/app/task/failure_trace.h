@@ -30,7 +30,7 @@ class FailureTrace {
   reactor::Timer timer_;
   std::string tag_;
   Instant leave_by_{};
-  bool expects_exit_ = false;  // The present worker was told to end, or its failure is in the tag already.
+  bool expects_exit_ = false;  // The worker's exit needs no report: shoal has ordered it, or has said why.
   bool is_stop_requested_ = false;
   bool was_ready_ = false;
 };

@@ -35,7 +35,7 @@ class TaskDrain {
 
   /// The drain ends early. Gives the requests that may be in flight, and adds them to the totals.
   std::uint64_t on_cut_short();
-  /// Does the same for the former generation, which has just been told to stop.
+  /// Returns the requests that a renewal's old worker had when it was told to stop, and adds them to the totals.
   std::uint64_t on_former_cut_short();
   [[nodiscard]] std::uint64_t drains_cut() const { return drains_cut_; }
   [[nodiscard]] std::uint64_t requests_cut() const { return requests_cut_; }

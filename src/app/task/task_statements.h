@@ -1,4 +1,4 @@
-// Says the state of the task's services to the sidecars and to etcd alike.
+// TaskStatements announces each of the task's services as ready or unready, both by gossip and in etcd.
 #pragma once
 
 #include <cstddef>
