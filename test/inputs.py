@@ -25,7 +25,7 @@ INPUTS = {
     "platforms": """src/*/ecs_* docs/ecs.md .github packaging/*Dockerfile packaging/compose packaging/compose.yaml
         packaging/ecs packaging/examples packaging/haproxy.cfg packaging/hold.lua packaging/kubernetes packaging/nomad
         test/base-images test/tools test/interop/cases/platforms test/interop/rig/platforms""",
-    "deb": """src/*/service_manager.* src/*/service_notify.* src/app/keeper docs/operations.md packaging/deb
+    "deb": """src/*/service_manager.* src/*/service_notify.* src/app/keeper docs/reference/systemd.md packaging/deb
         packaging/files packaging/haproxy.cfg packaging/hold.lua packaging/links packaging/man/*.in packaging/systemd
         packaging/tree test/deb test/interop/rig/platforms/machine.py""",
     "release_files": """.gitattributes proto/meson.build packaging/deb packaging/files packaging/image packaging/links

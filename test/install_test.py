@@ -11,7 +11,7 @@ WANTED = {
     "bin/shoal",
     "share/doc/shoal/README.md", "share/doc/shoal/CHANGELOG.md", "share/doc/shoal/LICENSE",
     "share/doc/shoal/shoal.toml.example", "share/doc/shoal/docs/haproxy.md", "share/doc/shoal/docs/workers.md",
-    "share/doc/shoal/docs/settings.md", "share/doc/shoal/packaging/examples/python/shoal.toml",
+    "share/doc/shoal/docs/reference/settings.md", "share/doc/shoal/packaging/examples/python/shoal.toml",
     "share/shoal/haproxy.cfg", "share/shoal/hold.lua", "share/shoal/proxy.toml", "share/shoal/sidecar.toml",
     "share/man/man1/shoal.1", "share/man/man5/shoal.toml.5",
     "share/bash-completion/completions/shoal",

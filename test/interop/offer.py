@@ -3,7 +3,7 @@
 
     SHOAL_BIN=PROGRAM offer.py LOG.MD > test/vectors/released/COMMIT.json
 
-PROGRAM is the released one (test/released builds it), LOG.MD the docs/log.md of its commit, with its metrics.md beside
+PROGRAM is the released one (test/released builds it), LOG.MD the docs/reference/log.md of its commit, with its metrics.md beside
 it. Everything else the program tells itself: by `shoal config`, by `--help`, by how it ends, and by tasks and sidecars
 that run beside a HAProxy. A file is written once, at its release.
 test_released.py asks today's program the same, in the same words, and says what is missing.

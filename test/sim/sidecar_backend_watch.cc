@@ -90,7 +90,7 @@ void BackendWatch::on_rule(World& world, const std::string&) { look_at_all(world
 
 void BackendWatch::on_second(World& world) { look_at_all(world); }
 
-/// After two crashes of HAProxy "the backend is paused for a minute, doubling up to an hour" (docs/log.md).
+/// After two crashes of HAProxy "the backend is paused for a minute, doubling up to an hour" (docs/reference/log.md).
 void BackendWatch::on_core_event(World& world, const sidecar::Event& event) {
   if (event.kind != sidecar::EventKind::kPoolLeftOut) return;
   HostState& state = hosts_[event.proxy];

@@ -304,14 +304,14 @@ def check_mentions(tidy, path, text, documents):
 
 
 def check_facts(tidy, path, text, facts):
-    """Comments cite docs/gossip-protocol.md by number: "gossip-protocol facts 2.2 and 2.3", "facts 5.9", "trap 19"."""
+    """Comments cite gossip-protocol.md by number: "gossip-protocol facts 2.2 and 2.3", "facts 5.9", "trap 19"."""
     text = re.sub(r"\s*\n\s*(?://+|#)?\s*", " ", text)
     several = r"((?:\d+(?:\.\d+)?(?:, and |, | and |-)?)+)"
     for kind, before in (("section", r"(?:gossip-protocol(?: facts)?(?: sections?)?|\bfacts)"), ("trap", r"\btraps?")):
         for cited in re.findall(f"{before} {several}", text):
             for number in re.findall(r"\d+(?:\.\d+)?", cited):
                 if number not in facts[kind]:
-                    tidy.breach(path, 1, f"docs/gossip-protocol.md has no {kind} {number}")
+                    tidy.breach(path, 1, f"docs/internals/gossip-protocol.md has no {kind} {number}")
 
 
 def facts_of(document):
@@ -324,7 +324,7 @@ def main(root):
     paths = list(tidy.files())
     documents = {os.path.basename(p) for p in paths if p.endswith(".md")}
     builds = {p: tidy.read(p) for p in paths if os.path.basename(p) == "meson.build"}
-    facts = facts_of(tidy.read("docs/gossip-protocol.md"))
+    facts = facts_of(tidy.read("docs/internals/gossip-protocol.md"))
     for path in paths:
         text = tidy.read(path)
         check_blanks(tidy, path, text)

@@ -298,7 +298,7 @@ def events_of_the_source():
 
 
 def events_of(text):
-    """What stands in the first column of the tables of docs/log.md."""
+    """What stands in the first column of the tables of docs/reference/log.md."""
     cells = re.findall(r"(?m)^\| (`[^|]+`) \|.*\|.*\|$", text)
     return {event for cell in cells for event in re.findall(r"`([^`]+)`", cell)} - {"error", "warn", "info", "debug"}
 

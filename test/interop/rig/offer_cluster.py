@@ -41,7 +41,7 @@ def metrics_in(text):
 
 
 def documented_metrics(path):
-    """name -> type and labels, from docs/metrics.md, which also has those that only a fault brings out."""
+    """name -> type and labels, from docs/reference/metrics.md, which also has those that only a fault brings out."""
     rows = re.findall(r"(?m)^\| (`[^|]+`) \| (gauge|counter|histogram) \|([^|]*)\|", Log(path).text())
     return {name: f"{kind} {labels.strip()}" for names, kind, labels in rows for name in re.findall(r"`(\w+)`", names)}
 

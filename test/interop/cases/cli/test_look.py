@@ -272,9 +272,9 @@ def test_a_real_prometheus_scrapes_a_cluster_and_finds_its_alerts(scene):
             text = f.read()
         unknown = metrics_in(text) - families
         check(not unknown, f"{name} asks for {unknown}")
-    with open(os.path.join(PROMETHEUS, "..", "..", "docs", "metrics.md"), encoding="utf-8") as f:
+    with open(os.path.join(PROMETHEUS, "..", "..", "docs", "reference", "metrics.md"), encoding="utf-8") as f:
         documented = set(re.findall(r"^\| `((?:shoal|process)_[a-z_]+)", f.read(), re.M))
-    check(documented == families, f"docs/metrics.md: {documented ^ families}")
+    check(documented == families, f"docs/reference/metrics.md: {documented ^ families}")
 
     shutil.copy(os.path.join(PROMETHEUS, "alerts.yaml"), scene.dir)
     with open(os.path.join(PROMETHEUS, "scrape.yaml"), encoding="utf-8") as f:

@@ -1,4 +1,4 @@
-"""The table of HAProxy's versions in docs/haproxy.md: the installed one is asked each question that stands there."""
+"""The table of HAProxy's versions in haproxy-versions.md: the installed one is asked each question that stands there."""
 import contextlib
 import os
 import re
@@ -15,9 +15,9 @@ TABLE_HEAD = "| asked of HAProxy |"
 
 def table():
     """question -> {minor version: answer}"""
-    with open(os.path.join(ROOT, "docs", "haproxy.md"), encoding="utf-8") as f:
+    with open(os.path.join(ROOT, "docs", "reference", "haproxy-versions.md"), encoding="utf-8") as f:
         rows = f.read().partition(TABLE_HEAD)[2].partition("\n\n")[0].splitlines()
-    check(rows, "docs/haproxy.md has no such table")
+    check(rows, "haproxy-versions.md has no such table")
     versions = [cell.strip() for cell in rows[0].strip("|").split("|")]
     answers = {}
     for row in rows[2:]:
@@ -148,6 +148,6 @@ def test_the_manuals_table_of_versions_is_what_this_haproxy_does(scene):
     found = {question: ask(stage) for question, ask in QUESTIONS.items()}
     check(runtime(stage.haproxy.socket, "show info"), "HAProxy has ended")
     if not any(minor in answers for answers in written.values()):
-        raise Skip(f"docs/haproxy.md has no column for {minor} yet; it would be: {', '.join(found.values())}")
+        raise Skip(f"haproxy-versions.md has no column for {minor} yet; it would be: {', '.join(found.values())}")
     wrong = {q: (answers[minor], found[q]) for q, answers in written.items() if answers[minor] != found[q]}
     check(not wrong, f"written and found for HAProxy {minor}: {wrong}")

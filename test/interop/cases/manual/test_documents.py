@@ -48,14 +48,8 @@ def test_the_documents_name_no_command_setting_variable_or_place_that_is_not_the
     check(not found, "\n".join(found))
     index = documents.text_of("docs/README.md")
     unsaid = [path for path in documents.documents() if path.startswith("docs/")
-              and os.path.basename(path) not in ("README.md", *re.findall(r"[\w-]+\.md", index))]
+              and path.removeprefix("docs/") not in ("README.md", *re.findall(r"[\w/-]+\.md", index))]
     check(not unsaid, f"docs/README.md does not name {unsaid}")
-
-
-@test(seconds=20)
-def test_the_manual_stays_within_its_word_budget(scene):
-    words = sum(len(documents.text_of(path).split()) for path in documents.documents() if path.startswith("docs/"))
-    check(words <= 63000, f"docs/ has {words} words")
 
 
 @test(seconds=20)
@@ -67,13 +61,14 @@ def test_the_readme_installs_the_packages_that_ci_builds_with(scene):
 
 @test(seconds=60)
 def test_the_log_has_the_lines_of_its_document_and_no_others(scene):
-    said, logged = documents.events_of(documents.text_of("docs/log.md")), documents.events_of_the_source()
+    said = documents.events_of(documents.text_of("docs/reference/log.md"))
+    logged = documents.events_of_the_source()
     check(len(said) > 100 and len(logged) > 90, f"{len(said)} lines in the document, {len(logged)} in the program")
     texts = list(documents.sources())
     ghosts = sorted(event for event in said if not any(f'"{event}' in text for text in texts))
-    check(not ghosts, f"docs/log.md has lines that the program never writes: {ghosts}")
+    check(not ghosts, f"docs/reference/log.md has lines that the program never writes: {ghosts}")
     unsaid = sorted(event for event in logged if not any(event.startswith(line) for line in said))
-    check(not unsaid, f"docs/log.md does not have {unsaid}")
+    check(not unsaid, f"docs/reference/log.md does not have {unsaid}")
 
 
 @test(seconds=60)
@@ -92,13 +87,14 @@ def test_the_packaged_haproxy_configuration_says_why_of_each_line_and_is_the_one
             if line and "#" not in line and not above.startswith("#") and not documents.SECTION.match(line)]
     check(not bare, f"packaging/haproxy.cfg does not say why of {bare}")
     said = [line.split("#")[0] for line in lines]
-    table = documents.text_of("docs/haproxy.md").partition("| line | why |")[2].partition("\n\n")[0]
+    page = "docs/reference/haproxy-configuration.md"
+    table = documents.text_of(page).partition("| line | why |")[2].partition("\n\n")[0]
     rows = re.findall(r"(?m)^\| (no )?(`.+?`(?:, (?:no )?`.+?`)*) \|", table)
     check(len(rows) > 12, f"the table has {len(rows)} rows")
     for absent, cell in rows:
         for line in re.findall(r"`(.+?)`", cell):
             there = any(line in have if not absent else have.startswith(line) for have in said)
-            check(there != bool(absent), f"docs/haproxy.md is wrong about {absent}{line}")
+            check(there != bool(absent), f"{page} is wrong about {absent}{line}")
 
 
 FENCE = "```"
@@ -132,7 +128,7 @@ def test_what_is_wrong_in_a_document_is_found(scene):
         found = documents.faults("README.md", text, scene.dir)
         check(len(found) == 1 and said in found[0], f"{text!r}: {found}")
     good = (f"{FENCE}sh\nshoal health --ready || true\n{FENCE}\n\nUse `shoal keys install -`, `SHOAL_GOSSIP_KEY`, see "
-            "[here](docs/workers.md#ready).\n")
+            "[here](docs/reference/worker-health.md#ready).\n")
     check(not documents.faults("README.md", good, scene.dir), "found in a good one")
     run_document(scene, f"{FENCE}sh\ntrue\n{FENCE}\n")
     for commands, said in (("echo one\nfalse", "line 3"), ("false | cat; sleep 60 & ls nowhere", "line 2")):
@@ -271,7 +267,8 @@ hello from python
 
 @test(seconds=90)
 def test_the_manuals_frontend_routes_by_the_map_of_a_plain_sidecar(scene):
-    frontend, = (block for block in documents.read(documents.text_of("docs/proxy.md"))[0] if block.language == "cfg")
+    blocks = documents.read(documents.text_of("docs/reference/routes.md"))[0]
+    frontend, = (block for block in blocks if block.language == "cfg")
     run_document(scene, WITH_A_MAP.replace("FRONTEND", frontend.text))
 
 

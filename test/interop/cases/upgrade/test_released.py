@@ -105,16 +105,16 @@ def test_each_released_answer_and_log_line_has_its_fields(scene, commit):
 @offer.for_each_release
 @test(seconds=20)
 def test_the_log_has_each_event_of_the_release(scene, commit):
-    gone = set(offer.released(commit)["events"]) - documents.events_of(documents.text_of("docs/log.md"))
-    check(not gone, f"docs/log.md of the release says that events stay, and had {gone}")
+    gone = set(offer.released(commit)["events"]) - documents.events_of(documents.text_of("docs/reference/log.md"))
+    check(not gone, f"docs/reference/log.md of the release says that events stay, and had {gone}")
 
 
 @offer.for_later_releases
 @test(seconds=150)
 def test_released_routes_metrics_etcd_values_and_stored_files_keep_their_form(scene, commit):
     then = offer.released(commit)
-    wrong = differences(then["metrics"], offer_cluster.documented_metrics(os.path.join(ROOT, "docs", "metrics.md")))
-    check(not wrong, f"docs/metrics.md: {wrong}")
+    wrong = differences(then["metrics"], offer_cluster.documented_metrics(os.path.join(ROOT, "docs", "reference", "metrics.md")))
+    check(not wrong, f"docs/reference/metrics.md: {wrong}")
     cluster = offer_cluster.FullCluster(scene)
     until = time.monotonic() + 40  # Files and some fields come late.
     while wrong := differences(then["cluster"], cluster.offer()):

@@ -32,11 +32,11 @@ UNTOLD = 15        # With etcd, a HAProxy that is not told of a stop sends reque
 # Of the shipped haproxy.cfg.
 CONNECT_TIMEOUT, KEEP_ALIVE, SERVER_TIMEOUT, RETRIES = 1, 10, 30, 3
 
-REUSE = "concepts.md#when-an-address-is-reused"
-SILENT = "haproxy.md#a-silent-host"
-EJECT = "operations.md#servers-that-fail-requests"
-NEEDS = "haproxy.md#what-haproxy-needs"
-DRAINS = "workers.md#what-a-drain-waits-for"
+REUSE = "reference/address-reuse.md"
+SILENT = "reference/silent-hosts.md"
+EJECT = "reference/ejection.md"
+NEEDS = "reference/haproxy-configuration.md#what-haproxy-needs"
+DRAINS = "reference/stopping.md#what-a-drain-waits-for"
 
 
 @enum.unique
@@ -44,32 +44,32 @@ class Limit(enum.Enum):
     """(section, words in it)"""
     NO_SIDECAR = "concepts.md#failures", "HAProxy keeps its servers, and the next sidecar takes them over"
     NO_GOSSIP = "concepts.md#failures", "servers that accept connections stay, as far as the removal floor requires"
-    NO_ETCD = "etcd.md#when-something-fails", "leaderless or refuses the sidecar:** HAProxy keeps its servers"
-    OLD_PROCESS = "haproxy.md#old-processes", "finishes its requests but accepts no changes"
-    HELD_BY_FLOOR = "operations.md#the-removal-floor", "otherwise it is held in rotation"
+    NO_ETCD = "reference/etcd.md#when-something-fails", "leaderless or refuses the sidecar:** HAProxy keeps its servers"
+    OLD_PROCESS = "reference/reloads.md#old-processes", "finishes its requests but accepts no changes"
+    HELD_BY_FLOOR = "reference/removal-floor.md", "otherwise it is held in rotation"
 
     MEMBER_NOT_SEEN_YET = REUSE, "until gossip or etcd shows the newcomer"
     NO_GAP_SEEN = REUSE, "the sidecar has seen no gap yet"
     KEY_OUTLIVES_TASK = REUSE, "until it is declared failed, or the key is gone"
     SHARED_SERVER = REUSE, "Keys of one backend at one address share a server"
-    DRAINED_IN_OLD_PROCESS = "haproxy.md#old-processes", "A later request may still go to a drained task"
+    DRAINED_IN_OLD_PROCESS = "reference/reloads.md#old-processes", "A later request may still go to a drained task"
 
-    COMMAND_UNDER_WAY = "operations.md#take-a-task-out-by-hand-and-back", "`--wait` waits for requests to finish"
-    MARK_LOST = "haproxy.md#reloads", "are lost if no sidecar runs during the reload"
+    COMMAND_UNDER_WAY = "reference/admin-state.md#take-a-task-out-by-hand-and-back", "`--wait` waits for requests to finish"
+    MARK_LOST = "reference/reloads.md", "are lost if no sidecar runs during the reload"
 
     TOO_FEW_ERRORS = EJECT, "5 to 10 requests if all fail"
     PEERS_FAIL_TOO = EJECT, "more while peers fail too"
     NOT_STALLED_YET = EJECT, "for 2 s and ten times the backend's response time"
     EJECTION_OVER = EJECT, "An ejection lasts 10 s"
     EJECTION_FORGOTTEN = EJECT, "not the sidecar restarting or losing the task"
-    JUST_SUSPENDED = "workers.md#a-stopped-worker", "A worker suspended for 1.5 s"
+    JUST_SUSPENDED = "reference/worker-health.md#a-stopped-worker", "A worker suspended for 1.5 s"
 
     JUST_FELL_SILENT = SILENT, "while HAProxy has clients | 2 s"
     NOT_ABORTED = SILENT, "requests in flight wait 10 s, and later ones on reused connections wait for `timeout server`"
     DROPS_CONNECTIONS = DRAINS, "Dropping new connections makes HAProxy's health check fail"
 
     GIVEN_UP = SILENT, "HAProxy retries idempotent ones; others get 502"
-    RENEWED_IN_ROTATION = "workers.md#sighup", "or reaches no sidecar, stays in rotation"
+    RENEWED_IN_ROTATION = "reference/renewal.md#sighup", "or reaches no sidecar, stays in rotation"
     OUTLASTS_DRAIN = DRAINS, "can thus send requests for 15 s, and long ones outlast the drain"
     UNKNOWN_SIDECAR = DRAINS, "A task cannot wait for a sidecar that failed before the task started"
 
@@ -77,18 +77,18 @@ class Limit(enum.Enum):
     TIMED_OUT = NEEDS, "A request is never repeated because it is slow"
     LOST_TWICE = NEEDS, "A request reaches at most two workers"
     OUT_OF_RETRIES = NEEDS, "`retries 3`"
-    STANDBY_NOT_OPEN = "releases.md#limits", "last active server"
-    NOT_RESTORED = "haproxy.md#the-hold", "returns 503 until the sidecar has restored them"
+    STANDBY_NOT_OPEN = "reference/shares.md#limits", "last active server"
+    NOT_RESTORED = "reference/reloads.md#the-hold", "returns 503 until the sidecar has restored them"
 
     RULE_UNDER_WAY = "releases.md#canary", "Setting a share waits for every live sidecar"
     CLIENT_STAYS = "releases.md#bluegreen-and-rollback", "keep their server"
-    STANDS_IN = "operations.md#the-removal-floor", "as many as the floor lacks step in"
-    SPILLS_OVER = "releases.md#with-an-orchestrator", "has shrunk and is overloaded"
-    LOOKS_LIKE_A_QUEUE = "releases.md#with-an-orchestrator", "several very long requests at once can look like a queue"
+    STANDS_IN = "reference/removal-floor.md", "as many as the floor lacks step in"
+    SPILLS_OVER = "reference/shares.md#with-an-orchestrator", "has shrunk and is overloaded"
+    LOOKS_LIKE_A_QUEUE = "reference/shares.md#with-an-orchestrator", "several very long requests at once can look like a queue"
     LAST_RESORT = "releases.md#canary", "a rule never empties a backend"
-    BACKUP_NEEDED = "haproxy.md#backups", "While no active server can serve"
+    BACKUP_NEEDED = "reference/backups.md", "While no active server can serve"
 
-    KEY_WITHDRAWN = "etcd.md#how-a-task-leaves", "the task is stopping, restarting its worker or drained"
+    KEY_WITHDRAWN = "reference/etcd.md#how-a-task-leaves", "the task is stopping, restarting its worker or drained"
     LEASE_EXPIRED = "etcd.md#gossip-etcd-or-both", "when its lease expires (`etcd.ttl`, 10 s)"
 
     def __str__(self):
@@ -96,7 +96,8 @@ class Limit(enum.Enum):
 
 
 def is_stated(section, words):
+    """Returns true if the manual has these words in the section, which is written as PAGE or PAGE#HEADING."""
     page, _, place = section.partition("#")
-    parts = re.split(r"(?m)^##+ (.+)$", text_of(f"docs/{page}"))
-    return any(anchor(heading) == place and words in " ".join(text.split())
+    parts = re.split(r"(?m)^#+ (.+)$", text_of(f"docs/{page}"))
+    return any(place in ("", anchor(heading)) and words in " ".join(text.split())
                for heading, text in zip(parts[1::2], parts[2::2]))

@@ -4,7 +4,7 @@ import re
 
 from rig.chaos.limits import is_stated
 
-SECTION = "proxy.md#differences-from-nginx-and-caddy"
+SECTION = "reference/requests.md#differences-from-nginx-and-caddy"
 # `before`: the first release of HAProxy that was seen to do better.
 Difference = collections.namedtuple("Difference", "exchange client fault words before", defaults=[(99, 0)])
 DIFFERENCES = [

@@ -2,9 +2,9 @@
 import enum
 import re
 
-OPTIONS = "haproxy.md#server-options"
-WRITTEN = "haproxy.md#a-written-configuration-file"
-STICKY = "haproxy.md#clients-that-stay-with-their-server"
+OPTIONS = "reference/server-options.md"
+WRITTEN = "reference/written-configuration.md"
+STICKY = "reference/haproxy-configuration.md#clients-that-stay-with-their-server"
 FINDINGS = "troubleshooting.md#findings-about-haproxycfg"
 NO_START = "start: the sidecar refuses its settings"
 NO_TASKS = "start: the sidecar refuses the tasks"
@@ -16,11 +16,11 @@ class Limit(enum.Enum):
     event that should have taken it out."""
     RESERVED_OPTION = OPTIONS, "and refuses: - `weight`, `id`", NO_START
     FILE_ONLY_OPTION = OPTIONS, "Keywords that `add server` rejects", NO_START
-    NEEDS_SLOTS = "haproxy.md#slots", "Without slots its tasks are refused", NO_TASKS
+    NEEDS_SLOTS = "reference/slots.md", "Without slots its tasks are refused", NO_TASKS
     NO_AGENT = OPTIONS, "and `agent-check`, which set what shoal manages", r".*: requests reach \w after `fail`", "fail"
     SESSIONS_STAY = (OPTIONS, "`on-marked-down`, which cuts requests whenever a server leaves",
                      r"(?:fail|maint|hand-maint) (\w): websockets that were cut: static \['\1'\], shoal \[\]")
-    H2_NOT_SHARED = ("haproxy.md#versions", "opens a connection per request to added HTTP/2 servers",
+    H2_NOT_SHARED = ("reference/haproxy-versions.md#versions", "opens a connection per request to added HTTP/2 servers",
                      r".*: reuse: static \[('by another client'|'of connections'|, )+\], shoal \[\]")
     SLOTS_RAMP_AGAIN = FINDINGS, "`slowstart`, which a reload starts again", "right at `reload`: capacity: .*"
     STICKS_TO_ONE_START = (STICKY, "the clients of a task restarted within",
