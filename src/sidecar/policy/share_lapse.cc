@@ -7,7 +7,8 @@ namespace shoal::sidecar {
 
 void ShareLapse::update(Instant now, const Facts& facts) {
   const Facts before = std::exchange(last_, facts);
-  // A longer gap between updates means that the sidecar was suspended. That time does not count against the share.
+  // Cap the elapsed time. A long gap between updates means that the sidecar was suspended, and that time must not count
+  // towards the timeouts below.
   const Duration step = std::min(now - std::exchange(updated_at_, now), 2 * kUpdateEvery);
   const bool stays_abandoned = before.is_abandoned && facts.is_abandoned;
   abandoned_for_ = stays_abandoned ? abandoned_for_ + step : Duration{};

@@ -1,7 +1,8 @@
-// Decides when a share whose tasks are gone ends. Pure.
+// ShareLapse decides when a share ends ("lapses") because its tasks are gone. A share is the part of a backend's
+// requests that a rule, such as `version=v2 5%`, gives to the tasks with that tag. The class does no I/O.
 //
-// A share that has all the requests ends only in favour of a version that its rule has never seen. Without one it waits
-// for its tasks, however long they are away.
+// A share of 100% ends only if a new version runs, meaning a version that was not running when the rule was set.
+// Otherwise the share waits indefinitely for its tasks to return.
 #pragma once
 
 #include "base/time.h"
@@ -13,29 +14,31 @@ inline constexpr Duration kDeploymentGap = 10min;
 
 class ShareLapse {
  public:
-  /// A share ends this long after successors have replaced its last task. When all tasks are stopped for a restart, the
-  /// successors leave within this time too.
+  /// A share ends this long after a new version has replaced its last task. The delay keeps the share alive when all
+  /// tasks are being stopped for a restart, because the new version then stops within this time too.
   static constexpr Duration kAfterReplacement = 10s;
-  /// While is_counting(), the caller updates this often.
+  /// The caller must call update() at this interval while is_counting() is true.
   static constexpr Duration kUpdateEvery = 1s;
 
   struct Facts {
-    bool is_abandoned = false;     // Its tasks are gone for good, and tasks that the rule does not name can serve.
-    bool is_partial = false;       // It has less than all the requests.
-    bool has_new_version = false;  // Tasks of a version that the rule has never seen are running.
-    bool has_successors = false;   // Such tasks fill its places.
+    bool is_abandoned = false;  // The share's tasks are gone for good, and tasks that the rule does not name can serve.
+    bool is_partial = false;    // The share is below 100%.
+    bool has_new_version = false;  // Tasks of a new version are running.
+    bool has_successors = false;   // Tasks of a new version serve in place of the share's own tasks.
   };
   void update(Instant now, const Facts& facts);
 
   [[nodiscard]] bool has_lapsed() const { return has_lapsed_; }
   [[nodiscard]] bool is_counting() const { return is_counting_; }
-  /// Makes the next update decide afresh, because the rule has changed.
+  /// Clears has_lapsed() until the next update(). Call this when the rule has changed.
   void reopen() { has_lapsed_ = false; }
 
  private:
   Facts last_;
   Instant updated_at_{};
-  Instant restart_until_{};  // Until then the new version may only be the first to return from a restart of all tasks.
+  // When a new version disappears, all tasks may be restarting, and that version may simply be the first to return. So
+  // the short delay kAfterReplacement does not apply before this time.
+  Instant restart_until_{};
   Duration abandoned_for_{};
   Duration succeeded_for_{};
   bool is_counting_ = false;

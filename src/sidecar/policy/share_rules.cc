@@ -1,3 +1,4 @@
+// Implements ShareRules. A rule such as `version=v2 5%` gives a share of a backend's requests to the tasks with a tag.
 #include "sidecar/policy/share_rules.h"
 
 #include <algorithm>
@@ -10,9 +11,12 @@
 namespace shoal::sidecar {
 namespace {
 
+// This is the time constant of the request rate's moving average. A larger value is steadier, but reacts later.
 constexpr double kRateSeconds = 5;
 
-/// When a share of 100% ends, its successors keep its vacant places, so that idle tasks can still help them.
+/// Handles the end of a 100% share whose tasks were replaced by tasks of a new version (the successors). If there are
+/// fewer successors than there were tasks, the next rule inherits that shortfall (`vacant`), so that idle tasks may
+/// still help when the successors are overloaded.
 void pass_places_to_successors(BackendRule& next, const BackendRule& last) {
   const share::Share* const ended = last.rule.whole();
   if (ended == nullptr || next.rule.find(*ended) != nullptr) return;
@@ -30,7 +34,7 @@ void pass_places_to_successors(BackendRule& next, const BackendRule& last) {
   }
 }
 
-/// Takes over what is known of the sides that have a share under both rules.
+/// Copies the history of each side (a group of tasks, such as `version=v2`) that gets requests under both rules.
 void inherit(BackendRule& next, const BackendRule& last) {
   const bool keeps_whole = next.rule.has_whole_of(last.rule);
   next.rate = last.rate;
@@ -47,7 +51,8 @@ void inherit(BackendRule& next, const BackendRule& last) {
     if (last.rule.find(each) != nullptr) carry(next.rule.position_of(each), last.rule.position_of(each));
   }
   carry(share::kOthers, share::kOthers);
-  // When a share rises to 100%, versions that came and went before must not delay its end (share_lapse.h).
+  // A share expires some time after its tasks are gone (share_lapse.h). Reset those timers when a share rises to 100%,
+  // so that versions which came and went earlier do not delay the expiry.
   if (!keeps_whole && next.rule.whole() != nullptr)
     next.history.sides[next.rule.position_of(*next.rule.whole())].lapse = {};
   pass_places_to_successors(next, last);
@@ -128,7 +133,8 @@ bool ShareRules::set_rule(std::string_view backend, const share::Rule& rule, con
   next.version = source.version;
   next.history.sides.fill({.knows_size = source.is_new});
   if (!rule.empty()) next.census = begin_census(known, rule, source);
-  // An older rule, as from the state file, says nothing of the changes that this sidecar has missed.
+  // Inherit only if this sidecar saw the rule change. Otherwise `known` may be outdated (it may come from the state
+  // file), and other rules may have been in force in between.
   if (known != nullptr && source.is_new) inherit(next, *known);
   if (known != nullptr) rules_.erase(position(backend));
   next.number = ++changes_;
@@ -136,10 +142,11 @@ bool ShareRules::set_rule(std::string_view backend, const share::Rule& rule, con
   return true;
 }
 
-/// The text is the same, so the counters and the history go on.
+/// Handles a rule whose text equals the known rule's. The counters and the history are kept.
 bool ShareRules::renew_rule(BackendRule& known, const RuleSource& source) {
   const bool is_set_again = std::exchange(known.version, source.version) != source.version;
-  // A census that still waits for the tasks goes on, as when etcd's hand-written rule gets its version.
+  // The census records which versions are running. Do not restart a census that is still waiting for the tasks. This
+  // case arises when a rule that was written into etcd by hand is assigned its revision number.
   if (is_set_again && known.census.memory().is_complete) known.census = begin_census(&known, known.rule, source);
   const bool has_learned = source.memory && known.census.adopt(*source.memory);
   if (!is_set_again && !has_learned) return false;

@@ -1,5 +1,9 @@
-// The rules for shares that are in force at this sidecar, its zone, and what each side's requests have come to. One for
-// all HAProxies; decide.h acts on it.
+// ShareRules stores the traffic-splitting rules that are in force at this sidecar, their request statistics, and the
+// sidecar's zone. All HAProxies of the sidecar use the same object, and decide.h turns its rules into weights.
+//
+// A rule such as `version=v2 5%` gives a share of a backend's requests to the tasks with that tag. It divides the tasks
+// into "sides": one for each share, and one for all other tasks. A rule's "memory" records which versions were running
+// when it was set, and which were rolled back. The "census" builds that memory from the running tasks.
 #pragma once
 
 #include <array>
@@ -20,12 +24,13 @@
 
 namespace shoal::sidecar {
 
-/// The core keeps no tags, only what follows from them.
+/// Looks up the tags of tasks, which the sidecar's core does not store itself.
 class TagSource {
  public:
-  /// Empty if the task has no such tag; nothing if the task is not known (any more).
+  /// Returns the tag's value, an empty string if the task lacks the tag, or nullopt if the task is unknown.
   [[nodiscard]] virtual std::optional<std::string_view> find(const TaskRecord& task, std::string_view name) const = 0;
-  /// Returns true if the node is starting its first worker, and will join this backend. An empty name is the default.
+  /// Returns true if the node is starting its first worker and will join `backend`. An empty `backend` means the
+  /// default backend.
   [[nodiscard]] virtual bool is_starting_for(const TaskRecord& /*node*/, std::string_view /*backend*/) const {
     return false;
   }
@@ -34,7 +39,7 @@ class TagSource {
   ~TagSource() = default;
 };
 
-/// Since the rule came into force.
+/// Counts the requests, ejections and crashes of one side since the rule came into force.
 class SideCounters {
  public:
   void add(Instant now, const LedgerEntry& entry);
@@ -42,7 +47,7 @@ class SideCounters {
   void add_crashes(std::uint32_t count) { counts_.crashes += count; }
 
   [[nodiscard]] const share::Counts& counts() const { return counts_; }
-  /// Of the last 10 to 20 seconds.
+  /// Returns the counts of the last 10 to 20 seconds.
   [[nodiscard]] Tally recent(Instant now) const { return recent_.at(now); }
 
  private:
@@ -50,7 +55,7 @@ class SideCounters {
   RecentTally recent_;
 };
 
-/// Requests a second over the last few, in all HAProxies.
+/// Tracks requests per second across all HAProxies, as a moving average over a few seconds.
 class RequestRate {
  public:
   void add(Instant now, double requests);
@@ -62,75 +67,79 @@ class RequestRate {
 };
 
 struct RuleSource {
-  std::uint64_t version = 0;  // A command's; 0: the settings.
-  bool is_new = false;        // It was set while this sidecar ran.
+  std::uint64_t version = 0;  // This is the revision of a rule set by a command, or 0 for a rule from the settings.
+  bool is_new = false;        // The rule was set while this sidecar was running.
   std::optional<share::RuleMemory> memory{};
 };
 
 struct BackendRule {
   announce::PoolName backend;
   share::Rule rule;
-  std::uint64_t version = 0;  // This is the command's version, or 0 for a rule from the settings.
-  std::uint64_t number = 0;   // Differs for each rule that this sidecar has had.
+  std::uint64_t version = 0;  // This is the revision of a rule set by a command, or 0 for a rule from the settings.
+  std::uint64_t number = 0;   // This id is unique among all rules that this sidecar has had.
   std::array<SideCounters, share::kSidesMax> counters{};
   RequestRate rate;
   RuleHistory history;
   RuleCensus census;
-  std::optional<share::Share> previous;  // Had 100% before the present share of 100%, if this sidecar saw that.
+  // If this sidecar saw 100% of the requests switch from one share to another, this is the share that lost them.
+  std::optional<share::Share> previous;
 
   /// Returns a bit for each side whose version the operator has rolled back.
   [[nodiscard]] std::uint8_t rolled_back() const { return census.rolled_back(); }
   [[nodiscard]] bool is_rolled_back(share::Side side) const { return (rolled_back() & share::side_bit(side)) != 0; }
-  /// Returns the memory to pass on with the rule, if there is one yet.
+  /// Returns the memory to send to other members with the rule, or nullopt while the census is undecided.
   [[nodiscard]] std::optional<share::RuleMemory> memory() const {
     return census.is_decided() ? std::optional(census.memory()) : std::nullopt;
   }
-  /// Returns true if the task stands by with a version that the rule does not name and has never seen.
+  /// Returns true if the rule gives the task no requests, and neither names nor remembers the task's version.
   [[nodiscard]] bool is_new_version(const TaskRecord& task) const;
-  /// Returns how many tasks the `serving` ones stand for after a rollback, if that is at least twice their number.
-  /// Otherwise it returns 0.
+  /// Estimates how many tasks carried the load before a rollback. Returns the estimate if it is at least twice
+  /// `serving`, the number of tasks that carry the load after the rollback. Otherwise returns 0.
   [[nodiscard]] std::uint64_t tasks_before_rollback(std::uint64_t serving, std::uint64_t rolled_back_tasks) const;
 };
 
 class ShareRules {
  public:
-  /// A book's, and the settings'.
+  /// This leaves room for the rules set by commands plus the rules from the settings.
   static constexpr std::size_t kRulesMax = share::RuleBook::kCapacity + share::kRulesMax;
-  /// From the first task that a sidecar hears of until all have announced themselves, as a rule.
+  /// All tasks normally announce themselves to a new sidecar within this time of the first announcement.
   static constexpr Duration kAllHeardWithin = 3s;
 
-  /// It outlives this. Without one no task has tags.
+  /// `source` must outlive this object. Without a source, no task has tags.
   void set_tag_source(const TagSource* source) { tags_ = source; }
   [[nodiscard]] const TagSource* tag_source() const { return tags_; }
-  /// An empty rule ends the backend's. False if nothing has changed, or there is no room.
+  /// Sets the backend's rule, or removes it if `rule` is empty. Returns false if nothing changed or there is no room.
   bool set_rule(std::string_view backend, const share::Rule& rule, const RuleSource& source = {});
-  /// An empty `tag`: no zones. False if nothing has changed.
+  /// Sets the sidecar's own zone. An empty `tag` turns zones off. Returns false if nothing changed.
   bool set_zone(std::string_view tag, std::string_view value);
-  /// Others have rules that this sidecar has not heard yet: no server comes in, and no weight changes.
+  /// Sets whether this sidecar is still waiting to receive rules from other members. While it waits, no server enters
+  /// rotation and no weight changes. Returns false if nothing changed.
   bool set_awaited(bool is_awaited);
 
-  /// Notes in the record what its tags say. True if that has changed. If they are not known any more it stays as it is,
-  /// unless `is_rule_new`. Counts its new crashes.
+  /// Sets `task.group` (its side and zone) from the task's tags, and returns true if the group changed. If the tags are
+  /// unknown, the group is left alone unless `is_rule_new`. Also counts the task's new crashes.
   bool assign_group(TaskRecord& task, bool is_rule_new);
   void on_task_heard(Instant now, const TaskRecord& task);
-  /// Its endpoint has refused a probe.
+  /// Call this when the task's port has refused a probe. That counts as a crash if contact with the task is lost too.
   void on_refused(TaskRecord& task);
-  /// Takes the census of the backend's rule if that is due, and then returns true. REQUIRES: groups are assigned.
+  /// Runs the census of the backend's rule if it is due. Returns true if it ran, or if late tasks changed the memory.
+  /// REQUIRES: assign_group() has been called for the backend's tasks.
   bool take_census(Instant now, const Registry& registry, std::string_view backend);
-  /// Empty if it has none, or that is not known.
+  /// Returns the tag's value, or an empty string if the task lacks the tag or is unknown.
   [[nodiscard]] std::string_view tag_of(const TaskRecord& task, std::string_view name) const;
 
-  /// False: every task has its own weight.
+  /// Returns false if neither rules nor zones apply, so that every server simply gets its task's weight.
   [[nodiscard]] bool is_active() const { return !rules_.empty() || has_zones() || is_awaited_; }
   [[nodiscard]] bool has_zones() const { return !zone_tag_.empty(); }
   [[nodiscard]] bool is_awaited() const { return is_awaited_; }
-  /// Before then a side may only seem to have no servers.
+  /// Returns the time by which all tasks should have announced themselves. Before that time, a side that looks empty
+  /// may still have tasks.
   [[nodiscard]] Instant all_heard_at() const { return all_heard_at_; }
   [[nodiscard]] std::uint64_t changes() const { return changes_; }
-  /// Null: it has no rule.
+  /// Returns null if the backend has no rule.
   [[nodiscard]] const BackendRule* find(std::string_view backend) const;
   [[nodiscard]] BackendRule* find(std::string_view backend);
-  /// Sorted by backend.
+  /// Returns the rules, sorted by backend name.
   [[nodiscard]] std::span<const BackendRule> all() const { return rules_.view(); }
 
  private:

@@ -6,7 +6,7 @@ namespace shoal::sidecar {
 namespace {
 
 struct OutageSigns {
-  bool has_ready_server = false;  // It is not of a rolled-back version.
+  bool has_ready_server = false;  // Servers of a rolled-back version do not count.
   bool has_troubled_chosen = false;
   bool has_lost_chosen = false;
   bool has_standby = false;
@@ -24,7 +24,8 @@ OutageSigns outage_signs(const BackendPolicy& policy, std::span<const Candidate>
     const bool is_good = server.suspicion <= Suspicion::kSlight;
     if (tier != Tier::kRolledBack && server.suspicion != Suspicion::kUnready && passes_limits(server))
       signs.has_ready_server |= server.can_serve();
-    // A backup stands by whatever its version, so a healthy one shows that the outage is not shared.
+    // A backup counts as standby whatever its version, so a healthy backup shows that the outage does not affect all
+    // tasks.
     const bool is_backup = i + policy.backups.count >= servers.size();
     if (tier == Tier::kChosen && !is_backup) {
       signs.has_troubled_chosen |= !is_good;
@@ -46,7 +47,7 @@ OutagePhase SharedOutage::update(Instant now, const BackendPolicy& policy, std::
   if (had_ready_server_ && !signs.has_ready_server) onset_until_ = now + kSpread;
   had_ready_server_ = signs.has_ready_server;
 
-  // What the previous update found has lasted until now.
+  // Assume that the state found by the previous update has lasted until this call.
   if (was_shared_ || (was_unanswered_ && now - unanswered_since_ >= kAnswersWithin)) recovery_until_ = now + kSpread;
   if (!was_unanswered_) unanswered_since_ = now;
   was_shared_ = signs.has_troubled_chosen && signs.has_standby && !signs.has_good_standby;

@@ -9,20 +9,26 @@
 namespace shoal::sidecar {
 namespace {
 
-// A page opens its long polls together. Those that come this soon after the first ones belong to them.
+// A web page opens several long polls at once. Requests that arrive this soon after the first unanswered requests are
+// taken as part of the same burst, and are not evidence of a hang.
 constexpr Duration kBurstLasts = 500ms;
 
-// Evidence is the logarithm of the odds against chance. Among four servers, seven waiting requests add up to 12.
+// Evidence of a hang is -ln(p), where p is the probability that the requests all wait by chance. With four servers,
+// seven waiting requests reach 12. A recently ejected server ("on trial") has the lower threshold.
 constexpr double kStallEvidence = 12;
 constexpr double kStallEvidenceOnTrial = 5;
-// Long requests come in runs more often than chance would have it, however rare they are at the peers.
+// The evidence from one request is capped, because long requests tend to arrive in clusters, even if they are rare at
+// the other servers.
 constexpr double kEvidencePerRequestMax = 2;
 
-// Ten unanswered requests a second count as a flood after 3 s. Fewer than four a second never do.
+// A "flood" is a sustained stream of unanswered requests. With these three values, ten requests per second count as a
+// flood after 3 s, and fewer than four per second never do.
 constexpr double kFloodRequests = 20;
 constexpr double kFloodRequestsPerSecondMax = 12;
 constexpr Duration kFloodFadesIn = 5s;
+// A server counts as having worked before the hang if it finished this many requests in the preceding 10 to 20 s.
 constexpr std::uint32_t kEarlierAnswersMin = 10;
+// A server looks hung once this many requests were aborted or failed, and as many new requests have arrived.
 constexpr double kGivenUpRequests = 5;
 
 }  // namespace
@@ -47,7 +53,8 @@ void StallEvidence::add(Instant now, const ServerTraffic& traffic, const Sample&
 
 bool StallEvidence::is_worse_than_peers(bool is_on_trial) const {
   if (balanced_ == 0) return false;
-  // If all servers are alike, this is about the chance that a request has to wait. Each of this server's had to.
+  // `waits` estimates the probability that one request has to wait, assuming that all servers are alike. At this
+  // server, all `balanced_` requests had to wait.
   const double waits = (peers_.waiting + balanced_ / 2) / (peers_.balanced + balanced_ / 2);
   const double evidence = balanced_ * std::min(-std::log(waits), kEvidencePerRequestMax);
   return evidence >= (is_on_trial ? kStallEvidenceOnTrial : kStallEvidence);

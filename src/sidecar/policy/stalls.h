@@ -1,14 +1,16 @@
-// Tells a server that hangs from one that holds long polls, slow uploads or connections that stay open. Pure.
+// StallEvidence distinguishes a hung server from a server that is handling long polls, slow uploads or long-lived
+// connections. It does no I/O.
 //
-// HAProxy's counters show both alike: requests are in flight, and none is answered. Neither their number nor their age
-// proves anything. So the requests that raise the suspicion are not evidence. Those that come afterwards are:
+// Both look the same in HAProxy's counters: requests are in flight, and none is answered. Neither their number nor
+// their age proves anything. So the first unanswered requests only make the server suspect, and the evidence comes from
+// the requests that arrive afterwards:
 //
-//   - The balancer gives the peers requests of the same kinds. If those are answered, and every one that goes to this
-//     server waits, chance soon ceases to explain it.
-//   - Requests that a cookie or a hash binds to the server may differ from the peers'. They count if they keep pouring
-//     in, or if their clients give up and ask again.
+//   - Load-balanced requests are of the same kinds at every server. If the other servers (the peers) answer theirs
+//     while this server answers none, that is unlikely to be chance.
+//   - Requests that a cookie or a hash binds to this server may differ from the peers' requests. They count only if
+//     they keep arriving at a high rate (a "flood"), or if their clients give up and retry.
 //
-// A single answer ends the suspicion.
+// A single response clears the suspicion.
 #pragma once
 
 #include <cstdint>
@@ -20,30 +22,33 @@ namespace shoal::sidecar {
 
 class StallEvidence {
  public:
-  /// What one reading shows of a server, or of its peers together.
+  /// Holds one reading of HAProxy's counters, either for the server or summed over its peers.
   struct Sample {
-    double balanced = 0;  // New requests for which the balancer could have chosen any server.
-    double waiting = 0;   // Requests in flight without a response.
+    double balanced = 0;  // Counts new requests for which the balancer could have chosen any server.
+    double waiting = 0;   // Counts requests in flight that have no response yet.
   };
 
   void add(Instant now, const ServerTraffic& traffic, const Sample& own, const Sample& peers);
 
-  /// Its peers have answered requests like those that it leaves waiting. One that is on trial needs less evidence.
+  /// Returns true if the server leaves load-balanced requests waiting while its peers answer theirs. Less evidence is
+  /// needed if `is_on_trial`, which means that the server was ejected from rotation recently.
   [[nodiscard]] bool is_worse_than_peers(bool is_on_trial) const;
-  /// Its own requests look like those of a server that hangs, whatever its peers do.
+  /// Returns true if the server's own requests suggest a hang, regardless of its peers.
   [[nodiscard]] bool looks_hung() const { return is_flooded_ || is_given_up(); }
-  /// The same, but a flood counts only if the server used to answer: a new one may be taking over many long polls.
+  /// Works like looks_hung(), but counts a flood only if the server was responding before. A new server may just be
+  /// taking over many long polls.
   [[nodiscard]] bool has_stopped_answering() const { return (is_flooded_ && was_answering_) || is_given_up(); }
 
  private:
   [[nodiscard]] bool is_given_up() const;
 
-  Instant waiting_since_ = kNever;  // Of the suspicion that the rest is about.
+  // The current suspicion began at this time. All other fields are reset when it changes.
+  Instant waiting_since_ = kNever;
   Instant read_at_{};
   double started_ = 0;
   double balanced_ = 0;
-  double lost_ = 0;   // Requests that were aborted or have failed.
-  double flood_ = 0;  // Like `started_`, but a burst counts little, and it fades with time.
+  double lost_ = 0;   // Counts requests that were aborted or failed.
+  double flood_ = 0;  // Counts started requests, but is capped per second and decays over time.
   Sample peers_;
   bool is_flooded_ = false;
   bool was_answering_ = false;

@@ -5,26 +5,28 @@ namespace {
 
 using haproxy::AdminState;
 
-/// Returns true if a server that is out keeps a disabled line, because its task runs and is expected back.
+/// Returns true if a server that is out of rotation for this cause stays in haproxy.cfg as a `disabled` line, because
+/// its task is running and is expected back.
 bool keeps_disabled_line(Cause cause) {
   return cause == Cause::kOperator || cause == Cause::kStandby || cause == Cause::kEjected;
 }
 
-/// Returns true if the next line starts from HAProxy's table, and false if it starts from the present line. With the
-/// socket the file lags behind HAProxy. Without it HAProxy lags behind the file, and its table must not bring back a
-/// weight that the file has taken away.
+/// Returns true to base the server's new haproxy.cfg line on the state that HAProxy reports, or false to base it on the
+/// existing line. If changes go through the runtime socket, HAProxy is more current than the file. Otherwise the file
+/// is more current, and HAProxy's state must not bring back a weight that the file has set to 0.
 bool starts_from_table(const LineInputs& inputs) {
   if (inputs.uses_socket) return inputs.shown.exists;
-  // A drain by hand is not written, because nothing would turn its line into a drain again.
+  // A "mark" is a drain or maintenance set by an operator. Only maintenance is written to the file, because a line
+  // cannot express a drain, and nothing would restore the drain after a reload.
   if (inputs.shown.has_mark()) return inputs.mark == Mark::kMaintenance;
   const bool has_lost_weight = inputs.written.exists && inputs.written.weight == 0;
   return inputs.shown.takes_new_clients() && !inputs.is_down && !has_lost_weight;
 }
 
-/// Returns the target of a server whose state is that of its line. A decision that only keeps the present weight has
-/// that weight from HAProxy's table, so the line's own weight takes its place.
+/// Like target_of(), but takes the current state from the server's haproxy.cfg line. If the decision only means "keep
+/// the current weight", its weight was read from HAProxy, so the line's weight is used instead.
 ServerState target_of_line(Decision decision, const Endpoint& endpoint, ServerState line) {
-  if (line.has_mark()) line.weight = 0;  // HAProxy does not show this mark any more.
+  if (line.has_mark()) line.weight = 0;  // The operator's maintenance is in the file, but has ended in HAProxy.
   if (decision.is_deferred && wants_rotation(decision.goal) && line.is_at(endpoint)) return line;
   if (decision.goal == Goal::kUnverified && decision.standby == Standby::kNo) decision.weight = line.weight;
   return target_of(decision, endpoint, line);
@@ -62,8 +64,8 @@ ServerState state_to_restore(const Decision& decision, const Endpoint& endpoint,
   const bool has_moved = !saved.is_at(endpoint) || (loaded.exists && !loaded.is_at(endpoint));
   if (has_moved || decision.cause == Cause::kNotAllowed) return {};
   if (!target.is_closed() || decision.cause == Cause::kOperator) return target;
-  // A closed server need not be added. But outdated files may have opened it, or given it a weight that the reconciler
-  // would take for an operator's mark.
+  // A server that belongs in maintenance need not be added. But the new process may have loaded it from outdated files,
+  // either enabled, or disabled with a weight, which looks like an operator's maintenance. Correct both.
   return loaded.exists && (saved.is_closed() || loaded.has_mark()) ? target : ServerState{};
 }
 
@@ -76,7 +78,7 @@ ServerState state_to_write(const Decision& decision, const Endpoint& endpoint, c
     line.address = endpoint;
     return line.has_mark() || is_listed ? line : ServerState{};
   }
-  // A new process takes every server as up until it has checked it.
+  // Write a failing server as disabled, because a new HAProxy process treats servers as up until their first check.
   if (inputs.uses_socket && inputs.is_down) return {true, AdminState::kMaint, 0, line.address};
   if (line.admin == AdminState::kDrain) return {true, AdminState::kReady, 0, line.address};
   return line;

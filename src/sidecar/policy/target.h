@@ -1,17 +1,18 @@
-// The state in which a decision (decide.h) puts a server in HAProxy. These functions are pure.
+// Translates the sidecar's decision about a server (decide.h) into the state that the server should have in HAProxy.
+// These functions are pure.
 //
-// `target_of` is the only interpretation of a decision. The runtime socket and slots reach its result step by step
-// (reconciler.h), a new process gets it from `state_to_restore`, and the written file from `state_to_write`.
+// All three ways to apply a decision build on `target_of`: commands on the runtime socket (reconciler.h),
+// `state_to_restore` for a new HAProxy process, and `state_to_write` for the haproxy.cfg that shoal writes.
 //
-//   goal          the server is at its task's address            it is missing, or at another address
-//   kInRotation   ready, with the decided weight                 the same, at the task's address
-//   kUnverified   follows the decided weight if it has one       no server
-//   kDrain        drain; leaves maintenance only with may_open   drain with may_open, otherwise no server
-//   kOut          maintenance                                    maintenance
-//   kNone         unchanged                                      unchanged
-//   kAbsent       no server                                      no server
+//   Decision::goal   if the server is at its task's address        if it is missing, or at another address
+//   kInRotation      ready, with the decided weight                ready at the task's address, with that weight
+//   kUnverified      the decided weight, unless its weight is 0    no server
+//   kDrain           drain; stays in maintenance unless may_open   drain if may_open, otherwise no server
+//   kOut             maintenance                                   maintenance
+//   kNone            unchanged                                     unchanged
+//   kAbsent          no server                                     no server
 //
-// An operator's mark overrides every goal but kAbsent.
+// A "mark" is a drain or maintenance that an operator has set on HAProxy's socket. It overrides every goal but kAbsent.
 #pragma once
 
 #include <cstdint>
@@ -22,41 +23,41 @@
 
 namespace shoal::sidecar {
 
-/// The part of a server that shoal sets. The default value means that there is no server.
+/// Holds the properties of a server that shoal sets. The default value means that there is no server.
 struct ServerState {
   bool exists = false;
   haproxy::AdminState admin = haproxy::AdminState::kMaint;
   std::uint16_t weight = 0;
   Endpoint address{};
 
-  /// Returns true if no request reaches the server, not even one of a bound client.
+  /// Returns true if no request reaches the server, not even from a sticky client.
   [[nodiscard]] bool is_closed() const { return admin == haproxy::AdminState::kMaint; }
   [[nodiscard]] bool takes_new_clients() const { return admin == haproxy::AdminState::kReady && weight > 0; }
-  /// Returns true if an operator has set the drain or maintenance. shoal's own have weight 0.
+  /// Returns true if an operator has set the drain or maintenance. When shoal sets either state, it also sets weight 0.
   [[nodiscard]] bool has_mark() const { return admin != haproxy::AdminState::kReady && weight > 0; }
   [[nodiscard]] bool is_at(const Endpoint& endpoint) const { return exists && same_place(address, endpoint); }
   friend bool operator==(const ServerState&, const ServerState&) = default;
 };
 
-/// Returns the state that the server is to have. `endpoint` is the address at which it is wanted.
+/// Returns the state that the server should have. `endpoint` is its desired address.
 [[nodiscard]] ServerState target_of(const Decision& decision, const Endpoint& endpoint, const ServerState& current);
 
-/// Returns the state that a new process is to give the server. The previous process had it as `saved`, and the new one
-/// shows it as `loaded`, which may come from outdated files. If the result does not exist, there is nothing to restore,
-/// and the reconciler takes over.
+/// Returns the state to give the server in a new HAProxy process. `saved` is its state in the previous process.
+/// `loaded` is its state in the new process, which may come from outdated files. If `exists` is false in the result,
+/// there is nothing to restore, and the reconciler handles the server as usual.
 [[nodiscard]] ServerState state_to_restore(const Decision& decision, const Endpoint& endpoint, const ServerState& saved,
                                            const ServerState& loaded);
 
-/// What is known of a server when its line is written.
+/// Holds the inputs for writing one `server` line of haproxy.cfg.
 struct LineInputs {
-  ServerState shown;        // HAProxy last showed the server like this.
-  ServerState written;      // The file has this line at present.
+  ServerState shown;        // This is the state that HAProxy last reported.
+  ServerState written;      // This is the state that the file currently has.
   Mark mark = Mark::kNone;  // This is the drain or maintenance that an operator has set on HAProxy's socket.
   bool is_down = false;     // The server fails HAProxy's check.
   bool uses_socket = true;  // Changes go through the runtime socket, which also corrects a new process.
 };
 
-/// Returns the server's line in the written file. A line cannot express a drain, so that becomes weight 0.
+/// Returns the state for the server's line in haproxy.cfg. A line cannot express a drain, so a drain becomes weight 0.
 [[nodiscard]] ServerState state_to_write(const Decision& decision, const Endpoint& endpoint, const LineInputs& inputs);
 
 }  // namespace shoal::sidecar

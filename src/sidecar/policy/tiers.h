@@ -1,5 +1,6 @@
-// The order in which the versions of a backend get requests, and whether a rolled-back version may get any. This is
-// step 3 of decide.h.
+// Tiers determines the order in which a backend falls back on the versions of its service, and whether a rolled-back
+// version may get requests at all. The order follows from the backend's rule, such as `version=v2 5%`, which gives each
+// version a share of the requests. This is step 3 of decide.h.
 #pragma once
 
 #include <array>
@@ -12,28 +13,28 @@ namespace shoal::sidecar {
 
 /// A backend falls back on its servers in this order, which agrees with that of share/weights.h.
 enum class Tier : std::uint8_t {
-  kChosen,     // The server's side has a share, or the backend has no rule.
-  kUnnamed,    // The rule does not name its version, and leaves it nothing.
-  kUndecided,  // Its task still waits for its tags.
-  kStaged,     // The rule gives its version 0%.
+  kChosen,     // The server's version has a share above 0%, or the backend has no rule.
+  kUnnamed,    // The rule does not name the server's version, and leaves no requests for unnamed versions.
+  kUndecided,  // The server's task is still waiting for its tags, so its version is unknown.
+  kStaged,     // The rule gives the server's version 0%.
   kRolledBack,
 };
 
 inline constexpr std::array kTiersInOrder{Tier::kChosen, Tier::kUnnamed, Tier::kUndecided, Tier::kStaged,
                                           Tier::kRolledBack};
 
-/// Returns true if nothing shows that a server of this rank fails, although its task may be out of touch.
+/// Returns true if there is no sign that a server of this rank is failing, even if its task is unreachable.
 [[nodiscard]] constexpr bool seems_to_work(Rank rank) { return rank <= Rank::kLost || rank == Rank::kUnprobed; }
 
 class Tiers {
  public:
   explicit Tiers(const BackendPolicy& policy);
 
-  /// A server that no task speaks for has an unknown version, and counts as chosen.
+  /// Returns the server's tier. A server without a task (weight 0) has an unknown version, and counts as kChosen.
   [[nodiscard]] Tier of(const Candidate& server) const {
     return server.weight == 0 ? Tier::kChosen : by_side_[server.group.side];
   }
-  /// Backups ignore shares, but not a rollback.
+  /// Returns the tier of a backup server. Shares do not apply to backups, but rollbacks do.
   [[nodiscard]] Tier of_backup(const Candidate& server) const {
     return of(server) == Tier::kRolledBack ? Tier::kRolledBack : Tier::kChosen;
   }
@@ -42,15 +43,16 @@ class Tiers {
 
   /// Notes which versions have a working server. Call this before `is_barred`, `has_alternative` and `is_recalled`.
   void survey(std::span<const Candidate> servers, std::span<const Decision> ranked);
-  /// Returns true if the server's version is rolled back, and another one works or may not have been heard of yet.
+  /// Returns true if the server must get no requests because its version is rolled back. This applies while another
+  /// version works. At startup, when not all tasks are known yet, it also applies to a server that is currently idle.
   [[nodiscard]] bool is_barred(const Candidate& server) const {
     if (policy_.rolled_back == 0 || of(server) != Tier::kRolledBack) return false;
     return has_alternative_ || (!policy_.knows_all_sides && server.present_weight == 0);
   }
-  /// Returns true if some server works whose version is not rolled back.
+  /// Returns true if a version that is not rolled back has a working server.
   [[nodiscard]] bool has_alternative() const { return has_alternative_; }
-  /// Returns true if this unready server was closed in favour of a later tier or a canary, which fails as well by now.
-  /// The floor may then open it again, so that a version does not keep the requests merely because it failed last.
+  /// Returns true if this unready server may return to rotation, because the later tier or the canary that replaced it
+  /// is failing too. Otherwise a version would keep the requests merely because it was the last to fail.
   [[nodiscard]] bool is_recalled(const Candidate& server) const;
 
  private:

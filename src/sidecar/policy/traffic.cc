@@ -6,8 +6,11 @@
 namespace shoal::sidecar {
 namespace {
 
+// This many unanswered requests make a server suspect. The value can be low, since stalls.h demands further evidence.
 constexpr std::uint32_t kUnansweredRequestsMin = 3;
-constexpr std::uint32_t kUnansweredConnectionsMin = 8;  // A client may just be filling its connection pool.
+// The threshold is higher in TCP mode, because a client may just be filling its connection pool.
+constexpr std::uint32_t kUnansweredConnectionsMin = 8;
+// Unanswered requests are forgotten if no new request arrives for this long.
 constexpr Duration kUnansweredCountFor = 60s;
 constexpr std::uint32_t kUnansweredMax = 1 << 24;
 constexpr Duration kLatestMemory = 1s;
@@ -82,7 +85,8 @@ void ServerTraffic::on_counters(Instant now, const haproxy::CountRow& row) {
 void ServerTraffic::note_answers(Instant now, std::uint32_t started, bool has_answered) {
   if (has_answered) answered_at_ = now;
   if (started > 0) started_at_ = now;
-  // Clients that give up leave nothing in flight for a moment.
+  // Wait 1 s even if nothing is in flight, because the clients of a hung server may have given up and be about to
+  // retry.
   if (has_answered || now - started_at_ >= (in_flight_ == 0 ? 1s : kUnansweredCountFor)) return forget_unanswered();
   unanswered_ = std::min(unanswered_ + started, kUnansweredMax);
   if (unanswered_ >= (is_http_ ? kUnansweredRequestsMin : kUnansweredConnectionsMin)) {
@@ -98,13 +102,13 @@ Duration ServerTraffic::backlog_age(Instant now) const {
 
 void ServerTraffic::record(Instant now) {
   const Duration span = std::clamp<Duration>(now - read_at_, 1ms, kBucketTime);
-  // A server without traffic is not read, so its last reading may be long before its first request.
+  // The counters of an idle server are not polled, so the previous reading may be much older than the first request.
   if (recent(now).requests == 0) busy_since_ = now - std::min<Duration>(span, 1s);
   const std::uint64_t newest = bucket_number(now);
   const std::uint64_t fresh =
       std::min<std::uint64_t>(newest - bucket_number(std::exchange(recorded_at_, now)), kBuckets);
   for (std::uint64_t age = 0; age < fresh; ++age) buckets_[(newest + kBuckets - age) % kBuckets] = {};
-  // The part of the span that lies in the bucket before goes there.
+  // If the time since the previous reading spans two buckets, split the counts between them proportionally.
   const auto before = static_cast<std::uint64_t>(to_ms(span - std::min(span, time_in_bucket(now))));
   const auto part = [&](std::uint32_t count) {
     return static_cast<std::uint32_t>(count * before / static_cast<std::uint64_t>(to_ms(span)));

@@ -1,4 +1,4 @@
-// One server's requests over time, from successive readings of HAProxy's counters. Pure.
+// ServerTraffic tracks one server's requests over time, from successive readings of HAProxy's counters. It does no I/O.
 #pragma once
 
 #include <array>
@@ -10,29 +10,30 @@
 
 namespace shoal::sidecar {
 
-/// Sums that can fade with time.
+/// Holds request counts as doubles, so that they can decay over time.
 struct TrafficSums {
   double requests = 0;
   double failures = 0;
-  double refusals = 0;  // 4xx and aborts. Some services have many, and an overloaded one has more.
+  // Counts 4xx responses and client aborts. Some services always have many, but overload increases them.
+  double refusals = 0;
   double timed = 0;
   double time_ms = 0;
 
   [[nodiscard]] static TrafficSums of(const LedgerEntry& entry);
-  /// Keeps that part of what it has.
+  /// Multiplies the current sums by `kept`, then adds `more`.
   void add(const TrafficSums& more, double kept = 1);
   [[nodiscard]] double mean_ms() const { return timed > 0 ? time_ms / timed : 0; }
 };
 
-/// Of the last 10 to 20 seconds: the newest two of ServerTraffic's buckets.
+/// Counts the requests of the last 10 to 20 seconds, in two buckets of 10 seconds each.
 class RecentTally {
  public:
-  /// To the bucket that `now` is in, or with an `age` of 1 to the one before. Returns that bucket.
+  /// Adds `tally` to the current bucket, or to the previous bucket if `age` is 1. Returns the updated bucket.
   const Tally& add(Instant now, const Tally& tally, std::size_t age = 0);
   [[nodiscard]] Tally at(Instant now) const;
 
  private:
-  std::uint64_t newest_ = 0;  // The number of the first.
+  std::uint64_t newest_ = 0;  // This is the ServerTraffic::bucket_number() of buckets_[0].
   std::array<Tally, 2> buckets_{};
 };
 
@@ -44,38 +45,39 @@ class ServerTraffic {
     return static_cast<std::uint64_t>(at.time_since_epoch() / kBucketTime);
   }
 
-  /// Takes a reading. The first one of a server that may have had requests before only sets the base.
+  /// Records a reading of the counters. The first reading only sets the baseline, unless on_added() preceded it.
   void on_counters(Instant now, const haproxy::CountRow& row);
-  /// HAProxy has just added the server, so its counters are 0.
+  /// Call this when HAProxy has just added the server, so that its counters are known to start at 0.
   void on_added(Instant now);
-  /// Another process, whose counters may begin anywhere (`stats-file`).
+  /// Discards the baseline, because the counters of a new HAProxy process may start at any value (`stats-file`).
   void on_process_replaced();
-  /// What it has not answered so far is not held against it any more.
+  /// Forgets the requests that are unanswered so far, so that they do not make the server look hung.
   void forget_unanswered();
 
-  // As of the last reading.
+  // These accessors return values from the last reading.
   [[nodiscard]] std::uint64_t in_flight() const { return in_flight_; }
   [[nodiscard]] std::uint64_t total() const { return ledger_.started(); }
   [[nodiscard]] std::uint32_t response_ms() const { return response_ms_; }
   [[nodiscard]] bool is_read() const { return id_ != 0; }
   [[nodiscard]] bool is_http() const { return is_http_; }
-  /// Between the last two readings.
+  /// Returns the traffic between the last two readings.
   [[nodiscard]] const LedgerEntry& last() const { return last_; }
-  /// Of about the last second.
+  /// Returns decaying sums that cover roughly the last second.
   [[nodiscard]] const TrafficSums& latest() const { return latest_; }
-  /// The least mean response time among the last three readings that had one.
+  /// Returns the lowest mean response time among the last three readings that included responses.
   [[nodiscard]] std::uint32_t quickest_ms() const;
-  /// When it was last seen to have answered; kNever = not yet.
+  /// Returns the time of the last reading that showed a response, or kNever.
   [[nodiscard]] Instant answered_at() const { return answered_at_; }
-  /// Requests that it has been given since then.
+  /// Returns the number of requests sent to the server since its last response.
   [[nodiscard]] std::uint32_t unanswered() const { return unanswered_; }
-  /// Since when those are too many for chance; kNever = they are not.
+  /// Returns when unanswered() became high enough to suggest a hang, or kNever if it is below that threshold.
   [[nodiscard]] Instant waiting_since() const { return waiting_since_; }
 
-  /// Its requests that have no response yet. In TCP mode, its open connections.
+  /// Returns the number of requests that have no response yet, or of open connections in TCP mode.
   [[nodiscard]] std::uint64_t waiting() const { return is_http_ ? ledger_.waiting() : in_flight_; }
 
-  /// For how long at least the oldest of several requests has waited, with no answer to any since.
+  /// Returns a lower bound on how long the server has had requests waiting without answering any. Returns 0 unless
+  /// several requests are waiting.
   [[nodiscard]] Duration backlog_age(Instant now) const;
   [[nodiscard]] bool has_backlog() const { return ledger_.waiting() > 0 && !last_.has_answered; }
 
@@ -83,12 +85,12 @@ class ServerTraffic {
     std::uint32_t requests = 0;
     std::uint32_t failures = 0;
   };
-  /// The one `age` places before the one that `now` is in.
+  /// Returns the current bucket if `age` is 0, the previous bucket if it is 1, and so on.
   [[nodiscard]] Bucket bucket(Instant now, std::size_t age) const;
-  /// Of the last 10 to 20 seconds; less if its traffic began later.
+  /// Returns the counts of the last 10 to 20 seconds, or of a shorter time if the traffic began more recently.
   [[nodiscard]] Tally recent(Instant now) const { return recent_.at(now); }
   [[nodiscard]] Duration recent_span(Instant now) const;
-  /// So many of its recent requests have failed that people should know.
+  /// Returns true if enough recent requests have failed to warn the operator.
   [[nodiscard]] bool is_failing(Instant now) const;
 
  private:
@@ -97,17 +99,17 @@ class ServerTraffic {
 
   Ledger ledger_;
   std::uint64_t in_flight_ = 0;
-  Instant read_at_ = kNever;  // kNever = there is no base.
+  Instant read_at_ = kNever;  // kNever means that there is no baseline reading.
   Instant answered_at_ = kNever;
-  Instant started_at_{};  // When it was last seen to have got a request.
+  Instant started_at_{};  // A reading last showed a new request at this time.
   Instant waiting_since_ = kNever;
   Instant backlog_since_ = kNever;
   Instant busy_since_{};
-  Instant recorded_at_{};  // In the newest bucket.
-  std::uint32_t id_ = 0;   // Whose counters these are; 0 = not read yet.
+  Instant recorded_at_{};  // The buckets were last updated at this time.
+  std::uint32_t id_ = 0;   // This is HAProxy's id of the server, or 0 before the first reading.
   std::uint32_t unanswered_ = 0;
   std::uint32_t response_ms_ = 0;
-  std::array<std::uint32_t, 3> means_ms_{};  // The newest first.
+  std::array<std::uint32_t, 3> means_ms_{};  // The newest mean response time comes first.
   bool is_http_ = false;
   LedgerEntry last_;
   TrafficSums latest_;

@@ -1,3 +1,7 @@
+// Decides which idle tasks replace the serving tasks that leave a backend. A rule such as `version=v2 100%` divides the
+// tasks into groups ("sides"), and gives each side a share of the requests. A side has one "place" for each task that
+// it had at its largest. Tasks of a new version ("successors") fill vacant places at once. Other idle tasks fill them
+// only while the side is overloaded, which is called "spill-over".
 #include "sidecar/policy/vacancies.h"
 
 #include <algorithm>
@@ -6,6 +10,7 @@
 namespace shoal::sidecar {
 namespace {
 
+// Ending a spill-over risks another overload, so its duration doubles, within these bounds, each time it soon recurs.
 constexpr Duration kFirstSpillTime = 1min;
 constexpr Duration kLongestSpillTime = 1h;
 constexpr std::uint32_t kEveryTask = UINT32_MAX;
@@ -15,7 +20,7 @@ bool holds_place(const Candidate& server) {
          server.suspicion != Suspicion::kLost && server.probe != Probe::kDead;
 }
 
-/// Not just drained, restarting its worker, or out of this sidecar's reach.
+/// Returns false for a task that may come back: one that is only drained, restarting its worker, or unreachable.
 bool is_gone_for_good(const Candidate& server) {
   return server.intent >= Intent::kRemove || server.ownership == Ownership::kTaken || server.probe == Probe::kDead ||
          server.cause == Cause::kKeyDeleted;
@@ -57,7 +62,8 @@ class Vacancies {
   struct SideCount {
     std::uint32_t wanted = 0;
     std::uint32_t present = 0;
-    std::uint32_t proven = 0;  // Of those: it is no second record of another's service.
+    // Counts the present tasks that are verified to own their address, so that no worker is counted twice.
+    std::uint32_t proven = 0;
     std::uint32_t not_gone = 0;
     std::uint32_t usable = 0;
   };
@@ -67,7 +73,7 @@ class Vacancies {
     SideCount& tasks = sides_[side];
     tasks.not_gone += is_gone_for_good(server) ? 0 : 1;
     serving_ += server.present_weight > 0 ? 1 : 0;
-    // The rest concerns only servers that have a place, or may be given one.
+    // The remaining counts skip unavailable servers and rolled-back versions, which cannot fill a place.
     if (!holds_place(server) || (tasks.wanted == 0 && (inputs_.rolled_back & share::side_bit(side)) != 0)) return;
     ++tasks.present;
     tasks.proven += server.may_open() ? 1 : 0;
@@ -89,15 +95,17 @@ class Vacancies {
     if (vacant > std::exchange(past.vacant, vacant)) past.shrunk_at = inputs_.now;
   }
 
-  /// A new sidecar sees in HAProxy which places the one before it had filled.
+  /// Lets a newly started sidecar infer, from the weights in HAProxy, which places the previous sidecar had filled.
   void adopt_places(SideHistory& past, std::uint32_t present) const {
     past.places = std::max(past.places, std::min(history_.found_serving, present + serving_new_ + serving_staged_));
-    // Tasks at 0% always take over from a version that has no task left, so their weights then show no overload.
+    // If tasks at 0% are serving, the previous sidecar probably found the side overloaded. That does not follow if the
+    // side has no task left, because tasks at 0% always take over in that case.
     if (present + serving_new_ == 0) return;
     if (serving_staged_ > 0 && past.places > present && !past.spills) past.spill(inputs_.now);
   }
 
-  /// Those that serve already come first. Returns how many it has found.
+  /// Moves up to `most` servers from side `from` to side `to`, preferring servers that already get requests. Returns
+  /// the number moved.
   template <typename Fits>
   std::uint32_t lend(share::Side from, share::Side to, std::uint32_t most, const Fits& fits) {
     std::uint32_t lent = 0;
@@ -116,7 +124,7 @@ class Vacancies {
     return lent;
   }
 
-  /// Its tasks have less than half the load of those of `to`.
+  /// Returns true if `from` has a usable task, and its load per task is less than half that of `to`.
   [[nodiscard]] bool can_lend(share::Side from, share::Side to) const {
     const SideCount& lender = sides_[from];
     return from != to && lender.usable > 0 &&
@@ -127,7 +135,8 @@ class Vacancies {
     SideHistory& past = history_.sides[side];
     const bool is_empty = sides_[side].present == 0 && past.places > 0 && inputs_.knows_all_sides;
     const bool is_deploying = past.successors > 0 || inputs_.now - past.shrunk_at < kDeploymentGap;
-    // Long after a side has emptied, a new version takes it over only with enough tasks to carry its load.
+    // If a side has been empty for a long time, a new version takes over only once it has as many tasks as the side
+    // had.
     const bool takes_over = is_empty && is_largest && (is_deploying || new_tasks_ >= past.places);
     const std::uint32_t open = takes_over ? kEveryTask : is_deploying ? past.vacant : 0;
     const std::uint32_t found =
@@ -140,7 +149,8 @@ class Vacancies {
     const SideHistory& past = history_.sides[side];
     const std::uint32_t open = past.vacant - std::min(past.vacant, past.successors);
     if (!inputs_.knows_all_sides || (past.knows_size && sides_[side].present + past.successors > 0)) return open;
-    // The side may have been larger than this sidecar knows: each idle task of a new version may have replaced one.
+    // Set no limit, because the side may have been larger than this sidecar knows. Each idle task of a new version may
+    // have replaced one of the side's tasks.
     return open > 0 || (is_largest && new_tasks_ > past.successors) ? kEveryTask : 0;
   }
 
@@ -150,7 +160,7 @@ class Vacancies {
     past.load =
         inputs_.rate * sides_[side].wanted / share::kWhole / std::max(sides_[side].present + past.successors, 1U);
     if (open == 0) past.load_when_full = inputs_.knows_all_sides ? past.load : 0;
-    // It tries alone again, unless it would have more load than it has failed under.
+    // End the spill-over when its time is up, unless the load is more than 10% above the load that overloaded the side.
     const bool may_retry =
         inputs_.now >= past.spills_until && (past.load_at_spill == 0 || past.load <= 1.1 * past.load_at_spill);
     if (open == 0 || may_retry) past.spills = false;
@@ -169,7 +179,7 @@ class Vacancies {
   void update_lapse(share::Side side, bool is_largest) {
     if (side == share::kOthers || !inputs_.knows_all_sides) return;
     SideHistory& past = history_.sides[side];
-    // A share that was set before its tasks started waits for them.
+    // A share that was set before its tasks started must not expire while it waits for them.
     const bool had_tasks = past.places > 0 || (is_largest && !past.knows_size);
     past.lapse.update(inputs_.now, {.is_abandoned = had_tasks && sides_[side].not_gone == 0 && has_unnamed_,
                                     .is_partial = sides_[side].wanted != share::kWhole,
@@ -183,8 +193,8 @@ class Vacancies {
   std::span<Candidate> servers_;
   std::span<TaskOrigin> origins_;
   std::array<SideCount, share::kSidesMax> sides_{};
-  std::uint32_t new_tasks_ = 0;  // These have a version that the rule has never seen.
-  // These count the servers with a weight: all, those of a new version, and those that the rule names with 0%.
+  std::uint32_t new_tasks_ = 0;  // Counts the tasks whose version appeared after the rule was set.
+  // These count the servers that currently get requests: in total, of a new version, and of a version set to 0%.
   std::uint32_t serving_ = 0;
   std::uint32_t serving_new_ = 0;
   std::uint32_t serving_staged_ = 0;

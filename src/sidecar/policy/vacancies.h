@@ -1,10 +1,13 @@
-// Decides who takes the place of the tasks that leave a side. An orchestrator knows nothing of shares: it retires
-// serving tasks as soon as new ones are healthy, even if those stand by. Pure.
+// Decides which idle tasks replace the serving tasks that leave a backend. This code does no I/O.
 //
-//   Successors   Tasks of a version that the rule has never seen (share/rule_memory.h) take the places at once.
-//   Spill-over   Other idle tasks take them only while the side is overloaded. A rolled-back version never does.
+// A rule such as `version=v2 100%` divides a backend's tasks into groups, called "sides", and gives each side a share
+// of the requests. An orchestrator does not know the rule. It stops serving tasks as soon as new tasks are healthy,
+// even if the new tasks get no requests. Each task that leaves creates a vacancy, which is filled in one of two ways:
 //
-// A server takes a place by counting for that side in decide.h.
+//   Successors   Tasks of a version that appeared after the rule was set (share/rule_memory.h) fill it at once.
+//   Spill-over   Other idle tasks fill it only while the side is overloaded. A rolled-back version never does.
+//
+// A server that fills a vacancy is "lent" to that side: decide.h treats it as one of the side's own servers.
 #pragma once
 
 #include <algorithm>
@@ -19,38 +22,39 @@
 
 namespace shoal::sidecar {
 
-/// What a Candidate does not say of its task.
+/// Holds the facts about a server's task that Candidate lacks.
 struct TaskOrigin {
-  bool is_new_version = false;  // The rule does not name its version, and has never seen it.
-  bool is_lent = false;         // fill_vacancies sets this.
+  bool is_new_version = false;  // The rule does not name the task's version, which appeared after the rule was set.
+  bool is_lent = false;         // fill_vacancies() sets this if the server fills a vacancy.
 };
 
-/// The history of a side that has a share. It outlasts changes of the rule while the side keeps a share.
+/// Holds the history of one side. The history survives changes of the rule as long as the side's share is above 0%.
 struct SideHistory {
   bool knows_size = false;   // This sidecar has run since the side got its share, so it has seen every task leave.
-  std::uint32_t places = 0;  // The most tasks that the side has had.
+  std::uint32_t places = 0;  // This is the highest number of tasks that the side has had.
   std::uint32_t vacant = 0;
   std::uint32_t successors = 0;
-  std::uint32_t spilled = 0;  // The other tasks that fill a place.
+  std::uint32_t spilled = 0;  // Counts the tasks that fill a vacancy by spill-over.
   bool is_counted = false;    // A change of the rule clears this, so that `places` is counted again.
-  bool may_spill = false;     // The side has places left, and tasks could fill them.
+  bool may_spill = false;     // Spill-over is off, but the side has vacancies that idle tasks could fill.
   bool spills = false;
   Instant shrunk_at{};
-  Instant spills_until{};  // The side does not try alone again before this.
+  Instant spills_until{};  // Spill-over lasts at least until this time, unless no vacancy is left.
   Duration spill_time{};
-  // These are requests a second for each of the side's tasks.
+  // These loads are in requests per second per task of the side.
   double load = 0;
   double load_when_full = 0;
   double load_at_spill = 0;
   ShareLapse lapse{};
 
-  /// Lets the side spill over, because its servers are overloaded.
+  /// Starts spill-over. Call this when the side's servers are overloaded.
   void spill(Instant now);
 };
 
 struct RuleHistory {
   std::array<SideHistory, share::kSidesMax> sides{};
-  std::uint32_t found_serving = 0;  // So many servers had a weight when this sidecar first saw any.
+  // This is the number of serving servers (weight above 0) that this sidecar first found in HAProxy.
+  std::uint32_t found_serving = 0;
 
   [[nodiscard]] bool has_lapsed_share() const {
     return std::any_of(sides.begin(), sides.end(), [](const SideHistory& side) { return side.lapse.has_lapsed(); });
@@ -62,14 +66,16 @@ struct RuleHistory {
 
 struct VacancyInputs {
   Instant now;
-  double rate = 0;  // The backend's requests a second.
+  double rate = 0;  // This is the backend's rate in requests per second.
   // The next two fields are copies of the fields with the same names in BackendPolicy (decide.h).
   bool knows_all_sides = true;
   std::uint8_t rolled_back = 0;
-  bool has_memory = true;  // Without the rule's memory, the weights that a new sidecar finds may be another rule's.
+  // The sidecar has the record of which versions ran when the rule was set. Without that record, the weights that a new
+  // sidecar finds in HAProxy may result from a different rule.
+  bool has_memory = true;
 };
 
-/// Changes the side of the servers that fill a place. Returns a bit for each side that has lent one.
+/// Moves each server that fills a vacancy to the side that it is lent to. Returns a bit mask of the lending sides.
 /// REQUIRES: both spans have the same size.
 std::uint8_t fill_vacancies(const share::Rule& rule, RuleHistory& history, const VacancyInputs& inputs,
                             std::span<Candidate> servers, std::span<TaskOrigin> origins);

@@ -5,23 +5,25 @@
 namespace shoal::sidecar {
 namespace {
 
-// In a server's fading sums, a single lost request stays above these for about two and seven seconds.
+// A "loss" is a failed or refused request. The count of losses decays over time, so a single loss keeps it above
+// kFreshLoss for about 2 s, and above kOldLoss for about 7 s.
 constexpr double kFreshLoss = 0.1;
 constexpr double kOldLoss = 0.001;
+// A server with this mean response time counts as slow, and is allowed only the shortest queue.
 constexpr double kSlowMs = 1000;
 
-/// Returns the requests that the server has failed or refused, or 0 unless it loses twice as large a part as its peers.
-/// A worker that refuses what it cannot take has no queue, so only these show that it gets too much.
+/// Returns the server's recent losses if its loss rate is at least twice that of the other servers, and otherwise 0. A
+/// worker that refuses excess requests builds no queue, so losses are the only sign that it is overloaded.
 double unusual_losses(const WarmUpReading& reading) {
-  // The losses of a slow server are timeouts, which only repeat what its queue showed seconds ago.
+  // A slow server's losses are timeouts. Ignore them, because its queue showed the same overload seconds earlier.
   if (reading.traffic.mean_ms() >= kSlowMs) return 0;
   const double own = reading.traffic.failures + reading.traffic.refusals;
   const double peers = reading.peers_traffic.failures + reading.peers_traffic.refusals;
   return own * reading.peers_traffic.requests >= 2 * peers * reading.traffic.requests ? own : 0;
 }
 
-/// Returns how many more requests may wait at the server than at its peers. More requests warm a worker sooner, but a
-/// queue behind slow responses soon outlasts the clients' patience.
+/// Returns how many more requests may wait at the server than at its peers. More requests warm a worker up sooner, but
+/// if its responses are slow, a queue soon makes clients time out.
 double extra_waiting_allowed(const WarmUpReading& reading) {
   constexpr double kLeast = 0.5;
   constexpr double kMost = 2;
@@ -32,8 +34,9 @@ double extra_waiting_allowed(const WarmUpReading& reading) {
   return kLeast + (kMost - kLeast) * std::clamp(quickness, 0.0, 1.0);
 }
 
-/// Returns the level that the server has earned by responding about as fast as its peers, with no longer a queue.
-/// Without this bound, servers that are all cold and overloaded would push the load back and forth.
+/// Returns a lower bound for the level, which is the fraction of its weight that the server gets. The bound approaches
+/// 1 as the server's response time and queue length approach those of its peers. Without it, servers that are all cold
+/// and overloaded would shift the load back and forth.
 double earned_level(const WarmUpReading& reading) {
   constexpr double kFewestResponses = 2;
   if (reading.traffic.timed < kFewestResponses || unusual_losses(reading) > kOldLoss) return 0;
@@ -45,7 +48,8 @@ double earned_level(const WarmUpReading& reading) {
 }  // namespace
 
 double next_warm_up_level(double level, const WarmUpReading& reading) {
-  constexpr double kNoise = 2;  // Adding this to both sides keeps one chance request from halving the level.
+  // This is added to the numerator and denominator of `factor`, so that a single request cannot halve the level.
+  constexpr double kNoise = 2;
   constexpr double kSteepestFall = 0.5;
   constexpr double kSteepestRise = 1.5;
   constexpr Duration kIdleRiseEvery = 1s;
@@ -56,8 +60,9 @@ double next_warm_up_level(double level, const WarmUpReading& reading) {
   double factor = (wanted + kNoise) / (reading.waiting + kNoise);
   if (unusual_losses(reading) > kFreshLoss)
     factor = std::min(factor, reading.has_new_losses ? kFallAtLoss : kRiseAfterLoss);
-  // HAProxy's round robin puts off a server's turn each time its weight rises. Rising at every reading would starve the
-  // server until its weight is far too high, so the level waits for a request unless the peers need help.
+  // HAProxy's round robin postpones a server's turn each time its weight rises. Raising the level at every reading
+  // would starve the server until its weight is far too high. So until a request arrives, raise the level at most once
+  // a second, unless the peers need help.
   const bool do_peers_need_help = reading.peers_waiting > reading.waiting + kNoise;
   if (factor > 1 && !reading.has_new_requests && !do_peers_need_help) {
     return reading.waiting == 0 && reading.unchanged_for >= kIdleRiseEvery ? std::min(2 * level, 1.0) : level;

@@ -44,7 +44,8 @@ void Adoption::end_table() {
   }
 }
 
-/// Nothing is lost if this server goes: the task's own server has taken over, or the task leaves.
+/// Returns true if `server`, which shoal did not add, can safely be removed: either shoal's own server for the task has
+/// taken over, or the task is leaving.
 bool Adoption::is_replaced(Instant now, const Server& server, const TaskRecord& task) const {
   const Server* const ours = table_.find_server(server.backend.view(), task.server.view());
   const bool serves = ours != nullptr && ours->observed().in_rotation();

@@ -1,13 +1,13 @@
-// Servers that are not shoal's (another name prefix) and have the address of an announced task: what the Go prototype
-// or an operator put into HAProxy. They get requests for that worker beside shoal's own server, and go on getting them
-// when it has ended.
+// Adoption handles "foreign" servers: servers that lack shoal's name prefix, but have the address of an announced task.
+// An operator or shoal's Go prototype may have added them. They send requests to the same worker as shoal's own server,
+// and keep doing so after the worker has exited.
 //
-//   not named by haproxy.adopt          said once, and left alone
-//   named, and shoal's serves there     out of rotation, drained, deleted, as one of shoal's own that is superfluous
-//   named, and its task departs         likewise
-//   named, and cannot be deleted        the configuration refers to it: kept in maintenance, said once
+// A foreign server that the setting haproxy.adopt does not match is logged once and left alone. A matching server is
+// "adopted": it is drained and deleted as soon as shoal's own server is in rotation at that address, or the task
+// leaves. If HAProxy cannot delete it because the configuration refers to it, it stays in maintenance, which is logged
+// once.
 //
-// After a reload of HAProxy a server of the configuration is back, and goes the same way again once shoal's serves.
+// A reload brings back the servers of haproxy.cfg, and they are adopted again in the same way.
 #pragma once
 
 #include <cstdint>
@@ -21,30 +21,30 @@
 
 namespace shoal::sidecar {
 
-/// A foreign server in rotation that shoal may not touch.
+/// Describes a foreign server that is in rotation and that haproxy.adopt does not match.
 struct Stranger {
   haproxy::BackendName pool;
   haproxy::ServerName server;
-  announce::NodeName node;  // Whose address it has.
-  bool is_listed = true;    // In the table that is being read.
+  announce::NodeName node;  // Names the task whose address the server has.
+  bool is_listed = true;    // The server has appeared in the server table that is currently being read.
 };
 
-/// Of one HAProxy.
+/// Each HAProxy has its own Adoption.
 class Adoption {
  public:
   Adoption(const GoalInputs& inputs, ServerTable& table)
       : options_(inputs.options), registry_(inputs.registry), table_(table) {}
 
-  // Reading HAProxy's table.
+  // Call begin_table(), on_row() and end_table() each time HAProxy's server table is read.
   void begin_table() { has_adopted_ = false; }
-  /// For a server without shoal's prefix. Returns its row if it is adopted, else ServerTable::kNone.
+  /// Handles a server without shoal's prefix. Returns its row if it is adopted, and otherwise ServerTable::kNone.
   [[nodiscard]] std::uint32_t on_row(const haproxy::ServerRow& row, Reporter& report);
   void end_table();
   [[nodiscard]] std::span<const Stranger> strangers() const { return strangers_.view(); }
 
-  /// Decides whether the adopted server stays or goes; with each planning pass.
+  /// Decides whether an adopted server stays or is removed. Call this each time the sidecar plans commands for it.
   void update(Instant now, Server& server, Reporter& report) const;
-  /// HAProxy may send the task requests through adopted servers too, so these count for its drain.
+  /// Includes the task's adopted servers in its drain status, because HAProxy may send it requests through them too.
   void add_to_status(const TaskRecord& task, announce::Standing& status) const;
 
  private:
@@ -54,8 +54,8 @@ class Adoption {
   const Options& options_;
   const Registry& registry_;
   ServerTable& table_;
-  FixedVector<Stranger> strangers_{64};  // More are not reported.
-  bool has_adopted_ = false;             // In the last table.
+  FixedVector<Stranger> strangers_{64};  // Servers beyond this capacity are not reported.
+  bool has_adopted_ = false;             // The last server table contained an adopted server.
 };
 
 }  // namespace shoal::sidecar

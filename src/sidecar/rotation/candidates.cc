@@ -16,7 +16,8 @@ Mark mark_on(const Server& server) {
 
 namespace {
 
-// A task gives up a move sooner than this, and returns to its old port.
+// When a task changes its port, the server at the old port keeps serving for at most this long. If the new port does
+// not work, the task gives up sooner than this and returns to the old port.
 constexpr Duration kFormerServesAtMost = 60s;
 
 class CandidateBuilder {
@@ -38,7 +39,7 @@ class CandidateBuilder {
     if (const TaskRecord* const moved = moved_task_of(server_, registry_)) {
       add_move(*moved, table);
     } else if (task_ != nullptr && task_->moved_to != Registry::kNone && out_.position == Position::kClosed) {
-      out_.intent = Intent::kRemove;  // Its key has moved twice since.
+      out_.intent = Intent::kRemove;  // The task's etcd key has changed its port twice since it used this server.
       out_.cause = Cause::kMoved;
     } else if (is_ousted && awaits_successor(table)) {
       out_.ownership = Ownership::kPending;
@@ -54,7 +55,7 @@ class CandidateBuilder {
   }
 
  private:
-  /// Whether that time has come. If not, the candidate changes then.
+  /// Returns true if `at` has been reached. Otherwise records that the candidate must be rebuilt at `at`.
   bool has_come(Instant at) {
     if (now_ < at) out_.changes_at = earlier(out_.changes_at, at);
     return now_ >= at;
@@ -68,7 +69,8 @@ class CandidateBuilder {
         claim.was_proven_since(endpoints.last_failure_at()) || (task.by_key && !endpoints.can_ask(task.index));
     if ((task.is_remembered() || claim.is_withheld(now_)) && !claim.was_proven_since({}))
       suspect_if_unclaimed(task.by_key);
-    // Its task has moved, and nothing moves a server that is suspect or has an operator's mark.
+    // When a task changes its address, its server stays at the old address if it is suspected of failing, or if an
+    // operator has put it into drain or maintenance.
     const bool stays_behind = (out_.is_suspect() || (last_.is_operators() && !server_.slot.exists())) &&
                               last_.present && !same_place(last_.address, task.endpoint());
     if (stays_behind && claim.is_endpoint_proven()) out_.intent = std::max(out_.intent, Intent::kClose);
@@ -82,7 +84,8 @@ class CandidateBuilder {
     if (out_.cause == Cause::kNone) out_.cause = Cause::kUnclaimed;
   }
 
-  /// From when on a server without a task counts as a failed task's. A slot's name does not say if it was a key's.
+  /// Returns the time from which a server without a task is treated as if its task had failed. A `server-template` slot
+  /// waits for both gossip and etcd, because its name does not show where its task was registered.
   [[nodiscard]] Instant lost_from(bool may_be_key) const {
     const Instant members_known_at = startup_.members_known_at(options_);
     if (!may_be_key) return members_known_at;
@@ -98,8 +101,9 @@ class CandidateBuilder {
     if (verdict.ownership == Ownership::kDoubted) out_.cause = Cause::kUnconfirmed;
     if (verdict.ownership == Ownership::kTaken) out_.cause = Cause::kTaken;
     if (link.is_superseded()) out_.cause = Cause::kSuperseded;
-    // A state file enables a slot and restores its port, but not its address: that is the template's, on loopback.
-    // Where tasks may be there too, a refused connection tells.
+    // HAProxy's state file enables a `server-template` slot and restores its port, but leaves the template's loopback
+    // address in place. Remove such a server. If real tasks may use loopback too, probe the server instead, and rely on
+    // a refused connection.
     const bool is_on_loopback = server_.slot.exists() && !last_.in_maintenance() && last_.address.addr.is_loopback();
     const bool is_template = is_on_loopback && !policy.allow_loopback && !policy.allow_loopback_keys;
     const bool is_forgotten_tasks = link.has_record() && !last_.present && !link.is_superseded();
@@ -124,10 +128,11 @@ class CandidateBuilder {
 
   [[nodiscard]] Health health() const {
     if (server_.ejection.is_active()) return Health::kEjected;
-    // Its check does not run in maintenance, but it has not passed either.
+    // A failed health check still counts during maintenance, when HAProxy runs no checks.
     if (server_.has_failed_check() || (server_.retry.is_refused() && !last_.is_enabled())) return Health::kDown;
     if (server_.ejection.is_proposed) return Health::kOutlier;
-    // An unready server may be recalled (tiers.h), and must not look better for having been closed.
+    // A disabled server whose task is unready keeps its request statistics. It may be put back into rotation (tiers.h),
+    // and must not look healthier just because it was disabled.
     const bool has_record = last_.is_enabled() || (task_ != nullptr && task_->is_unready());
     const Health traffic = has_record ? server_.outlier().health(now_) : Health::kGood;
     return std::max(traffic, server_.ejection.is_on_trial(now_) ? Health::kOnTrial : Health::kGood);
@@ -140,7 +145,7 @@ class CandidateBuilder {
     const bool cannot_join =
         !last_.present && (server_.retry.is_refused() || (!server_.rotation.was_open() && !out_.may_open()));
     out_.is_uncounted = out_.suspicion == Suspicion::kLost ? server_.rotation.is_replaced() : cannot_join;
-    // A file has the last decision, whether or not HAProxy has loaded it.
+    // If changes go through haproxy.cfg, the last decision counts as applied even before HAProxy has loaded the file.
     const bool is_as_decided =
         is_atomic_ && (!last_.present || (before.goal != Goal::kNone && before.goal != Goal::kUnverified));
     out_.present_weight = is_as_decided        ? before.weight
@@ -150,7 +155,7 @@ class CandidateBuilder {
     if (out_.present_weight == 0 && !holds_its_name) return;
     if (out_.present_weight > 0)
       out_.position = server_.observed().in_rotation() ? Position::kServing : Position::kOpening;
-    // It is deleted, and added again at its task's new address.
+    // The server counts as down, because it has to be deleted and added again at its task's new address.
     if (!is_atomic_ && task_ != nullptr && !out_.is_suspect() && !same_place(last_.address, task_->endpoint())) {
       out_.health = Health::kDown;
     }
@@ -158,7 +163,8 @@ class CandidateBuilder {
 
   void add_doubt() {
     const Observed& observed = server_.observed();
-    // CheckGaps stops its check, which keeps it down. So HAProxy has it at hand when the proof comes.
+    // A server that is already down needs no maintenance, because CheckGaps keeps it down by stopping its health check.
+    // It can return quickly once the task proves that it still owns the address.
     if (observed.is_unreachable() && observed.has_check && options_.may_change_haproxy()) {
       out_.ownership = Ownership::kPending;
     } else {
@@ -166,7 +172,8 @@ class CandidateBuilder {
     }
   }
 
-  /// It serves, stands by or drains at its task's address, and was not about to be closed.
+  /// Returns true if sticky clients can reach the server: it is at its task's address, and is neither in maintenance
+  /// nor about to be.
   [[nodiscard]] bool takes_bound_clients() const {
     const Decision& before = server_.decision();
     if (task_ == nullptr || !same_place(endpoint_of(server_, registry_), task_->endpoint())) return false;
@@ -176,7 +183,8 @@ class CandidateBuilder {
 
   void add_probe() {
     const Decision& before = server_.decision();
-    // It was open when HAProxy was replaced, or the new process has just enabled it.
+    // Detect a server that was enabled before HAProxy was reloaded or restarted, or that the new process has just
+    // enabled.
     const bool was_open = !is_atomic_ && before.hold == Hold::kNone &&
                           (server_.observed().is_enabled() || (!last_.present && server_.was_enabled()));
     if (out_.position == Position::kClosed && (before.is_kept() || before.hold == Hold::kSuspended || was_open)) {
@@ -184,13 +192,14 @@ class CandidateBuilder {
     }
     out_.takes_bound_clients = takes_bound_clients();
     out_.probe = SuspectProbes::result(now_, server_);
-    // A task without a key cannot be followed, so its report of an unready worker holds only while its port accepts.
+    // A task deletes its etcd key when its worker is unready, and after that we cannot see whether the task is alive.
+    // So it counts as merely unready only while its port accepts connections.
     const bool accepts = out_.probe == Probe::kAccepts && out_.ownership == Ownership::kOwned;
     if (accepts && task_ != nullptr && task_->is_key_unready) out_.suspicion = Suspicion::kUnready;
     out_.is_verified = out_.probe == Probe::kAccepts || server_.observed().is_enabled();
   }
 
-  /// Returns true if the server at the task's new port needs no help from this one.
+  /// Returns true if the server at the task's new port has taken over, so that `server_` is not needed.
   [[nodiscard]] bool has_arrived(const TaskRecord& moved, const Candidate& task, const ServerTable& table) const {
     if (is_atomic_) return task.may_open();
     const Server* const next = table.find_server(server_.backend.view(), moved.server.view());
@@ -198,8 +207,8 @@ class CandidateBuilder {
     return next->observed().in_rotation() || next->is_on_standby() || is_excused(*next, table, registry_);
   }
 
-  /// A former server (former_servers.h) serves in its task's name until the new one does. It is never opened again,
-  /// and a refused connection closes it.
+  /// Handles a server whose task has moved to another port (former_servers.h). The server keeps serving until the new
+  /// port takes over or the old port refuses a connection. Once out of rotation, it never returns.
   void add_move(const TaskRecord& moved, const ServerTable& table) {
     const Candidate task = candidate_of(now_, moved, registry_.claim_of(moved), options_.policy);
     const bool is_open = out_.position != Position::kClosed && out_.health != Health::kDown &&
@@ -210,7 +219,8 @@ class CandidateBuilder {
     const bool is_needed = is_open && is_wanted && !has_arrived(moved, task, table);
     const Instant since = task_ != nullptr ? task_->membership.gone_since() : server_.task.unclaimed_since();
     const bool is_overdue = is_needed && has_come(earlier(since, now_) + kFormerServesAtMost);
-    // Other writers of keys do not return to their old port, so the floor decides as for any key that is gone.
+    // An etcd key may be written by a program other than shoal, which will not return to its old port. After the
+    // timeout, treat it like any vanished key, whose server stays only if the backend has too few others.
     if (is_overdue && task_ != nullptr) return;
     out_.cause = Cause::kMoved;
     out_.intent = is_needed && !is_overdue ? Intent::kServe : Intent::kRemove;
@@ -222,7 +232,8 @@ class CandidateBuilder {
     out_.changes_at = earlier(out_.changes_at, task.changes_at);
   }
 
-  /// Whatever would close the successor's own server, if that were open in this one's place, closes this one.
+  /// Returns true if `successor`, another task record with this address, would itself be allowed to get requests here.
+  /// `its_own` is the successor's server, or null.
   bool could_serve_here(const TaskRecord& successor, const Server* its_own) {
     const ClaimState& claim = registry_.claim_of(successor);
     const Reachability& reach = successor.reachability;
@@ -233,8 +244,8 @@ class CandidateBuilder {
     return passes_limits(in_place) && !has_come(in_place.changes_at);
   }
 
-  /// Another record stands for the same service at this endpoint, or is about to. Until its server is in rotation this
-  /// one stays as it is.
+  /// Returns true if this server should stay unchanged until a successor's server is in rotation. A successor is
+  /// another task record, existing or expected soon, for the same worker at the same address.
   bool awaits_successor(const ServerTable& table) {
     if (out_.position == Position::kClosed || out_.health == Health::kDown) return false;
     const bool is_ready = task_ != nullptr && task_->announcement->state == announce::TaskState::kReady;
@@ -246,7 +257,8 @@ class CandidateBuilder {
     if (&successor == task_ || !successor.announcement.exists()) {
       return task_ != nullptr && !has_come(registry_.claim_of(*task_).successor_due());
     }
-    // Two tasks have two workers, unless they are attached to one. A slot is taken over itself (SlotAllocator::assign).
+    // Two distinct tasks can share a worker only if they use --attach. A `server-template` slot is kept in any case,
+    // because it passes directly to the successor (SlotAllocator::assign).
     const bool is_attached = registry_.node_of(successor).peer.worker == announce::WorkerKind::kAttached;
     const bool may_be_one =
         task_ != nullptr ? task_->by_key || successor.by_key || server_.slot.exists() : !server_.task.is_superseded();

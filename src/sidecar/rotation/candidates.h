@@ -1,5 +1,5 @@
-// Gathers what `decide` needs to know of one HAProxy's server: from its task or the lack of one, from Endpoints, and
-// from what HAProxy shows. Pure.
+// Builds the Candidate for one server of one HAProxy, which is the input to decide(). It combines the state of the
+// server's task (if any), who owns the server's address, and what HAProxy reports. These functions are pure.
 #pragma once
 
 #include "base/time.h"
@@ -9,10 +9,10 @@
 
 namespace shoal::sidecar {
 
-/// What an operator has set on HAProxy's socket.
+/// Returns the drain or maintenance, if any, that an operator has set on the server through HAProxy's socket.
 [[nodiscard]] Mark mark_on(const Server& server);
 
-/// `is_atomic`: see BackendPolicy.
+/// `is_atomic` is true if all changes take effect together, as when shoal writes haproxy.cfg and HAProxy reloads it.
 [[nodiscard]] Candidate candidate_of(Instant now, const Server& server, const ServerTable& table,
                                      const GoalInputs& inputs, bool is_atomic);
 

@@ -1,3 +1,6 @@
+// Detects "gaps": periods in which a server's address was unreachable, so that another program may have taken it over.
+// After a gap, the task must give a "proof" that it is alive, by replying to the sidecar or renewing its etcd lease.
+// Meanwhile the health check of a server that is down is stopped, because it would pass for any listener.
 #include "sidecar/rotation/check_gaps.h"
 
 #include <utility>
@@ -7,19 +10,27 @@
 namespace shoal::sidecar {
 namespace {
 
-constexpr Duration kOtherBackendsWithin = 2s;  // From a task's first announcement to those of its other backends.
-constexpr Duration kStopCheckAfter = 250ms;    // A task that lives has answered by then, as a rule.
-// A check that is under way when it is stopped can still bring the server up.
+// A task that has several backends announces all of them within this time.
+constexpr Duration kOtherBackendsWithin = 2s;
+// We wait this long for a proof before we stop a health check. A live task normally replies sooner.
+constexpr Duration kStopCheckAfter = 250ms;
+// A health check that is in progress when checks are stopped can still bring the server up. So we keep polling the
+// server table for this long.
 constexpr Duration kLastCheckWithin = 3s;
 constexpr Duration kLastCheckPoll = 250ms;
-constexpr Duration kCheckPassesWithin = 10s;  // From its restart until a table shows that.
-constexpr Duration kClaimedWithin = 3s;       // After a restart of the sidecar, as a rule.
-constexpr Duration kBootTakes = 5s;           // Between the starts of HAProxy and of its sidecar.
+// After a health check is restarted, the server table shows it passing within this time.
+constexpr Duration kCheckPassesWithin = 10s;
+// Live tasks normally announce themselves to a restarted sidecar within this time.
+constexpr Duration kClaimedWithin = 3s;
+// When HAProxy and its sidecar boot together, they start within this time of each other.
+constexpr Duration kBootTakes = 5s;
+// A new sidecar looks for earlier gaps only at servers that came up within this time.
 constexpr Duration kRevivedWithin = 10min;
-// A reload resets HAProxy's count of failed checks, so up to this many servers have it read at the sidecar's start.
-// With more, it is read after kClaimedWithin, and only for the servers that no task has claimed.
+// A reload resets HAProxy's counts of failed checks, so a new sidecar reads them at once if there are at most this many
+// servers. With more servers it waits for kClaimedWithin, and reads only the counts of servers without a task.
 constexpr std::size_t kEarlyHistoriesMax = 256;
-constexpr Duration kAnyCheckFailsWithin = 2min;  // Of a silence, however rarely it runs.
+// We assume that even an infrequent health check fails within this time after a host stops responding.
+constexpr Duration kAnyCheckFailsWithin = 2min;
 
 }  // namespace
 
@@ -40,7 +51,8 @@ void CheckGaps::on_table(Instant now, Instant asked_at) {
   }
 }
 
-/// Both ends of an outage count: a task that answered while its endpoint was down may have gone since.
+/// Returns true if the server table shows a gap. Both the start and the end of an outage count, because a task that
+/// replied while its port was down may have exited since.
 bool CheckGaps::shows_gap(Instant now, Instant asked_at, Server& server, const TaskRecord* task) const {
   GapState& state = server.gaps;
   const Observed& observed = server.observed();
@@ -48,12 +60,13 @@ bool CheckGaps::shows_gap(Instant now, Instant asked_at, Server& server, const T
   const Instant up_seen_at = std::exchange(state.up_seen_at_, is_running ? now : kNever);
   const std::uint32_t up_for = std::exchange(state.up_for_sec_, observed.unchanged_sec);
   const bool is_first = !std::exchange(state.was_seen_, true);
-  // A stopped check whose last try got no connection is the last sidecar's doing.
+  // If a check is already disabled when first seen, and its last attempt could not connect, we assume that the previous
+  // sidecar stopped it.
   const bool was_stopped = state.is_check_stopped_ || (is_first && observed.is_unreachable());
   state.is_check_stopped_ = was_stopped && observed.is_check_disabled;
   if (observed.in_maintenance()) {
     state.is_unreachable_ = false;
-    // The last sidecar took it out after it wrote the state file.
+    // It counts as a gap if the previous sidecar saved the task in its state file, but disabled the server afterwards.
     return is_first && task != nullptr && task->is_remembered() && observed.is_taken_out() && !server.slot.exists();
   }
   if (observed.check_reach == haproxy::CheckReach::kUnknown) return false;
@@ -64,11 +77,12 @@ bool CheckGaps::shows_gap(Instant now, Instant asked_at, Server& server, const T
   }
   if (is_unreachable) {
     if (task == nullptr || registry_.claim_of(*task).needs_proof(now)) return false;
-    // A key's answer takes seconds: it is better awaited with the check stopped than after the server is up again.
+    // A proof by etcd lease renewal takes seconds. So report the gap while the server is down and its check can be
+    // stopped, rather than after the server is up again.
     return !task->is_present() || (task->by_key && endpoints_.can_ask(task->index) &&
                                    !registry_.claim_of(*task).has_doubt() && task->reachability.has_failed());
   }
-  // It was down between two readings: HAProxy's time since the last change, in whole seconds, has started again.
+  // The server was down between two readings if HAProxy's count of seconds since its last state change was reset.
   return is_running && up_seen_at != kNever &&
          (observed.unchanged_sec < up_for || std::chrono::seconds(observed.unchanged_sec) + 1s < asked_at - up_seen_at);
 }
@@ -116,7 +130,7 @@ void CheckGaps::on_probe_result(Instant now, Server& server, ConnectResult resul
     if (was_silent) doubt(now, server);
     if (task != nullptr && registry_.claim_of(*task).needs_proof(now)) endpoints_.ask(now, task->index);
   } else if (result != ConnectResult::kRefused && silences + 1 == ProbeHistory::kSilencesForDoubt) {
-    // While its check passes HAProxy reaches it, and it is the sidecar that is cut off or starved.
+    // If HAProxy's check passes, the server is reachable, and the sidecar itself is cut off or short of CPU time.
     if (!server.observed().passes_check()) doubt(now, server);
   }
 }
@@ -162,7 +176,8 @@ Step CheckGaps::check_step(Instant now, const Server& server) {
 }
 
 bool CheckGaps::on_step(Instant now, Server& server, Step step) {
-  if (step != Step::kSetWeight) server.gaps.up_seen_at_ = kNever;  // This change of state is no lapse.
+  // A state change made by shoal must not look like a gap.
+  if (step != Step::kSetWeight) server.gaps.up_seen_at_ = kNever;
   if (step == Step::kStopCheck) poll_until_ = now + kLastCheckWithin;
   server.gaps.is_check_stopped_ = server.gaps.is_check_stopped_ || step == Step::kStopCheck;
   return server.gaps.is_check_stopped_;
@@ -192,7 +207,8 @@ void CheckGaps::examine(Instant now, std::uint32_t row, const TaskRecord* task) 
     if (was_left_closed || server.gaps.evidence_.doubted_at != kNever) endpoints_.restore_doubt(now, task->index);
   }
   if (task != nullptr && task->is_present()) return;
-  // Only a file speaks for it, etcd does not, and nobody has watched its endpoint meanwhile.
+  // Distrust a server that was restored from a file if its key is missing from etcd, because nothing has watched its
+  // address since the file was written.
   const bool lacks_key = inputs_.startup.keys_read_at != kNever && has_name_of_a_key(server, registry_) &&
                          (task == nullptr || !registry_.claim_of(*task).was_proven_since({}));
   if (lacks_key && !server.gaps.was_inherited_ && !server.gaps.evidence_.is_overdue) {
@@ -206,7 +222,8 @@ void CheckGaps::examine(Instant now, std::uint32_t row, const TaskRecord* task) 
   if (index == Registry::kNone) return;
   const TaskRecord* const moved = moved_task_of(server, registry_);
   if (moved != nullptr && !has_new_occupant(endpoint, *moved, registry_)) return;
-  // It may be the occupant's own, in a backend that it is about to announce. Only a name from gossip can rule that out.
+  // A task (the occupant) has this server's address. The server may be that task's own, in a backend that the task has
+  // yet to announce. A different server name rules that out only if both names come from gossip.
   const TaskRecord& occupant = registry_[index];
   const bool is_named = !occupant.by_key && !server.slot.exists() && !has_name_of_a_key(server, registry_);
   const bool has_own_server = !server.slot.exists() && occupant.announcement->pool == server.backend.view();

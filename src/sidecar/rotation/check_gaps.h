@@ -1,7 +1,10 @@
-// Evidence for Endpoints from one HAProxy: gaps in which the listener at a server's endpoint may have changed, seen by
-// HAProxy's check or by probes, and tasks that turn up at the endpoint of a server without a task.
+// CheckGaps watches one HAProxy's servers for signs that another program may have taken over a server's address, and
+// reports them to Endpoints. One sign is a "gap": a period in which HAProxy's health check or the sidecar's probes
+// could not connect. The other sign is a task that announces the address of a server which belongs to no task.
 //
-// While a server that is down awaits its task's proof, its check is stopped: it would bring the server up for anybody.
+// After a gap, the task must prove that it is still alive, by replying to the sidecar or renewing its etcd lease. If
+// the server is down, its health check is stopped until that proof arrives, because the check would pass for any
+// listener.
 #pragma once
 
 #include <cstdint>
@@ -26,40 +29,43 @@ class CheckGaps {
         schedule_(schedule),
         unclaimed_(table.capacity()) {}
 
-  /// HAProxy's whole table has been read; it was asked for at `asked_at`.
+  /// Call this after HAProxy's whole server table has been read. `asked_at` is when the table was requested.
   void on_table(Instant now, Instant asked_at);
-  /// HAProxy alone may have revived a server while no sidecar ran. True if its row of `show stat` is to be asked for.
+  /// Returns true if the caller should fetch the server's `show stat` row for on_history(). The row shows whether the
+  /// server went down and came back while no sidecar was running.
   [[nodiscard]] bool wants_history(Instant now, const Server& server) const;
   void on_history(Instant now, Server& server, std::string_view reply);
-  /// A probe has a result, which is not in the server's history yet.
+  /// Call this before the result is recorded in `server.probe`.
   void on_probe_result(Instant now, Server& server, ConnectResult result);
-  /// No check has watched its endpoint meanwhile, and its task may have died unnoticed: it needs a proof.
+  /// Demands a proof from the server's task. No health check ran while the server was ejected from rotation, so the
+  /// task may have died unnoticed.
   void on_ejection_ended(Instant now, const Server& server);
   static void on_process_replaced(Server& server) { server.gaps.up_seen_at_ = kNever; }
-  /// Step::kStopCheck, Step::kStartCheck or Step::kNone. It goes before the server's other steps.
+  /// Returns Step::kStopCheck, Step::kStartCheck or Step::kNone. This step precedes any other change to the server.
   [[nodiscard]] Step check_step(Instant now, const Server& server);
-  /// A step joins the batch. True if the whole table has to show its result.
+  /// Call this when a step's commands are queued for HAProxy. Returns true if the whole server table must be read to
+  /// see their result.
   [[nodiscard]] bool on_step(Instant now, Server& server, Step step);
-  /// The last table had a server that no task has spoken for.
+  /// Returns true if the last server table had a server for which no task has announced itself.
   [[nodiscard]] bool has_unclaimed() const { return has_unclaimed_; }
-  /// When the table is to be read again; kNever = at the usual time.
+  /// Returns when the server table should be read again, or kNever if the regular interval is enough.
   [[nodiscard]] Instant next_poll(Instant now) const;
-  /// A task's record has changed: it may have the endpoint of servers that no task claims.
+  /// Schedules a new decision for the servers that have this task's address but belong to no task.
   void on_task_changed(const TaskRecord& task);
-  /// The task claims this server.
+  /// Call this when the server in `row` is assigned to `task`.
   void on_claimed(std::uint32_t row, const TaskRecord& task);
-  /// Before each decision about the server. `task` may be null.
+  /// Call this before each decision about the server. `task` may be null.
   void examine(Instant now, std::uint32_t row, const TaskRecord* task);
-  /// The task's host has been silent for seconds, also on its lifeline. That is a gap if HAProxy does not reach it
-  /// either.
+  /// Call this when the task's host has not responded for seconds, not even on its keep-alive connection with the
+  /// sidecar. This counts as a gap if HAProxy cannot reach the server either.
   void on_long_silence(Instant now, const TaskRecord& task);
 
  private:
-  /// With `at_once` its task has had its time to answer already.
+  /// Records a gap, and demands a proof from the server's task. With `at_once`, the task gets no grace period to reply.
   void doubt(Instant now, Server& server, bool at_once = false);
   [[nodiscard]] bool shows_gap(Instant now, Instant asked_at, Server& server, const TaskRecord* task) const;
   void judge_history(Instant now, Server& server);
-  /// The sidecar has just started, and living tasks may not have spoken yet.
+  /// Returns true just after the sidecar's start, when live tasks may not have announced themselves yet.
   [[nodiscard]] bool awaits_claims(Instant now) const;
   [[nodiscard]] bool is_claimed(const Server& server) const;
 
@@ -68,7 +74,7 @@ class CheckGaps {
   Endpoints& endpoints_;
   ServerTable& table_;
   PlanSchedule& schedule_;
-  HashChains unclaimed_;  // Rows without a task, by their endpoint.
+  HashChains unclaimed_;  // Indexes the rows that have no task by their address.
   bool has_unclaimed_ = false;
   bool has_revived_ = false;
   bool lacks_history_ = false;

@@ -9,12 +9,16 @@
 namespace shoal::sidecar {
 namespace {
 
+// These three limits define when an ejection has overloaded the remaining servers (OverloadLimits in load.h): the
+// statistical evidence required, the smallest rise in their failure rate, and the extra response time.
 constexpr double kEvidenceOfOverload = 5;
 constexpr double kHarmMin = 0.05;
 constexpr Duration kDelayOfOverload = 400ms;
+// If a server starts failing this soon after another was ejected, sticky clients may have brought the failures along.
 constexpr Duration kClientsMoveWithin = 10s;
-// Servers feel the beginning or the end of an outage within this time of each other.
+// We assume that a backend-wide outage starts, or ends, at all servers within this time.
 constexpr Duration kOutageSpread = 15s;
+// A backend is in an outage when over two thirds of its servers fail at least this fraction of their requests.
 constexpr double kFailingShareInOutage = 0.45;
 
 bool is_judged(const Server& server) { return server.gets_requests() && !server.ejection.is_active(); }
@@ -67,7 +71,8 @@ BackendSample Ejector::sample(Instant now, std::span<const std::uint32_t> rows) 
 
 void Ejector::follow_outage(Instant now, std::span<const std::uint32_t> rows, const BackendSample& sampled) {
   Backend& backend = backends_[table_[rows[0]].backend_number];
-  // An outage ends at half the limits at which it begins, so that a steady share of errors is not a series of outages.
+  // The thresholds are halved during an outage (hysteresis), so that a steady error rate does not look like a series of
+  // outages.
   const double scale = backend.is_in_outage ? 0.5 : 1;
   std::uint32_t failing = 0;
   std::uint32_t ejected = 0;
@@ -112,7 +117,8 @@ void Ejector::pause_if_overloaded(Instant now, std::span<const std::uint32_t> ro
   for (const std::uint32_t row : rows) {
     EjectionState& state = table_[row].ejection;
     if (!state.is_active()) continue;
-    // Each further try costs requests, and saves few where the server still does most of its work.
+    // Wait longer before ejecting the server again if it still completes over 30% of its requests. Each attempt loses
+    // requests to overload, and ejecting such a server saves few.
     const bool serves_most = state.cause != Outlier::kStalls && state.own.share() < 0.7;
     state.for_load.begin(now, rng_, serves_most ? 1min : Ejection::kFirstPause);
     schedule_.plan(row);
@@ -140,7 +146,8 @@ void Ejector::on_counters(Instant now, std::span<const std::uint32_t> rows, cons
   const bool has_ejected =
       std::any_of(rows.begin(), rows.end(), [this](std::uint32_t row) { return table_[row].ejection.is_active(); });
   if (has_ejected) pause_if_overloaded(now, rows, usual);
-  // A broken URL moves on to the next server, and would take one after the other out.
+  // With URL hashing, eject only one server at a time. A URL that always fails moves to the next server, and would get
+  // the servers ejected one after another.
   bool may_propose = !(backend.hashes_urls && has_ejected);
   for (const std::uint32_t row : rows) {
     Server& server = table_[row];
@@ -148,7 +155,7 @@ void Ejector::on_counters(Instant now, std::span<const std::uint32_t> rows, cons
     const Health before = server.outlier().health(now);
     const Outlier verdict = server.stats->outlier.judge(now, server.traffic(), backend, server.ejection.level(now) > 0);
     if (server.outlier().health(now) != before) schedule_.plan(row);
-    // Only one that would be brought back afterwards.
+    // Eject only a server that is meant to be in rotation, because no other would be brought back afterwards.
     if (verdict == Outlier::kNo || !may_propose || server.decision().goal != Goal::kInRotation) continue;
     if (!is_on_for(verdict, server.backend.view()) || (verdict == Outlier::kFails && excuse(now, server, rows)))
       continue;
@@ -170,7 +177,8 @@ void Ejector::eject(Instant now, Server& server, Reporter& report) {
   backends_[server.backend_number].since_ejection = {};
   state.began_at = now;
   state.may_be_cold = state.cause != Outlier::kFails && state.level(now) == 0;
-  // Each return of a slow server delays some requests, and more often would show in the 99th percentile.
+  // A slow server's first ejection lasts twice as long. Each return to rotation delays some requests, and more frequent
+  // returns would show in the 99th percentile.
   state.begin(now, rng_, state.cause == Outlier::kSlow ? 2 : 1);
   if (now < backends_[server.backend_number].pardons_until) state.pardon(now);
   server.stats->start_afresh();
@@ -207,7 +215,8 @@ bool Ejector::follow_decision(Instant now, Server& server, Reporter& report) {
     end_ejection(now, server, "without it the backend is below haproxy.removal_floor", report);
     return true;
   } else {
-    state.cancel();  // If its task returns, it has another worker as a rule.
+    // The server is out for another reason. Forget its ejections, because it usually returns with a new worker.
+    state.cancel();
   }
   return false;
 }

@@ -1,14 +1,16 @@
-// Proposes the outliers (outliers.h) among one HAProxy's servers for ejection, and keeps the time: haproxy.eject.
-// Whether the floor has room, and whether one has to return early, is part of the decision (decide.h).
+// Ejector implements haproxy.eject for one HAProxy. It proposes servers that do much worse than their peers
+// (outliers.h) for temporary removal from rotation, and times these ejections. decide.h makes the choice: if too few
+// servers would remain, it rejects a proposal or ends an ejection early.
 //
-// An ejected server is taken out like any other, with weight 0 and maintenance. So its requests go on, its bound
-// clients move, it does not look like an operator's, and the next sidecar brings it back.
+// An ejected server gets weight 0 and maintenance, like any server that shoal takes out. So its requests in flight
+// finish, and its sticky clients move. Weight 0 also distinguishes this from an operator's maintenance, so a restarted
+// sidecar brings the server back.
 //
-// An ejection that does not help is undone: the other servers cannot carry the load, or the failures have moved on with
-// the clients. It is not repeated for a while.
+// An ejection is undone, and not repeated for a while, if the other servers cannot carry the load, or if the failures
+// follow the clients to another server.
 //
-// When a whole backend fails, the first server to fail and the last to recover are outliers for a moment. Ejections
-// near the beginning or the end of such an outage are pardoned.
+// When a whole backend fails, the first server to fail and the last to recover briefly look like outliers. So an
+// ejection near the start or end of such an outage is "pardoned": it stays short, and does not lengthen the next one.
 #pragma once
 
 #include <cstdint>
@@ -33,11 +35,12 @@ class Ejector {
   [[nodiscard]] bool is_on(std::string_view backend) const {
     return options_.may_change_haproxy() && options_.eject.is_on(backend);
   }
-  /// The counters of these rows, which are one backend's, have been read.
+  /// Call this after the counters of one backend's servers (`rows`) have been read.
   void on_counters(Instant now, std::span<const std::uint32_t> rows, const UsualLoad& usual);
-  /// Has the next decision end the ejection of this task's server, if it is ejected.
+  /// If the task's server is ejected, ends the ejection at the next decision.
   void lift(Instant now, const TaskRecord& task);
-  // Before and after each decision about the server. True if its ejection has just ended.
+  // Call end_if_over() before each decision about the server, and follow_decision() after it. Both return true if the
+  // server's ejection has just ended.
   [[nodiscard]] bool end_if_over(Instant now, Server& server, Reporter& report) const;
   [[nodiscard]] bool follow_decision(Instant now, Server& server, Reporter& report);
 
@@ -48,7 +51,7 @@ class Ejector {
  private:
   struct Backend {
     std::uint64_t ejections;
-    TrafficSums since_ejection;  // Of the servers that stayed.
+    TrafficSums since_ejection;  // Sums the traffic of the servers that stayed in rotation.
     EjectionPause for_clients;
     bool is_in_outage;
     Instant pardons_until;
@@ -58,7 +61,7 @@ class Ejector {
   [[nodiscard]] BackendSample sample(Instant now, std::span<const std::uint32_t> rows);
   void follow_outage(Instant now, std::span<const std::uint32_t> rows, const BackendSample& sampled);
   void pause_if_overloaded(Instant now, std::span<const std::uint32_t> rows, const UsualLoad& usual);
-  /// For a server that fails. True if it stays because of its bound clients.
+  /// Returns true if a failing server should stay in rotation, because its sticky clients seem to cause the failures.
   [[nodiscard]] bool excuse(Instant now, const Server& server, std::span<const std::uint32_t> rows);
   void eject(Instant now, Server& server, Reporter& report);
 
@@ -70,7 +73,7 @@ class Ejector {
   ZeroedArray<Backend> backends_{ServerTable::kBackendsMax + 1};
 };
 
-/// For people.
+/// Returns a human-readable reason for an ejection.
 [[nodiscard]] FixedString<255> ejection_reason(const OutlierFacts& facts);
 
 }  // namespace shoal::sidecar

@@ -6,7 +6,8 @@
 namespace shoal::sidecar {
 namespace {
 
-// Even if all of these time out, some connects are left for the probes that decide a failover.
+// This rate is low enough that, even if every probe times out, connections remain available for the more urgent probes
+// that decide a failover.
 constexpr std::int64_t kMaintenanceProbesPerSecond = 50;
 static_assert(kMaintenanceProbesPerSecond < Connects::kOpenMax / 2 && Connect::kDeadline <= 1s);
 
@@ -15,14 +16,14 @@ static_assert(kMaintenanceProbesPerSecond < Connects::kOpenMax / 2 && Connect::k
 void MaintenanceProbes::probe_if_due(Instant now, std::uint32_t row, std::uint8_t instance) {
   Server& server = table_[row];
   const TaskRecord* const task = task_of(server, inputs_.registry);
-  // A sidecar that does not connect to new servers (haproxy.verify) may have no route to the tasks.
+  // Do not probe if haproxy.verify is off, because the sidecar may have no network route to the tasks.
   if (server.decision().goal != Goal::kOut || !inputs_.options.policy.verify) return;
-  // A failed probe makes the server wait until its lease is renewed. So we skip keys that have no lease, and those
-  // that are waiting already.
+  // After a failed probe, the server must wait for its task to renew its etcd lease. So skip tasks that have no lease
+  // (`owner` is 0), and tasks whose renewal is already awaited.
   if (task == nullptr || task->owner == 0 || !task->is_present() || endpoints_[task->index].needs_proof(now)) return;
 
-  // Each server is probed once in `turns` seconds. All probes begin at whole seconds, because each further deadline
-  // would cost a pass over all servers.
+  // Each server is probed once every `turns` seconds. All probes start at whole seconds, because every distinct
+  // deadline costs a pass over all servers.
   const auto second = std::chrono::floor<std::chrono::seconds>(now - Instant{});
   const std::int64_t turns = 1 + (static_cast<std::int64_t>(table_.used()) - 1) / kMaintenanceProbesPerSecond;
   const Instant next_second = Instant{} + second + 1s;

@@ -1,10 +1,13 @@
-// Stands in for HAProxy's check at the servers of etcd keys that are in maintenance during `--move-clients`.
+// MaintenanceProbes probes the servers that `shoal share --move-clients` keeps in maintenance, if their tasks are
+// registered in etcd.
 //
-// HAProxy does not check such a server, and a key outlives a killed task until its lease expires. Another program could
-// take the address unnoticed, and get the requests when the server is opened again. So the sidecar connects to the
-// address itself. A failure is a doubt (endpoints.h), which the task answers by renewing its lease.
+// HAProxy runs no health checks during maintenance, and an etcd key outlives a killed task until its lease expires.
+// Another program could take the address unnoticed, and get the requests when the server is enabled again. So the
+// sidecar connects to the address itself. After a failure, the server cannot be enabled until the task has renewed its
+// lease (endpoints.h).
 //
-// Members of the gossip need no such probes, because the end of a task's lifeline shows that it has died.
+// Tasks that use gossip need no such probes. Each has a TCP connection with the sidecar, which closes when the task
+// dies.
 #pragma once
 
 #include <cstdint>
@@ -22,9 +25,9 @@ class MaintenanceProbes {
                     PlanSchedule& schedule)
       : inputs_(inputs), endpoints_(endpoints), table_(table), connects_(connects), schedule_(schedule) {}
 
-  /// Call this after each decision about a server under a rule that moves clients. `instance` is the HAProxy's number.
+  /// Call this after each decision about a server whose backend uses --move-clients. `instance` is the HAProxy's index.
   void probe_if_due(Instant now, std::uint32_t row, std::uint8_t instance);
-  /// REQUIRES: the row waits for this connect.
+  /// REQUIRES: `connect` is the pending probe of the server in `row`.
   void on_result(Instant now, std::uint32_t row, const Connect& connect, ConnectResult result);
 
  private:

@@ -29,7 +29,8 @@ void RollbackWatch::on_decided(std::uint32_t backend, const BackendRule* rule, R
       return;
     }
     rolled_back += task->is_present() && !task->departs() ? 1 : 0;
-    // During the rollback itself, a server keeps its weight until HAProxy shows the others.
+    // Do not warn about a deferred change. While a rollback is being applied, a rolled-back server keeps its weight
+    // until HAProxy has its replacements in rotation.
     if (serves && !decision.is_deferred) serving_sides |= share::side_bit(task->group.side);
   });
 

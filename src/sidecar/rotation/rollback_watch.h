@@ -1,5 +1,5 @@
-// Warns when a rollback does not protect the clients of one HAProxy: the rolled-back version serves as the last resort,
-// or the other tasks are too few.
+// RollbackWatch logs a warning when the rollback of a release does not protect the clients of one HAProxy. Either the
+// rolled-back version still serves because nothing else can, or too few other tasks remain to carry the load.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,8 @@ class RollbackWatch {
  public:
   RollbackWatch(const Registry& registry, const ServerTable& table) : registry_(registry), table_(table) {}
 
-  /// Looks at the backend's new decisions. `rule` is null if the backend has none.
+  /// Call this after new decisions about the backend's servers. `rule` is the backend's traffic-splitting rule, or
+  /// null.
   void on_decided(std::uint32_t backend, const BackendRule* rule, Reporter& report);
 
  private:

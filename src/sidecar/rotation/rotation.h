@@ -1,7 +1,9 @@
-// Keeps the decision (decide.h) about each of one HAProxy's servers up to date, and logs how it changes.
+// Rotation keeps the decision (decide.h) about each of one HAProxy's servers up to date, and logs the changes. A
+// decision says whether the server should be in rotation, and with which weight. A "row" is an index into ServerTable.
 //
-// A change of one server costs the same in a backend of any size, unless that has a rule, zones, backups, or a server
-// that the floor has a say about: then all its servers are decided together.
+// A change to one server normally takes constant time, whatever the backend's size. But all servers of a backend are
+// decided together if it has a traffic-splitting rule, zones or backups, or a failing server that may have to stay in
+// rotation because too few others are healthy.
 #pragma once
 
 #include <cstdint>
@@ -28,29 +30,35 @@ class Rotation {
   Rotation(const GoalInputs& inputs, Endpoints& endpoints, ShareRules& rules, ServerTable& table, Connects& connects,
            PlanSchedule& schedule, const BackendCatalog& catalog, Rng rng);
 
-  /// Whether HAProxy's present table is known. If not, decisions take effect only through the written file.
+  /// Sets whether HAProxy's current server table is known. While it is unknown, decisions take effect only through the
+  /// haproxy.cfg that shoal writes.
   void set_seen(bool is_seen) {
     is_seen_ = is_seen;
     is_atomic_ = inputs_.options.reads_only || (inputs_.options.writes_file && !is_seen);
   }
-  /// How to learn whether a `server` line of haproxy.cfg serves in a backend.
+  /// Sets the callback that returns whether the named backend has a static server from haproxy.cfg in rotation.
   void set_static_check(std::function<bool(std::string_view)> check) { has_static_server_ = std::move(check); }
-  /// When HAProxy's table is to be read, because weights depend on what its checks find.
+  /// Returns when HAProxy's server table should next be read, since decisions depend on the results of its health
+  /// checks.
   [[nodiscard]] Instant next_poll(Instant now) const;
-  /// Begins a pass of the schedule: decides the rows that are due, and adds those whose decision has changed.
+  /// Begins a pass of the PlanSchedule. Decides the rows that are due, and adds to the pass any other row whose
+  /// decision changes as a result.
   void update(Instant now, Reporter& report);
-  /// For a foreign server whose adoption has just advanced.
+  /// Updates the decision about a server that shoal did not add. Call this after Adoption::update().
   void update_foreign(Instant now, std::uint32_t row, Reporter& report);
 
-  /// The task claims this row, and its record has changed.
+  /// Call this when the record of the task that owns `row` has changed.
   void on_task_changed(Instant now, std::uint32_t row, const TaskRecord& task);
-  /// REQUIRES: the row waits for this connect.
+  /// REQUIRES: `connect` is the pending probe of the server in `row`.
   void on_probe_result(Instant now, std::uint32_t row, const Connect& connect, ConnectResult result);
-  /// The counters of these rows, which are one backend's, have been read. `queued`: in the backend's own queue.
+  /// Call this after the counters of one backend's servers (`rows`) have been read. `queued` is the number of requests
+  /// in the backend's own queue.
   void on_counters(Instant now, std::span<const std::uint32_t> rows, std::uint64_t queued = 0);
-  /// A line that an earlier sidecar has written. Without a HAProxy to ask, it is all that is known of that server.
+  /// Records a `server` line that an earlier sidecar wrote to haproxy.cfg. While HAProxy is unreachable, the line is
+  /// all that is known about the server.
   void on_file_server(Instant now, const haproxy::FileServer& line);
-  /// Whether a server that HAProxy does not have keeps its row: to be added, or to count as missing from its backend.
+  /// Returns true if a server that is absent from HAProxy must keep its row, either because it will be added, or
+  /// because it still counts towards its backend's size.
   [[nodiscard]] bool needs_row(Instant now, const Server& server) const;
 
   [[nodiscard]] CheckGaps& gaps() { return gaps_; }
@@ -88,16 +96,18 @@ class Rotation {
   ShareProgress shares_;
   Succession succession_;
   WarmUps warm_ups_{inputs_, table_, schedule_, catalog_};
-  ZeroedArray<UsualLoad> loads_{ServerTable::kBackendsMax + 1};  // By backend.
+  ZeroedArray<UsualLoad> loads_{ServerTable::kBackendsMax + 1};  // The index is the backend's number.
   ZeroedArray<SharedOutage> outages_{ServerTable::kBackendsMax + 1};
   bool is_seen_ = true;
   bool is_atomic_ = false;
-  HashChains lost_;  // By backend: rows that are lost, and not replaced yet.
-  ZeroedArray<bool> is_coupled_{ServerTable::kBackendsMax + 1};  // By backend: some server depends on the others.
+  // Lists, for each backend, the rows whose task has failed or vanished and has not been replaced yet.
+  HashChains lost_;
+  // An entry is true if the decision about some server of that backend depends on the other servers.
+  ZeroedArray<bool> is_coupled_{ServerTable::kBackendsMax + 1};
   IndexSet with_backups_{ServerTable::kBackendsMax + 1};
   std::function<bool(std::string_view)> has_static_server_;
 
-  // Of one pass.
+  // The remaining fields are scratch space for one pass.
   IndexSet due_backends_{ServerTable::kBackendsMax + 1};
   FixedVector<std::uint32_t> rows_{table_.capacity()};
   FixedVector<Listing> listings_{table_.capacity()};
