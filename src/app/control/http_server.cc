@@ -8,10 +8,11 @@ namespace shoal::app {
 namespace {
 
 constexpr std::string_view kNoAnswer = "timed out; the cluster may be busy, try again";
-constexpr Duration kEndTakes = 2s;  // For the client to read the end, before the connection is gone.
+// A connection stays open this long after the response is written, so that the client can finish reading.
+constexpr Duration kEndTakes = 2s;
 
-/// A page from elsewhere in a browser on this machine could give its own name our address and read what we say. Who
-/// means this machine names it so.
+/// Returns true if the Host header is empty, a localhost name or an IP address. Rejecting other names prevents DNS
+/// rebinding, in which a web page points its own domain at the loopback address in order to read our responses.
 bool names_this_machine(std::string_view host) {
   constexpr std::string_view kEnd = ".localhost";
   if (host.size() > 2 && host.front() == '[' && host.back() == ']') host = host.substr(1, host.size() - 2);
@@ -56,11 +57,12 @@ void HttpServer::on_accepted(reactor::TcpStream& stream) {
   client->since = loop_.now();
   client->until = loop_.now() + kRequestMost;
   clients_[stream.index()] = std::move(client);
-  if (streams_.in_use() == streams_.capacity()) drop_slowest(stream);  // So that the next one finds a place.
+  if (streams_.in_use() == streams_.capacity()) drop_slowest(stream);  // Keep a stream free for the next connection.
   arm();
 }
 
-/// Who has not said yet what it wants goes first, of these who has had the longest time for it.
+/// Closes the oldest connection that has not yet sent a complete request. If all have, closes the oldest connection.
+/// Never closes `newest`.
 void HttpServer::drop_slowest(const reactor::TcpStream& newest) {
   reactor::TcpStream* slowest = nullptr;
   const auto is_slower = [this](const reactor::TcpStream& a, const reactor::TcpStream& b) {
@@ -84,7 +86,8 @@ void HttpServer::drop(reactor::TcpStream& stream) {
 
 void HttpServer::on_bytes(reactor::TcpStream& stream, Bytes bytes) {
   Client& client = client_of(stream);
-  if (client.parser.state() != admin::HttpRequestParser::State::kReading) return;  // One request a connection.
+  // Each connection carries only one request.
+  if (client.parser.state() != admin::HttpRequestParser::State::kReading) return;
   switch (client.parser.on_bytes(bytes)) {
     case admin::HttpRequestParser::State::kReading: return;
     case admin::HttpRequestParser::State::kFailed: return send(stream, admin::http_response(client.parser.error()));
@@ -103,7 +106,7 @@ void HttpServer::begin(reactor::TcpStream& stream) {
   const Instant now = loop_.now();
   client.until = now + kAnswerMost;
   arm();
-  if (endpoint.takes_from) {  // What one wants to know is of no use to another.
+  if (endpoint.takes_from) {  // The response depends on the client's `?from=`, so it is not cached.
     const std::uint64_t ref = client.waits_for = next_ref_();
     return ask_(endpoint, from, ref);
   }
@@ -153,12 +156,14 @@ void HttpServer::on_written(reactor::TcpStream& stream) {
   Client& client = client_of(stream);
   client.sending.reset();
   if (client.has_ended) return drop(stream);
-  // Not closed at once: the client would lose what it has not read yet, had it itself said more than it was asked.
+  // Delay the close. If the client has sent extra bytes, closing would reset the connection, and the client would lose
+  // the part of the response that it has not yet read.
   client.until = loop_.now() + kEndTakes;
   arm();
 }
 
-/// Its own half: it may have asked everything and wait. One that has got its answer is done.
+/// Handles EOF from the client. A client may half-close after sending its request, so the connection stays open while a
+/// response is pending or being written.
 void HttpServer::on_end(reactor::TcpStream& stream) {
   Client& client = client_of(stream);
   client.has_ended = true;
@@ -168,7 +173,7 @@ void HttpServer::on_end(reactor::TcpStream& stream) {
 
 void HttpServer::on_closed(reactor::TcpStream& stream, reactor::StreamEnd) { clients_[stream.index()].reset(); }
 
-// ---- time
+// ---- timeouts
 
 void HttpServer::on_timer() {
   const Instant now = loop_.now();
@@ -184,7 +189,7 @@ void HttpServer::on_timer() {
   arm();
 }
 
-/// A list of ten thousand members is megabytes.
+/// Frees expired cached responses, which can be large: a list of 10,000 members takes megabytes.
 void HttpServer::forget_answers(Instant now) {
   for (Shared& shared : shared_) {
     if (now >= shared.made + kShareFor) shared.answer.reset();

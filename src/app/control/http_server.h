@@ -1,9 +1,9 @@
-// What a running shoal tells over HTTP, where http.bind is set: metrics, health, status and a page. It only reads; what
-// changes something stays on the control socket.
+// HttpServer serves metrics, health, status and a status page on the address in http.bind. It is read-only: endpoints
+// that change anything are available only on the control socket.
 //
-// Whoever reaches the address may ask, so everything is bounded: the clients, a request's size, the time for it and for
-// its answer. An answer is good for all who ask the same within half a second, so that many who ask cost little more
-// than one.
+// Clients are not authenticated, so the server limits the number of connections, the size of a request, and the time
+// for each request and response. It caches each response for half a second, so that many clients cost little more than
+// one.
 #pragma once
 
 #include <array>
@@ -24,21 +24,21 @@ namespace shoal::app {
 
 class HttpServer final : private reactor::StreamHandler {
  public:
-  static constexpr std::uint32_t kClientsMax = 64;  // One more takes the place of the slowest.
+  static constexpr std::uint32_t kClientsMax = 64;  // At this limit, a new connection evicts the slowest client.
   static constexpr Duration kRequestMost = 5s;
-  static constexpr Duration kAnswerMost = 12s;  // For whoever answers.
-  static constexpr Duration kTakeMost = 20s;    // For the client to take it.
+  static constexpr Duration kAnswerMost = 12s;  // The client gets a 504 if the handler takes longer.
+  static constexpr Duration kTakeMost = 20s;    // The client must read the response within this time.
   static constexpr Duration kShareFor = 500ms;
 
-  /// `ask(endpoint, from, ref)`: answered by `respond`, inside the call or later. `next_ref` gives a number that nobody
-  /// else has.
+  /// Handles a request by calling `respond` with the same `ref`, either at once or later. `from` is the value of the
+  /// URL's `?from=` parameter. `ref` is a unique request id, which the server gets from the constructor's `next_ref`.
   using Ask = std::function<void(const admin::ApiEndpoint&, std::uint64_t from, std::uint64_t ref)>;
   HttpServer(reactor::Loop& loop, Log& log, Ask ask, std::function<std::uint64_t()> next_ref);
 
-  /// The error names the setting and the fix.
+  /// On failure, returns an error whose message names the setting and explains the fix.
   [[nodiscard]] Result<void> listen(const Endpoint& where);
   void close();
-  /// A whole HTTP answer, for everybody who waits for it. Nothing happens when the ref is not known here.
+  /// Sends a complete HTTP response to every client that is waiting for request `ref`. Ignores an unknown `ref`.
   void respond(std::uint64_t ref, std::string response);
 
  private:
@@ -46,13 +46,13 @@ class HttpServer final : private reactor::StreamHandler {
 
   struct Client {
     admin::HttpRequestParser parser{admin::HttpRequestParser::Asker::kAnybody};
-    std::uint64_t waits_for = 0;  // A ref; 0: it still asks, or has its answer.
+    std::uint64_t waits_for = 0;  // This is the id of the request being handled, or 0 if there is none.
     Answer sending;
-    bool has_ended = false;  // The client has closed its half.
+    bool has_ended = false;  // The client has shut down its sending side.
     Instant since{};
     Instant until = kNever;
   };
-  /// The last answer to a path, and the question that is under way for the next one.
+  /// Holds an endpoint's cached response, and the id of the pending request that will refresh it.
   struct Shared {
     const admin::ApiEndpoint* endpoint = nullptr;
     Answer answer;
@@ -61,7 +61,7 @@ class HttpServer final : private reactor::StreamHandler {
     Instant asked{};
   };
 
-  // reactor::StreamHandler
+  // These methods implement reactor::StreamHandler.
   void on_accepted(reactor::TcpStream& stream) override;
   void on_connected(reactor::TcpStream&) override {}
   void on_failed(reactor::TcpStream&, reactor::StreamEnd) override {}
@@ -87,9 +87,9 @@ class HttpServer final : private reactor::StreamHandler {
   reactor::StreamPool streams_;
   reactor::TcpListener listener_;
   reactor::Timer timer_;
-  std::vector<std::unique_ptr<Client>> clients_;  // Beside the pool.
+  std::vector<std::unique_ptr<Client>> clients_;  // A client has the same index as its stream in `streams_`.
   std::vector<Shared> shared_;
-  bool is_local_ = false;  // It listens on loopback alone.
+  bool is_local_ = false;  // The server listens only on a loopback address.
 };
 
 }  // namespace shoal::app

@@ -1,4 +1,4 @@
-// The endpoints that any serf agent would have: members, keys, force-leave and user events.
+// Implements the API endpoints that match a serf agent's commands: members, keys, force-leave and user events.
 #pragma once
 
 #include <string_view>

@@ -1,4 +1,4 @@
-# The control socket, HTTP and serf's RPC port.
+# Builds the servers for the control socket, HTTP and serf's RPC port.
 app_control_sources = files('control_server.cc', 'control_socket.cc', 'gossip_control.cc', 'http_server.cc',
   'metrics.cc', 'operator_join.cc', 'notice_sender.cc',
   'query_client.cc', 'rpc_commands.cc', 'rpc_server.cc', 'server_queries.cc',

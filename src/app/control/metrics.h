@@ -1,5 +1,5 @@
-// What every shoal measures of itself, whatever its role: the process and its gossip. The roles add theirs
-// (RoleView::measure). Names are those that others in the field have, with `shoal_` in front.
+// Exports the process and gossip metrics that tasks and sidecars have in common. RoleView::measure adds the metrics of
+// each role. Metric names follow those of similar programs, with the prefix `shoal_`.
 #pragma once
 
 #include <string_view>
@@ -9,7 +9,7 @@
 
 namespace shoal::app {
 
-/// `started_ms`: Unix time.
+/// `started_ms` is the process's start time in Unix milliseconds.
 void measure_process(admin::Exposition& out, std::string_view role, std::string_view version, std::int64_t started_ms);
 /// REQUIRES: gossip is started.
 void measure_gossip(admin::Exposition& out, const GossipDriver& gossip);

@@ -11,6 +11,7 @@ namespace {
 constexpr std::uint8_t kNoticeLane = 4;
 constexpr std::size_t kNoticesPendingMax = 16;
 constexpr std::size_t kNoticesQueuedMax = 10'000;
+/// These are the timeouts of a notice's three attempts, so an unresponsive member is given up after about 3 s.
 constexpr std::array<Duration, 3> kNoticeWaits = {500ms, 500ms, 2s};
 
 }  // namespace

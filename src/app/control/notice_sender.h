@@ -1,5 +1,5 @@
-// Sends notices to members. A notice is a query whose response is empty, and only ends the retries. An older shoal
-// ignores it.
+// NoticeSender sends one-way messages, called notices, to other members. A notice travels as a gossip query, and is
+// retried unless the receiver acknowledges it with an empty response. Older versions of shoal ignore notices.
 #pragma once
 
 #include <cstdint>
@@ -14,9 +14,10 @@
 
 namespace shoal::app {
 
-/// A sidecar tells a task that most tasks of its backend fail too. The payload is the service's port in decimal.
+/// A sidecar sends this notice to a failing task when most other tasks of the same backend are failing too. The payload
+/// is the service's port in decimal.
 inline constexpr std::string_view kOutageNotice = "outage";
-/// A task asks a sidecar to end the ejections of its servers. There is no payload.
+/// A task sends this notice to make a sidecar put the task's ejected servers back in rotation. There is no payload.
 inline constexpr std::string_view kReadmitNotice = "readmit";
 
 /// Returns true if the query comes from the gossip address of a member with this role.
@@ -24,14 +25,14 @@ inline constexpr std::string_view kReadmitNotice = "readmit";
 
 class NoticeSender {
  public:
-  /// `name` is one of the constants above.
+  /// `name` is kOutageNotice or kReadmitNotice.
   NoticeSender(reactor::Loop& loop, GossipDriver& gossip, std::string_view name)
       : loop_(loop), gossip_(gossip), name_(name) {}
 
   /// Queues a notice. It is dropped if the queue is full, or if the member is not alive when its turn comes.
   void send(std::string_view node, std::string payload = {});
   [[nodiscard]] bool has_queue() const { return !queue_.empty(); }
-  /// Returns false if the response is not to a notice.
+  /// Returns false if the response does not belong to a notice from this sender.
   [[nodiscard]] bool on_response(std::uint64_t token, std::string_view from, Bytes payload) {
     return queries_ != nullptr && queries_->on_response(token, from, payload);
   }
@@ -47,7 +48,8 @@ class NoticeSender {
   reactor::Loop& loop_;
   GossipDriver& gossip_;
   std::string_view name_;
-  std::unique_ptr<QueryClient> queries_;  // Most processes never send a notice, so the first one creates this.
+  // The first send() creates the client, because most processes never send a notice.
+  std::unique_ptr<QueryClient> queries_;
   std::vector<Notice> queue_;
 };
 

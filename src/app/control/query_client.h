@@ -1,4 +1,5 @@
-// announce::DirectQueries on the event loop: sends by gossip, and gives each query's result to its callback.
+// QueryClient runs announce::DirectQueries on the event loop. It sends gossip queries to single members, and passes
+// each result to the query's callback.
 #pragma once
 
 #include <cstdint>
@@ -15,16 +16,16 @@ namespace shoal::app {
 
 class QueryClient {
  public:
-  /// The response's payload; nothing after a timeout. May start another query.
+  /// Receives the response's payload, or nullopt after a timeout. The callback may start another query.
   using Done = std::function<void(std::optional<Bytes>)>;
 
-  /// Each client of one driver needs a `lane` of its own.
+  /// `lane` selects the range of tokens (query ids) to use. Clients that share a GossipDriver need different lanes.
   QueryClient(reactor::Loop& loop, GossipDriver& gossip, std::size_t pending_max = announce::DirectQueries::kPendingMax,
               std::uint8_t lane = 0);
 
-  /// False when too many queries are pending. Otherwise `done` is called once, later.
+  /// Returns false if too many queries are pending. Otherwise `done` is called once, after this call has returned.
   [[nodiscard]] bool start(const announce::DirectQueries::Request& request, Done done);
-  /// As GossipHandler::on_response; false when the token is somebody else's.
+  /// Handles a response from GossipHandler::on_response. Returns false if this client did not issue the token.
   [[nodiscard]] bool on_response(std::uint64_t token, std::string_view from, Bytes payload);
 
  private:
@@ -34,7 +35,7 @@ class QueryClient {
   reactor::Loop& loop_;
   GossipDriver& gossip_;
   announce::DirectQueries queries_;
-  std::map<std::uint64_t, Done> callbacks_;  // By token.
+  std::map<std::uint64_t, Done> callbacks_;  // The key is the query's token.
   reactor::Timer timer_;
 };
 

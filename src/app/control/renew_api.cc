@@ -10,8 +10,10 @@
 namespace shoal::app {
 namespace {
 
+/// These are the timeouts of a query's three attempts, so an unresponsive task causes a 504 after about 5 s.
 constexpr std::array<Duration, 3> kRenewWaits = {1s, 1s, 3s};
-constexpr std::size_t kRenewsPendingMax = 6;  // Other commands need the rest of the shared slots for queries.
+// QueryClient limits pending queries, and other commands need the rest of its capacity.
+constexpr std::size_t kRenewsPendingMax = 6;
 constexpr std::size_t kRenewReportBytesMax = 32'768;
 
 }  // namespace
@@ -32,7 +34,8 @@ void RenewApi::on_request(const admin::RenewRequest& request, admin::ApiReply re
 void RenewApi::fetch(const admin::RenewRequest& request, const std::string& received, admin::ApiReply reply) {
   if (request.action == admin::RenewAction::kReload) return reply.fail(400, "send a reload to the task's own socket");
   const serf::Member* const member = gossip_.node().members().get(request.name);
-  // A member that has just restarted does not know the task yet, and a task that is called failed may still answer.
+  // An unknown task is a temporary error, because this node may have just restarted. A task that gossip has declared
+  // failed is still queried, because it may respond.
   if (member == nullptr) return reply.fail(503, "the task is not in the member list");
   if (member->status == serf::Status::kLeft) {
     return reply.json(to_json(admin::RenewReport{admin::RenewState::kStopping, "the task has exited"}));
@@ -48,7 +51,8 @@ void RenewApi::fetch(const admin::RenewRequest& request, const std::string& rece
     if (!part || part->text.empty() || part->size > kRenewReportBytesMax) {
       return reply.fail(503, "the task's answer is malformed");
     }
-    // Only a final report needs several parts, and a final report does not change.
+    // The parts fit together, because only a finished renewal has a report long enough to be split, and that report
+    // does not change.
     const std::string text = received + part->text;
     text.size() < part->size ? fetch(request, text, reply) : reply.json(text);
   };
@@ -65,7 +69,7 @@ bool RenewApi::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
   if (handler_ == nullptr || query.name != announce::kSteerQuery) return false;
   const auto asked = announce::decode_renew_query(query.payload.view());
   if (!asked || asked->action > static_cast<std::uint32_t>(admin::RenewAction::kPoll)) return false;
-  // Gossip may not have told this node of the asker yet. The asker tries again.
+  // Ignore a query from a member that this node has not yet learned of through gossip. The sender will retry.
   if (!query.ref.from_observer && gossip_.node().members().get(query.source.view()) == nullptr) return true;
 
   admin::RenewReport report =

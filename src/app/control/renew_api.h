@@ -1,5 +1,5 @@
-// The endpoint of `shoal renew`. Any member passes a request on to the task that it names, and returns the task's
-// report. Only the task keeps any state.
+// RenewApi implements the endpoint of `shoal renew`, which replaces a task's worker. Any member can forward a request
+// to the named task and return the task's progress report. Only the task stores the state of the renewal.
 #pragma once
 
 #include <cstddef>
@@ -18,7 +18,7 @@ namespace shoal::app {
 
 class RenewApi {
  public:
-  /// Carries out a request that names this node. `from` is the member that has passed it on.
+  /// Executes a request that is addressed to this node. `from` is the member that forwarded the request.
   using Handler = std::function<admin::RenewReport(const admin::RenewRequest& request, std::string_view from)>;
 
   /// All references outlive this object.
@@ -31,7 +31,7 @@ class RenewApi {
 
  private:
   void on_request(const admin::RenewRequest& request, admin::ApiReply reply);
-  /// Asks the task for the part of its report that follows `received`.
+  /// Requests the next part of the task's report. `received` is the text that has arrived so far.
   void fetch(const admin::RenewRequest& request, const std::string& received, admin::ApiReply reply);
 
   const config::Config& config_;

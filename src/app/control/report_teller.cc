@@ -8,9 +8,11 @@
 namespace shoal::app {
 namespace {
 
-// A report of 10,000 routes takes tens of milliseconds, so the sidecar does its own work between two reports.
+// Building a report of 10,000 routes blocks the event loop for tens of milliseconds. This pause lets the sidecar do its
+// other work between reports.
 constexpr Duration kPauseBetweenReports = 50ms;
-constexpr Duration kReportKeptFor = 5s;  // This counts from the last request, and outlasts the asker's retries.
+// A report stays cached this long after the last request for it, which is longer than the client's retry intervals.
+constexpr Duration kReportKeptFor = 5s;
 constexpr std::size_t kReportsWaitingMax = 32;
 constexpr std::size_t kReportsKeptMax = 128;
 

@@ -1,6 +1,6 @@
-// A sidecar's answers to `shoal routes`, `explain` and `doctor` from outside the cluster. It makes a report for the
-// first request, and keeps it while the asker fetches the parts, by gossip or through etcd. A repeated request
-// therefore never removes a route twice.
+// ReportTeller responds, in a sidecar, to `shoal routes`, `explain` and `doctor` when they run outside the cluster. It
+// builds a report on the first request, and caches the report while the command fetches it in parts, by gossip or
+// through etcd. Retries are served from the cache, so a request to remove a route is executed only once.
 #pragma once
 
 #include <cstddef>
@@ -20,18 +20,18 @@
 
 namespace shoal::app {
 
-/// Returns a report as it travels: the size of its JSON, a colon, and the JSON compressed with gossip's LZW.
+/// Returns a report's wire format: the size of its JSON, a colon, and the JSON compressed with gossip's LZW.
 [[nodiscard]] std::string pack_report(const admin::SidecarReport& report);
 [[nodiscard]] std::optional<admin::SidecarReport> unpack_report(std::string_view packed);
 
-/// What a report needs from a sidecar that keeps routes.
+/// Gives ReportTeller access to the sidecar's routes.
 class RouteOwner {
  public:
   [[nodiscard]] virtual admin::RouteList list() const = 0;
   [[nodiscard]] virtual admin::RouteLookup look_up(std::string_view host_and_path) const = 0;
-  /// Returns why the route cannot be removed, or an empty text.
+  /// Removes the route. Returns an error message, or an empty string on success.
   [[nodiscard]] virtual std::string remove_route(std::string_view route) = 0;
-  /// Returns what `remove_route` would object, and changes nothing.
+  /// Returns the reason, if any, why `remove_route` would fail. Does not remove the route.
   [[nodiscard]] virtual route::Router::Objection objection_to_removal(std::string_view route) const = 0;
 
  protected:
@@ -40,13 +40,15 @@ class RouteOwner {
 
 class ReportTeller {
  public:
-  /// `look_for_trouble` leads to one call of `on_findings`, at once or later. All arguments outlive this object.
+  /// `look_for_trouble` runs the checks of `shoal doctor`, and must result in one call of `on_findings`, at once or
+  /// later. All arguments outlive this object.
   ReportTeller(reactor::Loop& loop, Log& log, std::function<void()> look_for_trouble);
 
-  /// Without an owner, the reports say that this sidecar keeps no routes. The owner outlives this object.
+  /// Until an owner is set, reports state that this sidecar manages no routes. The owner outlives this object.
   void set_route_owner(RouteOwner& owner) { routes_ = &owner; }
-  /// Calls `done` when `part` can answer the request. If too many requests wait, it drops this one, and the asker
-  /// repeats it. `from` names the asker in the log. Without `is_trusted` the report has no findings.
+  /// Builds the requested report, and calls `done` when `part` can return it. If the queue is full, the request is
+  /// dropped and the client must retry. `from` identifies the client in the log. The report includes the findings for
+  /// `shoal doctor` only if `is_trusted` is true.
   void prepare(const announce::ReportRequest& request, std::string_view from, bool is_trusted,
                std::function<void()> done);
   [[nodiscard]] announce::ReportPart part(const announce::ReportRequest& request, std::size_t bytes_max);
@@ -68,7 +70,7 @@ class ReportTeller {
   void advance();
   void arm_timer();
   [[nodiscard]] admin::SidecarReport report_routes(std::string_view question, std::string_view from);
-  /// Gives the report to all who wait with this question.
+  /// Completes every waiting request whose question equals `question`.
   void deliver(std::string_view question, const admin::SidecarReport& report);
   void keep(std::uint64_t report, Text text);
   [[nodiscard]] Kept* find(std::uint64_t report);
@@ -77,7 +79,7 @@ class ReportTeller {
   Log& log_;
   RouteOwner* routes_ = nullptr;
   std::function<void()> look_for_trouble_;
-  std::vector<Waiting> waiting_;  // The oldest comes first, as in `kept_`.
+  std::vector<Waiting> waiting_;  // Both `waiting_` and `kept_` are ordered oldest first.
   std::vector<Kept> kept_;
   bool awaits_findings_ = false;
   Instant next_report_at_{};

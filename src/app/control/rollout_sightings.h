@@ -1,5 +1,6 @@
-// Remembers which backends have a running rollout, for the page. A rollout is only a command, and may be killed at any
-// time. So it names its step each time that it asks for the shares, and a sidecar forgets it once it stops asking.
+// RolloutSightings tracks which backends have a running `shoal rollout`, for display on the status page. That command
+// can be killed at any time without notice. It therefore includes its current step each time it polls a sidecar, and
+// the entry here expires when the polling stops.
 #pragma once
 
 #include <optional>
@@ -15,7 +16,7 @@ namespace shoal::app {
 
 class RolloutSightings {
  public:
-  /// A rollout asks every second, and a silent sidecar can delay each round by 3 s.
+  /// `shoal rollout` polls every second, and an unresponsive sidecar can delay each poll by 3 s.
   static constexpr Duration kForgottenAfter = 5s;
 
   void add(Instant now, std::string_view backend, admin::RolloutProgress progress) {

@@ -9,6 +9,7 @@
 namespace shoal::app {
 namespace {
 
+/// These are the timeouts of a query's three attempts, so an unresponsive member is given up after about 2 s.
 constexpr std::array<Duration, 3> kExchangeWaits = {400ms, 600ms, 1s};
 
 }  // namespace
@@ -41,7 +42,7 @@ void RuleExchanges::on_member(std::string_view name, const serf::Member* member)
     sync_.on_other(loop_.now(), name);
   }
   tell_awaits();
-  timer_.at(loop_.now());  // A join brings many members at once.
+  timer_.at(loop_.now());  // Defer pump(), so that it runs once when a join adds many members.
 }
 
 void RuleExchanges::on_query(std::uint64_t ref, const serf::QueryEvent& query) {

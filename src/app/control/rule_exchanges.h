@@ -1,4 +1,5 @@
-// share::RuleSync on the event loop: the query `rules`, and what it needs to know of the members.
+// RuleExchanges synchronizes share rules, which split a backend's traffic between groups of tasks, with other members.
+// It runs share::RuleSync on the event loop, passes membership changes to it, and handles the gossip query `rules`.
 #pragma once
 
 #include <functional>
@@ -12,7 +13,7 @@
 
 namespace shoal::app {
 
-/// Alive, in that role, and not this node.
+/// Returns true if `member` is alive, has the given role, and is not this node.
 [[nodiscard]] bool is_other_living(const GossipDriver& gossip, const serf::Member& member, std::string_view role);
 [[nodiscard]] bool knows_rules(const serf::Member& member);
 
@@ -20,18 +21,19 @@ class RuleExchanges final : private share::RuleSync::Host {
  public:
   using Merge = std::function<void(const share::VersionedRule&, std::string_view from)>;
 
-  /// `merge` changes `book`.
+  /// The `merge` callback is responsible for adding received rules to `book`.
   RuleExchanges(reactor::Loop& loop, GossipDriver& gossip, QueryClient& client, const share::RuleBook& book,
                 bool is_sidecar, Merge merge);
 
-  /// `member` is null for a reaped one.
+  /// `member` is null if the member has been removed from the member list.
   void on_member(std::string_view name, const serf::Member* member);
   void on_query(std::uint64_t ref, const serf::QueryEvent& query);
   void on_announced(std::string_view node, const share::RulePage& page);
   void on_book_changed() { timer_.at(loop_.now()); }
-  /// While it is off no exchange begins or goes on, and none is answered.
+  /// Enables or disables synchronization. While disabled, this object neither sends queries nor responds to them.
   void set_on(bool is_on);
-  /// Called with each change of RuleSync::awaits_rules.
+  /// Registers a callback for changes of RuleSync::awaits_rules, which is true while this sidecar has yet to receive
+  /// the rules of sidecars that it has just discovered.
   void set_awaits_listener(std::function<void(bool)> listener) { awaits_listener_ = std::move(listener); }
 
  private:

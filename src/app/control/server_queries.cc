@@ -9,9 +9,12 @@
 namespace shoal::app {
 namespace {
 
+/// These are the timeouts of a query's three attempts. The first exceeds ServersTeller::kConfirmMost, the time for
+/// which a sidecar may delay its response.
 constexpr std::array<Duration, 3> kPageWaits = {400ms, 600ms, 1s};
 constexpr Duration kSurveyTimeout = 4s;
-constexpr std::size_t kReasonCut = 200;  // So that one server always fits.
+constexpr std::size_t kReasonCut = 200;  // Long texts are cut to this size, so that a server fits in a page.
+/// Older sidecars do not report the age of their cached list, so assume half of ServersTeller::kShareFor.
 constexpr std::uint32_t kAgeAtOlderSidecarMs = 1500;
 constexpr std::uint32_t kAgeMostMs = 60000;
 constexpr const char* kSidecarSilent = "it does not answer";
@@ -146,11 +149,11 @@ void ServersTeller::answer(const Waiting& waiting) {
     more.next = i + 1 == all ? 0 : static_cast<std::uint32_t>(i + 1);
     std::array<std::uint8_t, announce::kServersBytesMax> next_memory;
     Bytes longer = announce::encode(more, next_memory);
-    if (longer.empty() && out.servers.empty()) {  // The longest names leave less room for the reason.
+    if (longer.empty() && out.servers.empty()) {  // Very long names can overflow a page, so shorten the reason.
       more.servers[0].reason.assign_cut(std::string_view(servers_[i].reason).substr(0, kReasonCut / 2));
       longer = announce::encode(more, next_memory);
     }
-    if (longer.empty() && out.servers.empty()) {  // The asker has most tags from gossip, too.
+    if (longer.empty() && out.servers.empty()) {  // Drop the tags, most of which the client also gets from gossip.
       more.servers[0].tags = {};
       longer = announce::encode(more, next_memory);
     }
@@ -189,7 +192,7 @@ void ServersSurvey::begin_each(const std::vector<const serf::Member*>& sidecars,
     fetches_.push_back({sidecar->endpoint(), 0, 0, {std::string(sidecar->name.view()), kSidecarSilent, {}, 0, {}}});
   }
   began_ = loop_.now();
-  pending_ = fetches_.size() + 1;  // One for this call.
+  pending_ = fetches_.size() + 1;  // The extra count keeps the survey from ending before all fetches have started.
   for (Fetch& fetch : fetches_) request_page(fetch);
   end_fetch();
 }
@@ -212,7 +215,7 @@ void ServersSurvey::on_page(Fetch& fetch, std::optional<Bytes> payload) {
     fetch.list.age_ms = std::min(page->list_id == 0 ? kAgeAtOlderSidecarMs : page->age_ms, kAgeMostMs);
     fetch.list.servers.clear();
   } else if (page->list_id != fetch.list_id) {
-    // Pages of two lists together may lack a server.
+    // The sidecar has refreshed its list. Start over, because mixing pages of two lists could miss a server.
     fetch.offset = 0;
     return loop_.now() < began_ + kSurveyTimeout ? request_page(fetch) : end_fetch();
   }

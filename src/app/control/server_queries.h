@@ -1,5 +1,5 @@
-// What a sidecar knows of its servers, for other members: an operator who is at a task sees all of them, too. The query
-// `servers` is sent straight to one sidecar, and answered in pieces.
+// Lets any member fetch a sidecar's server list, so that an operator on a task's host can see all servers too. The
+// gossip query `servers` is sent directly to a sidecar, which returns its list in pages.
 #pragma once
 
 #include <cstdint>
@@ -18,17 +18,20 @@
 
 namespace shoal::app {
 
-/// At a sidecar.
+/// Responds to the query `servers`. This class runs in a sidecar.
 class ServersTeller {
  public:
-  static constexpr Duration kConfirmMost = 300ms;  // For HAProxy to count the requests.
-  static constexpr Duration kShareFor = 3s;        // One list is for all who ask, and for all pieces of an answer.
-  static constexpr Duration kRenewAfter = 150ms;   // Unless somebody is in the middle of it.
+  // A refresh of the list waits at most this long for HAProxy's request counts.
+  static constexpr Duration kConfirmMost = 300ms;
+  // The list is cached for up to this long, so that all clients and all pages use the same snapshot.
+  static constexpr Duration kShareFor = 3s;
+  // A query for the first page refreshes a list older than this, unless another client is still paging through it.
+  static constexpr Duration kRenewAfter = 150ms;
 
   ServersTeller(reactor::Loop& loop, GossipDriver& gossip, RoleView& view);
 
   void on_query(std::uint64_t ref, Bytes payload);
-  /// For a question on the control socket: calls `done` within kConfirmMost, when own_list() is new.
+  /// Refreshes own_list() for a request on the control socket, and calls `done` within kConfirmMost.
   void renew(std::function<void()> done);
   [[nodiscard]] admin::SidecarServers own_list() const;
 
@@ -48,18 +51,20 @@ class ServersTeller {
   std::vector<admin::Server> servers_;
   std::string_view doubt_;
   std::uint32_t list_id_ = 0;
-  std::uint32_t readers_ = 0;  // That have the first page of this list, and not yet the last.
+  std::uint32_t readers_ = 0;  // Counts the clients that have fetched the list's first page but not yet its last.
   Instant listed_at_ = kNever;
   Instant asked_at_{};
-  InlineVector<Waiting, 16> waiting_;  // For the list. One more is not answered, and asks again.
+  // These queries wait for the list to be refreshed. Any further query is dropped, and its sender retries.
+  InlineVector<Waiting, 16> waiting_;
   std::vector<std::function<void()>> waiting_here_;
   reactor::Timer timer_;
 };
 
-/// At any other member. Asks several sidecars at once: they may differ in their backends, prefixes and slots.
+/// Fetches the server lists of several sidecars in parallel. The lists can differ, because each sidecar has its own
+/// backends, server name prefix and `server-template` slots.
 class ServersSurvey {
  public:
-  /// The servers of all sidecars that sent their whole list in time; nothing if none did.
+  /// Holds the servers of all sidecars that sent their whole list in time, or nullopt if no sidecar did.
   using Servers = std::optional<std::vector<admin::Server>>;
   using Done = std::function<void(const Servers&)>;
   using Lists = std::vector<admin::SidecarServers>;
@@ -67,15 +72,16 @@ class ServersSurvey {
 
   ServersSurvey(reactor::Loop& loop, QueryClient& client) : loop_(loop), client_(client) {}
 
-  /// Joins the survey that is under way, if there is one. `done` is called once; without sidecars, at once.
+  /// Starts a survey, or shares the result of a survey in progress. Calls `done` exactly once, and does so immediately
+  /// if there are no sidecars to query.
   void begin(const std::vector<const serf::Member*>& sidecars, Done done);
-  /// The same, for the list or the error of each sidecar that was asked.
+  /// Works like begin(), but passes `done` a separate list or error for each sidecar.
   void begin_each(const std::vector<const serf::Member*>& sidecars, std::function<void(const Lists&)> done);
 
  private:
   struct Fetch {
     Endpoint to;
-    std::uint32_t offset = 0;  // Of the page that is asked for.
+    std::uint32_t offset = 0;  // The requested page starts at this index in the list.
     std::uint32_t list_id = 0;
     admin::SidecarServers list;
   };
@@ -85,7 +91,7 @@ class ServersSurvey {
 
   reactor::Loop& loop_;
   QueryClient& client_;
-  std::vector<std::function<void(const Lists&)>> done_;  // Empty: no survey is under way.
+  std::vector<std::function<void(const Lists&)>> done_;  // This is empty unless a survey is in progress.
   std::vector<Fetch> fetches_;
   std::size_t pending_ = 0;
   Instant began_{};

@@ -8,7 +8,7 @@
 namespace shoal::app {
 namespace {
 
-/// A sidecar answers the query `servers` if its tag `shoal` has at least this value.
+/// A sidecar supports the query `servers` if the version in its gossip tag `shoal` is at least this value.
 constexpr std::uint32_t kTellsServers = 2;
 
 }  // namespace
@@ -51,12 +51,14 @@ std::vector<const serf::Member*> ServersApi::sidecars_to_ask() const {
   return out;
 }
 
-/// Only a sidecar knows all servers. If none answers, a task lists what the sidecars have said of its own servers.
+/// Fetches the list from a sidecar, because only sidecars know all servers. If no sidecar responds, a task lists only
+/// its own servers, in the state that the sidecars last reported.
 void ServersApi::ask_one_sidecar(admin::ApiReply reply) {
   const std::vector<const serf::Member*> sidecars = sidecars_to_ask();
   const auto without_sidecar = [this, reply] {
     if (!gossip_.is_observer()) return list_own(reply);
-    // An empty list would say that all servers are gone.
+    // A command that runs with --join has no servers of its own. Fail, because an empty list would suggest that all
+    // servers are gone.
     reply.fail(504, "no sidecar returned its servers; check their status (`shoal members`) and version");
   };
   if (sidecars.empty() && gossip_.is_observer() && shares_.store() != nullptr) {
@@ -74,12 +76,13 @@ void ServersApi::ask_one_sidecar(admin::ApiReply reply) {
   });
 }
 
-/// Gossip and etcd are asked side by side, and a sidecar lists its own servers last.
+/// Holds the state of one /v1/survey request. Sidecars are queried through gossip and etcd in parallel. If this node is
+/// a sidecar, it adds its own list after both have finished.
 struct ServersApi::SurveyRound {
   admin::ApiReply reply;
   int pending = 0;
   ServersSurvey::Lists lists;
-  Instant aged_at{};  // The `age_ms` of the lists were true at this time.
+  Instant aged_at{};  // Each list's `age_ms` was last updated at this time.
 };
 
 void ServersApi::survey(admin::ApiReply reply) {
@@ -98,7 +101,8 @@ void ServersApi::survey(admin::ApiReply reply) {
     if (is_sidecar) skipped.emplace_back(gossip_.name());
     for (const serf::Member* const member : members) skipped.emplace_back(member->name.view());
     store->ask_servers(std::move(skipped), [this, add](RuleStore::Lists found) {
-      // Beside gossip, etcd's user need not have the permission.
+      // Ignore etcd errors if gossip is enabled, because the etcd user is then not required to have permission for this
+      // query.
       if (!found.error.empty() && !gossip_.is_on()) found.sidecars.push_back({"*", found.error, {}, 0, {}});
       add(found.sidecars);
     });
@@ -113,7 +117,7 @@ void ServersApi::add_to_survey(SurveyRound& round, const ServersSurvey::Lists& l
   if (--round.pending == 0) answer_survey(round.reply, std::move(round.lists));
 }
 
-/// Every living sidecar is in the answer, with its list or with an error.
+/// Sends the response, after adding an error entry for each live sidecar that is missing from `lists`.
 void ServersApi::answer_survey(admin::ApiReply reply, ServersSurvey::Lists lists) {
   const serf::Members& members = gossip_.node().members();
   for (const Slot slot : members.slots()) {

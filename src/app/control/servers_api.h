@@ -1,4 +1,5 @@
-// The endpoints that list servers. /v1/servers has the list of one sidecar, and /v1/survey has those of all sidecars.
+// ServersApi implements the endpoints that list servers. /v1/servers returns the list of one sidecar, and /v1/survey
+// returns the lists of all sidecars.
 #pragma once
 
 #include <vector>
@@ -14,7 +15,7 @@ namespace shoal::app {
 
 class ServersApi {
  public:
-  /// All arguments outlive this object. `shares` provides the way to the sidecars that only etcd reaches.
+  /// All arguments outlive this object. `shares` provides the etcd client, for sidecars that gossip cannot reach.
   ServersApi(reactor::Loop& loop, const config::Config& config, GossipDriver& gossip, QueryClient& queries,
              StatusDesk& status, ServersTeller& teller, const ShareDesk& shares, admin::ApiDispatcher& api);
 
@@ -24,7 +25,7 @@ class ServersApi {
  private:
   struct SurveyRound;
 
-  /// Returns the other living sidecars that answer the query `servers`.
+  /// Returns the other sidecars that are alive and support the gossip query `servers`.
   [[nodiscard]] std::vector<const serf::Member*> sidecars_to_ask() const;
   void list_own(admin::ApiReply reply);
   void ask_one_sidecar(admin::ApiReply reply);

@@ -22,7 +22,8 @@ std::string check_backend(const admin::ShareRequest& request) {
   return wrong.empty() ? "" : "\"" + plain_text(request.backend.substr(0, 80)) + "\" " + wrong;
 }
 
-/// Keeps the list sorted. Of a sidecar that is reached by gossip and by etcd, the better answer counts.
+/// Inserts a sidecar's report, keeping the list sorted by name. If a sidecar has responded through both gossip and
+/// etcd, prefers the report without an error, then the newer rule, then the rule that is fully applied.
 void add_sidecar(std::vector<admin::SidecarShares>& sidecars, const admin::SidecarShares& sidecar) {
   const auto rank = [](const admin::SidecarShares& each) {
     const admin::BackendShares* const first = each.backends.empty() ? nullptr : &each.backends.front();
@@ -38,7 +39,7 @@ void add_sidecar(std::vector<admin::SidecarShares>& sidecars, const admin::Sidec
   }
 }
 
-/// Not those that etcd still reaches.
+/// Adds the sidecars that gossip recently declared failed to `answer.lost`, unless etcd still reaches them.
 void add_lost_sidecars(admin::ShareAnswer& answer, const serf::Members& members, Instant now) {
   for (const serf::Slot slot : members.slots()) {
     const serf::Member& member = members[slot];
@@ -77,7 +78,8 @@ ShareDesk::ShareDesk(reactor::Loop& loop, const config::Config& config, Log& log
 bool ShareDesk::merge(const share::VersionedRule& rule, std::string_view from) {
   const std::uint64_t digest = rules_.digest();
   if (!rules_.merge(rule) || !accepts_) return false;
-  if (rules_.digest() != digest) log_received(rule, from);  // Otherwise only the rule's memory has grown.
+  // An unchanged digest means that only the rule's history was updated, which is not worth logging.
+  if (rules_.digest() != digest) log_received(rule, from);
   for (const auto& listener : listeners_) listener(rule);
   exchanges_.on_book_changed();
   return true;
@@ -89,7 +91,8 @@ void ShareDesk::log_received(const share::VersionedRule& rule, std::string_view 
   if (is_sidecar() || from == gossip_.name()) {
     log_.info("share rule received", fields);
   } else {
-    log_.debug("share rule received", fields);  // Every task hears the rules of every backend.
+    // Every task receives every backend's rules, which would be noisy at info level.
+    log_.debug("share rule received", fields);
   }
 }
 
@@ -130,7 +133,7 @@ admin::ShareAnswer ShareDesk::own_report(std::string_view backend) const {
   return report;
 }
 
-// ---- other members
+// ---- messages from other members
 
 bool ShareDesk::is_allowed(const serf::QueryEvent& query) const {
   const auto has_asker = [&query](const Cidr& range) { return range.contains(query.ref.reply_to.addr); };
@@ -161,7 +164,8 @@ void ShareDesk::on_rollout(std::string_view json) {
 
 bool ShareDesk::on_response(std::uint64_t token, std::string_view from, Bytes payload) {
   if (queries_.on_response(token, from, payload)) return true;
-  if (!announce::DirectQueries::owns(token)) on_announcement(from, payload);  // A sidecar's other query is `solicit`.
+  // Apart from DirectQueries, a sidecar sends only the query `solicit`, to which tasks respond with an announcement.
+  if (!announce::DirectQueries::owns(token)) on_announcement(from, payload);
   return false;
 }
 
@@ -172,7 +176,8 @@ void ShareDesk::on_announcement(std::string_view node, Bytes payload) {
 
 // ---- commands
 
-/// What is wrong with the request's rule, or nothing.
+/// Validates the request's rule, and writes it to `out` with a new version number. Returns an error message, or an
+/// empty string on success.
 std::string ShareDesk::stamp(const admin::ShareRequest& request, share::VersionedRule& out) const {
   share::Rule rule;
   if (std::string wrong = share::parse_rule(request.rule.value_or(""), rule); !wrong.empty()) return wrong;
@@ -210,18 +215,19 @@ void ShareDesk::on_request(const admin::ShareRequest& asked, admin::ApiReply rep
   begin(*command, asked.rule ? &rule : nullptr);
 }
 
-/// `rule` is null for a look.
+/// `rule` is null for a read-only command.
 void ShareDesk::begin(Command& command, const share::VersionedRule* rule) {
   command.sets = rule != nullptr;
   if (rule != nullptr) {
-    if (!is_store_alone()) merge(*rule, gossip_.name());  // Else a failure of the store is to change nothing.
+    // With etcd but no gossip, the rule is not applied here, because a failed write to etcd must change nothing.
+    if (!is_store_alone()) merge(*rule, gossip_.name());
     command.answer.version = rule->version;
     command.answer.rule = rule->text.view();
   }
   announce::SharesRequest request;
   request.backend.assign_cut(command.backend);
   request.waits = command.sets;
-  // With a look too: it makes up for a request that was lost.
+  // Even a read-only command sends the current rule, in case a sidecar missed the request that set it.
   if (const share::VersionedRule* const known = rules().find(command.backend)) request.rule = *known;
   const bool asks_itself = is_sidecar() && !is_store_alone();
   command.pending = 1 + (store_ != nullptr ? 1 : 0) + (asks_itself ? 1 : 0);

@@ -1,4 +1,5 @@
-// A member's rules for shares, and the commands that set them or ask how all sidecars apply them. Both roles have one.
+// ShareDesk stores a member's share rules, which split a backend's traffic between groups of tasks. It also serves the
+// commands that set a rule or show how the sidecars apply it. Both tasks and sidecars have a ShareDesk.
 #pragma once
 
 #include <array>
@@ -23,25 +24,26 @@
 
 namespace shoal::app {
 
-/// A way to sidecars other than gossip: etcd.
+/// Stores rules and queries sidecars through etcd, as an alternative to gossip.
 class RuleStore {
  public:
   struct Result {
-    std::string error;  // The rule could not be stored, or nothing could be read. With the fix.
+    std::string error;  // If storing the rule or reading from etcd failed, this gives the reason and the fix.
     std::vector<admin::SidecarShares> sidecars;
     std::vector<std::string> notes;
   };
-  /// Stores `rule` unless it is null, merges the stored rules into the desk, and collects what the sidecars there say
-  /// of `backend`. Calls `done` once, later, within 3 s.
+  /// Writes `rule` to etcd unless it is null, merges etcd's rules into the ShareDesk, and collects each sidecar's
+  /// report on `backend`. Calls `done` once, asynchronously, within 3 s.
   virtual void ask(std::string_view backend, const share::VersionedRule* rule, std::function<void(Result)> done) = 0;
 
   struct Lists {
-    std::string error;  // With the fix.
+    std::string error;  // On failure, this gives the reason and the fix.
     std::vector<admin::SidecarServers> sidecars;
   };
-  /// Collects the servers of the sidecars there, except those in `skipped`. Calls `done` likewise.
+  /// Collects the server lists of the sidecars that use etcd, except the sidecars named in `skipped`. Calls `done`
+  /// once, asynchronously, within 3 s.
   virtual void ask_servers(std::vector<std::string> skipped, std::function<void(Lists)> done) = 0;
-  /// Passes a rollout's progress to the sidecars there. Calls `done` once, inside the call or within 3 s.
+  /// Sends a rollout's progress to the sidecars that use etcd. Calls `done` once, either immediately or within 3 s.
   virtual void tell_rollout(const admin::ShareRequest& request, std::function<void()> done) = 0;
 
  protected:
@@ -50,43 +52,47 @@ class RuleStore {
 
 class ShareDesk {
  public:
-  static constexpr std::size_t kCommandsMax = 8;  // Under way at once.
+  static constexpr std::size_t kCommandsMax = 8;  // At most this many commands run concurrently.
 
   ShareDesk(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip, RoleView& view,
             admin::ApiDispatcher& api);
 
-  /// Empty while haproxy.accept_shares is off. What is heard meanwhile is kept aside, and counts once it is on again.
+  /// Returns the rules in effect, or no rules while haproxy.accept_shares is off. Rules received while the setting is
+  /// off are stored, and take effect when it is turned on.
   [[nodiscard]] const share::RuleBook& rules() const { return accepts_ ? rules_ : no_rules_; }
-  /// With what is kept aside.
+  /// Returns all stored rules, even while haproxy.accept_shares is off.
   [[nodiscard]] const share::RuleBook& heard() const { return rules_; }
-  /// `from` is for the log. True if `rules` has changed.
+  /// Stores a received rule, and returns true if that changed rules(). `from` identifies the sender in the log.
   bool merge(const share::VersionedRule& rule, std::string_view from = "etcd");
-  /// Called with each rule that is news; with an empty text too for each that haproxy.accept_shares hides.
+  /// Registers a callback for each new or changed rule. When haproxy.accept_shares is turned off, the callback receives
+  /// every rule with its text cleared.
   void listen(std::function<void(const share::VersionedRule&)> listener) { listeners_.push_back(std::move(listener)); }
-  /// Called with true while this sidecar, which has just started, has still to hear rules that others have.
+  /// Registers a callback that receives true when this newly started sidecar begins to wait for other sidecars' rules,
+  /// and false when the wait ends.
   void listen_for_awaits(std::function<void(bool)> listener) { exchanges_.set_awaits_listener(std::move(listener)); }
-  /// It outlives this.
+  /// `store` must outlive this object.
   void set_store(RuleStore* store) { store_ = store; }
   [[nodiscard]] RuleStore* store() const { return store_; }
-  /// What this member says of itself.
+  /// Returns this member's own report on how it splits the traffic of `backend`.
   [[nodiscard]] admin::SidecarShares own_shares(std::string_view backend) const;
-  /// A sidecar's value of share::kDigestTag; empty: no tag.
+  /// Returns the value that a sidecar publishes in the gossip tag share::kDigestTag. An empty value omits the tag.
   [[nodiscard]] share::DigestText digest_tag() const;
 
   void on_settings_changed();
-  /// Takes the JSON of a request that RuleStore::tell_rollout has sent.
+  /// Records a rollout's progress. `json` is a request sent by RuleStore::tell_rollout.
   void on_rollout(std::string_view json);
-  /// `member` is null for a reaped one.
+  /// `member` is null if the member has been removed from the member list.
   void on_member(std::string_view name, const serf::Member* member) { exchanges_.on_member(name, member); }
-  /// As GossipHandler's; false when somebody else is to handle it. Takes the rules out of an announcement all the same.
+  /// on_query and on_response return false if the caller must pass the message to another handler. For a task's
+  /// announcement, they extract any rules that it carries and still return false.
   [[nodiscard]] bool on_query(std::uint64_t ref, const serf::QueryEvent& query);
   [[nodiscard]] bool on_response(std::uint64_t token, std::string_view from, Bytes payload);
-  /// Returns true if gossip.allow admits the asker.
+  /// Returns true if the setting gossip.allow permits the sender's address.
   [[nodiscard]] bool is_allowed(const serf::QueryEvent& query) const;
 
  private:
   struct Command {
-    std::optional<admin::ApiReply> reply;  // It is empty while no command uses this entry.
+    std::optional<admin::ApiReply> reply;  // `reply` is empty while this entry is unused.
     std::string backend;
     std::optional<admin::RolloutProgress> rollout;
     bool sets = false;

@@ -10,7 +10,8 @@
 namespace shoal::app {
 namespace {
 
-/// The first is longer than SharesTeller::kWaitMost.
+/// These are the timeouts of a query's three attempts. The first exceeds SharesTeller::kWaitMost, the time for which a
+/// sidecar may delay its response.
 constexpr std::array<Duration, 3> kPartWaits = {500ms, 600ms, 1600ms};
 constexpr std::size_t kReportBytesMax = std::size_t{512} << 10;
 
@@ -58,7 +59,8 @@ void SharesTeller::on_request(std::uint64_t ref, const announce::SharesRequest& 
   if (const Kept* const kept = find(request.report)) return answer(ref, kept->text, request.offset);
   if (request.offset > 0) return answer(ref, {}, 0);
   report(request.backend, request.waits, [this, ref, number = request.report](const admin::ShareAnswer& made) {
-    if (const Kept* const kept = find(number)) return answer(ref, kept->text, 0);  // For a repeated request.
+    // If the client retried, an earlier attempt may already have cached the report.
+    if (const Kept* const kept = find(number)) return answer(ref, kept->text, 0);
     std::string text = to_json(made);
     answer(ref, text, 0);
     if (text.size() <= announce::SharesPart::kBytesMost) return;

@@ -1,5 +1,6 @@
-// How each sidecar applies the rules, for a command at any member. The query `shares` goes straight to each sidecar,
-// which answers with its report in parts. A report is an admin::ShareAnswer with that one sidecar.
+// Lets any member find out how each sidecar applies the share rules, which split a backend's traffic between groups of
+// tasks. The gossip query `shares` is sent directly to each sidecar, which returns its report in parts. A report is an
+// admin::ShareAnswer that lists only the responding sidecar.
 #pragma once
 
 #include <cstdint>
@@ -16,12 +17,14 @@
 
 namespace shoal::app {
 
-/// At a sidecar.
+/// Responds to the query `shares`. This class runs in a sidecar.
 class SharesTeller {
  public:
-  static constexpr Duration kWaitMost = 300ms;  // For HAProxy to get a rule's weights.
+  // A report waits at most this long for HAProxy to apply a rule's weights.
+  static constexpr Duration kWaitMost = 300ms;
   static constexpr std::size_t kWaitingMax = 32;
   static constexpr std::size_t kKeptMax = 32;
+  /// A report stays cached for longer than SharesSurvey::kTimeout, so that a client can fetch all its parts.
   static constexpr Duration kKeepFor = 3s;
 
   using Report = std::function<admin::ShareAnswer(std::string_view backend)>;
@@ -29,7 +32,7 @@ class SharesTeller {
 
   SharesTeller(reactor::Loop& loop, GossipDriver& gossip, Report report);
 
-  /// Calls `done` once: at once unless it `waits`.
+  /// Calls `done` once with the report. If `waits` is true, first waits up to kWaitMost for HAProxy to apply the rule.
   void report(std::string_view backend, bool waits, Done done);
   void on_request(std::uint64_t ref, const announce::SharesRequest& request);
 
@@ -39,7 +42,7 @@ class SharesTeller {
     Instant until;
     Done done;
   };
-  struct Kept {  // A report of several parts.
+  struct Kept {  // Caches a long report while a client fetches its parts.
     std::uint64_t report = 0;
     Instant until;
     std::string text;
@@ -52,23 +55,25 @@ class SharesTeller {
   GossipDriver& gossip_;
   Report report_;
   std::vector<Waiting> waiting_;
-  std::vector<Kept> kept_;  // The oldest first.
+  std::vector<Kept> kept_;  // The oldest report comes first.
   reactor::Timer timer_;
 };
 
-/// At the member that has the command: one round of questions to all other living sidecars.
+/// Collects a report from every other live sidecar. This class runs in the member that received the operator's command.
 class SharesSurvey {
  public:
+  /// This deadline for the whole survey allows for a query's three attempts, which take about 2.7 s.
   static constexpr Duration kTimeout = 2800ms;
   static constexpr std::size_t kAtOnce = 32;
 
-  /// One for each sidecar, also for one that is too old or silent.
+  /// Receives one report per sidecar. If a sidecar timed out or its version is too old, its report holds an error.
   using Done = std::function<void(std::vector<admin::ShareAnswer>)>;
 
   SharesSurvey(reactor::Loop& loop, GossipDriver& gossip, QueryClient& client)
       : loop_(loop), gossip_(gossip), client_(client) {}
 
-  /// `done` is called once; if nobody can be asked, at once. REQUIRES: the last one has been called.
+  /// Calls `done` exactly once, and does so immediately if there is no sidecar to query.
+  /// REQUIRES: the previous survey has finished.
   void begin(const announce::SharesRequest& request, Done done);
 
  private:

@@ -27,7 +27,7 @@ void StallReport::poll() {
   const bool is_waiting = reactor::poll_stalls();
   log_output();
   log_files();
-  // An idle process is not woken for this.
+  // Arm the timer only during a stall, so that an idle process is not woken up.
   timer_.at(is_waiting || output_full_since_ != kNever ? poll_at_ : kNever);
 }
 
@@ -45,7 +45,7 @@ void StallReport::log_files() {
   logged_paths_ = std::move(paths);
 }
 
-/// The log can tell of its own stall only afterwards.
+/// Logs a stall of stderr after it has ended, because nothing can be logged while stderr is full.
 void StallReport::log_output() {
   if (reactor::is_output_full(STDERR_FILENO)) {
     output_full_since_ = std::min(output_full_since_, loop_.now());

@@ -1,4 +1,5 @@
-// Tells the log and `shoal doctor` what this process is waiting for beside its work: a file, or a reader of its output.
+// StallReport reports stalled I/O to the log and to `shoal doctor`: a file operation that hangs, or a full stdout or
+// stderr that nobody is reading.
 #pragma once
 
 #include <string>
@@ -12,11 +13,11 @@ namespace shoal::app {
 
 class StallReport {
  public:
-  /// `log` outlives this.
+  /// `log` must outlive this object.
   StallReport(reactor::Loop& loop, Log& log) : loop_(loop), log_(log), timer_(loop, [] {}) {}
 
-  /// To be called at the end of each turn, once the start has read the files that it cannot do without. The first call
-  /// turns the guard against stalls on.
+  /// Call this after each iteration of the event loop, but only once startup has read its required files. From the
+  /// first call on, the process stops waiting for file operations that hang (see reactor::guard_against_stalls).
   void poll();
   static void find_trouble(std::vector<admin::Finding>& out);
 

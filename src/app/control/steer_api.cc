@@ -10,11 +10,12 @@
 namespace shoal::app {
 namespace {
 
-/// A task can change its weight if its tag `shoal` has at least this value.
+/// A task supports weight changes if the version in its gossip tag `shoal` is at least this value.
 constexpr std::uint32_t kTakesWeights = 3;
+/// These are the timeouts of a query's three attempts, so an unresponsive task causes a 504 after about 5 s.
 constexpr std::array<Duration, 3> kSteerWaits = {1s, 1s, 3s};
 constexpr std::size_t kSteersPendingMax = 8;
-// The commands share their QueryClient with the two surveys of ServersApi.
+// ServersApi uses the same QueryClient, with one query for /v1/servers and up to kSidecarsMax for /v1/survey.
 static_assert(kSteersPendingMax + 1 + ServersSurvey::kSidecarsMax <= announce::DirectQueries::kPendingMax);
 
 }  // namespace
@@ -38,7 +39,7 @@ void SteerApi::steer(const admin::SteerRequest& request, admin::ApiReply reply) 
   wish.wish = announce::wish_of(request.wish);  // "ready" ends a drain or maintenance.
   wish.stop = request.stop;
   wish.weight = request.weight;
-  // A node's name works without any sidecar.
+  // A node name is in the member list, so resolving it needs no query to a sidecar.
   if (gossip_.node().members().get(request.name) != nullptr) return steer_node(reply, request.name, wish);
   const cli::SteerCommand command{request.wish, request.name, request.stop, request.weight};
   servers_.ask_all_sidecars([this, reply, wish, command](const ServersSurvey::Servers& of_sidecars) {

@@ -1,5 +1,5 @@
-// The endpoint of `shoal drain`, `maint`, `ready` and `weight`. It finds the task that the operator means, and passes
-// the command on to it.
+// SteerApi implements the endpoint of `shoal drain`, `maint`, `ready` and `weight`. It resolves the name that the
+// operator gave to a task, and forwards the command to that task.
 #pragma once
 
 #include <cstddef>
@@ -18,7 +18,7 @@ namespace shoal::app {
 
 class SteerApi {
  public:
-  /// Carries out a command that names this node itself. Returns why that is not possible, or an empty text.
+  /// Executes a command that is addressed to this node. Returns an error message, or an empty string on success.
   using SteerSelf = std::function<std::string(const announce::Steering&)>;
 
   /// All references outlive this object.

@@ -27,9 +27,9 @@ using admin::Finding;
 using Findings = std::vector<Finding>;
 
 constexpr Duration kSeedWait = 2s;
-constexpr Duration kStopMostOnEcs = 120s;  // Of a container on Fargate.
+constexpr Duration kStopMostOnEcs = 120s;  // Fargate gives a container at most this long to stop.
 
-/// A text that may begin with the place, which stands in front of it here.
+/// Strips the prefix "PLACE: " from `text`, because a finding prints the location of the problem separately.
 std::string without_place(const std::string& text, const std::string& place) {
   const std::string start = place + ": ";
   return text.rfind(start, 0) == 0 ? text.substr(start.size()) : text;
@@ -48,7 +48,7 @@ void add_problems(const config::Loaded& loaded, const char* errors_matter, Findi
 
 void look_at_settings(const config::Loaded& loaded, Findings& out) {
   add_problems(loaded, "shoal will not start", out);
-  // What the platform gives a stop is seldom to be seen from inside; ECS has a limit of its own.
+  // A process can rarely find out how long its platform allows it for shutdown, but ECS has a known upper limit.
   const bool is_ecs = reactor::environment_variable("ECS_CONTAINER_METADATA_URI_V4").has_value();
   if (loaded.errors.empty() && is_ecs && loaded.config.task.stop_timeout > kStopMostOnEcs) {
     out.push_back({"task.stop_timeout", "exceeds Fargate's limit of 120 s", "a drain can be cut off by SIGKILL",
@@ -56,7 +56,8 @@ void look_at_settings(const config::Loaded& loaded, Findings& out) {
   }
 }
 
-/// Where nobody runs who would have tried: whether the seeds are reached.
+/// Checks that the seeds (the addresses in gossip.join) resolve and accept connections. This is needed only when no
+/// shoal is running on this host, because a running shoal would already have tried them.
 class SeedLook {
  public:
   SeedLook(const config::Gossip& gossip, Findings& out)
@@ -89,7 +90,7 @@ class SeedLook {
 
  private:
   static constexpr std::size_t kMost = 64;
-  static constexpr Duration kLookupWait = 12s;  // More than resolv.conf allows by default.
+  static constexpr Duration kLookupWait = 12s;  // This exceeds the total DNS timeout with resolv.conf's defaults.
 
   void probe(const Endpoint& to) {
     if (probes_.start(++last_, to, loop_.now() + kSeedWait)) ++waits_;
@@ -129,7 +130,8 @@ class SeedLook {
   std::uint64_t last_ = 0;
 };
 
-/// Reports settings that would open gossip to strangers. A service may get a key that this command does not have.
+/// Reports settings that would let outsiders join the cluster. The message mentions this command's environment, because
+/// the real service may get a gossip key from an environment that this command cannot see.
 void look_at_exposure(const config::Gossip& gossip, Findings& out) {
   const std::vector<IpAddress> addresses = host_addresses();
   std::optional<Finding> found = gossip::judge_exposure(gossip, {addresses, gossip.advertise.addr});
@@ -143,7 +145,7 @@ void look_without_a_shoal(const config::Loaded& loaded, Findings& out) {
                  "start it, or name its control socket with --control-socket"});
   if (loaded.config.role) look_at_exposure(loaded.config.gossip, out);
   if (loaded.config.gossip.enabled) SeedLook(loaded.config.gossip, out).run();
-  // A proxy starts and configures its own HAProxy, so there is none to look at.
+  // Skip the HAProxy checks for `shoal proxy`, whose HAProxy runs only while the proxy does.
   if (loaded.config.role_as_written() != config::Role::kSidecar) return;
   for (const config::RuntimeSocket& socket : loaded.config.haproxy.sockets) {
     reactor::Loop loop;
@@ -168,10 +170,10 @@ void look_without_a_shoal(const config::Loaded& loaded, Findings& out) {
 
 struct Asked {
   std::size_t answered = 0;
-  std::size_t silent = 0;  // Somebody is there, and cannot be asked.
+  std::size_t silent = 0;  // Counts the control sockets that are in use but gave no valid response.
 };
 
-/// What each shoal here says of itself.
+/// Collects the findings of each shoal process that listens on one of the control sockets in `sockets`.
 Asked look_at_shoals(const std::vector<std::string>& sockets, const config::Haproxy& settings, Findings& out) {
   const auto answers = ask_each_for(sockets, "/v1/findings");
   Asked asked;
@@ -247,7 +249,8 @@ cli::Outcome run_doctor(const DoctorOptions& command, cli::Format format, const 
     found.push_back({"cluster", "it cannot be asked: " + why, "its proxies and sidecars were not checked", ""});
   const std::string count =
       std::to_string(asked.answered) + (asked.answered == 1 ? " shoal checked" : " shoals checked");
-  // Of several shoals it has to be seen whose seeds or worker are meant.
+  // If several shoal processes responded, label each finding with its node, to show whose settings or worker it
+  // concerns.
   return cli::tell_findings(found, command.paths.empty() ? count : "only the files were checked", asked.answered > 1,
                             format);
 }

@@ -1,5 +1,5 @@
-// `shoal doctor`: what is wrong with the settings, with each shoal that runs here, and with HAProxy's configuration;
-// each with what follows from it and what to change.
+// Implements `shoal doctor`, which checks the settings, each shoal process on this host, and HAProxy's configuration.
+// It reports each problem as a finding, with the impact and a fix.
 #pragma once
 
 #include <string>
@@ -10,12 +10,13 @@
 
 namespace shoal::app {
 
-/// The exit code is 1 when there is an error or a warning, else 0. `loaded` may have errors: they are findings.
-/// `cluster_errors` say why the cluster of the settings could not be asked, if that was tried.
+/// The exit code is 1 if there is an error or a warning, and 0 otherwise. Errors in `loaded` are reported as findings.
+/// `cluster_errors` holds the errors of any earlier attempt to query the configured cluster.
 [[nodiscard]] cli::Outcome run_doctor(const DoctorOptions& command, cli::Format format, const config::Loaded& loaded,
                                       const std::vector<std::string>& cluster_errors);
 
-/// Reports what each proxy and sidecar of the cluster finds. REQUIRES: `loaded` names an observer's control socket.
+/// Reports the findings of every proxy and sidecar in the cluster.
+/// REQUIRES: the control socket in `loaded` belongs to an observer, the helper that queries a cluster from outside.
 [[nodiscard]] cli::Outcome run_doctor_in_cluster(cli::Format format, const config::Loaded& loaded);
 
 }  // namespace shoal::app

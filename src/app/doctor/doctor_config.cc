@@ -19,7 +19,7 @@ std::vector<admin::Finding> all_findings(const LocatedConfig& config, const admi
   return out;
 }
 
-/// It tells neither its settings nor findings about the files.
+/// Checks HAProxy's configuration on behalf of a sidecar that is too old to report its settings or to check the files.
 void check_for_older_sidecar(const std::string& control_socket, const admin::SidecarStatus& sidecar,
                              const config::Haproxy& settings, std::vector<admin::Finding>& out) {
   std::vector<admin::Server> servers;
@@ -60,7 +60,8 @@ std::optional<RunningHaproxy> ask_haproxy(const config::RuntimeSocket& socket) {
   return out;
 }
 
-/// The socket may be closed to this user, or its path may lead to another HAProxy from here.
+/// Falls back on the pid and version that the sidecar reported if this user cannot open HAProxy's socket, or if the
+/// same socket path leads this process to a different HAProxy.
 LocatedConfig locate_config_of(const admin::ProxyRow& proxy, const config::Haproxy& settings) {
   config::RuntimeSocket socket;
   std::optional<RunningHaproxy> running;
@@ -71,7 +72,7 @@ LocatedConfig locate_config_of(const admin::ProxyRow& proxy, const config::Hapro
     info.version.assign_cut(proxy.version);
   }
   LocatedConfig out = locate_config(*running, settings);
-  // Without HAProxy's own word, a process with its number is only likely to be it.
+  // HAProxy itself did not respond, so we cannot be sure that the local process with this pid is the right one.
   if (!running->report.backends && settings.config_paths.empty()) out.is_guess = true;
   out.is_hidden_from_sidecar = proxy.config_files.empty();
   return out;
@@ -90,7 +91,7 @@ void complete_config_findings(const std::string& control_socket, const std::stri
       if (!setup || proxy.socket != setup->socket) continue;
       const LocatedConfig config = locate_config_of(proxy, settings);
       if (config.is_found()) doctor::add_new_findings(all_findings(config, *setup), own);
-      // A setting that names the wrong files is still to be corrected.
+      // Keep the sidecar's finding if haproxy.config_paths is set, because that setting still needs correcting.
       return config.is_found() && !setup->has_config_paths;
     }
     return false;

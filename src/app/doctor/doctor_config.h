@@ -1,5 +1,5 @@
-// The part of `shoal doctor` that reads HAProxy's configuration itself: where no sidecar runs, where the sidecar may
-// not read the files, and for a sidecar of a release that does not read them.
+// Lets `shoal doctor` check HAProxy's configuration files directly. Normally the sidecar checks them, but it may not be
+// running, may lack permission to read them, or may be too old to have this feature.
 #pragma once
 
 #include <string>
@@ -13,15 +13,16 @@
 namespace shoal::app {
 
 [[nodiscard]] std::optional<RunningHaproxy> ask_haproxy(const config::RuntimeSocket& socket);
-/// Of one of a running sidecar's HAProxies.
+/// Locates the configuration files of one HAProxy that a running sidecar manages.
 [[nodiscard]] LocatedConfig locate_config_of(const admin::ProxyRow& proxy, const config::Haproxy& settings);
 
-/// `settings`: doctor's own. `findings`: those of the shoal at `control_socket`; where they say that a configuration
-/// is not checked and doctor can read it, the findings about it take that one's place.
+/// Updates `findings`, which came from the shoal process at `control_socket`. If that process could not check an
+/// HAProxy configuration but doctor can read it, doctor's results replace the "not checked" finding. `settings` are the
+/// settings that doctor itself has loaded.
 void complete_config_findings(const std::string& control_socket, const std::string& status_json,
                               const config::Haproxy& settings, std::vector<admin::Finding>& findings);
 
-/// For a sidecar that is not running.
+/// Checks the configuration of each HAProxy named in `settings`. Use this when the sidecar is not running.
 void check_configs_by_settings(const config::Haproxy& settings, std::vector<admin::Finding>& out);
 
 }  // namespace shoal::app

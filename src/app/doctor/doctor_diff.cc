@@ -17,13 +17,14 @@
 namespace shoal::app {
 namespace {
 
-/// A patch ends up in reviews and logs.
+/// Identifies lines to keep out of a patch's context, because patches end up in code reviews and logs.
 bool may_hold_a_secret(std::string_view line) {
   const std::string text = config::lowered(line);
   for (const char* word : {"key", "passw", "secret", "token", "auth", "setenv", "=\"", "='"}) {
     if (text.find(word) != std::string::npos) return true;
   }
-  return config::trimmed(text).starts_with('"');  // An entry of a list, such as gossip's keys.
+  // A line that starts with a quote may be an entry in a list of gossip keys.
+  return config::trimmed(text).starts_with('"');
 }
 
 std::string name_for_patch(const std::string& name) {
@@ -39,7 +40,8 @@ std::string hunks_of(const doctor::PatchFile& file) {
   return whole.hunks(may_hold_a_secret);
 }
 
-/// `patch` takes names below its working directory only, so they are absolute unless all are below ours.
+/// Returns a unified diff. The `patch` program accepts only paths below its working directory. The diff therefore uses
+/// relative paths if all files are below our working directory, and otherwise absolute paths, for `patch -d /`.
 std::string diff_of(const doctor::PatchInputs& patched, std::vector<std::string>& notes) {
   std::vector<const doctor::PatchFile*> changed;
   std::string here = reactor::real_path(".") + "/";
@@ -76,7 +78,7 @@ std::string diff_of(const doctor::PatchInputs& patched, std::vector<std::string>
   return out;
 }
 
-/// Findings with the same explanation stand together, and have it once.
+/// Groups findings that have the same explanation, so that the explanation is printed only once.
 class GroupedNotes {
  public:
   void add(std::string heading, const std::string& explanation) {
@@ -104,7 +106,8 @@ class GroupedNotes {
   std::set<std::string> said_;
 };
 
-/// Returns the lines of all sections but the hand-over's own, without comments.
+/// Returns the configuration's lines without comments. Skips the internal section `shoal-next`, through which an old
+/// HAProxy process forwards requests to the new process after a reload.
 std::string lines_for_clients(const doctor::PatchInputs& inputs) {
   std::string lines;
   for (const doctor::PatchTarget& target : inputs.targets) {
@@ -117,7 +120,7 @@ std::string lines_for_clients(const doctor::PatchInputs& inputs) {
   return lines;
 }
 
-/// Says what clients will notice of the rules that the patch brings into the files.
+/// Adds a note for each change in the patch that HAProxy's clients will notice.
 void add_changed_behaviour(const doctor::PatchInputs& before, const doctor::PatchInputs& after,
                            std::vector<std::string>& notes) {
   constexpr std::array<std::pair<std::string_view, const char*>, 3> kChanges = {{
@@ -137,7 +140,7 @@ void add_changed_behaviour(const doctor::PatchInputs& before, const doctor::Patc
   }
 }
 
-/// True if something is left to a person.
+/// Adds notes on what the patch does and does not fix. Returns true if any problem must be fixed by hand.
 bool add_choices(const doctor::Patch& patch, std::vector<std::string>& notes) {
   GroupedNotes grouped;
   std::set<std::string> choices;
@@ -182,7 +185,7 @@ cli::Outcome run_doctor_diff(const DoctorOptions& command, const config::Loaded&
   add_changed_behaviour(inputs.value(), patch.value().result, out.errors);
   out.out = diff_of(patch.value().result, out.errors);
   out.exit_code = out.out.empty() && !has_choices ? 0 : cli::kExitFailed;
-  std::set<std::string> said;  // Several HAProxies may load one file.
+  std::set<std::string> said;  // Remove duplicate notes, which occur when several HAProxies load the same file.
   std::erase_if(out.errors, [&](const std::string& note) { return !said.insert(note).second; });
   return out;
 }

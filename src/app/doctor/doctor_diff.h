@@ -1,4 +1,4 @@
-// `shoal doctor --diff`, and `shoal doctor` for files that are named on the command line. Neither writes anything.
+// Implements `shoal doctor --diff`, and the check of files named on doctor's command line. Neither modifies any file.
 #pragma once
 
 #include <vector>
@@ -10,8 +10,9 @@
 
 namespace shoal::app {
 
-/// Exits 0 if there is nothing to change or decide, 1 if there is, and 69 without output if it cannot make the patch.
-/// REQUIRES of both: `loaded` has no errors.
+/// The exit code is 0 if nothing needs changing, and 1 if there is a patch or a problem to fix by hand. If the patch
+/// cannot be made, the exit code is 69 and stdout is empty.
+/// REQUIRES: `loaded` has no errors. The same applies to check_named_files.
 [[nodiscard]] cli::Outcome run_doctor_diff(const DoctorOptions& command, const config::Loaded& loaded);
 void check_named_files(const DoctorOptions& command, const config::Loaded& loaded, std::vector<admin::Finding>& out);
 

@@ -1,4 +1,4 @@
-// The options of `shoal doctor`.
+// DoctorOptions holds the command-line options of `shoal doctor`.
 #pragma once
 
 #include <string>
@@ -11,7 +11,7 @@ namespace shoal::app {
 struct DoctorOptions {
   bool diff = false;
   std::vector<std::string> backends;
-  std::vector<std::string> paths;  // These are HAProxy's files and directories.
+  std::vector<std::string> paths;  // These are the HAProxy configuration files and directories to check.
   std::string file;                // This is the settings file that -c names.
   cli::CommandTable commands;      // Doctor parses the command line of a running sidecar with this table.
 };

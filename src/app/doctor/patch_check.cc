@@ -12,7 +12,8 @@
 namespace shoal::app {
 namespace {
 
-/// What has to change in a file that HAProxy reads from memory.
+/// Returns the edits that keep a file's paths valid when HAProxy reads an in-memory copy of it: `lua-load` must name
+/// the script's in-memory copy, and `default-path` must name the real directory.
 std::vector<haproxy::ConfigEdit> edits_for_check(const haproxy::Configuration& config,
                                                  const doctor::PatchInputs& inputs, std::uint32_t file,
                                                  const std::string& path, MemoryFiles& memory) {

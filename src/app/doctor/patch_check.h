@@ -1,4 +1,4 @@
-// What the HAProxy program on this host says about a patch. The patched files stay in memory.
+// Validates a configuration patch with this host's `haproxy -c`. The patched files exist only in memory.
 #pragma once
 
 #include <string>
@@ -9,8 +9,8 @@
 
 namespace shoal::app {
 
-/// False if HAProxy takes the files without the patch and refuses them with it. `notes` get its new warnings, its
-/// refusal, or why nothing was checked.
+/// Returns false if HAProxy accepts the original files but rejects the patched files. Appends HAProxy's new warnings
+/// and errors to `notes`, or the reason why the check was skipped.
 [[nodiscard]] bool accepts_patch(const HaproxyProgram& program, const doctor::PatchInputs& before,
                                  const doctor::PatchInputs& after, const doctor::PatchTarget& target,
                                  std::vector<std::string>& notes);

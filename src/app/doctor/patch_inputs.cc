@@ -58,7 +58,8 @@ std::vector<admin::BackendSetup> backends_in_use(const RunningSidecar& sidecar, 
   return setup.backends;
 }
 
-/// The path by which `patch` reaches the file, which it does not through a link; empty if it is in another container.
+/// Returns the path with symlinks resolved, because `patch` does not follow them. Returns an empty string if the file
+/// is in another container.
 std::string patchable_path(const std::string& path) {
   const std::string real = reactor::real_path(path);
   return !real.starts_with("/proc/") && reactor::is_same_file(real, path) ? real : "";
@@ -95,7 +96,7 @@ class InputFinder {
     return std::move(out_);
   }
 
-  /// Whether the sidecar now sees other HAProxy processes than when `find` began.
+  /// Returns true if an HAProxy's pid or connection state, as the sidecar reports it, has changed since `find` began.
   [[nodiscard]] bool has_missed_a_reload() const {
     const std::vector<RunningSidecar> now = sidecar_ ? sidecars_at({sidecar_->socket}) : std::vector<RunningSidecar>();
     const auto is_same = [](const admin::ProxyRow& a, const admin::ProxyRow& b) {
@@ -136,11 +137,11 @@ class InputFinder {
     out_.files.pop_back();
   }
 
-  /// Takes the file, the flags and the variables that it was started with.
+  /// Adopts the running sidecar's flags and environment, read from /proc, and sets `path` to its settings file.
   void follow_sidecar(std::string& path) {
     const pid_t pid = process_at(sidecar_->socket);
     std::vector<std::string> words = haproxy::split_list(reactor::text_of(pid, "cmdline"), '\0');
-    // Its name, and what a supervising shoal tells it.
+    // Drop leading arguments until the rest parses: the program's name, and any arguments added by a parent shoal.
     while (!words.empty() &&
            !std::holds_alternative<cli::Invocation>(cli::parse_command_line(command_.commands, words)))
       words.erase(words.begin());
@@ -217,7 +218,7 @@ class InputFinder {
     return {};
   }
 
-  /// In place of the written file it takes the template.
+  /// Adds a configuration file to `target`. If the sidecar generates the file, adds its template instead.
   Result<void> add_file(const std::string& name, bool is_running, doctor::PatchTarget& target) {
     constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
     bool is_template =
@@ -257,7 +258,8 @@ class InputFinder {
     return {};
   }
 
-  /// Findings about another program's template would be nonsense, and a patch of a generated file does not last.
+  /// Rejects another tool's template, which cannot be analysed as HAProxy configuration. Warns about a generated file,
+  /// because its generator would overwrite the patch.
   Result<void> check_origin(const std::string& path, std::string_view bytes, bool is_running) {
     if (bytes.starts_with("# Written by `shoal proxy`") && !is_running) return Error{EINVAL, kIsProxysOwn};
     const auto quoted = [](const haproxy::FoundWords& found) {
@@ -309,7 +311,8 @@ class InputFinder {
     return {};
   }
 
-  /// An empty backend waits for tasks. Those with servers are meant only if nothing else says which are.
+  /// Guesses which backends tasks will join, and adds them to `chosen`. Backends without servers are always added.
+  /// Backends with static servers are added only if no backend was named and none is already set up for tasks.
   void guess_backends(const std::vector<haproxy::CandidateBackend>& candidates, std::set<std::string>& chosen) {
     const std::size_t named = chosen.size();
     const bool takes_all = named == 0 && std::none_of(candidates.begin(), candidates.end(),
@@ -324,7 +327,8 @@ class InputFinder {
     }
   }
 
-  /// A page for 503, or a rule's answer, may be all that a backend is for. Or its `server` lines were just deleted.
+  /// Adds a note that lists the skipped backends that have no servers, but have a 503 page or conditional rules. Such a
+  /// backend may exist only to send fixed responses, but the user may also have just emptied it to make room for tasks.
   void name_doubtful_backends(const haproxy::Configuration& config, const std::set<std::string>& chosen) {
     std::vector<std::string> names;
     for (const haproxy::ConfigSection& section : config.sections()) {

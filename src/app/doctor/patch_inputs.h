@@ -1,4 +1,5 @@
-// Finds what `shoal doctor --diff` works on: the sidecar's settings, each HAProxy's files, and the backends for tasks.
+// Gathers the inputs of `shoal doctor --diff`: the sidecar's settings, each HAProxy's configuration files, and the
+// backends that tasks will join.
 #pragma once
 
 #include <string>
@@ -10,7 +11,7 @@
 
 namespace shoal::app {
 
-/// `loaded`: doctor's own settings, without errors. `notes` get what was assumed.
+/// `loaded` holds doctor's own settings, and must have no errors. Any assumptions made are appended to `notes`.
 [[nodiscard]] Result<doctor::PatchInputs> gather_patch_inputs(const DoctorOptions& command,
                                                               const config::Loaded& loaded,
                                                               const HaproxyProgram& program,

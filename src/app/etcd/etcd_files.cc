@@ -16,9 +16,10 @@ namespace shoal::app {
 namespace {
 
 constexpr std::size_t kPasswordFileBytesMax = 4096;
-constexpr std::size_t kPemFileBytesMax = std::size_t{4} << 20;  // A system's list has 220 KB.
+constexpr std::size_t kPemFileBytesMax = std::size_t{4} << 20;  // A system CA bundle is about 220 KB.
 
-/// Debian, Alpine, Arch and distroless images; Fedora and Red Hat; SUSE; what is left.
+/// These are the locations of the system's CA bundle. The first is used by Debian, Alpine, Arch and distroless images,
+/// the second by Fedora and Red Hat, and the third by SUSE. The rest are fallbacks.
 constexpr const char* kSystemLists[] = {
     "/etc/ssl/certs/ca-certificates.crt",
     "/etc/pki/tls/certs/ca-bundle.crt",
@@ -121,7 +122,8 @@ bool EtcdCredentials::has_new_certificate() {
   return !stalls.has_met_one() && std::exchange(certificate_, hash) != hash;
 }
 
-/// With its key: the two files are seldom replaced in the same instant.
+/// Hashes both the certificate and its key. The two files are rarely replaced at the same instant, so a change of
+/// either must be noticed.
 std::uint64_t EtcdCredentials::hash_certificate() const {
   std::uint64_t hash = 0;
   if (etcd_.cert_file.empty()) return hash;

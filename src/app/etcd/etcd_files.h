@@ -1,5 +1,5 @@
-// What the files that [etcd] names hold: the user's password, certificates and keys. Errors are for the person who made
-// the file, begin with its setting, and never hold a secret.
+// Reads the password, certificate and key files named in the [etcd] settings. Error messages are written for the
+// operator, begin with the name of the setting, and never contain a secret.
 #pragma once
 
 #include <cstdint>
@@ -12,16 +12,16 @@
 
 namespace shoal::app {
 
-/// The file's one line, however an editor or a secret store ends it. Empty where there is no such setting.
+/// Returns the password without trailing line breaks, or an empty string if etcd.password_file is not set.
 [[nodiscard]] Result<std::string> read_etcd_password(const config::Etcd& etcd);
 
-/// Whom to believe, and what to show. Without etcd.ca_file it is the system's list, wherever this distribution has it.
+/// Returns the CA bundle, the client certificate and its key. If etcd.ca_file is not set, uses the system's CA bundle.
 [[nodiscard]] Result<tls::Files> read_etcd_certificates(const config::Etcd& etcd);
 
-/// Whether etcd can be spoken to with them: what `shoal config check` finds out, and the start.
+/// Checks that the password and TLS files are usable. This runs at startup and in `shoal config check`.
 [[nodiscard]] Result<void> check_etcd_files(const config::Etcd& etcd);
 
-/// The files as they are now. `etcd` outlives this.
+/// Reads the credential files again on every call, so that they can be rotated. `etcd` must outlive this object.
 class EtcdCredentials final : public etcd::Credentials {
  public:
   explicit EtcdCredentials(const config::Etcd& etcd) : etcd_(etcd), certificate_(hash_certificate()) {}

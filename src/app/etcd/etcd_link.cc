@@ -17,13 +17,13 @@ namespace shoal::app {
 namespace {
 
 constexpr std::size_t kWriteBufferBytes = std::size_t{256} * 1024;
-/// A peer that takes nothing more is offered the rest again after this; its deadlines are the client's.
+/// If the write buffer is full, sending is retried after this delay. etcd::Client times out a peer that never reads.
 constexpr Duration kFullRetry = 20ms;
-/// One address of several gets its share of the client's time for a connection, and no less than this.
+/// The connect timeout is divided among a host's addresses, but each address gets at least this long.
 constexpr Duration kAddressLeast = 500ms;
-/// So long a name's answer is waited for when there are addresses to try without it.
+/// If addresses from an earlier lookup are available, a connection attempt waits only this long for DNS.
 constexpr Duration kLookupWait = 300ms;
-/// Of one time without a cluster so many causes are told, each once: every member may have one of its own.
+/// At most this many distinct errors are logged per outage. Each etcd member may fail with a different error.
 constexpr std::size_t kCausesMax = 16;
 
 std::string authority_of(const config::EtcdEndpoint& endpoint) {
@@ -31,12 +31,14 @@ std::string authority_of(const config::EtcdEndpoint& endpoint) {
   return (is_v6 ? "[" + endpoint.host + "]" : endpoint.host) + ":" + std::to_string(endpoint.port);
 }
 
-/// A dot at the end keeps the search domains away; neither SNI nor a certificate has it (RFC 6066).
+/// Returns the host name without a trailing dot. The dot disables DNS search domains, but does not appear in SNI or in
+/// certificates (RFC 6066).
 std::string certificate_name_of(const config::EtcdEndpoint& endpoint) {
   return endpoint.host.substr(0, endpoint.host.size() - (endpoint.host.ends_with('.') ? 1 : 0));
 }
 
-/// An address that this host has no way to says nothing about etcd, when another one was tried, too.
+/// Returns true if error `a` is more informative than `b`. An error such as "network unreachable" reveals nothing about
+/// etcd, so any other error is preferred.
 bool says_more(const Error& a, const Error& b) {
   const auto is_way = [](int code) { return code == ENETUNREACH || code == EHOSTUNREACH || code == EAFNOSUPPORT; };
   return !is_way(a.code) && is_way(b.code);
@@ -44,11 +46,12 @@ bool says_more(const Error& a, const Error& b) {
 
 }  // namespace
 
-// A connection begins with a name: its addresses are tried in turn, from the one behind the address that was used last,
-// so that a name with all members behind it leads to another one after a loss.
+// Each connection attempt resolves the endpoint's host name and tries the addresses in turn, starting after the address
+// that was used last. If one name covers all etcd members, a reconnect therefore goes to a different member.
 //
-// A lookup takes as long as resolv.conf allows, which may be longer than an attempt and than a lease. So it outlives
-// the attempt, and each endpoint keeps its addresses until DNS gives others or says that there are none.
+// A DNS lookup can take as long as resolv.conf allows, which may exceed both the connect timeout and a lease's TTL.
+// Lookups therefore continue after an attempt has ended, and each endpoint's addresses stay cached until DNS returns
+// new addresses or reports that there are none.
 struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
   Impl(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng)
       : loop_(loop),
@@ -94,7 +97,7 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
     timer_.stop();
   }
 
-  // etcd::Calls. What a caller starts is seen to by the timer, which fires in this turn or comes at once in the next.
+  // These methods implement etcd::Calls. They leave the I/O to `timer_`, which they set to fire immediately.
   etcd::CallId start(Instant now, etcd::Method method, Bytes request, etcd::CallHandler& handler) override {
     wake();
     return client_->start(now, method, request, handler);
@@ -116,7 +119,8 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
     drive();
   }
 
-  /// Does what the client wants until it wants nothing. A handler in here may close the link.
+  /// Connects, closes and sends as the client requests, until nothing is left to do. A callback that runs during this
+  /// function may close the link.
   void drive() {
     retired_.reset();
     bool is_full = false;
@@ -135,7 +139,7 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
     timer_.at(is_full ? earlier(client_->next_deadline(), loop_.now() + kFullRetry) : client_->next_deadline());
   }
 
-  /// False when there is nothing to send, or no room for it.
+  /// Returns false if there is nothing to send or the write buffer is full.
   bool send_some(bool& is_full) {
     if (!is_connected_) return false;
     if (tls_ != nullptr && tls_->state() == tls::Client::State::kOpen && tls_->output().empty()) {
@@ -160,13 +164,13 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
     attempt_ends_ = loop_.now() + connect_deadline_;
     is_looking_up_ = true;
     ask_for(client_->endpoint());
-    // The others too: they are needed when this name hangs, or when this member goes while DNS is away.
+    // Resolve the other endpoints in advance, in case this lookup hangs or this member later fails while DNS is down.
     for (std::size_t i = 0; i < known_.size(); ++i) {
       if (known_[i].empty()) ask_for(i);
     }
     address_timer_.at(loop_.now() + kLookupWait);
   }
-  /// Where too many questions are open, the attempt goes on as if DNS were silent.
+  /// Starts a DNS lookup. If the resolver is at capacity, the connection attempt proceeds as if DNS had not responded.
   void ask_for(std::size_t endpoint) {
     static_cast<void>(
         resolver_.resolve_host(endpoint, config_.endpoints[endpoint].host, config_.endpoints[endpoint].port));
@@ -231,14 +235,14 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
     drive();
   }
 
-  /// The attempt, or the connection, is over; the client hears why.
+  /// Ends the connection or connection attempt, and reports the reason to the client.
   void give_up(std::string_view why) {
     hang_up();
     client_->on_closed(loop_.now(), why);
   }
   void hang_up() {
     if (tls_ != nullptr) {
-      // Farewell, or what was wrong with the peer: for its log.
+      // Send close_notify, or the pending TLS alert, so that the server can log why the connection ended.
       if (tls_->state() == tls::Client::State::kOpen) tls_->end();
       if (is_connected_ && stream_.is_open()) static_cast<void>(stream_.write(tls_->output()));
       retired_ = std::move(tls_);
@@ -251,7 +255,7 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
     has_heard_ = false;
   }
 
-  // reactor::ClientStreamHandler
+  // These methods implement reactor::ClientStreamHandler.
   void on_opened() override {
     address_timer_.stop();
     is_trying_ = false;
@@ -294,10 +298,11 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
       note(why);
       try_next_address();
     } else {
-      // The client names the endpoint as well; an address is only told where it is another word.
+      // The client prefixes errors with the endpoint, so strip the address from the message if it would be a duplicate.
       const std::string name = authority_of(config_.endpoints[client_->endpoint()]) + ": ";
       const std::string what = why.message.rfind(name, 0) == 0 ? why.message.substr(name.size()) : why.message;
-      const bool is_mute = tls_ != nullptr && !has_heard_;  // As a server is that has no TLS.
+      // A server without TLS typically closes the connection without responding.
+      const bool is_mute = tls_ != nullptr && !has_heard_;
       give_up(is_mute ? what + "; if it does not use TLS, write http://" : what);
     }
     drive();
@@ -328,32 +333,34 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
   Log& log_;
   Rng rng_;
   EtcdCredentials credentials_;
-  std::unique_ptr<etcd::Client> client_;  // From open() on.
+  std::unique_ptr<etcd::Client> client_;  // This is null until open() succeeds.
   Duration connect_deadline_{};
   bool started_ = false;
 
-  bool is_looking_up_ = false;  // The attempt waits for its name's answer.
-  bool is_trying_ = false;      // An address is tried.
-  bool is_connected_ = false;   // TCP is.
-  bool has_heard_ = false;      // Something came from the peer.
+  bool is_looking_up_ = false;  // The attempt is waiting for DNS.
+  bool is_trying_ = false;      // A TCP connect is in progress.
+  bool is_connected_ = false;   // TCP is connected, though the TLS handshake may be incomplete.
+  bool has_heard_ = false;      // The peer has sent at least one byte.
   Instant attempt_ends_{};
-  std::vector<Endpoint> addresses_;  // Of the name, in the order of this attempt.
+  std::vector<Endpoint> addresses_;  // The current attempt tries these addresses in order.
   std::size_t next_address_ = 0;
-  std::optional<Error> failure_;              // Of the attempt's addresses so far, the one that says most.
-  std::vector<Endpoint> used_;                // The last address of each endpoint.
-  std::vector<std::vector<Endpoint>> known_;  // What each endpoint's name stood for last.
+  std::optional<Error> failure_;              // This is the current attempt's most informative error.
+  std::vector<Endpoint> used_;                // Holds the address last tried for each endpoint.
+  std::vector<std::vector<Endpoint>> known_;  // Caches each endpoint's last DNS result.
 
   bool was_up_ = false;
   bool had_old_password_ = false;
-  std::vector<std::string> told_;  // Causes, since the cluster last answered.
+  std::vector<std::string> told_;  // These errors have been logged during the current outage.
 
   EtcdTls certificates_;
-  std::unique_ptr<tls::Client> tls_;      // Of a connection to an https:// endpoint.
-  std::unique_ptr<tls::Client> retired_;  // The last one: a handler that closes the link still reads what it gave.
+  std::unique_ptr<tls::Client> tls_;  // This is null unless an https:// endpoint is connected.
+  // Keeps the closed TLS session alive, because a callback that closes the link may still be reading the session's
+  // buffer.
+  std::unique_ptr<tls::Client> retired_;
   reactor::Resolver resolver_;
   reactor::ClientStream stream_;
-  reactor::Timer timer_;          // The client's, and whatever waits to be sent.
-  reactor::Timer address_timer_;  // The lookup, or the address that is tried, has had its share.
+  reactor::Timer timer_;          // Fires at the client's next deadline, or when there is data to send.
+  reactor::Timer address_timer_;  // Times out the DNS lookup, or the connect to the current address.
 };
 
 EtcdLink::EtcdLink(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng)

@@ -1,4 +1,5 @@
-// A client of the cluster that [etcd] names, on the loop: names resolved, TCP and TLS, connections made anew for ever.
+// EtcdLink runs an etcd client on the event loop, for the cluster in the [etcd] settings. It handles DNS, TCP and TLS,
+// and reconnects indefinitely.
 #pragma once
 
 #include <cstddef>
@@ -19,18 +20,18 @@ class EtcdLink {
   EtcdLink(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng);
   ~EtcdLink();
 
-  /// Reads the password and the certificates. The error names setting, file and fix: the program ends with it.
-  /// `more_calls`: room for so many open calls beyond the client's default.
+  /// Reads the password and the certificates. An error is fatal, and its message names the setting, the file and the
+  /// fix. `more_calls` is added to the client's default limit on concurrent calls.
   [[nodiscard]] Result<void> open(std::size_t more_calls = 0);
-  /// Connects from now on.
+  /// Starts connecting to etcd.
   void start();
-  /// No callback follows.
+  /// Closes the connection. No callbacks run afterwards.
   void close();
 
-  /// What is started or sent there leaves by the end of the loop's turn, without another word from the caller.
+  /// Returns the interface for calls to etcd. The event loop sends requests promptly, so the caller need not flush.
   [[nodiscard]] etcd::Calls& calls();
   [[nodiscard]] bool is_up() const;
-  /// Why it is not up, for people; logged by this class already, once for each time.
+  /// Returns a human-readable reason why the connection is down. EtcdLink already logs each reason once per outage.
   [[nodiscard]] std::string_view trouble() const;
 
  private:

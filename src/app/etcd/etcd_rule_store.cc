@@ -73,7 +73,7 @@ void EtcdRuleStore::ask_servers(std::vector<std::string> skipped, std::function<
 }
 
 void EtcdRuleStore::tell_rollout(const admin::ShareRequest& request, std::function<void()> done) {
-  // Only the page needs this, so it leaves most of the room to the questions of other commands.
+  // Rollout progress is only shown on the status page, so skip the update if other commands may need the capacity.
   if (rounds_.size() > kCallsMax / 2) return done();
   begin({std::string(kRolloutQuestion) + to_json(request), std::nullopt},
         [done = std::move(done)](const etcd::Survey::Result&) { done(); });
@@ -93,7 +93,8 @@ void EtcdRuleStore::begin(etcd::Survey::Options options, Done done) {
   if (rounds_.size() > kCallsMax) {
     round.refusal = etcd::call_end(etcd::Code::kResourceExhausted, "too many commands at once; try again");
   } else if (config_.gossip.enabled && !link_.is_up() && !link_.trouble().empty()) {
-    // A command that gossip serves does not wait for etcd to return. Sidecars write its rule there later.
+    // etcd is down, but the command can use gossip, so fail at once instead of waiting. The sidecars will copy the rule
+    // to etcd later.
     round.refusal = etcd::call_end(etcd::Code::kUnavailable, link_.trouble());
   } else {
     round.survey = std::make_unique<etcd::Survey>(keys_, std::move(options), link_.calls(), book_, merge_, rng_.fork(),
@@ -118,8 +119,9 @@ void EtcdRuleStore::settle() {
   timer_.at(next);
 }
 
-/// A frozen sidecar's lease ends after 10 s, which must not turn into a command's success.
-/// So it stays in `sidecars` until it has applied the rule, or the next one is set.
+/// Adds an error entry to `sidecars` for each sidecar that stopped responding and then vanished from etcd before
+/// applying the latest rule. A frozen sidecar's lease expires after 10 s, and without the entry a command would
+/// conclude that all sidecars have the rule. A sidecar is tracked until it applies the rule or a new rule is set.
 void EtcdRuleStore::follow_awaited(const std::string& backend, bool sets_rule,
                                    std::vector<admin::SidecarShares>& sidecars) {
   const Instant now = loop_.now();
@@ -136,7 +138,7 @@ void EtcdRuleStore::follow_awaited(const std::string& backend, bool sets_rule,
       awaited.is_silent = !listed->error.empty();
       if (!awaited.is_silent && (listed->backends.empty() || listed->backends.front().waits_for.empty())) continue;
     } else if (awaited.backend == backend) {
-      if (!awaited.is_silent) continue;  // It has stopped.
+      if (!awaited.is_silent) continue;  // The sidecar responded until it vanished, so it has shut down.
       admin::SidecarShares& lost = sidecars.emplace_back();
       lost.name = awaited.name;
       lost.error = "it does not answer, and its lease in etcd has expired";

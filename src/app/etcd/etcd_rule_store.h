@@ -1,5 +1,6 @@
-// Commands' way to the sidecars through etcd: runs an etcd::Survey for each, and puts its result into words. It needs
-// only a connection, so it serves tasks, sidecars and commands that are neither.
+// EtcdRuleStore lets commands store traffic share rules and query the sidecars through etcd. For each request it runs
+// an etcd::Survey, which publishes a question and collects the sidecars' answers, and it turns failures into readable
+// messages. It needs only an etcd connection, so it works in tasks, sidecars and standalone commands.
 #pragma once
 
 #include <cstddef>
@@ -21,21 +22,23 @@
 
 namespace shoal::app {
 
-// The questions.
-inline constexpr std::string_view kSharesQuestion = "shares:";   // And the backend. Answer: admin::SidecarShares.
-inline constexpr std::string_view kServersQuestion = "servers";  // Answer: a list of one admin::SidecarServers.
-/// The JSON of an admin::ShareRequest follows. The answer is empty, as for any question that a sidecar does not know.
+// A backend's name follows this prefix. The answer is an admin::SidecarShares.
+inline constexpr std::string_view kSharesQuestion = "shares:";
+// The answer to this question is a list with a single admin::SidecarServers.
+inline constexpr std::string_view kServersQuestion = "servers";
+/// The JSON of an admin::ShareRequest follows this prefix. The answer is empty, which is also how a sidecar answers an
+/// unknown question.
 inline constexpr std::string_view kRolloutQuestion = "rollout:";
 
 class EtcdRuleStore final : public RuleStore {
  public:
-  static constexpr std::size_t kCallsMax = 8;  // One for each survey under way.
+  static constexpr std::size_t kCallsMax = 8;  // Each running survey uses one etcd call.
 
-  /// `link` is opened, with room for kCallsMax. `merge` puts a rule into `book`. All outlive this,
-  /// and this outlives the loop's last turn.
+  /// `link` must have been opened with capacity for kCallsMax extra calls. `merge` adds a rule to `book`. All
+  /// references must outlive this object, which must stay alive until the event loop stops.
   EtcdRuleStore(reactor::Loop& loop, const config::Config& config, EtcdLink& link, const share::RuleBook& book,
                 etcd::Survey::Merge merge);
-  /// For this desk, whose store it becomes.
+  /// Uses the rules of `desk`, and registers this object as the RuleStore of `desk`.
   EtcdRuleStore(reactor::Loop& loop, const config::Config& config, EtcdLink& link, ShareDesk& desk);
 
   void ask(std::string_view backend, const share::VersionedRule* rule, std::function<void(Result)> done) override;
@@ -43,25 +46,25 @@ class EtcdRuleStore final : public RuleStore {
   void tell_rollout(const admin::ShareRequest& request, std::function<void()> done) override;
 
   struct Answers {
-    std::string error;  // Why the sidecars could not be asked, with the fix.
+    std::string error;  // If the sidecars could not be queried, this gives the reason and the fix.
     std::vector<etcd::Survey::Sidecar> sidecars;
   };
-  /// Puts any question to the sidecars that are not in `skipped`. Calls `done` once, later, within 3 s.
+  /// Sends `question` to all sidecars except those in `skipped`. Calls `done` once, asynchronously, within 3 s.
   void ask_each(std::string question, std::vector<std::string> skipped, std::function<void(const Answers&)> done);
 
  private:
   using Done = std::function<void(const etcd::Survey::Result&)>;
   struct Round {
-    std::unique_ptr<etcd::Survey> survey;  // None: it was not begun...
-    etcd::CallEnd refusal;                 // ...for this reason.
+    std::unique_ptr<etcd::Survey> survey;  // This is null if the survey could not be started.
+    etcd::CallEnd refusal;                 // If `survey` is null, this gives the reason.
     Done done;
   };
-  /// A sidecar that has not yet applied the last rule that was set here for the backend.
+  /// Identifies a sidecar that has not yet applied the latest rule that this object stored for the backend.
   struct Awaited {
     std::string backend;
     std::string name;
     Instant since;
-    bool is_silent = false;  // When it was last listed.
+    bool is_silent = false;  // The sidecar did not answer in the last survey that listed it.
   };
   void begin(etcd::Survey::Options options, Done done);
   void settle();

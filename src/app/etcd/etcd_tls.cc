@@ -13,7 +13,7 @@ std::vector<std::string> etcd_certificate_warnings(const config::Etcd& etcd) {
   const auto files = read_etcd_certificates(etcd);
   if (!files.ok()) return {};
   std::vector<std::string> warnings = tls::warnings(files.value(), &reactor::fill_with_entropy);
-  // What else the system's list holds is not the user's doing.
+  // Drop warnings about the system's CA bundle, because the user is not responsible for its contents.
   if (etcd.ca_file.empty()) {
     std::erase_if(warnings, [&](const std::string& text) { return text.starts_with(files.value().ca.name); });
   }

@@ -1,5 +1,5 @@
-// TLS to etcd: its files are read anew for each connection, since people rotate certificates. Where new ones cannot be
-// used, the last good ones go on.
+// EtcdTls creates the TLS sessions for connections to etcd. It reads the certificate files again for each connection,
+// so that they can be rotated. If the new files are unusable, it falls back on the last valid files.
 #pragma once
 
 #include <map>
@@ -14,14 +14,14 @@
 
 namespace shoal::app {
 
-/// Certificates in the files of the settings that cannot be used; each text begins with its setting.
+/// Returns warnings about unusable certificates in the configured files. Each warning begins with the setting's name.
 [[nodiscard]] std::vector<std::string> etcd_certificate_warnings(const config::Etcd& etcd);
 
 class EtcdTls {
  public:
   EtcdTls(const config::Etcd& config, Log& log) : config_(config), log_(log) {}
 
-  /// A client that has begun to shake hands with `host`. The error is for people.
+  /// Returns a client that has started the TLS handshake with `host`, or a human-readable error.
   [[nodiscard]] Result<std::unique_ptr<tls::Client>> begin(const std::string& host);
 
  private:
@@ -29,10 +29,11 @@ class EtcdTls {
 
   const config::Etcd& config_;
   Log& log_;
-  tls::Files good_;  // Those of the last connection; without the system's list, which is large.
+  tls::Files good_;  // Holds the last valid files, except the system's CA bundle, which is large.
   bool has_good_ = false;
-  std::string told_;                                     // What is wrong with the new files; said once.
-  std::map<std::string, tls::Client::Memory> memories_;  // One for each host of the endpoints.
+  std::string told_;  // Holds the last logged error, to avoid repeating it.
+  // Records, for each host, the workarounds learned from failed handshakes.
+  std::map<std::string, tls::Client::Memory> memories_;
 };
 
 }  // namespace shoal::app

@@ -10,8 +10,9 @@
 namespace shoal::app {
 namespace {
 
-/// A node in contact with its cluster joins a seed only while fewer exchanges than this are running. Seeds behind a
-/// firewall that drops packets would otherwise occupy the streams that the cluster's own push/pulls need.
+/// Once a node has found its cluster, it contacts a seed (an address in gossip.join) only while fewer than this many
+/// TCP state exchanges are running. Otherwise, seeds behind a firewall that drops packets would tie up the connections
+/// needed for exchanges with live members.
 constexpr std::size_t kSeedJoinsInContact = 3;
 
 gossip::JoinGate gate_of(const config::Config& config) {
@@ -105,7 +106,7 @@ void ClusterJoiner::on_resolved(const reactor::Resolved& answer) {
   const std::span<const Endpoint> endpoints(answer.endpoints.begin(), answer.endpoints.size());
   if (endpoints.empty() && resolver_.in_use() == 0) address_.on_none_resolved();
   if (!config_.gossip.enabled) {
-    if (!endpoints.empty()) address_.on_resolved(endpoints);  // etcd's client logs a failure.
+    if (!endpoints.empty()) address_.on_resolved(endpoints);  // The etcd client logs failed lookups itself.
     return;
   }
   if (answer.token >= config_.gossip.join.size()) return;  // The seeds have changed during the lookup.
@@ -117,7 +118,8 @@ void ClusterJoiner::on_resolved(const reactor::Resolved& answer) {
     if (!has_joined_) troubles_.on_seed_unresolved(loop_.now(), seed.text, answer.error.view());
     return;
   }
-  if (!runner_.started()) address_.on_resolved(endpoints);  // This call usually starts the node.
+  // This usually starts the node, which was waiting to choose its own address.
+  if (!runner_.started()) address_.on_resolved(endpoints);
   if (runner_.started()) join_seed(answer.token, endpoints, answer.preferred);
 }
 
@@ -142,7 +144,7 @@ void ClusterJoiner::join_address(const Endpoint& to) {
   runner_.drive([&](serf::Node& core, Instant now, serf::Outbox& out) { core.join(now, to, out); });
 }
 
-/// Tries the next member of the snapshot. They are tried one after the other until a join succeeds.
+/// Tries to join the next member saved in the snapshot file. The members are tried in turn until a join succeeds.
 void ClusterJoiner::rejoin_next() {
   rejoining_ = {};
   if (remembered_.empty()) {
@@ -168,7 +170,7 @@ void ClusterJoiner::on_join(const serf::JoinEvent& join) {
   strangers_.on_join(loop_.now(), join.to);
   if (join.is_rejoin && rejoining_.port != 0 && same_place(rejoining_, join.to)) {
     if (join.ok) log_.info("found the cluster again by the snapshot", {{"member", to_text(join.to)}});
-    // The next attempt may fail at once and add to the events that are being delivered, so it waits for the next turn.
+    // Defer the next attempt, because it may fail at once and append to the event list that is being iterated.
     loop_.post([this] { rejoin_next(); });
   }
 }
@@ -182,8 +184,9 @@ void ClusterJoiner::report_join(const serf::JoinEvent& join) {
 }
 
 void ClusterJoiner::on_stranger(const serf::StrangerEvent& stranger) {
-  // A ping for another name may come from any cluster, so a node that can use its own seeds ignores it. A restarted
-  // seed has no other quick way back to members of older releases.
+  // A ping addressed to a different node name may come from an unrelated cluster, so a node that can rely on its seeds
+  // ignores the ping. Other nodes contact the sender, because that is the only quick way for a restarted seed to find
+  // members that run older releases.
   const bool has_nobody_to_join =
       config_.gossip.join.empty() || (config_.role == config::Role::kSidecar && gate_.is_open());
   if (stranger.is_for_another && !has_nobody_to_join) return;
@@ -200,7 +203,8 @@ void ClusterJoiner::on_member_replaced() {
 
 void ClusterJoiner::on_contact(const gossip::Contact& contact) {
   if (contact.has_settled_member) gate_.on_settled_member();
-  // While the gate is closed, the seeds are tried at the quick pace even if peers are known.
+  // `gate_` opens once this node is sure that it has found its cluster. Until then, keep retrying the seeds at the fast
+  // rate, even if peers are known.
   seeds_->on_contact(loop_.now(), contact.has_peer && gate_.is_open(), contact.members_alive);
   arm();
 }

@@ -1,5 +1,6 @@
-// Finds the cluster, and keeps looking for parts of it that this node does not know. It has three ways: the seeds in
-// gossip.join, the members that the snapshot remembers, and strangers that ping this node.
+// ClusterJoiner joins the gossip cluster, and keeps looking for parts of it that this node does not know. It contacts
+// the seeds (the addresses in gossip.join), the members saved in the snapshot file by an earlier run, and unknown nodes
+// that ping this node.
 #pragma once
 
 #include <cstddef>
@@ -29,28 +30,31 @@ class ClusterJoiner {
   ClusterJoiner(reactor::Loop& loop, const config::Config& config, Log& log, NodeRunner& runner, GossipAddress& address,
                 gossip::TroubleLog& troubles);
 
-  /// Looks up the names that GossipAddress::find waits for: those of the seeds, or of etcd if gossip is off.
+  /// Resolves the host names of the seeds, or of etcd if gossip is off. GossipAddress::find needs the results to choose
+  /// this node's address.
   void resolve_peers();
   /// Begins to join the seeds and the members of the snapshot. REQUIRES: the node has started.
   void start(std::vector<serf::SnapshotNode> remembered);
-  /// Takes the place of `start` if gossip is off.
+  /// Call this instead of `start` if gossip is off.
   void start_alone();
   void on_settings_changed();
 
-  /// Plans the next attempts after a push/pull has ended.
+  /// Schedules further join attempts after an attempt has ended.
   void on_join(const serf::JoinEvent& join);
-  /// Logs how that push/pull has ended, and updates `joined`.
+  /// Logs the result of a join attempt, and updates joined().
   void report_join(const serf::JoinEvent& join);
   void on_stranger(const serf::StrangerEvent& stranger);
   void on_member_replaced();
   void on_members_changed() { is_contact_stale_ = true; }
-  /// Returns true once whenever on_contact is due. Counting the members is too costly to do after every event.
+  /// Returns true if the caller should count the members and call on_contact, and clears that request. Counting the
+  /// members after every event would be too expensive.
   [[nodiscard]] bool take_contact_request() { return std::exchange(is_contact_stale_, false); }
   void on_contact(const gossip::Contact& contact);
 
   /// Returns true if a join has succeeded, or there is nobody to join.
   [[nodiscard]] bool joined() const { return has_joined_; }
-  /// Returns true if the gate is open and a peer is known. REQUIRES: the joiner has started.
+  /// Returns true if a peer is known and gossip::JoinGate has concluded that this node has found its cluster.
+  /// REQUIRES: `start` or `start_alone` has been called.
   [[nodiscard]] bool has_contact() const { return seeds_->contact(); }
   [[nodiscard]] const gossip::JoinGate& gate() const { return gate_; }
 
@@ -73,7 +77,7 @@ class ClusterJoiner {
   gossip::TroubleLog& troubles_;
   gossip::JoinGate gate_;
   gossip::StrangerPacer strangers_;
-  std::unique_ptr<serf::Seeds> seeds_;          // This is null until the start.
+  std::unique_ptr<serf::Seeds> seeds_;          // This is null until `start` or `start_alone` is called.
   std::vector<serf::SnapshotNode> remembered_;  // These members of the snapshot have not been tried yet.
   Endpoint rejoining_;                          // This member of the snapshot is being tried.
   bool has_joined_ = false;

@@ -11,10 +11,11 @@
 namespace shoal::app {
 namespace {
 
-constexpr Duration kEcsDeadline = 5s;  // Of each request, and of the start.
+constexpr Duration kEcsDeadline = 5s;  // This limits each metadata request, and also the total delay of startup.
 constexpr const char* kEcsSilent = "no answer within 5 s";
 constexpr Duration kEcsFirstRetry = 100ms;
 constexpr Duration kEcsMaxRetry = 10s;
+/// After this many failures the node starts without the tags, and retries continue in the background.
 constexpr std::uint32_t kEcsTriesBeforeStart = 4;
 constexpr const char* kEcsFix = "set zone and version in node.tags, or node.ecs_tags = false";
 
@@ -87,7 +88,7 @@ void EcsTags::on_result(const Result<admin::EcsTask>& task) {
   } else {
     set_problem(task.error());
   }
-  // Every task has a revision, but not every one a zone.
+  // Every ECS task has a revision, so a missing revision is worth a retry. A missing zone may be permanent.
   is_retrying_ = !missing().empty() && (!task.ok() || task.value().revision.empty());
   if (is_retrying_) {
     mark_pending();

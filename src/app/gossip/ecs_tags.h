@@ -1,5 +1,6 @@
-// node.ecs_tags: the tags `zone` and `version`, from ECS's task metadata, which is asked until it answers. Until then
-// the tag share::kPendingTag names them, so that sidecars do not take the node for one that has no such tags.
+// EcsTags implements the setting node.ecs_tags. It fills in the gossip tags `zone` and `version` from the ECS task
+// metadata endpoint, retrying until the endpoint responds. Meanwhile the tag share::kPendingTag lists the missing tags,
+// so that sidecars can distinguish "not known yet" from "not set".
 #pragma once
 
 #include <cstdint>
@@ -20,10 +21,12 @@ namespace shoal::app {
 
 class EcsTags final : private reactor::ClientStreamHandler {
  public:
-  /// Adds to `tags` those that it lacks. `changed` is called when that happens after `ready`.
+  /// Fetched tags are added to `tags` unless they are already set. `changed` is called if `tags` changes after the
+  /// `ready` callback of start() has run.
   EcsTags(reactor::Loop& loop, Log& log, std::vector<config::Tag>& tags, std::function<void()> changed);
 
-  /// Calls `ready` once: with the tags, after a few failures, or after 5 s.
+  /// Starts fetching. Calls `ready` once, as soon as the tags have arrived, a few requests have failed, or 5 s have
+  /// passed.
   void start(std::function<void()> ready);
   void find_trouble(std::vector<admin::Finding>& out) const;
 
@@ -35,7 +38,7 @@ class EcsTags final : private reactor::ClientStreamHandler {
   void on_result(const Result<admin::EcsTask>& task);
 
   [[nodiscard]] bool lacks(std::string_view name) const;
-  /// "zone,version", one of them, or empty.
+  /// Returns the names of the missing tags: "zone,version", "zone", "version" or "".
   [[nodiscard]] std::string missing() const;
   bool add(const std::string& name, const std::string& value);
   void take(const std::string& name, const std::string& value, const std::string& field);
@@ -47,12 +50,12 @@ class EcsTags final : private reactor::ClientStreamHandler {
   Log& log_;
   std::vector<config::Tag>& tags_;
   std::function<void()> changed_;
-  std::function<void()> ready_;  // Empty once it has been called.
+  std::function<void()> ready_;  // The callback is cleared when it is called.
   Rng rng_;
   std::string url_;
   admin::EcsRequest request_;
   std::string answer_;
-  std::string problem_;  // Why tags are missing.
+  std::string problem_;  // Explains why tags are missing.
   std::uint32_t failures_ = 0;
   bool is_retrying_ = false;
   reactor::ClientStream stream_;

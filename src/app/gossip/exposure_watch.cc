@@ -10,9 +10,10 @@
 namespace shoal::app {
 namespace {
 
-/// A host can get a public address at any time, and gossip on a wildcard then listens there.
+/// The host's addresses are checked periodically, because a public address can be added at any time, and a gossip
+/// socket bound to the wildcard address is then exposed.
 constexpr Duration kHostCheckInterval = 5min;
-/// A public member that comes and goes must not fill the log.
+/// Rate-limits the warning, so that a flapping member with a public address cannot flood the log.
 constexpr Duration kExposureWarningPause = 1min;
 
 }  // namespace
@@ -21,7 +22,7 @@ ExposureWatch::ExposureWatch(reactor::Loop& loop, const config::Config& config, 
     : loop_(loop), config_(config), log_(log), advertised_(advertised), timer_(loop, [this] { check(); }) {}
 
 void ExposureWatch::start() {
-  // A running node can neither get its first key nor lose its last one.
+  // Gossip encryption cannot be turned on or off at runtime, so checking for a key once is enough.
   is_watching_ = !config_.gossip.has_key();
   if (!is_watching_) return;
   if (config_.node.local && config_.gossip.public_needs_key) {

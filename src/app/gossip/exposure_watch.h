@@ -1,4 +1,5 @@
-// Keeps the verdict of gossip/exposure.h true for a running node, and logs when it changes.
+// ExposureWatch checks whether outsiders could join this node's gossip cluster (see gossip/exposure.h). It repeats the
+// check while the node runs, and logs when the result changes.
 #pragma once
 
 #include <optional>
@@ -14,13 +15,13 @@ namespace shoal::app {
 
 class ExposureWatch {
  public:
-  /// `advertised` is read whenever it is needed, so it has to outlive this object.
+  /// `advertised` is kept by reference, and must outlive this object.
   ExposureWatch(reactor::Loop& loop, const config::Config& config, Log& log, const Endpoint& advertised);
 
-  /// Logs the first verdict. Nothing is judged without this call.
+  /// Runs the first check and logs its result. No checks run before this call.
   void start();
   void on_members_changed(const serf::Node& node);
-  /// Returns the verdict with the addresses that the host has now.
+  /// Checks the host's current addresses, and returns the problem found, if any.
   [[nodiscard]] std::optional<admin::Finding> verdict() const;
 
  private:
@@ -32,7 +33,7 @@ class ExposureWatch {
   const Endpoint& advertised_;
   bool is_watching_ = false;
   IpAddress public_member_;
-  std::optional<admin::Severity> logged_severity_;  // Empty if the last verdict was that all is well.
+  std::optional<admin::Severity> logged_severity_;  // This is empty if the last check found no problem.
   Instant warn_again_at_{};
   reactor::Timer timer_;
 };

@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::size_t kTowardsMax = 8;
 
-/// None where the kernel does not tell.
+/// Returns the host's network interfaces, or an empty list on error.
 std::vector<Interface> interfaces_here() {
   auto all = reactor::interfaces();
   return all.ok() ? std::move(all.value()) : std::vector<Interface>();
@@ -27,16 +27,19 @@ bool has_several_addresses() {
          }) > 1;
 }
 
-/// Lists the interfaces only where the routes do not tell, and only once: that costs much more.
+/// Tests whether an address belongs to this host. It tries a route lookup first, because listing the interfaces is much
+/// more expensive. The interfaces are listed at most once.
 class HostAddresses {
  public:
   bool contains(const IpAddress& addr) {
     const auto source = reactor::local_address_towards({addr, 0});
     if (!source.ok()) {
-      const int code = source.error().code;  // A lack of resources says nothing about the address.
+      // If we merely ran out of resources, assume that the host still has the address.
+      const int code = source.error().code;
       return code == EMFILE || code == ENFILE || code == ENOBUFS || code == ENOMEM;
     }
-    // The source towards a local address is that address, but towards a secondary IPv4 address it is the primary one.
+    // The route to a local address has that same address as its source. Secondary IPv4 addresses are the exception:
+    // their source is the primary address, so they must be looked up in the interface list.
     if (same_host(source.value(), addr)) return true;
     if (!addr.is_v4()) return false;
     if (!interfaces_) interfaces_ = interfaces_here();
@@ -52,12 +55,12 @@ std::vector<Endpoint> listeners_here() {
   std::vector<Endpoint> out;
   reactor::each_tcp_socket("/proc/self/net", [&out](const reactor::TcpSocket& socket) {
     if (socket.listens) out.push_back(socket.local);
-    return socket.listens;  // They come first.
+    return socket.listens;  // The kernel lists listening sockets first, so stop at any other socket.
   });
   return out;
 }
 
-/// `targets` and a few living members.
+/// Returns `targets`, extended with the addresses of a few live members.
 std::vector<Endpoint> route_targets(std::vector<Endpoint> targets, const serf::Node& node) {
   for (const serf::Slot slot : node.members().slots()) {
     const serf::Member& member = node.members()[slot];
@@ -120,9 +123,10 @@ void GossipAddress::choose(std::span<const Endpoint> peers) {
   IpAddress addr = by_interface ? interface_address() : gossip::fixed_address(config_);
   Tracker::Source source = by_interface ? Tracker::Source::kInterface : Tracker::Source::kSettings;
   if (addr.empty()) {
-    // An etcd that listens on loopback alone may have other members, with readers on other machines: a task says an
-    // address that leads here from there, too. A sidecar without gossip tells nobody; that it is on loopback like its
-    // etcd says that backends may be.
+    // If the peers listen only on loopback, this node normally advertises loopback too. A task that uses only etcd is
+    // the exception: its local etcd may be part of a cluster that other machines read, so the task needs an external
+    // address. A sidecar that uses only etcd never publishes its address. It keeps loopback, which indicates that
+    // servers on loopback are acceptable.
     const bool may_stay_local = config_.gossip.enabled || config_.role == config::Role::kSidecar;
     const bool seeds_hide = may_stay_local && !peers.empty() && peers.front().addr.is_loopback() &&
                             gossip::listen_on_loopback_alone(peers, listeners_here());
@@ -196,7 +200,7 @@ std::vector<IpAddress> GossipAddress::candidates(Tracker::Lookup lookup, const s
     const serf::Member& member = node.members()[slot];
     if (member.status != serf::Status::kAlive || member.role() != MemberRole::kSidecar) continue;
     const IpAddress addr = member.endpoint().addr;
-    if (same_host(addr, advertised().addr)) return {addr};  // The usual case, without a system call.
+    if (same_host(addr, advertised().addr)) return {addr};  // This common case needs no system call.
     if (gossip::reach_of(config_).takes(addr)) found.push_back(addr);
   }
   HostAddresses host;

@@ -1,5 +1,5 @@
-// The address that this node advertises. Asks the kernel for what own_address.h needs to choose the first one, and for
-// what serf::AddressTracker needs to replace it.
+// GossipAddress determines the address that this node advertises. It queries the kernel for routes and interfaces. From
+// these, gossip/own_address.h chooses the initial address, and serf::AddressTracker decides when to change it.
 #pragma once
 
 #include <functional>
@@ -18,40 +18,41 @@ namespace shoal::app {
 
 class GossipAddress {
  public:
-  /// How long `find`, and with it the worker, waits for names to be resolved.
+  /// `find` waits at most this long for DNS. The timeout is short because the wait delays the worker's start.
   static constexpr Duration kResolveTimeout = 1s;
-  /// The same on a host with several addresses, which may choose the wrong one without them, for good.
+  /// A host with several addresses waits longer for DNS, because without its peers' addresses it might permanently
+  /// choose the wrong local address.
   static constexpr Duration kResolveTimeoutWithChoice = 5s;
 
-  /// The owner answers `check_due` with a call of `check`.
+  /// When the `check_due` callback runs, the owner must call `check`.
   GossipAddress(reactor::Loop& loop, const config::Config& config, Log& log, std::function<void()> check_due);
 
-  /// Chooses the first address and calls `ready`. False: that waits for the names of the seeds (without gossip: of
-  /// etcd), which the caller has to resolve.
+  /// Chooses the initial address and calls `ready`. Returns false if the choice has to wait for DNS. The caller must
+  /// then resolve the hosts in gossip.join (or etcd's hosts if gossip is off) and call on_resolved.
   [[nodiscard]] bool find(const Endpoint& bound, std::function<void()> ready);
   void on_resolved(std::span<const Endpoint> peers);
-  /// Every name has failed: there is nothing more to wait for.
+  /// Stops waiting for DNS. Call this when all lookups have failed.
   void on_none_resolved() {
     if (ready_) resolve_timer_.at(loop_.now());
   }
   /// Fails if gossip.advertise names an interface or network in which this host has no usable address.
   [[nodiscard]] Result<void> check_interface() const;
 
-  // As in serf::AddressTracker.
+  // `start` and `on_contact` forward to serf::AddressTracker, and schedule the next check.
   void start();
   void on_contact();
-  /// True: another address is advertised from now on.
+  /// Checks whether the advertised address is still suitable. Returns true if it has been replaced.
   [[nodiscard]] bool check(const serf::Node& node, bool has_sidecar);
 
   [[nodiscard]] const Endpoint& advertised() const { return tracker_.advertised(); }
-  /// Why nobody can reach the advertised address; empty while the host has it.
+  /// Returns an error message if the host has lost the advertised address, and an empty string otherwise.
   [[nodiscard]] const std::string& unreachable() const { return unreachable_; }
 
  private:
   using Tracker = serf::AddressTracker;
 
   void choose(std::span<const Endpoint> peers);
-  /// Of the interface or network in gossip.advertise; empty when there is none.
+  /// Returns this host's address on the interface or network named in gossip.advertise, or an empty address.
   [[nodiscard]] IpAddress interface_address() const;
   [[nodiscard]] IpAddress route_address(std::span<const Endpoint> towards, bool seeds_hide) const;
   [[nodiscard]] std::vector<IpAddress> candidates(Tracker::Lookup lookup, const serf::Node& node) const;
@@ -62,8 +63,9 @@ class GossipAddress {
   const config::Config& config_;
   Log& log_;
   Endpoint bound_;
-  std::function<void()> ready_;           // Set until the first address is chosen.
-  std::vector<Endpoint> etcd_endpoints_;  // Without gossip the proxies are taken to be where etcd is.
+  std::function<void()> ready_;  // This is cleared once the initial address is chosen.
+  // With gossip off, we assume that the local address that reaches etcd is also reachable by the proxies.
+  std::vector<Endpoint> etcd_endpoints_;
   Tracker tracker_;
   std::string unreachable_;
   reactor::Timer resolve_timer_;

@@ -1,7 +1,8 @@
-// Hands over lifelines, which are connections from a task to its sidecars that stay open (announce/lifelines.h).
+// Detaches lifelines from gossip's connection pool. A lifeline is a TCP connection that a task keeps open to a sidecar,
+// so that the sidecar notices at once when the task dies (see announce/lifelines.h).
 //
-// For the serf node, both ends of a lifeline are an ordinary query over a stream. Where that stream would be closed,
-// its connection is taken out of the pool instead, because the pool's few slots are needed for exchanges.
+// A lifeline starts as an ordinary serf query over TCP. After the query, both ends take the connection out of the pool
+// instead of closing it. It cannot stay in the pool, whose few slots are needed for gossip.
 #pragma once
 
 #include <cstddef>
@@ -17,16 +18,16 @@
 
 namespace shoal::app {
 
-/// Tracks the lifelines that a task is opening, by their slots in the pool of streams.
+/// Tracks the lifelines that a task is opening, indexed by their slots in the connection pool.
 class OutboundLifelines {
  public:
-  /// Receives the connection, which is not open if the attempt has failed.
+  /// Receives a lifeline's socket, or an invalid descriptor if connecting failed.
   using Done = std::function<void(std::uint64_t number, reactor::OwnedFd connection)>;
 
   explicit OutboundLifelines(std::size_t slots) : numbers_(slots) {}
   void set_done(Done done) { done_ = std::move(done); }
 
-  /// Marks the next stream that connects as the lifeline with this number, which is not 0.
+  /// Marks the next outgoing connection as a lifeline. `number` identifies the lifeline, and must not be 0.
   void begin_opening(std::uint64_t number) { opening_ = number; }
   void on_connecting(std::uint32_t slot) { numbers_[slot] = std::exchange(opening_, 0); }
   /// Reports a failure if no stream has begun to connect since begin_opening.
@@ -40,19 +41,20 @@ class OutboundLifelines {
   void on_closed(std::uint32_t slot);
 
  private:
-  std::vector<std::uint64_t> numbers_;  // A slot without a lifeline has 0.
+  std::vector<std::uint64_t> numbers_;  // Holds each slot's lifeline number, or 0 if it has no lifeline.
   std::uint64_t opening_ = 0;
   Done done_;
 };
 
-/// Keeps the lifelines that reach a sidecar until their queries are delivered at the end of the turn.
+/// Holds the lifelines that a sidecar has accepted, until their queries are handled at the end of the event loop
+/// iteration.
 class InboundLifelines {
  public:
   InboundLifelines(std::size_t capacity, bool is_enabled) : arrived_(capacity), is_enabled_(is_enabled) {}
 
-  /// Takes the connection out of `stream`, and returns true, if the query that it has brought opens a lifeline.
+  /// If `query` opens a lifeline, takes ownership of the socket of `stream` and returns true.
   [[nodiscard]] bool keep(const serf::QueryEvent& query, reactor::TcpStream& stream);
-  /// Returns the connection that has brought this query. It is not open if there is none.
+  /// Returns the socket on which `query` arrived, or an invalid descriptor if that socket was not kept.
   [[nodiscard]] reactor::OwnedFd take(const serf::QueryRef& query);
   void close_untaken() { arrived_.clear(); }
 

@@ -9,7 +9,7 @@
 namespace shoal::app {
 namespace {
 
-/// The extra slot holds a new connection while the node decides whether an older one must make room for it.
+/// The pool has one spare slot, which holds a new connection while the node decides whether to evict an older one.
 constexpr std::size_t kStreamSlots = gossip::kInboundStreams + gossip::kOutboundStreams + 1;
 
 std::string_view connect_failure_text(reactor::StreamEnd why) {
@@ -63,7 +63,7 @@ void GossipStreams::write(swim::StreamId id, Bytes bytes) {
 
 void GossipStreams::finish(swim::StreamId id) {
   reactor::TcpStream* const stream = stream_of(id);
-  // The peer closes when it has read everything. If it does not, the node's deadline ends the stream.
+  // Only half-close. The peer closes the connection once it has read everything, or else the node times the stream out.
   if (stream != nullptr && stream->is_open() && !outbound_lifelines_.uses(stream->index())) stream->shutdown_write();
 }
 
@@ -102,7 +102,7 @@ void GossipStreams::on_bytes(reactor::TcpStream& stream, Bytes bytes) {
 }
 
 void GossipStreams::on_end(reactor::TcpStream& stream) {
-  // An answer that is still being written is completed first.
+  // The peer has sent EOF. Finish writing any response before closing.
   if (stream.is_writing()) {
     slots_[stream.index()].has_peer_ended = true;
   } else {

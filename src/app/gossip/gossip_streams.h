@@ -1,4 +1,4 @@
-// Maps the streams that the serf node knows by id onto a pool of TCP connections.
+// GossipStreams performs TCP I/O for the serf node. It maps the node's stream ids to connections in a pool.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,7 @@ namespace shoal::app {
 
 class GossipStreams final : private reactor::StreamHandler {
  public:
-  /// Receives the inputs for the node. None of these is called from inside carry_out.
+  /// Receives stream events on behalf of the node. No method is called from inside carry_out.
   class Handler {
    public:
     /// The handler either closes the stream or passes it to `adopt`.
@@ -31,7 +31,8 @@ class GossipStreams final : private reactor::StreamHandler {
 
   /// Gives an accepted stream the id by which the node knows it.
   void adopt(const reactor::TcpStream& stream, swim::StreamId id) { slots_[stream.index()].id = id; }
-  /// Connects, writes and closes as the outbox asks. Its queries show which stream has brought a lifeline.
+  /// Performs the connects, writes and closes queued in `outbox`. A connection is kept open instead of closed if its
+  /// query marks it as a lifeline, which a task holds open so that a sidecar notices when the task dies.
   void carry_out(const serf::Outbox& outbox);
 
   [[nodiscard]] reactor::StreamPool& pool() { return pool_; }
@@ -43,7 +44,7 @@ class GossipStreams final : private reactor::StreamHandler {
  private:
   struct Slot {
     swim::StreamId id = 0;        // The id is 0 while the node does not use the slot.
-    bool has_peer_ended = false;  // The peer has closed its half while we were still writing.
+    bool has_peer_ended = false;  // The peer sent EOF while we were still writing.
   };
 
   void on_accepted(reactor::TcpStream& stream) override;
@@ -66,7 +67,7 @@ class GossipStreams final : private reactor::StreamHandler {
   reactor::Loop& loop_;
   Handler& handler_;
   reactor::StreamPool pool_;
-  std::vector<Slot> slots_;  // These have the same indexes as the pool's streams.
+  std::vector<Slot> slots_;  // A slot has the same index as its stream in `pool_`.
   OutboundLifelines outbound_lifelines_;
   InboundLifelines inbound_lifelines_;
   const reactor::TcpStream* reading_ = nullptr;  // The handler is processing this stream's bytes.

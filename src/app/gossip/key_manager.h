@@ -20,23 +20,23 @@ class KeyManager {
 
   KeyManager(reactor::Loop& loop, const config::Gossip& settings, Log& log);
 
-  /// Reads the keys with which the node will start. The error names the setting and the fix.
+  /// Reads the node's initial keys. An error message names the setting and explains the fix.
   [[nodiscard]] Result<void> load();
-  /// Adds those keys to `options`, and forgets them.
+  /// Moves the keys that load() has read into `options`, and clears this object's copy.
   void move_keys_to(swim::Options& options);
-  /// Gives the running node the keys in the keyring file, and logs the outcome.
+  /// Replaces the running node's keys with the contents of the keyring file, and logs the outcome.
   void reload(NodeRunner& runner);
-  /// Saves the node's keyring, and only then answers the queries that have changed it.
+  /// Saves the node's keyring, and only then responds to the queries that requested the changes.
   void on_keyring_changed(NodeRunner& runner, const FixedVector<serf::KeyringChange>& changes);
 
-  /// Asks every member to carry out the operation, and calls `done` later. Returns false, and never calls it, if
-  /// another operation is running or the query cannot be sent.
+  /// Sends the operation to every member, and calls `done` later with the results. Returns false, without calling
+  /// `done`, if another operation is running or the query cannot be sent.
   [[nodiscard]] bool begin_operation(NodeRunner& runner, serf::KeyOperation operation, Bytes key, Done done);
   /// Returns true if the response belongs to the running operation.
   [[nodiscard]] bool on_response(const serf::ResponseEvent& response);
 
  private:
-  /// Returns an error text for the member that has changed the keys, or an empty one.
+  /// Returns an error message for the member that requested the change, or an empty string on success.
   [[nodiscard]] std::string save_keyring(const wire::Keyring& ring);
   void finish_operation();
 

@@ -1,4 +1,4 @@
-# The serf node on real sockets and files.
+# Builds the code that connects the serf gossip node to sockets and files.
 app_gossip_sources = files(
   'cluster_joiner.cc',
   'ecs_tags.cc',

@@ -24,7 +24,7 @@ Result<void> NodeRunner::bind() {
 }
 
 void NodeRunner::start(const serf::NodeOptions& options, Bytes meta) {
-  node_.reset();  // A node must be destroyed before its texts.
+  node_.reset();  // The old node refers to `texts_`, so destroy the node first.
   texts_ = std::make_unique<TextStore>(swim::texts_max(options.swim.members_max), reactor::entropy_u64());
   node_ = std::make_unique<serf::Node>(options, *texts_, Rng(reactor::entropy_u64()), loop_.now());
   drive([&](serf::Node& core, Instant now, serf::Outbox& out) { core.start(now, meta, out); });
@@ -37,7 +37,7 @@ void NodeRunner::drain() {
   streams_.carry_out(outbox_);
   on_events_(outbox_);
   outbox_.clear();
-  // If gossip is off there is nobody to gossip with or to probe, so only a leave needs the timer.
+  // With gossip off there are no peers to contact, so the node needs the timer only to finish leaving the cluster.
   timer_.at(settings_.enabled || node_->leaving() ? node_->next_deadline() : kNever);
 }
 

@@ -1,5 +1,6 @@
-// Runs a serf::Node on real sockets and a timer. After each input or command, the node's packets and stream effects are
-// carried out at once, and its events go to a callback.
+// NodeRunner connects a serf::Node, which does no I/O itself, to sockets and a timer. The node queues its output in an
+// outbox. After each call into the node, NodeRunner performs the queued UDP and TCP operations, and passes the queued
+// events to a callback.
 #pragma once
 
 #include <cstdint>
@@ -20,11 +21,11 @@ namespace shoal::app {
 
 class NodeRunner final : private GossipStreams::Handler {
  public:
-  /// Returns false if nothing may be read from this address.
+  /// Returns false if packets and connections from this address must be dropped.
   using SourceFilter = std::function<bool(const IpAddress& source)>;
-  /// Copies the events out of the outbox. It must not call `drive`.
+  /// Copies the events out of the outbox. The callback must not call `drive`.
   using EventSink = std::function<void(const serf::Outbox& outbox)>;
-  /// Counts the bytes of gossip as they are sent, without the headers of IP, UDP and TCP.
+  /// Counts gossip bytes on the wire, excluding IP, UDP and TCP headers.
   struct Traffic {
     std::uint64_t udp_in = 0, udp_out = 0, tcp_in = 0, tcp_out = 0;
   };
@@ -33,10 +34,10 @@ class NodeRunner final : private GossipStreams::Handler {
 
   /// Binds UDP and TCP. Whatever arrives before `start` is dropped.
   [[nodiscard]] Result<void> bind();
-  /// Creates the node, in place of any earlier one, and starts it with these encoded tags.
+  /// Creates and starts the node, replacing any earlier node. `meta` holds the node's encoded tags.
   void start(const serf::NodeOptions& options, Bytes meta);
 
-  /// Calls `command(node, now, outbox)`, and carries out what it has put into the outbox. Calls must not nest.
+  /// Calls `command(node, now, outbox)`, then processes the outbox. Calls must not nest.
   template <typename Command>
   void drive(Command&& command) {
     SHOAL_ASSERT(!is_driving_);
@@ -51,7 +52,7 @@ class NodeRunner final : private GossipStreams::Handler {
   [[nodiscard]] InboundLifelines& inbound_lifelines() { return streams_.inbound_lifelines(); }
 
   [[nodiscard]] bool started() const { return node_ != nullptr; }
-  /// REQUIRES: started(). Commands that take an outbox go through `drive`.
+  /// REQUIRES: started(). Use `drive` to call any method of the node that takes an outbox.
   [[nodiscard]] serf::Node& node() { return *node_; }
   [[nodiscard]] const serf::Node& node() const { return *node_; }
   [[nodiscard]] const Endpoint& bound() const { return bound_; }

@@ -1,4 +1,5 @@
-// Logs serf's user events and passes them on. Those that ask to be coalesced are held back for a while.
+// UserEventRelay logs serf's user events and passes them to a callback. Events with the `coalesce` flag are delayed, so
+// that a newer event can replace older events of the same name.
 #pragma once
 
 #include <functional>

@@ -25,9 +25,12 @@ using sidecar::ConfigSync;
 constexpr Duration kFilePollInterval = 1s;
 constexpr Duration kCompareInterval = 5s;
 constexpr Duration kKeysPollInterval = 250ms;
+/// The first write waits for the list of HAProxy's files and for its server states. These two timeouts keep an
+/// unresponsive HAProxy from blocking that write forever.
 constexpr Duration kMaxWaitForConfig = 1s;
 constexpr Duration kMaxWaitForTable = 10s;
-constexpr Duration kMaxWaitForShares = 3s;  // A write begins at most 2 s after a change.
+// A command that changes traffic shares waits up to this long for the file. A write begins at most 2 s after a change.
+constexpr Duration kMaxWaitForShares = 3s;
 constexpr Duration kTablePollInterval = 50ms;
 constexpr std::size_t kFileSizeMax = FileCheck::kFileSizeMax;
 constexpr const char* kLastGood = ".last";
@@ -61,7 +64,8 @@ void ConfigWriter::follow(const sidecar::Core& core) {
 
 void ConfigWriter::prepare(std::function<void()> done) {
   prepared_ = std::move(done);
-  const bool dry_run = haproxy_.dry_run && core_ != nullptr;  // HAProxy cannot be started without its file.
+  // Ignore dry_run for the write before HAProxy's first start, because HAProxy needs the file.
+  const bool dry_run = haproxy_.dry_run && core_ != nullptr;
   sync_.emplace(ConfigSync::Options{haproxy_.server_prefix, [this](auto pool) { return options_of(pool); }, dry_run},
                 Rng(reactor::entropy_u64()));
   timer_.at(loop_.now());
@@ -85,7 +89,7 @@ void ConfigWriter::reread() {
 
 void ConfigWriter::finish_reread() {
   reread_ = Reread::kNone;
-  if (config_.proxy.is_on) return;  // ProxyReloads reloads and replies.
+  if (config_.proxy.is_on) return;  // In `shoal proxy`, ProxyReloads reloads HAProxy and replies to the parent process.
   if (reload_) reload_->reloader().reset_backoff(loop_.now());
   const std::string& fault = sync_->faults().of_template;
   if (reload_ && reload_->reloader().will_reload_first(loop_.now())) return reply_to_parent(kReplyNoReload);
@@ -98,7 +102,7 @@ void ConfigWriter::finish_reread() {
 
 void ConfigWriter::reply_to_parent(int signal) const {
   const pid_t parent = haproxy_.command.empty() ? 0 : ::getppid();
-  // If it fails, the parent's deadline covers that.
+  // A failure can be ignored, because the parent waits for this signal with a timeout.
   if (parent > 0) static_cast<void>(reactor::signal_process(parent, signal));
 }
 
@@ -111,7 +115,8 @@ void ConfigWriter::on_config_read(const LocatedConfig& config) {
   if (core_ == nullptr) return;
   const bool has_changed = check_.on_config_read(config);
   if (has_changed) sync_->reset_backoff(loop_.now());
-  if (haproxy_.inherit_default_server) template_mark_.reset();  // `default-server` may be in one of the other files.
+  // Force the template to be processed again, because `default-server` may be set in another of HAProxy's files.
+  if (haproxy_.inherit_default_server) template_mark_.reset();
   if (std::exchange(start_at_, Instant{}) > loop_.now() || has_changed) timer_.at(loop_.now());
 }
 
@@ -126,14 +131,16 @@ void ConfigWriter::close() {
   timer_.stop();
 }
 
-/// A file without a marker is a controller's, say. Its servers serve until there are others to write in their place.
+/// Returns true if the existing file was written by another tool and must not be overwritten yet. Its servers keep
+/// serving until shoal has discovered servers to replace them.
 bool ConfigWriter::keeps_foreign_file() {
   if (core_ == nullptr || haproxy_.mode == config::Mode::kRuntime || sync_->file_hash() == 0 || sync_->last_good())
     return false;
   return !core_->has_probed_keys(loop_.now()) && (!config_.gossip.enabled || wanted_servers().empty());
 }
 
-/// Only HAProxy's table tells a new sidecar which of the file's servers are down, or closed by hand.
+/// Returns true if the first write must wait until the sidecar has read HAProxy's server states. Only HAProxy knows
+/// which of the file's servers are down or were disabled by an operator.
 bool ConfigWriter::awaits_table() const {
   if (core_ == nullptr || sync_->file_servers().empty() || loop_.now() >= table_due_at_) return false;
   bool may_come = false;
@@ -192,7 +199,7 @@ bool ConfigWriter::read_changed_files() {
     template_mark_.reset();
     sync_->reset_backoff(loop_.now());
   }
-  // A file whose file system is stalled is neither missing nor broken.
+  // Detect a hanging file system, so that its files are not mistaken for missing or invalid.
   const reactor::StallCheck stalls;
   if (const auto mark = reactor::mark_of(haproxy_.config_file); file_mark_ != mark) {
     const auto text = reactor::read_file(haproxy_.config_file, kFileSizeMax);
@@ -202,18 +209,19 @@ bool ConfigWriter::read_changed_files() {
   }
   if (const auto mark = reactor::mark_of(haproxy_.template_file); template_mark_ != mark) {
     const auto text = reactor::read_file(haproxy_.template_file, kFileSizeMax);
-    // The servers go on into the last good template.
+    // If reading the template hangs, keep writing server changes using the last valid template.
     if (stalls.has_met_one()) return static_cast<bool>(sync_->last_good());
     template_mark_ = mark;
-    if (!text.ok()) template_mark_.reset();  // The repair, such as a chmod, may leave the mark as it is.
+    // Retry at every poll, because a fix such as chmod may not register as a change of the file.
+    if (!text.ok()) template_mark_.reset();
     if (text.ok()) read_default_servers(text.value());
     sync_->on_template_read(loop_.now(), text);
   }
   return true;
 }
 
-/// With haproxy.inherit_default_server, shoal's default options give way to `default-server`. On a line in the file
-/// they would override it, so they are left out there.
+/// Implements haproxy.inherit_default_server by dropping each of shoal's default server options that `default-server`
+/// also sets. Otherwise the option on the generated `server` line would override `default-server`.
 void ConfigWriter::read_default_servers(const std::string& template_text) {
   reduced_options_.clear();
   if (!haproxy_.inherit_default_server || !config::are_built_in(haproxy_.server_options)) return;
@@ -291,8 +299,9 @@ std::string ConfigWriter::why_without_shares(std::string_view backend) const {
   if (core_ == nullptr) return {};
   const ConfigSync::Faults& faults = sync_->faults();
   const std::string& fault = faults.of_disk.empty() ? faults.of_last_good : faults.of_disk;
-  // The socket has applied the rule, but a reload would undo that for a moment until the file has it too. A file that
-  // cannot be written must not fail a rollback, though.
+  // A share rule that was applied through the runtime socket still counts as pending until the file reflects it,
+  // because a reload would briefly restore the old weights. Stop waiting after a write error or a timeout, so that an
+  // unwritable file cannot make a rollback fail.
   const bool uses_socket = !core_->options().reads_only;
   const bool is_overdue = seen_shares_ == core_->shares().changes() && loop_.now() >= shares_due_at_;
   if (uses_socket && (is_overdue || !fault.empty())) return {};
@@ -304,7 +313,8 @@ std::string ConfigWriter::why_without_shares(std::string_view backend) const {
 }
 
 std::vector<haproxy::FileServer> ConfigWriter::wanted_servers() {
-  // An empty file of ours is the truth of its time.
+  // Before HAProxy's first start, trust a file that shoal wrote, even if it lists no servers. Use the state file only
+  // if there is no such file.
   if (core_ == nullptr) return sync_->last_good() ? sync_->file_servers() : last_pool();
   return sidecar::file_servers(loop_.now(), *core_, sync_->file_servers());
 }
@@ -331,7 +341,7 @@ std::string_view ConfigWriter::options_of(std::string_view pool) const {
   return reduced == reduced_options_.end() ? haproxy_.server_options : reduced->second;
 }
 
-/// What a reload without a failed request needs, as far as the template and HAProxy's other files show it.
+/// Warns if the template and HAProxy's other files lack settings that are needed to reload without failing requests.
 void ConfigWriter::advise() const {
   const haproxy::Configuration config =
       check_.configuration_with(sync_->last_good()->render({}, [](auto) { return std::string_view(); }).text);

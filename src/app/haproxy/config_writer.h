@@ -1,4 +1,6 @@
-// Carries out what sidecar::ConfigSync decides: reads the template, stages the file, runs `haproxy -c`, renames.
+// ConfigWriter generates HAProxy's configuration file from a template and the current servers. It writes a temporary
+// file, validates that with `haproxy -c`, and renames it into place. sidecar::ConfigSync decides when and what to
+// write.
 #pragma once
 
 #include <cstdint>
@@ -29,37 +31,40 @@ class ConfigWriter {
  public:
   ConfigWriter(reactor::Loop& loop, const config::Config& config, Log& log);
 
-  /// Writes what `core` wants from now on. It outlives this object's use. If there is a file to write, this also gives
-  /// the loop its Reaper: only such a sidecar runs programs.
+  /// Starts keeping the file in sync with the servers in `core`, which must stay alive while this object is in use. If
+  /// haproxy.config_file is set, also creates the event loop's reaper of child processes, since only a sidecar that
+  /// writes the file has children.
   void follow(const sidecar::Core& core);
-  /// At the end of each turn of the loop: something may have changed.
+  /// Checks whether the servers have changed. Call this after each iteration of the event loop.
   void poll();
-  /// SIGHUP: reads the template again, and retries at once whatever has failed. A supervised sidecar then tells its
-  /// parent whether to reload HAProxy.
+  /// Handles SIGHUP: reads the template again, and immediately retries any failed step. If a parent shoal process runs
+  /// HAProxy, the sidecar then signals to that parent whether to reload HAProxy.
   void reread();
-  /// That is under way.
   [[nodiscard]] bool is_rereading() const { return reread_ != Reread::kNone; }
-  /// Why the file is not made from the present template; empty if it is. REQUIRES: `follow` has been called.
+  /// Returns the error that prevents generating the file from the current template, or an empty string.
+  /// REQUIRES: `follow` has been called.
   [[nodiscard]] std::string_view template_fault() const;
   void reply_to_parent(int signal) const;
-  /// What a HAProxy loads, or that this is not known. The first write waits for it, for a second at most.
+  /// Receives the result, successful or not, of locating the configuration files that an HAProxy loads. The first write
+  /// waits up to one second for this call.
   void on_config_read(const LocatedConfig& config);
   void close();
   void add_blockers(admin::Blockers& out) const {
     if (blockers_) blockers_->add_to(out);
   }
   [[nodiscard]] bool awaits_first_servers() const { return blockers_ && blockers_->awaits_first_servers(); }
-  /// Those that the file has.
+  /// Returns the servers that the generated file currently contains.
   [[nodiscard]] std::span<const haproxy::FileServer> servers() const;
   [[nodiscard]] std::uint64_t file_hash() const { return sync_ ? sync_->file_hash() : 0; }
-  /// False if the template is known to have no marker for it.
+  /// Returns false if the template is known to have no `# shoal: servers` line for this backend.
   [[nodiscard]] bool may_have_backend(std::string_view backend) const;
-  /// Why HAProxy does not have the present rules' weights from its file yet; empty: it has, as far as can be seen.
+  /// Returns why the weights from the latest traffic share rules have not yet reached HAProxy through the file. Returns
+  /// an empty string if there is nothing to wait for.
   [[nodiscard]] std::string why_without_shares(std::string_view backend) const;
 
-  /// For the parent of HAProxy, before its first start, instead of `follow`: the file as the present template has it,
-  /// with the servers that it had, or those of the last pool (haproxy.state_file). `done` is called once, whatever came
-  /// of it, never inside this call.
+  /// Generates the file once, before HAProxy first starts. HAProxy's parent process calls this instead of `follow`. The
+  /// servers come from the existing file, or else from haproxy.state_file. Calls `done` once, asynchronously, whether
+  /// or not the write succeeded.
   void prepare(std::function<void()> done);
 
  private:
@@ -68,7 +73,7 @@ class ConfigWriter {
   [[nodiscard]] bool keeps_foreign_file();
   [[nodiscard]] bool awaits_table() const;
   void on_timer();
-  /// False if a stalled file system keeps it from writing.
+  /// Returns false if the write must be postponed because a file system hangs.
   [[nodiscard]] bool read_changed_files();
   void stage();
   void on_staged(const Result<void>& staged);
@@ -90,9 +95,9 @@ class ConfigWriter {
   Log& log_;
   const sidecar::Core* core_ = nullptr;
   std::function<void()> prepared_;
-  std::optional<sidecar::ConfigSync> sync_;          // From `follow` or `prepare` on.
-  std::optional<HaproxyReload> reload_;              // Only while following in mode "reload".
-  std::optional<diagnosis::FileBlockers> blockers_;  // Only while following.
+  std::optional<sidecar::ConfigSync> sync_;          // `follow` or `prepare` sets this.
+  std::optional<HaproxyReload> reload_;              // `follow` sets this if haproxy.mode is "reload".
+  std::optional<diagnosis::FileBlockers> blockers_;  // Only `follow` sets this.
   std::unique_ptr<reactor::Reaper> reaper_;
   FileCheck check_;
   reactor::StagedFile staged_;
@@ -100,15 +105,18 @@ class ConfigWriter {
   reactor::BackgroundJob replacing_;
   reactor::Timer timer_;
 
-  std::optional<reactor::FileMark> template_mark_, file_mark_;  // None: to be read at the next poll.
-  haproxy::OptionsByBackend reduced_options_;                   // See read_default_servers.
+  // These hold each file's metadata, to detect changes. An empty value forces a read at the next poll.
+  std::optional<reactor::FileMark> template_mark_, file_mark_;
+  // Holds, per backend, shoal's default server options minus those that `default-server` sets.
+  haproxy::OptionsByBackend reduced_options_;
   std::uint64_t seen_changes_ = 0;
-  std::uint64_t rendered_shares_ = 0;  // ShareRules::changes when the servers were last selected for a write.
-  std::uint64_t seen_shares_ = 0;      // ShareRules::changes at the last poll.
-  Instant shares_due_at_{};            // In mode `runtime`, a new rule waits for the file until then.
+  std::uint64_t rendered_shares_ = 0;  // This is the value of ShareRules::changes() when the file was last rendered.
+  std::uint64_t seen_shares_ = 0;      // This is the value of ShareRules::changes() at the last poll.
+  // In mode "runtime", a new share rule counts as applied after this time, even if the file does not reflect it yet.
+  Instant shares_due_at_{};
   Instant poll_at_{};
   Instant compare_at_{};
-  Instant start_at_{};  // Nothing is written before.
+  Instant start_at_{};  // Nothing is written before this time.
   Instant table_due_at_{};
   Reread reread_ = Reread::kNone;
   bool advised_ = false;

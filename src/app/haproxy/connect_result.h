@@ -1,4 +1,4 @@
-// The result of a probe, as the sidecar's cores take it.
+// Converts the result of a TCP connect probe from the reactor's enum to the sidecar's.
 #pragma once
 
 #include "reactor/net/connect_probe.h"
