@@ -1,4 +1,4 @@
-// Decides which shares `shoal deploy --rollback` sets.
+// Decides how `shoal deploy --rollback` changes a backend's rule, which gives each version a share of the requests.
 #pragma once
 
 #include <string>
@@ -9,9 +9,9 @@
 
 namespace shoal::cli {
 
-/// Returns the change to the backend's rule, whose last share is the version that is rolled back. That is a canary if
-/// there is one, or else the version with 100%. A rollback never returns to a version with a share of 0%, so a second
-/// one does not undo the first.
+/// Returns the shares to change. The last entry sets the version that is rolled back to 0%. That version is the canary
+/// if there is one, and otherwise the version with 100%. A rollback never switches to a version that the rule has set
+/// to 0%, so a second rollback does not undo the first.
 [[nodiscard]] Result<share::Rule> plan_rollback(const DeployLook& look, const std::string& backend);
 
 }  // namespace shoal::cli

@@ -13,7 +13,9 @@ share::Counts counts_of(const admin::ShareSide& side) {
           side.timed,    side.time_ms,  side.crashes, side.ejections,  side.cold_ejections};
 }
 
-/// The requests of the other sides; none unless the tag has a side of its own, which keeps it out of them.
+/// Sums the request counters of the old versions, as a baseline for the rollout. A sidecar counts per "side", which is
+/// a group of tasks with the same tag. We skip a sidecar that has no separate side for the new version, because its
+/// counters mix new and old tasks.
 share::Counts earlier_counts(const RolloutOptions& command, const admin::ShareAnswer& answer) {
   const std::string tag = share::tag_text(command.tag);
   const auto is_new = [&tag](const admin::ShareSide& side) { return side.tag == tag; };
@@ -34,7 +36,7 @@ share::SidecarLook sidecar_look(const std::string& name, const admin::BackendSha
   look.counting_id = shares.counting_id;
   for (const admin::ShareSide& side : shares.sides) {
     share::SideLook& sum = side.tag == tag ? look.new_side : look.old_side;
-    // Another version on standby is no part of the old side.
+    // A third version whose share of the requests is 0% counts as neither new nor old.
     if (side.tag != tag && !side.tag.empty() && side.wanted == 0) continue;
     sum.counts += counts_of(side);
     sum.tasks += side.tasks;
@@ -69,7 +71,7 @@ share::Fleet fleet_of(const RolloutOptions& command, const admin::ShareAnswer& a
   const share::Share& share = command.tag;
   const auto is_the_tag = [&share](const auto& tag) { return share.tag == tag.first && share.value == tag.second; };
   share::Fleet fleet;
-  std::set<std::string_view> counted;  // Each sidecar lists a server.
+  std::set<std::string_view> counted;  // Several sidecars may list the same server.
   for (const admin::Server& server : servers) {
     if (server.backup > 0 || server.proxies_excused > 0) continue;
     const bool is_new = server.tags && std::any_of(server.tags->begin(), server.tags->end(), is_the_tag);
@@ -103,7 +105,7 @@ share::RolloutLook rollout_look(const RolloutOptions& command, const admin::Shar
   look.is_replaced = answer.version >= version && answer.rule != rule;
   for (const admin::SidecarShares& sidecar : answer.sidecars) {
     const admin::BackendShares* const shares = backend_at(sidecar, command.backend);
-    // Without a HAProxy that it can read, its tasks only seem to be unhealthy.
+    // We also skip a sidecar that cannot read HAProxy's counters, because its tasks would wrongly appear unhealthy.
     if (shares == nullptr || shares->rule != rule || !shares->is_counted) continue;
     look.sidecars.push_back(sidecar_look(sidecar.name, *shares, tag));
   }

@@ -1,4 +1,5 @@
-// From the command and the sidecars' answers to what share/rollout_plan.h and share/rollout.h take.
+// Converts the options of `shoal rollout` and the sidecars' responses into the inputs of the rollout logic
+// (share/rollout_plan.h and share/rollout.h).
 #pragma once
 
 #include <cstdint>
@@ -13,16 +14,18 @@
 
 namespace shoal::cli {
 
-/// The sidecars that cannot apply a rule or count its requests.
+/// Returns the sidecars that cannot apply a traffic-splitting rule to the backend, or cannot count its requests.
 [[nodiscard]] std::vector<PendingSidecar> unfit_sidecars(const admin::ShareAnswer& answer, const std::string& backend);
 
-/// `servers` tell which tasks have the tag before a rule names it.
+/// Counts the healthy tasks of the new and the old version. This needs `servers` because `answer` reports a version
+/// separately only after a traffic-splitting rule has named its tag.
 [[nodiscard]] share::Fleet fleet_of(const RolloutOptions& command, const admin::ShareAnswer& answer,
                                     const std::vector<admin::Server>& servers);
 
 [[nodiscard]] share::RolloutPlan wanted_plan(const RolloutOptions& command, const admin::ShareAnswer& answer);
 
-/// `rule` and `version`: what the rollout has set last.
+/// Summarizes one poll of the sidecars. `rule` is the traffic-splitting rule that the rollout set last, and `version`
+/// is that rule's version number.
 [[nodiscard]] share::RolloutLook rollout_look(const RolloutOptions& command, const admin::ShareAnswer& answer,
                                               const std::string& rule, std::uint64_t version);
 

@@ -1,4 +1,4 @@
-// What whoever runs a rollout should know beside its progress. Each note is given once.
+// RolloutNotes collects the notes and warnings that `shoal rollout` prints besides its progress, without duplicates.
 #pragma once
 
 #include <cstddef>
@@ -13,18 +13,20 @@ namespace shoal::cli {
 
 class RolloutNotes {
  public:
-  /// Both outlive this.
+  /// `command` and `plan` must outlive this object.
   RolloutNotes(const RolloutOptions& command, const share::RolloutPlan& plan, const share::Fleet& fleet)
       : command_(command), plan_(plan), fleet_(fleet) {}
 
   void on_look(const admin::ShareAnswer& answer, const share::RolloutLook& look);
-  /// If that step overloads the new tasks.
+  /// Adds a warning if the given step of the plan would overload the new tasks.
   void warn_of_step(std::size_t step);
-  /// Where the counters are blind, and why the shares are not as wanted.
+  /// Adds notes about failures that the sidecars' counters cannot detect, and about why requests are not split as
+  /// intended.
   void note_sidecars(const admin::ShareAnswer& answer);
-  /// Those since the last call.
+  /// Returns the notes that were added since the last call.
   [[nodiscard]] std::vector<std::string> take();
-  /// Gossip soon gives up on a frozen sidecar, and then nothing waits for it. Its HAProxy may serve on.
+  /// Returns a note for each sidecar that has disappeared during the rollout. Gossip soon declares a frozen sidecar
+  /// failed, and the rollout stops waiting for it, but its HAProxy may still serve with outdated weights.
   [[nodiscard]] std::vector<std::string> gone_sidecars(const admin::ShareAnswer& answer) const;
 
  private:
@@ -33,7 +35,7 @@ class RolloutNotes {
   share::Fleet fleet_;
   std::vector<std::string> notes_;
   std::size_t taken_ = 0;
-  std::vector<std::string> sidecars_;  // All that have had the backend.
+  std::vector<std::string> sidecars_;  // This names every sidecar that has reported the backend so far.
 };
 
 }  // namespace shoal::cli

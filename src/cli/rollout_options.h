@@ -1,4 +1,4 @@
-// The options of `shoal rollout`.
+// RolloutOptions holds the options of `shoal rollout`, which shifts requests to a new version in steps.
 #pragma once
 
 #include <cstdint>
@@ -14,18 +14,20 @@ namespace shoal::cli {
 
 struct RolloutOptions {
   std::string backend;
-  share::Share tag;  // The new tasks have this share's tag. Its amount is not used.
-  std::vector<std::uint16_t> steps = {500, 2500, share::kWhole};  // These rise, in hundredths of a percent.
+  share::Share tag;  // This tag identifies the new tasks. `tag.amount` is unused.
+  // Each step is the new version's share of the requests, in hundredths of a percent. The steps are in ascending order.
+  std::vector<std::uint16_t> steps = {500, 2500, share::kWhole};
   Duration hold = 2min;
-  // Unless the next two are given, the defaults of share::RolloutPlan apply.
+  // If `timeout` is zero or `min_requests` is unset, the default in share::RolloutPlan applies.
   Duration timeout{};
   std::optional<std::uint32_t> min_requests;
   bool keeps_clients = false;
   share::Limits limits;
-  std::string check;  // The shell runs this in each step, unless it is empty.
+  std::string check;  // This shell command runs in each step. It is empty if there is no check.
   Duration check_timeout = 1min;
-  std::vector<std::string> notes;  // These point out arguments that may not mean what was intended.
-  /// This is set if the rollout is a part of `shoal deploy`, which has begun earlier and prints the last line itself.
+  std::vector<std::string> notes;  // These notes warn the user of arguments that look like mistakes.
+  /// If the rollout runs as part of `shoal deploy`, this is the time when the deployment began. In that case `shoal
+  /// deploy` prints the final line of output, and the rollout does not.
   std::optional<Instant> deployment_began_at;
 };
 

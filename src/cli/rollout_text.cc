@@ -37,7 +37,7 @@ std::string side_text(const share::Counts& counts) {
   return text;
 }
 
-/// "the new tasks fail more requests (20.0% against 0.1%)"
+/// Returns a text such as "the new tasks fail more requests (20.0% against 0.1%)".
 std::string symptom_text(const share::Rollout& rollout, std::string_view SymptomWords::*wording) {
   const std::optional<share::Symptom> symptom = rollout.symptom();
   if (!symptom) return "the new tasks have left requests unanswered";

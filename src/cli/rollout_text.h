@@ -1,4 +1,4 @@
-// What `shoal rollout` tells while it runs: a line of text, or of JSON, for each event.
+// Formats the output of `shoal rollout`, which is one line of text or JSON for each event.
 #pragma once
 
 #include <string>
@@ -11,20 +11,21 @@
 namespace shoal::cli {
 
 struct RolloutNews {
-  std::string_view event;  // step, progress, note, passed, rollback, end
+  std::string_view event;  // This is "step", "progress", "note", "passed", "rollback" or "end".
   std::size_t step = 0;
   share::SideCounts counts;
   std::string message;
-  // Of the end.
-  std::string_view result{};  // done, rolled_back, rollback_failed, undecided, replaced, interrupted
+  // Only the "end" event has `result` and `serving`. The result is "done", "rolled_back", "rollback_failed",
+  // "undecided", "replaced" or "interrupted".
+  std::string_view result{};
   std::vector<std::string> serving{};
 };
 
-/// Why the step goes on, or why the rollout fails. `detail`: the sidecars that have not applied the rule, or how the
-/// check has failed.
+/// Explains why the current step has not finished, or why the rollout failed. Two explanations include `detail`, which
+/// either lists the sidecars that have not applied the new traffic split, or says how the --check command failed.
 [[nodiscard]] std::string rollout_reason(const share::Rollout& rollout, const std::string& detail);
 
-/// With its line end.
+/// Returns the output line for an event, including the newline.
 [[nodiscard]] std::string rollout_line(const share::Rollout& rollout, const RolloutNews& news, Duration elapsed,
                                        bool json);
 

@@ -1,4 +1,4 @@
-// What `shoal routes` prints.
+// Formats the output of `shoal routes`.
 #pragma once
 
 #include <optional>
@@ -13,22 +13,23 @@
 namespace shoal::cli {
 
 struct RoutesOptions {
-  std::string
-      subject;  // This is the route to remove, or else the URL to look up. If it is empty, all routes are listed.
+  /// This is the route to remove if `removes` is set, and otherwise the URL to look up. If it is empty, all routes are
+  /// listed.
+  std::string subject;
   bool removes = false;
 };
 
 /// Returns null if the list lacks the route.
 [[nodiscard]] const admin::RouteRow* find_row(const admin::RouteList& list, std::string_view route);
 
-/// Lists all routes, or the one that the command's URL takes.
+/// Lists all routes or, if the command names a URL, only the route that matches the URL.
 [[nodiscard]] Outcome show_routes(const RoutesOptions& command, bool json, admin::RouteList list);
 [[nodiscard]] Outcome route_removed(const RoutesOptions& command, bool json);
 
-/// Adds a line that begins with `lead` for each sidecar that has given no report.
+/// Adds an error line to `out` for each sidecar that sent no report. Each of these lines begins with `lead`.
 void name_unasked(const admin::ClusterReport& report, const std::string& lead, Outcome& out);
 
-/// Returns the command's outcome if no sidecar that keeps routes has answered.
+/// Returns a failed outcome if no sidecar that manages routes has responded, and nullopt otherwise.
 [[nodiscard]] std::optional<Outcome> failure_without_proxy(const Result<admin::ClusterReport>& report);
 
 }  // namespace shoal::cli

@@ -7,7 +7,8 @@
 namespace shoal::cli {
 namespace {
 
-/// Only if a sidecar says so: one that does not know the share yet cannot tell.
+/// Returns true if the sidecars report that no task has the share's tag. A sidecar counts those tasks only once it
+/// knows the share, so the result is false if no sidecar knows it yet.
 bool has_no_tasks(const share::Share& share, const admin::ShareAnswer& answer, std::string_view backend) {
   const std::string tag = share::tag_text(share);
   bool is_known = false;

@@ -1,4 +1,5 @@
-// What the sidecars' answers about shares mean together: whether a rule can be set, and who has not applied it.
+// Interprets the sidecars' responses about a backend's rule, which splits its requests between versions. The functions
+// work out whether a rule can be set, and which sidecars have not applied it yet.
 #pragma once
 
 #include <cstdint>
@@ -11,44 +12,46 @@
 
 namespace shoal::cli {
 
-/// Null: the sidecar has not answered, or lacks the backend.
+/// Returns the sidecar's report on the backend, or null if the sidecar did not respond or lacks the backend.
 [[nodiscard]] const admin::BackendShares* backend_at(const admin::SidecarShares& sidecar, std::string_view backend);
 
-/// Some sidecars have answered, and none of them has the backend.
+/// Returns true if at least one sidecar responded, and no sidecar that responded has the backend.
 [[nodiscard]] bool is_unknown_backend(const admin::ShareAnswer& answer, std::string_view backend);
 
-/// A sidecar that does not share the requests by a rule.
+/// A PendingSidecar is a sidecar that has not applied a rule.
 struct PendingSidecar {
   std::string name;
   std::string reason;
-  bool is_final = false;  // Waiting does not help.
+  bool is_final = false;  // This is true if waiting longer cannot help.
 };
 
-/// Those that have not applied `version`, and may have the backend.
+/// Returns the sidecars that have not applied revision `version` of the rule, except those known to lack the backend.
 [[nodiscard]] std::vector<PendingSidecar> pending_sidecars(const admin::ShareAnswer& answer, std::string_view backend,
                                                            std::uint64_t version);
-/// Keeps pending those of `earlier_pending` that gossip has declared failed since. It does so within seconds for a
-/// frozen or cut off sidecar, and that must not turn into the command's success. Returns how many it has added.
+/// Adds to `pending` each sidecar in `earlier_pending` that gossip has since declared failed, and returns how many were
+/// added. A frozen or unreachable sidecar is declared failed within seconds, and without this the command would then
+/// report success.
 std::size_t add_lost(std::vector<PendingSidecar>& pending, const std::vector<PendingSidecar>& earlier_pending,
                      const admin::ShareAnswer& answer);
-/// "NAME: REASON"
+/// Returns "NAME: REASON".
 [[nodiscard]] std::string to_text(const PendingSidecar& sidecar);
 
-/// Why no sidecar would apply a rule for this backend, a line each. Empty: some would.
+/// Returns lines that explain why no sidecar would apply a rule for this backend, or no lines if some sidecar would.
 [[nodiscard]] std::vector<std::string> why_no_rule(const admin::ShareAnswer& answer, std::string_view backend);
 
-/// What a command changes: the newest command's rule, or else that of the settings.
+/// Returns the rule that was last set by a command or, if there is none, the rule from the sidecars' settings.
 [[nodiscard]] share::Rule rule_in_force(const admin::ShareAnswer& answer, std::string_view backend);
 
 [[nodiscard]] share::RuleFacts rule_facts(const admin::ShareAnswer& answer, std::string_view backend);
 
 inline constexpr std::string_view kOthersText = "(others)";
-/// The tags of the tasks that get requests at any sidecar, sorted; kOthersText for those whose tag is not known.
+/// Returns the sorted tags of the tasks that get requests at any sidecar. kOthersText stands for tasks whose tag is
+/// unknown.
 [[nodiscard]] std::vector<std::string> serving_tags(const admin::ShareAnswer& answer, std::string_view backend);
-/// "serving now: version=v1 and version=v2"
+/// Returns a text such as "serving now: version=v1 and version=v2".
 [[nodiscard]] std::string serving_text(const std::vector<std::string>& tags);
 
-/// Returns the sidecars' warnings as lines for stderr, each once.
+/// Returns the sidecars' warnings as lines for stderr, without duplicates.
 [[nodiscard]] std::vector<std::string> share_warnings(const admin::ShareAnswer& answer);
 
 }  // namespace shoal::cli

@@ -8,7 +8,7 @@
 namespace shoal::cli {
 namespace {
 
-/// Takes the share with this tag out of the rule. Returns what is wrong, or nothing.
+/// Removes the entry that has the same tag as `named` from the rule. Returns an error message, or "" on success.
 std::string remove_share(share::Rule& rule, const share::Share& named, bool is_from_settings) {
   const std::string tag = share::tag_text(named);
   for (std::size_t i = 0; i < rule.shares.size(); ++i) {

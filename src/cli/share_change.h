@@ -1,4 +1,5 @@
-// Which rule `shoal share` sets, and what it says afterwards.
+// Computes the rule that `shoal share` sets, and the messages that it prints afterwards. A rule is a list of shares,
+// each of which sends a percentage of a backend's requests to the tasks with a given tag.
 #pragma once
 
 #include <string>
@@ -14,22 +15,22 @@ namespace shoal::cli {
 
 struct ShareOptions {
   std::string backend;  // If this is empty, the command shows all backends.
-  /// The command sets these shares, or only looks if there are none. With `clear` it removes the one share here, or the
-  /// whole rule if there is none.
+  /// These are the shares to set. If there are none, the command only shows the current rule.
+  /// With `clear`, this holds the single share to remove, or is empty to remove the whole rule.
   share::Rule rule;
   bool clear = false;
   bool moves_clients = false;
   Duration timeout = 10s;
-  std::vector<std::string> notes;  // These point out arguments that may not mean what was intended.
+  std::vector<std::string> notes;  // These notes warn the user of arguments that look like mistakes.
 };
 
 /// Returns the rule that the command asks for. An error's code is the exit code.
 [[nodiscard]] Result<std::string> wanted_rule(const ShareOptions& command, const admin::ShareAnswer& answer);
 
-/// Returns true if the newest rule has all shares that the command has set, whatever else has changed.
+/// Returns true if the current rule contains every share that the command set, even if other shares have changed.
 [[nodiscard]] bool has_shares_of(const ShareOptions& command, const admin::ShareAnswer& answer);
 
-/// Adds the last lines after a change, which say which tasks get requests.
+/// Adds the closing lines of the output, which say which tasks get requests after the change.
 void tell_who_serves(const ShareOptions& command, const admin::ShareAnswer& answer, bool json, Outcome& out);
 
 }  // namespace shoal::cli

@@ -9,11 +9,15 @@
 namespace shoal::cli {
 namespace {
 
-/// One side at all sidecars that have the same rule.
+/// A backend's rule splits its requests between "sides", which are groups of tasks with the same tag. A SideSum
+/// combines the figures for one side from all sidecars that have the same rule.
 struct SideSum {
-  admin::ShareSide side;  // The least `possible` and `healthy`, the most `tasks`; the recent counts added up.
+  // Across the sidecars, `possible` and `healthy` are minimums, `tasks` and `held` are maximums, and the `recent_`
+  // counters are sums.
+  admin::ShareSide side;
   std::uint32_t possible_max = 0;
-  // These two count the healthy tasks without those that only the removal floor keeps in rotation.
+  // These are the lowest and highest number of working tasks that a sidecar reports. Unlike `healthy`, they exclude
+  // failing tasks that stay in rotation only because too few others are left.
   std::uint32_t working_min = 0;
   std::uint32_t working_max = 0;
 };
@@ -30,7 +34,7 @@ void add_note(std::vector<std::string>& notes, const std::string& text) {
   if (std::find(notes.begin(), notes.end(), note) == notes.end()) notes.push_back(std::move(note));
 }
 
-/// Sorted by backend, each with the newest rule that a sidecar has applied.
+/// Returns one entry per backend, sorted by name. Each entry points to the newest rule that any sidecar has applied.
 std::vector<BackendSum> newest_rules(const admin::ShareAnswer& answer) {
   std::vector<BackendSum> sums;
   for (const admin::SidecarShares& sidecar : answer.sidecars) {
@@ -76,7 +80,8 @@ void note_sides(const BackendSum& sum, std::vector<std::string>& notes) {
   const bool keeps_clients = sum.has_cookie && !sum.newest->rule.ends_with(share::kMoveClients);
   for (const SideSum& each : sum.sides) {
     const admin::ShareSide& side = each.side;
-    // The tasks may be starting, or may have gone. The sidecars have a note of their own for a share above 0%.
+    // The note says "ready" because the tasks may either be starting or have exited. We cover only sides at 0%, because
+    // the sidecars send their own note when any other side has no tasks.
     if (!side.tag.empty() && side.tasks == 0 && side.wanted == 0)
       add_note(notes,
                "backend " + backend + ": no task with " + side.tag + " is ready; its 0% applies to any that join");
@@ -159,7 +164,7 @@ void write_sum(JsonWriter& json, const BackendSum& sum, const admin::ShareAnswer
   json.end_object();
 }
 
-/// The member's answer, and the sums in the same object.
+/// Returns one JSON object with the fields of `answer`, plus "backends" and "pending".
 std::string shares_json(const admin::ShareAnswer& answer, const std::vector<BackendSum>& sums,
                         const std::vector<PendingSidecar>& pending) {
   std::string out;

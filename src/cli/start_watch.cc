@@ -6,10 +6,11 @@
 namespace shoal::cli {
 namespace {
 
-// Docker waits up to a minute before it restarts a container.
+// A task that failed in an earlier deployment may be restarted within this time. The value is twice the minute that
+// Docker waits at most before it restarts a container.
 constexpr std::int64_t kLeftoverReturnsWithinMs = 120'000;
 
-/// Returns the time in a value of admin::kFailureTag, or 0.
+/// Parses the Unix time in a failure tag such as "exited with status 3 @1700000000000". Returns 0 if there is none.
 std::int64_t failed_at_ms(std::string_view failure) {
   std::int64_t at = 0;
   failure.remove_prefix(failure.rfind('@') + 1);
@@ -25,9 +26,11 @@ StartWatch::StartWatch(const DeployOptions& options, std::uint32_t count, const 
   for (const DeployTask& task : before) {
     if (!task.has_new_tag || !task.is_in_backend) continue;
     const bool has_just_failed = failed_at_ms(task.failure) > unix_ms - kLeftoverReturnsWithinMs;
-    // The command may well replace a task that runs already.
+    // A running task also counts as a leftover of an earlier deployment, because the user's start command may replace
+    // it.
     expects_leftovers_ = expects_leftovers_ || has_just_failed || task.runs;
-    // Without a command no other tasks are to come, so the first check must report a worker that is failing now.
+    // If the user gave no start command, no other tasks will appear. Clearing `last_` makes the first check() report
+    // the worker that is already failing.
     if (task.runs && !task.failure.empty() && options.command.empty()) last_.clear();
   }
 }
@@ -57,8 +60,9 @@ bool StartWatch::is_newcomer(const DeployTask& task) const {
   return known == nullptr || !known->runs;
 }
 
-/// A task with wrong settings exits before it can join. An orchestrator may take minutes to start a task, but a cluster
-/// on the loopback address has none.
+/// Returns true if a new task should have joined by now, but none has. This catches tasks that exit on invalid settings
+/// before they join. An orchestrator may take minutes to start a task, so we apply this only to a cluster on the
+/// loopback address, where there is no orchestrator.
 bool StartWatch::is_overdue(const DeployLook& look, const DeployTasks& tasks) const {
   const auto is_local = [](const admin::Member& member) {
     return member.port != 0 && (member.addr.starts_with("127.") || member.addr == "::1");
@@ -71,12 +75,14 @@ bool StartWatch::is_overdue(const DeployLook& look, const DeployTasks& tasks) co
 bool StartWatch::has_failed_anew(const DeployTask& task) const {
   const DeployTask* const last = find_task(last_, task.name);
   if (task.failure.empty() || (last != nullptr && last->failure == task.failure)) return false;
-  // A command with --join may hear late of a task that left before it began. Only then do we trust the task's clock.
+  // With --join, `shoal deploy` may learn late of a task that left before the deployment began. So for a stopped task
+  // that we have not seen before, we check the failure's timestamp. No other case relies on the task's clock.
   return task.runs || last != nullptr || failed_at_ms(task.failure) >= began_ms_;
 }
 
 void StartWatch::note_failures(const DeployTasks& tasks) {
-  // Tasks of older releases, killed ones and those behind etcd do not say why.
+  // First find the tasks that failed without reporting a reason. This happens if a task runs an older shoal, is killed,
+  // or is known only through etcd.
   for (const DeployTask& last : last_) {
     if (!last.is_new() || !last.failure.empty()) continue;
     const DeployTask* const task = find_task(tasks, last.name);
@@ -99,8 +105,9 @@ void StartWatch::note_failure(const std::string& name, const std::string& what) 
 
 bool StartWatch::is_outlived(Instant now, const DeployTasks& tasks, bool command_runs) {
   if (!survivors_) {
-    // A command that still runs may not have started its tasks yet. But a task that restarts its own worker is not one
-    // that a service manager restarts, so if it is a newcomer, it is the command's.
+    // While the user's start command runs, it may still start more tasks, so we postpone the decision. The exception is
+    // a newly joined task whose worker has crashed. That task restarts its own worker, so it cannot be a leftover that
+    // a service manager keeps restarting. It must come from the start command.
     bool may_start_more = command_runs;
     for (const DeployTask& task : tasks) {
       if (task.is_new() && !task.crashes.empty() && is_newcomer(task)) may_start_more = false;
@@ -115,7 +122,7 @@ bool StartWatch::is_outlived(Instant now, const DeployTasks& tasks, bool command
 std::string StartWatch::find_mistake(const DeployLook& look, const DeployTasks& tasks) const {
   if (count_where(tasks, [](const DeployTask& task) { return task.is_viable(); }) > 0) return {};
   const auto is_old = [](const DeployTask& task) { return task.is_old(); };
-  // An old task that merely restarts leaves their number as it was.
+  // We compare counts so that a restarted old task is not mistaken for a new task with the wrong tag.
   const bool has_more_old = count_where(tasks, is_old) > count_where(before_, is_old);
   const std::string tag = share::tag_text(options_.tag);
   for (const DeployTask& task : tasks) {

@@ -1,7 +1,9 @@
-// Decides whether the new tasks of a deployment have failed, so that `shoal deploy` need not wait for its timeout.
+// StartWatch decides whether the new tasks of a deployment have failed, so that `shoal deploy` need not wait for its
+// timeout.
 //
-// Usually the first failure of a new task decides. But if the same version has failed shortly before, a service manager
-// may still be restarting that attempt's tasks. A failure then decides only if too few other new tasks outlive it.
+// Usually the first failure of a new task fails the deployment. But if the same version failed shortly before, a
+// service manager may still be restarting the tasks of that earlier attempt. In that case the deployment fails only if
+// too few new tasks survive.
 #pragma once
 
 #include <cstdint>
@@ -17,21 +19,23 @@ namespace shoal::cli {
 
 class StartWatch {
  public:
-  /// A task that has been started is a member within this time.
+  /// We allow this much time for a task to join the cluster after it has been started.
   static constexpr Duration kJoinTime = 2s;
-  /// Tasks that are refused or overdue, or have the wrong tag or backend, fail the deployment after this time.
+  /// A suspected mistake fails the deployment once it has lasted this long. It counts as a mistake if the new tasks are
+  /// refused by the sidecars, do not join, or have the wrong tag or backend.
   static constexpr Duration kMistakeTime = 10s;
 
-  /// `before` has the tasks at the start of the watch, which is `unix_ms` by the wall clock.
+  /// `count` is the number of new tasks that are needed. `before` lists the tasks at the start of the watch, and
+  /// `unix_ms` is the wall-clock time of that start.
   StartWatch(const DeployOptions& options, std::uint32_t count, const DeployTasks& before, std::int64_t unix_ms);
 
-  /// Returns why the new version has failed, or nothing.
+  /// Returns why the new version has failed, or "" if it has not.
   [[nodiscard]] std::string check(Instant now, const DeployLook& look, const DeployTasks& tasks, bool command_runs);
-  /// Says what the command seems to have done wrong, or returns nothing.
+  /// Describes the suspected mistake in how the user started the new tasks, or returns "" if there is none.
   [[nodiscard]] const std::string& mistake() const { return mistake_; }
   /// Returns true if the task was not running at the start of the watch.
   [[nodiscard]] bool is_newcomer(const DeployTask& task) const;
-  /// Makes `check` report only the failures that come after this look.
+  /// Makes `check` ignore all failures up to and including those in `tasks`.
   void forget_failures(const DeployTasks& tasks);
 
  private:
@@ -50,7 +54,8 @@ class StartWatch {
   bool expects_leftovers_ = false;
   std::string failure_;  // This describes the latest failure.
   Instant judge_at_ = kNever;
-  std::optional<std::vector<std::string>> survivors_;  // These were viable at `judge_at_`, and have not failed since.
+  // This names the new tasks that were ready or starting at `judge_at_`, and have not failed since.
+  std::optional<std::vector<std::string>> survivors_;
   std::string mistake_;
   Instant mistake_since_ = kNever;
 };

@@ -1,4 +1,4 @@
-// The options of `shoal drain`, `maint` and `ready`.
+// SteerOptions holds the options of `shoal drain`, `shoal maint` and `shoal ready`.
 #pragma once
 
 #include <string>
@@ -9,8 +9,8 @@
 namespace shoal::cli {
 
 struct SteerOptions {
-  std::string wish;                // This is the command's name: drain, maint or ready.
-  std::vector<std::string> names;  // If there are no names, the tags choose the tasks.
+  std::string wish;                // This is the command's name, such as "drain", "maint" or "ready".
+  std::vector<std::string> names;  // If this is empty, the tasks are selected by `tags`.
   std::vector<std::string> tags;
   std::string backend;
   bool stop = false;

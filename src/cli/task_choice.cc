@@ -16,7 +16,8 @@
 namespace shoal::cli {
 namespace {
 
-/// Taking out a task that is already on its way is no mistake, and neither is stopping a named one twice.
+/// Returns true if the command may be applied to this member. It is not an error to drain a task that is already
+/// leaving, or to stop by name a task that has already left.
 bool can_be_chosen(const SteerOptions& command, const admin::Member& member) {
   if (member.role() != MemberRole::kTask) return false;
   if (member.status == admin::MemberState::kLeaving) return command.wish != "ready";
@@ -24,7 +25,7 @@ bool can_be_chosen(const SteerOptions& command, const admin::Member& member) {
   return member.status == admin::MemberState::kAlive;
 }
 
-/// Adds the task of that name, or why there is none.
+/// Adds the task called `name` to `out`, or adds an error if there is no such task.
 void choose_by_name(const SteerOptions& command, const std::string& name, const std::vector<admin::Member>& members,
                     const std::vector<admin::Server>& servers, TaskChoice& out) {
   std::vector<std::string_view> nodes;
@@ -55,17 +56,19 @@ void choose_by_name(const SteerOptions& command, const std::string& name, const 
   }
 }
 
-/// Members count before they have a server: one that is starting would otherwise serve after a rollback.
+/// Selects the tasks that have the command's tags, including tasks that have no server in HAProxy yet. Otherwise,
+/// draining a bad version would miss a task that is still starting, and that task would serve later.
 void choose_by_tags(const SteerOptions& command, const std::vector<admin::Member>& members,
                     const std::vector<admin::Server>& servers, TaskChoice& out) {
-  std::set<std::string> addresses;  // Of members.
+  std::set<std::string> addresses;  // These are the server addresses of the gossip members.
   for (const admin::Member& member : members) {
     if (can_be_chosen(command, member) && has_all_tags(member.tags, command.tags)) out.tasks.push_back(member.name);
   }
   for (const admin::Server& server : servers) {
     if (!server.node.empty()) addresses.insert(server.address);
   }
-  // The shoal that is asked then says where to run the command for these.
+  // Also select the tasks that are known only from etcd. The command cannot reach them, but the resulting error tells
+  // the user where to run it instead.
   for (const admin::Server& server : servers) {
     const bool is_of_etcd =
         !server.key.empty() && server.state != admin::ServerState::kGone && !addresses.contains(server.address);
@@ -73,7 +76,9 @@ void choose_by_tags(const SteerOptions& command, const std::vector<admin::Member
   }
 }
 
-/// By the task's own word, which it gives before it has a server. Nothing if it or the sidecars do not tell.
+/// Returns whether the task belongs to `backend`, according to a gossip tag that it publishes even before it has a
+/// server. Returns nullopt if that tag is missing, or if the task uses the default backend and not all sidecars have
+/// reported which backend that is.
 std::optional<bool> joins_backend(const admin::Member& member, const std::string& backend,
                                   const std::vector<admin::SidecarShares>& shares) {
   const std::string listed(tag_of(member, admin::kBackendsTag));
@@ -95,7 +100,7 @@ void keep_those_of_backend(const SteerOptions& command, const std::vector<admin:
                            const std::vector<admin::Server>& servers, const std::vector<admin::SidecarShares>& shares,
                            TaskChoice& out) {
   std::set<std::string> of_backend;
-  std::set<std::string> known;  // To be in some backend.
+  std::set<std::string> known;  // These are the tasks whose backends we know.
   for (const admin::Server& server : servers) {
     known.insert(task_name_of(server));
     if (server.pool == command.backend) of_backend.insert(task_name_of(server));
@@ -128,7 +133,8 @@ bool has_zero_share(const share::Rule& rule, const admin::Server& server) {
   return rule.wanted(rule.side_of([&tags](std::string_view name) { return value_in(tags, name); })) == 0;
 }
 
-/// Whether the backend's healthy servers are all of these tasks, and all have a share of 0%.
+/// Returns true if the backend has healthy servers, and each of them belongs to one of `tasks` and runs a version that
+/// is set to get 0% of the requests. Backup servers are ignored.
 bool is_served_only_by_standby(const admin::BackendShares& backend, const std::vector<admin::Server>& servers,
                                const std::vector<std::string>& tasks) {
   share::Rule rule;
@@ -144,7 +150,9 @@ bool is_served_only_by_standby(const admin::BackendShares& backend, const std::v
   return is_served;
 }
 
-/// Whoever cleans up after a rollback takes the tasks at 0% for idle. With the old version gone, they are not.
+/// Adds an error if the selected tasks are set to 0% of the requests but are a backend's last healthy tasks. An
+/// operator who cleans up after a rollback assumes that such tasks are idle, but they get all requests if the old
+/// version is gone.
 void refuse_last_standby(const SteerOptions& command, const std::vector<admin::Server>& servers,
                          const std::vector<admin::SidecarShares>& shares, TaskChoice& out) {
   std::set<std::string> refused;
@@ -253,9 +261,10 @@ std::map<std::string, std::set<std::string>> emptied_backends(const std::vector<
   std::map<std::string, std::set<std::string>> leaving;
   std::set<std::string> served;
   for (const admin::Server& server : servers) {
-    // One on standby gets the requests when no other is left.
+    // A standby server counts too, because it gets the requests when no other server is left.
     if (server.proxies_in_rotation + server.proxies_standby == 0) continue;
-    // A task knows of itself alone: each of its rows is a sidecar's word.
+    // If the list came from a task, `told_by` is kUnknown. Such a list has only that task's own servers, so it cannot
+    // show that a backend would become empty.
     const bool is_known = server.told_by != admin::ServerSource::kUnknown &&
                           (server.told_by != admin::ServerSource::kEtcd || !server.node.empty());
     if (!is_named(server.node) && !is_named(server.server) && !is_named(server.pool + "/" + server.server)) {

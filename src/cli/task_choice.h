@@ -1,4 +1,4 @@
-// Which tasks a command is about, by names, tags and backend. Nobody is asked here.
+// Selects the tasks that a command applies to, by name, tag and backend. These functions do no I/O.
 #pragma once
 
 #include <map>
@@ -14,40 +14,42 @@
 
 namespace shoal::cli {
 
-/// `wanted`: NAME=PATTERN each. A tag that is not there fits only the empty pattern, and not `*`.
+/// Returns true if `tags` match every NAME=PATTERN in `wanted`. A missing tag matches only the empty pattern, not `*`.
 [[nodiscard]] bool has_all_tags(const admin::TagPairs& tags, const std::vector<std::string>& wanted);
-/// For rows without tags, as older sidecars tell them.
+/// Copies each member's tags to its servers if they have none. Older sidecars report servers without tags.
 void add_tags_of_members(std::vector<admin::Server>& servers, const std::vector<admin::Member>& members);
-/// For a task without gossip, which sidecars know only by its keys in etcd.
+/// Sets the node name of the servers whose etcd keys belong to the task `node`. If a task does not use gossip, the
+/// sidecars know only its keys and not its node name.
 void set_node_of_keys(std::vector<admin::Server>& servers, const std::string& node);
 
-/// The node, else the key in etcd, else the server.
+/// Returns the server's node name, falling back to its etcd key and then to its name in HAProxy.
 [[nodiscard]] const std::string& task_name_of(const admin::Server& server);
 [[nodiscard]] bool is_living_task(const admin::Member& member);
-/// " with version=v2 in the backend web", or less.
+/// Returns a text such as " with version=v2 in the backend web". The part for an empty argument is left out.
 [[nodiscard]] std::string choice_text(const std::vector<std::string>& tags, const std::string& backend);
 
 struct TaskChoice {
-  std::vector<std::string> tasks;   // Sorted, each once.
-  std::vector<std::string> errors;  // If there is any, nothing is to be changed.
+  std::vector<std::string> tasks;   // The names are sorted and unique.
+  std::vector<std::string> errors;  // If there is any error, the command must change nothing.
   std::vector<std::string> warnings;
 };
-/// For drain, maint and ready. `servers` may hold the lists of several sidecars. `shares`: what they say of
-/// their rules and their default backends, if anything.
+/// Selects the tasks for `shoal drain`, `maint` or `ready`. `servers` may combine the lists of several sidecars.
+/// `shares` holds the sidecars' traffic-splitting rules and default backends, and may be empty.
 [[nodiscard]] TaskChoice choose_tasks(const SteerOptions& command, const std::vector<admin::Member>& members,
                                       const std::vector<admin::Server>& servers,
                                       const std::vector<admin::SidecarShares>& shares);
 
-/// Returns the tasks that the backend's rule keeps at 0% while a version with a share serves. Backups do not count.
+/// Returns the tasks whose version is set to get 0% of the backend's requests, provided that a version with more than
+/// 0% is in rotation. Backup servers are ignored.
 [[nodiscard]] std::set<std::string> tasks_on_standby(const std::string& backend,
                                                      const std::vector<admin::Server>& servers,
                                                      const std::vector<admin::SidecarShares>& shares);
 
-/// Returns the backends that have no server left once `names` are out of rotation, each with the tasks that it loses.
-/// `names` are sorted, and those of nodes or servers.
+/// Returns the backends that would have no server left if `names` were taken out of rotation, each with the tasks that
+/// it would lose. `names` holds node names or server names, and must be sorted.
 [[nodiscard]] std::map<std::string, std::set<std::string>> emptied_backends(const std::vector<admin::Server>& servers,
                                                                             const std::vector<std::string>& names);
-/// Returns one line for each of those backends.
+/// Returns one warning for each backend that emptied_backends() finds.
 [[nodiscard]] std::vector<std::string> last_server_warnings(const std::vector<admin::Server>& servers,
                                                             const std::vector<std::string>& names);
 

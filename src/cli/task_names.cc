@@ -9,8 +9,9 @@
 namespace shoal::cli {
 namespace {
 
-/// A server that shoal adds is called PREFIX NODE-START, with a hash for a node name that HAProxy would refuse. Any
-/// other is a slot of a server-template, and each HAProxy assigns its slots by itself.
+/// Returns true if the server is a slot of a `server-template`, which may hold a different task in each HAProxy. We
+/// recognize slots by name. Servers that shoal adds dynamically are named <prefix><node>-<start time>, where a hash
+/// replaces a node name that HAProxy would reject. Any other name is a slot's.
 bool is_template_slot(const admin::Server& server) {
   constexpr std::size_t kHashDigits = 16;
   const std::string_view stem = std::string_view(server.server).substr(0, server.server.rfind('-'));
@@ -31,7 +32,7 @@ ResolvedTask unknown_task(std::string_view name, std::vector<std::string_view> k
   return {{}, 404, unknown_name_error(name, known)};
 }
 
-/// To be pasted into a shell, so a name that a shell would act on stays out of it.
+/// Formats the command for the user to paste into a shell. A node name with special characters is replaced by "NODE".
 std::string command_text(const SteerCommand& command, std::string_view node) {
   const auto is_plain = [](char c) {
     return is_ascii_letter(c) || is_ascii_digit(c) || c == '-' || c == '.' || c == '_' || c == ':';
@@ -42,7 +43,7 @@ std::string command_text(const SteerCommand& command, std::string_view node) {
   return out.append(command.stop ? " --stop`" : "`");
 }
 
-/// A task's keys are NODE and NODE.BACKEND.
+/// Returns the node name in the server's etcd key. A task names its keys NODE and NODE.BACKEND.
 std::string_view node_of_key(const admin::Server& server, std::span<const admin::Server> servers) {
   const std::string_view key = server.key;
   for (const admin::Server& first : servers) {
@@ -63,7 +64,7 @@ bool is_server_named(const admin::Server& server, std::string_view name) {
 std::string suggest_name(std::string_view name, const std::vector<std::string_view>& known) {
   std::string_view best = config::nearest(name, known);
   if (!best.empty()) return config::did_you_mean(best);
-  // No typing mistake: perhaps a part of a name, or a name with something around it.
+  // `name` is not a simple typo, so look for a known name that contains it or is contained in it.
   std::size_t least_extra = std::string_view::npos;
   for (const std::string_view candidate : known) {
     const std::string_view shorter = candidate.size() < name.size() ? candidate : name;
@@ -84,11 +85,11 @@ std::string unknown_name_error(std::string_view name, const std::vector<std::str
 ResolvedTask resolve_task(std::string_view name, const std::vector<std::string_view>& nodes,
                           std::span<const admin::Server> servers) {
   if (std::find(nodes.begin(), nodes.end(), name) != nodes.end()) return {std::string(name), 200, {}};
-  std::set<std::string> owners;  // The empty name stands for a server without a member.
+  std::set<std::string> owners;  // An empty name stands for a task that is known only from etcd.
   bool may_differ = false;
   for (const admin::Server& server : servers) {
     if (!is_server_named(server, name)) continue;
-    // A sidecar that has just started has the server before it knows whose it is.
+    // A sidecar that has just started may list a server before it knows which task owns it.
     if (!server.node.empty() || !server.key.empty()) owners.insert(server.node);
     may_differ = may_differ || (server.proxies > 1 && is_template_slot(server));
   }
@@ -117,7 +118,8 @@ std::string etcd_server_error(const SteerCommand& command, std::span<const admin
         .append(server.address)
         .append("), and every sidecar follows");
     if (command.stop || command.weight > 0 || command.verb == "renew") return out;
-    // Each HAProxy assigns the slots of a server-template by itself.
+    // A server that is not named after its etcd key is a `server-template` slot, whose name may differ between
+    // HAProxies.
     const bool is_same_everywhere = server.server.find("etcd:") != std::string::npos;
     out.append(". If it is not a shoal task, send `set server ").append(server.pool).append("/");
     out.append(is_same_everywhere ? std::string_view(server.server) : "SERVER");

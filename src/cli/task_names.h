@@ -1,4 +1,5 @@
-// Which task an operator means by a name. Only exact names count, because the command may stop that task.
+// Resolves a name that an operator has typed to a task. Only exact matches count, because the command may stop the
+// task.
 #pragma once
 
 #include <span>
@@ -10,39 +11,41 @@
 
 namespace shoal::cli {
 
-/// Whether `name` is this server's name in HAProxy, as SERVER or BACKEND/SERVER.
+/// Returns true if `name` is this server's name in HAProxy, written as SERVER or BACKEND/SERVER.
 [[nodiscard]] bool is_server_named(const admin::Server& server, std::string_view name);
 
-/// "; did you mean X?" with the known name that is nearest to `name`; empty when none resembles it.
+/// Returns "; did you mean X?", where X is the known name closest to `name`. Returns "" if no name is similar.
 [[nodiscard]] std::string suggest_name(std::string_view name, const std::vector<std::string_view>& known);
 
-/// The error for a name that is not among `known`.
+/// Returns the error message for a name that is not in `known`.
 [[nodiscard]] std::string unknown_name_error(std::string_view name, const std::vector<std::string_view>& known);
 
 struct ResolvedTask {
-  std::string node;  // Empty on error.
+  std::string node;  // This is empty on error.
   int http_status = 200;
   std::string error;
 };
 
-/// A node's name wins over a server's, so that every task has one name that always works. `servers` may hold the
-/// lists of several sidecars.
+/// Finds the task with the given node name or HAProxy server name. Node names take precedence, so that every task has
+/// one name that always works. `servers` may combine the lists of several sidecars.
 [[nodiscard]] ResolvedTask resolve_task(std::string_view name, const std::vector<std::string_view>& nodes,
                                         std::span<const admin::Server> servers);
 
-/// An operator's command, as it was typed.
+/// A SteerCommand is an operator's command as it was typed, for quoting in error messages.
 struct SteerCommand {
-  std::string verb;  // drain, maint or ready.
+  std::string verb;  // Examples are "drain", "maint" and "ready".
   std::string name;
   bool stop = false;
-  std::uint16_t weight = 0;  // Above 0: the command is `shoal weight`.
+  std::uint16_t weight = 0;  // If this is above 0, the command is `shoal weight`.
 };
 
-/// Only its task can take a key's server out everywhere, and without gossip there is no way to that task. So the error
-/// for a command that names such a server says what to run, and where. Empty: it names none.
+/// Returns an error message if the command names a server that is registered in etcd, and "" otherwise. Only the
+/// server's own task can remove it from all sidecars, and we cannot reach that task without gossip. The message
+/// therefore says what to run on the task's host.
 [[nodiscard]] std::string etcd_server_error(const SteerCommand& command, std::span<const admin::Server> servers);
 
-/// The error for a name that is unknown to a shoal without gossip. `own_task`: its name, if it is a task.
+/// Returns the error message for a name that is unknown to a shoal process running without gossip. `own_task` is the
+/// name of that process if it is a task, and empty otherwise.
 [[nodiscard]] std::string unknown_without_gossip_error(const SteerCommand& command, std::string_view own_task,
                                                        std::span<const admin::Server> servers);
 

@@ -1,4 +1,4 @@
-// What `shoal explain` prints for a URL.
+// Formats the output of `shoal explain URL`.
 #pragma once
 
 #include <string>

@@ -19,7 +19,8 @@ class UrlJudge {
            const std::vector<admin::Member>& members)
       : url_(url), lookup_(lookup), servers_(servers), members_(members) {}
 
-  /// The steps go from the backend towards the client. Each overrules those before it, since a request meets it first.
+  /// Checks each stage of a request's path in reverse, from the backend to the client's connection. A later check
+  /// overrides earlier results, because a real request would reach its stage first.
   UrlVerdict judge() && {
     out_.route = lookup_.route;
     out_.nearest = lookup_.nearest;
@@ -62,7 +63,8 @@ class UrlJudge {
     return false;
   }
 
-  /// A task tells in a tag how its worker has failed, and gossip keeps the tag after the task has ended.
+  /// Adds a note if one of the backend's workers has failed. A task publishes the failure in a gossip tag, which
+  /// remains visible after the task has exited.
   void note_failed_worker(std::string_view backend) {
     for (const admin::Member& member : members_) {
       const std::string_view failure = tag_of(member, admin::kFailureTag);
@@ -72,7 +74,7 @@ class UrlJudge {
     }
   }
 
-  /// Returns a task of the backend whose worker has not been ready yet, or null. An empty name stands for any backend.
+  /// Returns a task in `backend` whose worker is still starting, or null. An empty `backend` matches any backend.
   [[nodiscard]] const admin::Member* find_starting(std::string_view backend) const {
     for (const admin::Member& member : members_) {
       if (!is_living_task(member) || member.task_state() != admin::TaskState::kStarting) continue;
@@ -98,7 +100,8 @@ class UrlJudge {
                       "try again in a moment; if it stays so, `shoal doctor` says why");
     }
     if (row.state == admin::RouteState::kHeld) {
-      // A sidecar cannot tell a failing task from a stopping one that still serves, so this text fits both.
+      // kHeld means that an unready task is kept in rotation because no ready task is left. The sidecar cannot tell
+      // whether that task is failing or stopping, so the message covers both cases.
       return conclude(UrlResult::kHeld, 0,
                       "no task is ready, so the request goes to one that haproxy.removal_floor keeps",
                       "start another task; the log of a held task says whether it is stopping, or why it fails");
@@ -152,7 +155,8 @@ class UrlJudge {
              "correct the URL, or " + fix);
   }
 
-  /// A task that wants the request is the reason for a 404. Where another route takes the request, it is only a note.
+  /// Reports a task that wants a route for this URL but has not been granted it. If no other route matches, `reason`
+  /// becomes the explanation of the 404. Otherwise it is added as a note.
   void add_claim(UrlResult result, std::string reason, std::string_view fix) {
     if (out_.result != UrlResult::kNoRoute) return out_.notes.push_back(std::move(reason));
     out_.nearest.clear();
@@ -176,7 +180,8 @@ class UrlJudge {
     }
   }
 
-  /// A task that has never been ready tells only its backends. By default those are named after its routes.
+  /// Reports starting tasks that will probably serve this URL. Until a task is ready, it publishes only its backends
+  /// and not its routes. We can still guess the routes, because by default a backend is named after its route.
   void add_unannounced_tasks() {
     for (const std::string& better : route::routes_matching(url_.host + url_.path)) {
       if (lookup_.route && lookup_.route->route == better) return;
@@ -193,7 +198,7 @@ class UrlJudge {
     }
   }
 
-  /// Without a scheme, a URL means HTTP, as it does for curl, unless only HTTPS fits.
+  /// As in curl, a URL without a scheme means HTTP, unless it has an HTTPS port or the proxy does not serve HTTP.
   [[nodiscard]] bool uses_https() const {
     if (!url_.scheme.empty()) return url_.scheme == "https";
     if (url_.port != 0 && url_.port == lookup_.http_port) return false;

@@ -1,4 +1,5 @@
-// Works out what a proxy does with a request for a URL, and why. It follows the rules in proxy/proxy_config.
+// Predicts what `shoal proxy` does with a request for a URL, and explains why. The logic mirrors the HAProxy rules that
+// proxy/proxy_config generates.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +15,8 @@
 
 namespace shoal::cli {
 
-/// The order is that of the words in JSON, which stay. A later result is a worse one.
+/// The results are ordered from best to worst. to_text() has their JSON names in the same order, and those names must
+/// not change.
 enum class UrlResult : std::uint8_t {
   kServed,
   kOwnLines,
@@ -32,21 +34,24 @@ enum class UrlResult : std::uint8_t {
 
 [[nodiscard]] std::string_view to_text(UrlResult result);
 
-/// The texts come from the network, so they must go through `plain_text` before they are printed.
+/// The strings in a UrlVerdict come from the network, so sanitize them with plain_text() before printing.
 struct UrlVerdict {
   std::string url;
-  std::string redirect{};  // The proxy first sends the client here with 308. All that follows is about this target.
+  // If this is not empty, the proxy redirects the client to this URL with 308, and the fields below describe the
+  // redirected request.
+  std::string redirect{};
   UrlResult result = UrlResult::kServed;
-  int status = 0;  // This is 404 or 503 if the proxy gives that answer itself.
+  int status = 0;  // This is 404 or 503 if the proxy itself responds with that status, and 0 otherwise.
   std::string reason{};
   std::string fix{};
   std::optional<admin::RouteRow> route{};
   std::vector<std::string> nearest{};
-  std::vector<admin::Server> servers{};  // They belong to the route's backend.
+  std::vector<admin::Server> servers{};  // These are the servers of the route's backend.
   std::vector<std::string> notes{};
 };
 
-/// `lookup` and `servers` are from the same proxy. Only `members` knows the tasks that have never been ready.
+/// `lookup` and `servers` must come from the same proxy. `members` is needed because a task that has never been ready
+/// appears only there.
 [[nodiscard]] UrlVerdict judge_url(const route::Url& url, const admin::RouteLookup& lookup,
                                    const std::vector<admin::Server>& servers,
                                    const std::vector<admin::Member>& members);

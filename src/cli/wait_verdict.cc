@@ -15,7 +15,8 @@ bool serves_everywhere(const admin::Server& server) {
          server.proxies_in_rotation + server.proxies_standby + server.proxies_excused >= server.proxies;
 }
 
-/// One that is ejected or waiting gets requests again without anybody's doing.
+/// Returns true if the server is out of rotation and has no request in flight. The states "ejected" and "waiting" do
+/// not count as out, because such servers enter rotation automatically.
 bool is_out_and_idle(const admin::Server& server) {
   return (server.state == admin::ServerState::kOut || server.state == admin::ServerState::kGone ||
           server.state == admin::ServerState::kRefused) &&
@@ -71,7 +72,8 @@ class WaitJudge {
   void miss(const std::string& who, const std::string& why) { out_.missing.push_back(plain_text(who + ": " + why)); }
 
   void collect_rows() {
-    // One sidecar may know a task by its key alone, or have its server before it knows whose it is.
+    // A sidecar may list a server without a node name, because it knows only the etcd key or has not identified the
+    // task yet. We look up the name by address in the lists of all sidecars.
     std::map<std::string, std::string> node_at;
     for (const admin::SidecarServers& sidecar : look_.sidecars) {
       for (const admin::Server& server : sidecar.servers) {
@@ -85,7 +87,7 @@ class WaitJudge {
                                ? node_at.find(server.address)
                                : node_at.end();
         const std::string& name = known == node_at.end() ? task_name_of(server) : known->second;
-        // A server whose tags nobody knows may be one of those that are to be gone.
+        // When we wait for tasks to go away, a server with unknown tags counts as a match, to be safe.
         const bool has_tags = server.tags ? has_all_tags(*server.tags, goal_.tags)
                                           : goal_.tags.empty() || goal_.kind != WaitGoal::Kind::kServing;
         if (has_tags && is_named(name)) tasks_[name].push_back({&sidecar, &server});
@@ -115,14 +117,16 @@ class WaitJudge {
       for (const std::string& backend : backends) {
         if (!sidecar.error.empty()) continue;
         const admin::Server* const server = best_row(rows, sidecar, backend);
-        // Whoever names the backend asks about that one.
+        // With health.any_of, a server that fails its check is "excused" if its task serves in another backend. That is
+        // not enough when the user has asked for this particular backend.
         if (server != nullptr && serves_everywhere(*server) &&
             (goal_.backend.empty() || server->proxies_excused == 0)) {
           serves_somewhere = true;
           continue;
         }
         out_.backends.insert(backend);
-        // A proxy that is about to create the backend has a waiting server.
+        // We skip a sidecar that lacks the backend, unless a waiting server shows that the backend is about to be
+        // created.
         const bool is_coming = server != nullptr && server->state == admin::ServerState::kWaiting;
         if (!has_backend(sidecar, backend) && !is_coming) continue;
         miss(name + " at " + sidecar.name,
@@ -134,7 +138,8 @@ class WaitJudge {
     return serves_somewhere;
   }
 
-  /// An earlier start of the task may still have one, too.
+  /// Returns the task's server in this backend at this sidecar, or null. A server from an earlier run of the task may
+  /// still be listed too, so we prefer a server that is serving.
   static const admin::Server* best_row(const std::vector<Row>& rows, const admin::SidecarServers& sidecar,
                                        const std::string& backend) {
     const admin::Server* best = nullptr;
@@ -176,7 +181,7 @@ class WaitJudge {
 
   const WaitGoal& goal_;
   const ClusterLook& look_;
-  std::map<std::string, std::vector<Row>> tasks_;  // That the goal is about.
+  std::map<std::string, std::vector<Row>> tasks_;  // This holds the tasks that match the goal, by name.
   WaitVerdict out_;
 };
 

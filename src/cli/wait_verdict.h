@@ -1,4 +1,5 @@
-// Whether what `shoal wait` or `--wait` waits for has come, by one look at all sidecars; and if not, what is missing.
+// Decides from one poll of all sidecars whether the condition of `shoal wait` or `--wait` is met, and lists what is
+// still missing.
 #pragma once
 
 #include <cstdint>
@@ -13,37 +14,45 @@ namespace shoal::cli {
 
 struct WaitGoal {
   enum class Kind : std::uint8_t {
-    kServing,  // At least `count` of the tasks serve, or stand by, everywhere.
-    kGone,     // None is in rotation, on its way there, on standby, or has a request.
-    kEnded,    // The same, and their members have left.
+    kServing,  // At least `count` tasks are serving or on standby at every sidecar.
+    kGone,     // No task is in rotation, about to enter it, on standby, or handling a request.
+    kEnded,    // The condition of kGone is met, and the tasks have also left the cluster.
   };
   Kind kind = Kind::kServing;
   std::uint32_t count = 0;
-  // The tasks are those that fit all of these. Empty: any.
+  // The goal applies to the tasks that match `backend`, `tags` and `names`. An empty filter matches every task.
   std::string backend;
   std::vector<std::string> tags;
-  std::vector<std::string> names;  // Sorted.
-  // The only task is the shoal that is asked, as always without gossip. Nobody may be left to tell of its end.
+  std::vector<std::string> names;  // The names must be sorted.
+  // This is true if we wait for the exit of the very task that we poll, as is always the case without gossip. No other
+  // process may be left to report that exit, so losing the connection counts as success.
   bool ends_with_asked_task = false;
 };
 
 struct ClusterLook {
   std::vector<admin::Member> members;
   std::vector<admin::SidecarServers> sidecars;
-  std::set<std::string> absent_backends;  // By backend_at().
+  // This records which sidecars lack which backends. Each entry is a key made by backend_at().
+  std::set<std::string> absent_backends;
 };
 [[nodiscard]] std::string backend_at(const std::string& sidecar, const std::string& backend);
 
 struct WaitVerdict {
   bool holds = false;
-  std::uint32_t tasks = 0;           // kServing: that serve everywhere. Else: that are not gone.
-  std::string summary;               // "2 tasks with version=v2 serving or on standby, 3 wanted"
-  std::vector<std::string> missing;  // Which task, where, why. Plain text.
-  std::set<std::string> backends;    // Of tasks that do not serve at some sidecar, which may not have that backend.
+  // For kServing, this counts the tasks that serve at every sidecar. For other goals, it counts the tasks that are
+  // still active.
+  std::uint32_t tasks = 0;
+  std::string summary;  // An example is "2 tasks with version=v2 serving or on standby, 3 wanted".
+  // Each line names a task or sidecar that we still wait for, and says why. The lines are safe to print.
+  std::vector<std::string> missing;
+  // These backends have a task that is not serving at some sidecar. The caller should check whether each sidecar has
+  // these backends at all.
+  std::set<std::string> backends;
 };
 
 [[nodiscard]] WaitVerdict judge_wait(const WaitGoal& goal, const ClusterLook& look);
-/// Whether any task has all of them, in any backend, or had them and is still remembered.
+/// Returns true if some task in any backend has all of `tags`. A task that has exited counts while the cluster still
+/// lists it.
 [[nodiscard]] bool are_tags_known(const std::vector<std::string>& tags, const ClusterLook& look);
 
 }  // namespace shoal::cli

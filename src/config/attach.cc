@@ -30,7 +30,8 @@ void attach_services(Task& task, const Endpoint& attach, std::vector<CheckProble
   task.listen = first.listen;
 }
 
-/// Gossip announces a port alone, so the node's address has to be the server's.
+/// Makes gossip advertise the attached server's address, unless the user has chosen an address. A task announces only a
+/// port, and HAProxy connects to that port at the task's gossip address.
 void advertise_servers_address(Gossip& gossip, const IpAddress& address) {
   const bool is_chosen = gossip.advertise.kind != Advertise::Kind::kAuto || !gossip.bind.addr.is_unspecified();
   const bool is_bound_there = gossip.bind.addr.is_v4() == address.is_v4();
@@ -44,7 +45,8 @@ void advertise_servers_address(Gossip& gossip, const IpAddress& address) {
 std::string read_attach(std::string_view text, std::optional<Endpoint>& out) {
   const std::size_t colon = text.rfind(':');
   const bool has_address = colon != std::string_view::npos && colon > 0;
-  const std::string_view port_text = text.substr(colon + 1);  // All of it where there is no colon.
+  // Without a colon, npos + 1 is 0, which selects the whole text.
+  const std::string_view port_text = text.substr(colon + 1);
   std::int64_t port = 0;
   if (text.find('/') != std::string_view::npos || !read_integer(port_text, 1, 65535, port).empty()) {
     return "is not a port from 1 to 65535, with or without an address; write 9000, 10.0.0.5:9000 or [::1]:9000";

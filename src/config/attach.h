@@ -1,4 +1,4 @@
-// task.attach: a server that shoal does not start.
+// Parses and validates task.attach, with which a task announces an existing server instead of starting a worker.
 #pragma once
 
 #include <string>
@@ -10,12 +10,12 @@
 
 namespace shoal::config {
 
-/// "9000", ":9000", "10.0.0.5:9000" or "[::1]:9000". Gives what is wrong, or nothing.
+/// Parses "9000", ":9000", "10.0.0.5:9000" or "[::1]:9000". Returns an error message, or "" on success.
 [[nodiscard]] std::string read_attach(std::string_view text, std::optional<Endpoint>& out);
 
-/// Makes the task's services those of the attached server, and finds the settings that need a worker of shoal's own.
-/// The caller reports a problem only where its setting was given. REQUIRES: task.attach is set, and task.services are
-/// settled.
+/// Points the task's services at the attached server. Returns the problems found, such as settings that apply only to a
+/// worker that shoal starts. The caller must report a problem only if the user gave the setting concerned.
+/// REQUIRES: task.attach is set, and task.services has been filled in.
 [[nodiscard]] std::vector<CheckProblem> settle_attach(Config& config);
 
 }  // namespace shoal::config

@@ -19,7 +19,7 @@ struct Phrase {
   std::string_view adapted;
 };
 
-// "sidecar" is only replaced together with what precedes it, because it may also be the name of a node.
+// We replace "sidecar" only as part of a phrase, because the bare word may be the name of a node.
 constexpr std::array kPhrases = {
     Phrase{PhraseReader::kKnowsProxy, "this sidecar", "this proxy"},
     Phrase{PhraseReader::kKnowsProxy, "that sidecar", "that proxy"},
@@ -37,13 +37,13 @@ constexpr std::array kPhrases = {
     Phrase{PhraseReader::kLacksFile, "then send shoal SIGHUP", "then restart shoal"},
 };
 
-// `shoal proxy` does these things itself, and also chooses the settings of `is_set_by_proxy`.
+// These phrases identify advice that does not apply to `shoal proxy`, which configures and starts HAProxy itself.
 constexpr std::array<std::string_view, 3> kSidecarChores = {"start HAProxy", "`stats socket`", "haproxy.cfg names"};
 constexpr std::string_view kInsteadOfChores =
     "the proxy configures and restarts HAProxy itself; see its log for the cause";
 
-// Messages may name these settings by their flags. Any other flag may be one of the worker's, such as gunicorn's
-// --bind.
+// These are the only flags that we recognize in messages. Any other flag is left alone because it may belong to the
+// worker, like gunicorn's --bind.
 constexpr std::array<std::pair<std::string_view, std::string_view>, 6> kFlagsInMessages = {{
     {"--local", "node.local"},
     {"--route", "task.route"},
@@ -53,7 +53,7 @@ constexpr std::array<std::pair<std::string_view, std::string_view>, 6> kFlagsInM
     {"--acme-accept-terms", "acme.accept_terms"},
 }};
 
-/// Returns the word that `text` begins with. A path or a host with its port is one word, so no part of it is adapted.
+/// Returns the first word of `text`. A path or a HOST:PORT counts as one word, so that we never rewrite a part of it.
 std::string_view leading_word(std::string_view text) {
   const auto is_inside = [](char c) {
     return is_ascii_letter(c) || is_ascii_digit(c) || std::string_view("._-/:@=").find(c) != std::string_view::npos;
@@ -62,13 +62,14 @@ std::string_view leading_word(std::string_view text) {
   return word.substr(0, word.find_last_not_of(".:") + 1);
 }
 
-/// Returns the quotation that `text` begins with, including its marks, or nothing.
+/// Returns the quoted string at the start of `text`, including the quotes, or "" if there is none.
 std::string_view leading_quotation(std::string_view text) {
   if (!text.starts_with('"') && !text.starts_with('`')) return {};
   return text.substr(0, text.find(text[0], 1) + 1);
 }
 
-/// Takes a TOML value from `rest`, and returns it as a shell takes it. Returns nothing unless it is a single value.
+/// Consumes a TOML value from `rest`, and returns it as it would be typed in a shell. Returns nullopt unless the value
+/// is a scalar or a list with one element.
 std::optional<std::string_view> take_single_value(std::string_view& rest) {
   const bool is_list = rest.starts_with('[');
   rest.remove_prefix(is_list ? 1 : 0);
@@ -81,7 +82,8 @@ std::optional<std::string_view> take_single_value(std::string_view& rest) {
   return has_needless_quotes ? value.substr(1, value.size() - 2) : value;
 }
 
-/// Returns the steps of a fix that come before the first one which `shoal proxy` does itself.
+/// Truncates the advice in `fix` at the first step that `shoal proxy` performs itself. Returns kInsteadOfChores if no
+/// step remains.
 std::string_view without_chores(std::string_view fix) {
   for (std::size_t at = 0, step = 0; at < fix.size();) {
     const std::string_view rest = fix.substr(at);
@@ -96,8 +98,9 @@ std::string_view without_chores(std::string_view fix) {
   return fix;
 }
 
-/// Returns where the user would put a new setting. The role and the command are on nearly every command line, and a
-/// secret has no flag, so these say nothing about the user's habit.
+/// Guesses whether the user prefers flags, environment variables or the settings file. We ignore the role and the
+/// worker's command, which nearly everyone passes as arguments. We also ignore secrets in variables, because secrets
+/// have no flags.
 Origin::Kind usual_source(const Loaded& loaded) {
   const auto is_used = [&loaded](Origin::Kind kind) {
     return std::any_of(loaded.values.begin(), loaded.values.end(), [kind](const Given& given) {
@@ -142,7 +145,8 @@ Audience::Audience(const Loaded& loaded) : is_proxy_(loaded.config.proxy.is_on) 
   lacks_file_ = usual != Origin::Kind::kFile;
   for (const Setting& setting : settings()) {
     if (setting.key == "role" || !concerns_role(setting, *role) || variable_of(setting).empty()) continue;
-    // A setting that is already given has to be changed where it is, or that value may override the new one.
+    // If the user has already given this setting, refer to it in the same form. A new value given in another form might
+    // be overridden by the old value.
     const Given* const given = loaded.is_given(setting.key) ? loaded.value_of(setting.key) : nullptr;
     Origin::Kind kind = given != nullptr ? given->origin.kind : usual;
     std::string name(setting.key);
@@ -200,7 +204,8 @@ bool Audience::take_setting(std::string_view& rest, Writer& out) const {
     value = "true";
   } else if (word.starts_with("--") && after.size() > 1 && after[0] == ' ' &&
              leading_word(after.substr(1)) == after.substr(1)) {
-    value = std::exchange(after, {}).substr(1);  // The text ends like "join it with --backend web".
+    // The flag's value ends the message, as in "join it with --backend web".
+    value = std::exchange(after, {}).substr(1);
   }
   out.put(spelling->name);
   const bool is_flag = spelling->kind == Origin::Kind::kFlag;
@@ -209,7 +214,8 @@ bool Audience::take_setting(std::string_view& rest, Writer& out) const {
     const std::string_view quote = spelling->kind == Origin::Kind::kFile && !is_switch ? "\"" : "";
     for (const std::string_view piece : {quote, *value, quote}) out.put(piece);
   }
-  // A second spelling, as in "--local (node.local = true)", would only repeat the first.
+  // Drop the parentheses in a text like "--local (node.local = true)", because both spellings would be rewritten to the
+  // same words.
   if (after.starts_with(" (") && find(leading_word(after.substr(2))) == spelling)
     after.remove_prefix(after.find(')') + 1);
   rest = after;

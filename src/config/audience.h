@@ -1,10 +1,10 @@
-// Messages are written once: they name a setting by its key, and speak to the operator of a sidecar. An Audience adapts
-// them to the role, and to the way in which shoal was started. `set worker.restart = "always"` becomes:
+// Audience rewrites a message to suit the way in which the user runs shoal. In the source, messages name each setting
+// by its TOML key and assume that the user runs a sidecar. For example, `set worker.restart = "always"` becomes:
 //
-//   set --restart always        for somebody who gave flags
-//   set SHOAL_RESTART=always    for somebody who set variables
+//   set --restart always        for a user who passes flags
+//   set SHOAL_RESTART=always    for a user who sets environment variables
 //
-// The user of `shoal proxy` also reads "this proxy" for "this sidecar", and is not sent to haproxy.cfg.
+// For a user of `shoal proxy`, "this sidecar" also becomes "this proxy", and references to haproxy.cfg are replaced.
 #pragma once
 
 #include <cstdint>
@@ -17,25 +17,25 @@
 
 namespace shoal::config {
 
-/// The user of a task with routes is taken to run `shoal proxy`.
+/// Returns true if the task declares a route, in which case we assume that its user runs `shoal proxy`.
 [[nodiscard]] bool has_routes(const Task& task);
 
 class Audience {
  public:
-  /// A fix loses the steps that its reader cannot take. A statement is only reworded.
+  /// Both kinds of text are reworded. A kFix text is advice, so we also remove the steps that this user cannot take.
   enum class Text : std::uint8_t { kStatement, kFix };
 
-  /// This audience gets every text as it is written.
+  /// A default-constructed Audience leaves every text unchanged.
   Audience() = default;
   explicit Audience(const Loaded& loaded);
 
-  /// Writes the adapted text into `memory`, and returns it. Returns `text` itself if there is too little memory. What
-  /// stands in double quotes or backticks is a name or a command, and stays as it is. This allocates nothing.
+  /// Writes the adapted text into `memory` without allocating, and returns a view of it. Returns `text` itself if
+  /// `memory` is too small. Names and commands in double quotes or backticks are left unchanged.
   [[nodiscard]] std::string_view adapt(std::string_view text, Text kind, std::span<char> memory) const;
   [[nodiscard]] std::string adapt(std::string_view text, Text kind = Text::kStatement) const;
 
  private:
-  /// A Spelling says how this audience writes one setting.
+  /// A Spelling is the flag, environment variable or TOML key by which this user knows a setting.
   struct Spelling {
     const Setting* setting;
     Origin::Kind kind;
@@ -44,11 +44,12 @@ class Audience {
   class Writer;
 
   [[nodiscard]] const Spelling* find(std::string_view word) const;
-  // Each of these adapts what `rest` begins with and removes it from `rest`, or returns false.
+  // If `rest` begins with a known phrase or setting, these functions consume it and write its replacement to `out`.
+  // Otherwise they return false.
   bool take_phrase(std::string_view& rest, Writer& out) const;
   bool take_setting(std::string_view& rest, Writer& out) const;
 
-  std::vector<Spelling> spellings_;  // Only the settings of the role have one.
+  std::vector<Spelling> spellings_;  // This covers only the settings that apply to this process's role.
   bool is_proxy_ = false;
   bool knows_proxy_ = false;  // This is true for a proxy, and for a task with a route.
   bool lacks_file_ = false;

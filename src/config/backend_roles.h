@@ -1,4 +1,4 @@
-// What a task is to each of its backends: task.backup and health.any_of.
+// Interprets and validates task.backup and health.any_of, which determine a task's role in each of its backends.
 #pragma once
 
 #include <string_view>
@@ -9,9 +9,9 @@
 
 namespace shoal::config {
 
-/// REQUIRES: the backend is one of the service's.
+/// REQUIRES: `backend` is in `service.backends`.
 [[nodiscard]] bool is_backup_in(const Task& task, const Service& service, std::string_view backend);
-/// The backend is among health.any_of.
+/// Returns true if health.any_of lists the backend. A task needs to pass HAProxy's check in only one listed backend.
 [[nodiscard]] bool is_alternative(const Health& health, std::string_view backend);
 
 [[nodiscard]] std::vector<CheckProblem> check_backend_roles(const Config& config);

@@ -12,12 +12,13 @@
 namespace shoal::config {
 namespace {
 
-/// node.tags need a restart, and so does a preference for a tag that is new there.
+/// Returns true if the new haproxy.prefer can be applied without a restart. The tag that it names must already be in
+/// the running node.tags, because node.tags cannot be reloaded.
 bool can_prefer(const Config& anew, const Config& in_force) {
   return check_preferred_tag(anew.haproxy.prefer, in_force.node).empty();
 }
 
-/// Forgets the backends for which no value is in force, so that reloads do not collect their names.
+/// Removes the entries of backends that have no settings left, so that they do not accumulate over many reloads.
 void drop_unset_backends(Loaded& loaded) {
   std::set<std::string_view> named;
   for (const Given& value : loaded.values) named.insert(value.pool);
@@ -39,7 +40,8 @@ const Given* find(const ValuesByKey& values, const Given& like) {
   return found == values.end() ? nullptr : found->second;
 }
 
-/// An empty `members` admits nobody; the other lists admit all when they are empty.
+/// Returns true if the value is an allowlist that is in effect. An empty `members` list admits nobody, whereas the
+/// other lists admit everybody when they are empty.
 bool restricts_access(const Given* value) {
   if (value == nullptr) return false;
   const std::string_view key = main_row(*value->setting).key;

@@ -1,5 +1,5 @@
-// What may change while the program runs. On SIGHUP the settings file is read anew: a setting whose row has `reload` is
-// taken over, all else is named and waits for a restart.
+// Applies changed settings when SIGHUP makes shoal reread its settings file. A setting takes effect at once if its
+// entry in the settings table has a `reload` function. Other changes are reported, and need a restart.
 #pragma once
 
 #include <string>
@@ -9,25 +9,26 @@
 
 namespace shoal::config {
 
-/// It is taken over from the file on SIGHUP.
+/// Returns true if the setting can be reloaded on SIGHUP.
 [[nodiscard]] bool can_change(const Setting& setting);
 
-/// A list that says who may join is gone, or has lost an entry.
+/// A RemovedRule records that a reload removed an access restriction, such as gossip.allow, or an entry from its list.
 struct RemovedRule {
   std::string key;
-  std::string before;  // As TOML.
-  std::string now;     // As TOML, or what holds without the setting.
+  std::string before;  // This is the old value, as TOML.
+  std::string now;     // This is the new value as TOML or, if the setting was removed, a description of the default.
 };
 
-/// Keys, as they stand in a file, whose values differ.
+/// Changes lists the TOML keys of the settings whose values have changed.
 struct Changes {
   std::vector<std::string> taken;
-  std::vector<std::string> waiting;  // For a restart.
+  std::vector<std::string> waiting;  // These changes need a restart.
   std::vector<RemovedRule> removed_rules;
 };
 
-/// Takes what can change out of `anew` into `in_force`, which keeps all else. What waited before is told again.
-/// REQUIRES: both without errors, and of the same role.
+/// Copies the reloadable settings from `anew` into `in_force`, and leaves the others alone. A change that needs a
+/// restart is therefore reported again on every call.
+/// REQUIRES: both configurations have the same role and no errors.
 [[nodiscard]] Changes take_changes(const Loaded& anew, Loaded& in_force);
 
 }  // namespace shoal::config

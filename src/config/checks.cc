@@ -16,7 +16,7 @@ std::string read_check_port(std::string_view text, Check& out) {
   out.port = 0;
   out.service.clear();
   if (text.find_first_not_of("0123456789+-.:") != std::string_view::npos) {
-    out.service = text;  // Looked for when all services are known.
+    out.service = text;  // The name is validated later, when all services are known.
     return {};
   }
   std::int64_t number = 0;
@@ -25,7 +25,7 @@ std::string read_check_port(std::string_view text, Check& out) {
   return wrong.empty() ? wrong : wrong + ", or the name of a service";
 }
 
-/// It goes into a header as it is.
+/// Allows only the characters of a host and port, because the value is copied unescaped into the Host header.
 std::string read_check_host(std::string_view text, Check& out) {
   constexpr std::string_view kAllowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-:[]";
   out.host = text;
@@ -35,7 +35,7 @@ std::string read_check_host(std::string_view text, Check& out) {
   return "is not a Host header; write a name, with or without a port, such as www.example.com";
 }
 
-/// "204", "200-299" or "2xx".
+/// Parses "204", "200-299" or "2xx" into `out`. Returns false if `word` is invalid.
 bool add_statuses(std::string_view word, StatusSet& out) {
   std::string first(trimmed(word.substr(0, word.find('-'))));
   std::string last(trimmed(word.substr(word.find('-') + 1)));
@@ -61,7 +61,7 @@ std::string read_check_statuses(const Words& words, Check& out) {
   return {};
 }
 
-/// Docker's HEALTHCHECK begins with CMD, or with CMD-SHELL, which asks for a shell.
+/// Parses a check's command. As in Docker's health checks, it may begin with CMD, or with CMD-SHELL to run in a shell.
 std::string read_check_command(Words words, Check& out) {
   if (!words.empty() && words[0] == "CMD-SHELL") {
     if (words.size() != 2) return "needs one string after CMD-SHELL: the command line for /bin/sh";
@@ -79,13 +79,13 @@ std::string read_check_command(Words words, Check& out) {
   return {};
 }
 
-/// Collects the problems of [worker], or of one service.
+/// CheckRules validates the checks of one service, or those of the [worker] table if `service` is null.
 class CheckRules {
  public:
   CheckRules(const Config& config, const Service* service, std::vector<CheckProblem>& out)
       : config_(config), service_(service), out_(out) {}
 
-  /// `name`: "ready" or "health".
+  /// `name` is "ready" or "health".
   void judge(const std::string& name, const Check& check, bool is_http, bool is_tcp, bool is_command) {
     const std::string how = (service_ == nullptr ? "worker." : "") + name;
     const std::string needs_http = "has no effect without " + how + " = \"http:/path\"";
@@ -104,7 +104,7 @@ class CheckRules {
     if (!check.service.empty() && service_at(check) == nullptr) {
       add(name + "_port", "is neither a number from 1 to 65535 nor the name of a service in task.service");
     } else if (is_tcp && connects_to_passed_socket(check)) {
-      // The kernel takes every connection, worker or no worker.
+      // shoal keeps the listening socket open, so the kernel completes connections even if no worker accepts them.
       add(name, name == "ready" ? "proves nothing where shoal listens for the worker: connections succeed before it "
                                   "runs; use auto, which sees the worker accept, or http:/path"
                                 : "proves nothing where shoal listens for the worker: connections succeed although it "
@@ -126,7 +126,8 @@ class CheckRules {
   }
 
  private:
-  /// With worker.socket = "auto", a check without a port adapts itself to the socket that the worker takes.
+  /// Returns true if the check would connect to a listening socket that shoal passes to the worker. With worker.socket
+  /// = "auto", a check without a port is exempt, because it adapts at run time to whichever socket the worker uses.
   [[nodiscard]] bool connects_to_passed_socket(const Check& check) const {
     if (!check.has_port()) return config_.worker.socket == WorkerSocket::kPass;
     return config_.worker.gets_socket() && service_at(check) != nullptr;

@@ -1,5 +1,5 @@
-// The settings of ready and health checks, which [worker] and each [[task.service]] have alike: port, Host header,
-// expected statuses, command. Each reader gives what is wrong, empty when all is well.
+// Parses and validates the settings of readiness and health checks: port, Host header, expected statuses and command.
+// The [worker] table and each [[task.service]] table have the same settings.
 #pragma once
 
 #include <string>
@@ -11,18 +11,22 @@
 
 namespace shoal::config {
 
-/// The unit of a list of statuses, which may be numbers in a file.
+/// This is the placeholder in the help for a list of HTTP statuses. In TOML, such a list may hold numbers as well as
+/// strings.
 inline constexpr std::string_view kStatusesUnit = "STATUS[-STATUS]";
 
-/// `field`: port, host, status or command. Port and host are one word.
+/// Parses the value of `field`, which is "port", "host", "status" or "command". For a port or a host, `words` has one
+/// element. Returns an error message, or "" on success.
 [[nodiscard]] std::string read_check(std::string_view field, const Words& words, Check& out);
 
 struct CheckProblem {
-  std::string key;  // Of the setting that is to blame.
+  std::string key;  // This is the key of the offending setting.
   std::string text;
-  bool is_error = true;  // Else a warning, for a value that somebody has given.
+  // If this is false, the problem is a warning, which is shown only if the user gave the setting.
+  bool is_error = true;
 };
-/// What the checks of a task may not combine. Also makes `tcp` of a service whose socket is passed `queue`.
+/// Returns the conflicts among a task's check settings. Also changes a service's `tcp` health check to `queue`, which
+/// watches the accept queue, if shoal passes the listening socket to the worker.
 [[nodiscard]] std::vector<CheckProblem> settle_checks(Config& config);
 
 }  // namespace shoal::config

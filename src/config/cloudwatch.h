@@ -1,4 +1,4 @@
-// The settings for CloudWatch metrics. Each function returns what is wrong, or nothing.
+// Validates the settings for CloudWatch metrics. Each function returns an error message, or "" on success.
 #pragma once
 
 #include <string>

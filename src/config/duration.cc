@@ -11,11 +11,12 @@ namespace shoal::config {
 namespace {
 
 constexpr std::int64_t kMillisecond = 1'000'000;
-constexpr std::int64_t kMost = 100LL * 366 * 24 * 3'600'000 * kMillisecond / 4;  // 25 years: far from overflow.
+// The limit of 25 years keeps sums of nanoseconds far from overflow.
+constexpr std::int64_t kMost = 100LL * 366 * 24 * 3'600'000 * kMillisecond / 4;
 
 struct Unit {
   std::int64_t ns;
-  std::array<std::string_view, 7> names;  // In small letters, the shortest first.
+  std::array<std::string_view, 7> names;  // The names are in lower case, with the shortest first.
 };
 constexpr std::array<Unit, 5> kUnits = {
     {{24LL * 3'600'000 * kMillisecond, {"d", "day", "days"}},
@@ -30,7 +31,7 @@ std::string_view take(std::string_view& text, std::string_view letters) {
   return taken;
 }
 
-/// "90", "1.5", "1,5" at the front of `text` as a whole number of hundredths.
+/// Consumes a number such as "90", "1.5" or "1,5" from the front of `text`, and returns it multiplied by 100.
 std::optional<std::int64_t> take_hundredths(std::string_view& text) {
   constexpr std::string_view kDigits = "0123456789";
   const std::string_view whole = take(text, kDigits);
@@ -41,7 +42,7 @@ std::optional<std::int64_t> take_hundredths(std::string_view& text) {
   if (text.empty() || (text[0] != '.' && text[0] != ',')) return number;
   text.remove_prefix(1);
   const std::string_view part = take(text, kDigits);
-  // Three digits may be thousands, and nobody needs more of them.
+  // We allow at most two decimals, because the separator in "1.500" could be a thousands separator.
   if (part.empty() || part.size() > 2) return std::nullopt;
   const std::int64_t tenths = part[0] - '0';
   return number + tenths * 10 + (part.size() == 2 ? part[1] - '0' : 0);
@@ -53,7 +54,8 @@ std::optional<Duration> parse_duration(std::string_view text) {
   text = trimmed(text);
   if (text == "0") return Duration{};
   std::int64_t total = 0;
-  std::size_t next_unit = 0;  // Units may only grow smaller, so that "1m5h" and "5s5s" are slips, not sums.
+  // Units must appear in descending order, so that typos like "1m5h" and "5s5s" are rejected.
+  std::size_t next_unit = 0;
   if (text.empty()) return std::nullopt;
   while (!text.empty()) {
     const auto hundredths = take_hundredths(text);

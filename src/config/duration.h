@@ -1,4 +1,4 @@
-// Lengths of time as people write them.
+// Parses and formats human-readable durations.
 #pragma once
 
 #include <optional>
@@ -9,11 +9,14 @@
 
 namespace shoal::config {
 
-/// "500ms", "30s", "1m30s", "2h": units d, h, m, s, ms, each once and in this order. Also what means the same: "1m
-/// 30s", "30 sec", "1.5s", "1,5 Hours", "0". Whole milliseconds alone. Nothing for "30", which has no unit, and for
-/// "1.500s": to one reader that is a second and a half, to another 1,500 s.
+/// Parses a duration such as "500ms", "30s", "1m30s" or "2h". The units are d, h, m, s and ms, and each may appear
+/// once, in that order. Variants such as "1m 30s", "30 sec", "1.5s", "1,5 Hours" and "0" are accepted too. The result
+/// must be a whole number of milliseconds.
+///
+/// Returns nullopt for invalid input. That includes "30", which has no unit, and "1.500s", which means 1.5 s in some
+/// locales and 1500 s in others.
 [[nodiscard]] std::optional<Duration> parse_duration(std::string_view text);
-/// The shortest way to write it: "1m30s". Whole milliseconds.
+/// Formats a duration compactly, as in "1m30s". Fractions of a millisecond are dropped.
 [[nodiscard]] std::string duration_text(Duration duration);
 
 }  // namespace shoal::config

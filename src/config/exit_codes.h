@@ -1,4 +1,4 @@
-// The exit codes for a wrong command line and for wrong settings, as in sysexits.h.
+// Defines the exit codes for an invalid command line and for invalid settings. The values are those of sysexits.h.
 #pragma once
 
 namespace shoal::config {

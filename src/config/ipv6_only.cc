@@ -6,7 +6,7 @@
 namespace shoal::config {
 namespace {
 
-/// The setting's text has an IPv4 address in it, and not only a port or `localhost`.
+/// Returns true if the setting's value contains an explicit IPv4 address, rather than just a port or `localhost`.
 bool spells_out_ipv4(const Loaded& loaded, std::string_view key) {
   return std::any_of(loaded.values.begin(), loaded.values.end(), [key](const Given& value) {
     return value.setting->key == key && !value.words.empty() && value.words[0].find('.') != std::string::npos;
@@ -26,7 +26,8 @@ void default_to_ipv6(Loaded& loaded, bool has_v4_loopback) {
     if (address.is_unspecified()) address = *IpAddress::parse("::");
   };
   if (!spells_out_ipv4(loaded, "gossip.bind")) widen(config.gossip.bind.addr);
-  // An attached server binds its port itself, so there 0.0.0.0 only means "any address".
+  // With task.attach we replace even an explicit 0.0.0.0. The attached server binds its own port, so in that setting
+  // 0.0.0.0 only means "any address" and does not select IPv4.
   const auto widen_service = [&](Endpoint& listen, bool is_bare) {
     if (listen.port == 0 || is_bare || config.task.attach) widen(listen.addr);
   };

@@ -1,13 +1,15 @@
-// On a host with IPv6 alone, 0.0.0.0 leads nowhere but to loopback. There the addresses that nobody has set become
-// [::], which takes both families. An address that is set stays as it is.
+// Adjusts the default listen addresses on an IPv6-only host, where a socket on 0.0.0.0 is reachable only over loopback.
+// The defaults become [::], which accepts both IPv4 and IPv6. Addresses that the user has set are left alone.
 #pragma once
 
 #include "config/load.h"
 
 namespace shoal::config {
 
-/// REQUIRES: `loaded` has no errors. `has_v4_loopback`: the host has 127.0.0.1 at least.
-/// Changes nothing if a seed is an IPv4 address of another host: then this host's own is only late.
+/// Switches the defaults to IPv6. `has_v4_loopback` says whether the host has 127.0.0.1. Does nothing if gossip.join
+/// has the IPv4 address of another host, because we then assume that this host is still waiting for its own IPv4
+/// address.
+/// REQUIRES: `loaded` has no errors.
 void default_to_ipv6(Loaded& loaded, bool has_v4_loopback);
 
 }  // namespace shoal::config

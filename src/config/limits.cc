@@ -7,7 +7,8 @@
 namespace shoal::config {
 namespace {
 
-/// The position of the last byte of the string that opens at `at`. The parser does not get past one that is malformed.
+/// Returns the offset of the last byte of the TOML string that opens at `at`. The result need not be exact for a
+/// malformed string, because the TOML parser will stop there anyway.
 std::size_t toml_string_end(std::string_view text, std::size_t at) {
   const char quote = text[at];
   const std::string triple(3, quote);
@@ -18,7 +19,8 @@ std::size_t toml_string_end(std::string_view text, std::size_t at) {
     } else if (!is_multiline && (text[at] == quote || text[at] == '\n')) {
       return at;
     } else if (is_multiline && text.substr(at, 3) == triple) {
-      return std::min(text.find_first_not_of(quote, at), text.size()) - 1;  // The content may end in quotes.
+      // The string's content may end in quotes, just before the three closing quotes.
+      return std::min(text.find_first_not_of(quote, at), text.size()) - 1;
     }
   }
   return text.size();
@@ -27,7 +29,7 @@ std::size_t toml_string_end(std::string_view text, std::size_t at) {
 }  // namespace
 
 std::string exceeded_toml_limit(std::string_view text, std::size_t& position) {
-  std::string open;  // The brackets and braces around this position.
+  std::string open;  // This is the stack of unclosed brackets and braces.
   std::size_t parts = 1;
   std::size_t items = 0;
   for (position = 0; position < text.size(); ++position) {
@@ -73,7 +75,7 @@ std::string check_entry_count(std::size_t count, std::size_t most) {
 }
 
 std::string abridged(std::string_view text) {
-  constexpr std::size_t kKept = 160;  // At each end.
+  constexpr std::size_t kKept = 160;  // We keep this many bytes at each end.
   if (text.size() <= 3 * kKept) return std::string(text);
   const auto character_start = [text](std::size_t at) {
     while (at < text.size() && (static_cast<unsigned char>(text[at]) & 0xc0) == 0x80) ++at;

@@ -1,5 +1,5 @@
-// The limits of the settings input (docs/settings.md, "Limits"). They bound the stack, memory and time that reading it
-// takes, which a running shoal spends on its loop at each reload.
+// Defines limits on the size of the settings (docs/settings.md, "Limits"). They bound the stack, memory and time needed
+// for parsing, which matters because each reload parses the settings on the event loop.
 #pragma once
 
 #include <cstddef>
@@ -11,26 +11,32 @@
 namespace shoal::config {
 
 inline constexpr std::size_t kFileBytesMax = std::size_t{1024} * 1024;
-inline constexpr std::size_t kKeyPartsMax = 16;       // Of a dotted key or a table header.
-inline constexpr std::size_t kNestingMax = 16;        // Of arrays and inline tables.
-inline constexpr std::size_t kFileItemsMax = 50'000;  // Parts of keys, and entries of arrays.
+// This limits the parts of a dotted key or table header. No real setting has more than 4.
+inline constexpr std::size_t kKeyPartsMax = 16;
+inline constexpr std::size_t kNestingMax = 16;        // This limits the depth of arrays and inline tables.
+inline constexpr std::size_t kFileItemsMax = 50'000;  // Each part of a key and each array element counts as an item.
 inline constexpr std::size_t kBackendTablesMax = 4096;
-inline constexpr std::size_t kNodeTagsMax = 256;        // More than fit into serf's 512 bytes.
-inline constexpr std::size_t kListEntriesMax = 10'000;  // Of a list or a command without a lower limit of its own.
-inline constexpr std::size_t kProblemsMax = 100;        // Reported of a file, and of the environment.
+// This is more tags than fit into the 512 bytes that gossip allows for them.
+inline constexpr std::size_t kNodeTagsMax = 256;
+// This applies to any list or command that has no stricter limit.
+inline constexpr std::size_t kListEntriesMax = 10'000;
+// We report at most this many problems for the file, and as many for the environment.
+inline constexpr std::size_t kProblemsMax = 100;
+// If the settings file is a pipe, we wait this long at startup for its end, so that a stuck writer cannot hang shoal.
 inline constexpr Duration kPipeWaitMax = 10s;
 
-/// The limit of depth or count that a TOML text exceeds, and in `position` where; empty when it exceeds none. To be
-/// asked before the parser, which recurses once for each level and does not count those of dotted keys.
+/// Returns an error message if the TOML text is nested too deeply or has too many items, and sets `position` to the
+/// offending offset. Returns "" otherwise. Call this before the TOML parser, which recurses for each part of a dotted
+/// key without limiting the depth.
 [[nodiscard]] std::string exceeded_toml_limit(std::string_view text, std::size_t& position);
 
-/// "has N entries; at most ..."; empty when `count` is within the limit.
+/// Returns the error "has N entries; at most ...", or "" if `count` is within the limit.
 [[nodiscard]] std::string check_entry_count(std::size_t count, std::size_t most);
 
-/// For a message that quotes input: a very long text without its middle.
+/// Cuts the middle out of a very long text, so that a message can quote it.
 [[nodiscard]] std::string abridged(std::string_view text);
 
-/// Abridges each line that is too long to be read. It bounds messages that repeat what another program has said.
+/// Applies abridged() to each overlong line. Use this for messages that quote another program's output.
 [[nodiscard]] std::string with_bounded_lines(std::string_view message);
 
 }  // namespace shoal::config

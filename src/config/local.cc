@@ -10,7 +10,7 @@
 namespace shoal::config {
 namespace {
 
-constexpr std::size_t kAllowedRangesMax = 32;  // The limit of gossip.allow.
+constexpr std::size_t kAllowedRangesMax = 32;  // gossip.allow may have at most this many entries.
 
 void refuse_beside_local(Loaded& loaded, std::string_view key, std::string_view fix) {
   const std::string origin = to_text(loaded.value_of("node.local")->origin);
@@ -64,13 +64,15 @@ void keep_gossip_local(Loaded& loaded) {
   }
 }
 
-/// Gossip announces only a service's port, so HAProxy connects to the address of gossip, and to no other on loopback.
+/// Makes every service listen on exactly the loopback address that gossip uses. A task announces only a service's port,
+/// and HAProxy connects to that port at the task's gossip address.
 void keep_services_local(Loaded& loaded) {
   Task& task = loaded.config.task;
   const IpAddress& home = loaded.config.gossip.bind.addr;
   for (Service& service : task.services) {
     Endpoint& listen = service.listen;
-    // A wildcard that the user did not choose becomes loopback: the default, a bare port's, an attached server's.
+    // Replace a wildcard address with loopback if the wildcard is only implied, that is, if the user gave no address,
+    // gave only a port, or uses task.attach.
     if (listen.addr.is_unspecified() && (listen.port == 0 || service.has_bare_port || task.attach)) listen.addr = home;
     if (same_host(listen.addr, home)) continue;
     const bool is_attached = task.attach && task.attach->port == listen.port;
@@ -83,15 +85,17 @@ void keep_services_local(Loaded& loaded) {
   }
   if (task.services.empty()) return;
   task.listen = task.services.front().listen;
-  // `config print` shows the address in force, unless the printed value would conflict with another setting.
+  // Record the effective task.listen for `shoal config print`, unless the printed value would conflict with another
+  // setting.
   if (task.attach || !task.services.front().name.empty() || task.services.front().has_bare_port) return;
   for (Given& value : loaded.values) {
     if (value.setting->key == "task.listen") value.words = {std::string(to_text(task.listen).view())};
   }
 }
 
-/// A task whose route is in a misspelt variable would join the default backend, and get another service's requests.
-/// Only a local task is refused, because released versions start the others with a warning.
+/// Reports an error for an environment variable that looks like a misspelling of task.route or task.backend. The task
+/// would otherwise join the default backend and get another service's requests. This applies only with node.local.
+/// Other tasks just get a warning, for compatibility with released versions.
 void refuse_misspelt_route(Loaded& loaded) {
   for (const char* key : {"task.route", "task.backend", "task.service"}) {
     if (loaded.is_given(key)) return;
@@ -110,7 +114,8 @@ void refuse_misspelt_route(Loaded& loaded) {
 
 void settle_local(Loaded& loaded) {
   const Config& config = loaded.config;
-  // A command that only asks has no role, and may name any cluster. After an error the fields may hold anything.
+  // Skip client commands such as `shoal members`, which have no role and may query any cluster. Also skip a
+  // configuration with errors, because its fields may be invalid.
   if (!config.node.local || !config.role || !loaded.errors.empty()) return;
   keep_gossip_local(loaded);
   if (config.role == Role::kTask) {

@@ -1,5 +1,5 @@
-// The two settings that keep strangers out of a cluster without a key: node.local and gossip.public_needs_key. Both
-// work through the defaults of other settings, so the rest of the program hardly knows of them.
+// Implements node.local and gossip.public_needs_key, which keep outsiders from joining a cluster that has no encryption
+// key. Both work by changing the defaults of other settings, so little other code needs to know about them.
 #pragma once
 
 #include <span>
@@ -8,16 +8,16 @@
 
 namespace shoal::config {
 
-/// With node.local, moves gossip and the services to loopback, and gives a task the local proxy as its seed. A setting
-/// that needs another machine, or listens for one, becomes an error.
-/// REQUIRES: the services are settled.
+/// If node.local is set, binds gossip and the services to loopback, and makes a task join the proxy on this host. Any
+/// setting that would connect to another machine, or accept connections from one, is reported as an error.
+/// REQUIRES: task.services has been filled in.
 void settle_local(Loaded& loaded);
 
 /// Limits the members to private addresses, if gossip.public_needs_key applies and gossip.allow is not set.
 void settle_public_needs_key(Loaded& loaded);
 
-/// Adds this host's addresses to a gossip.allow that one of the two has filled. A member on the same machine that is
-/// not local advertises such an address.
+/// Adds this host's addresses to gossip.allow, if that list was filled by settle_local() or settle_public_needs_key()
+/// and not by the user. This admits members on the same machine that do not advertise a loopback address.
 void allow_own_addresses(Gossip& gossip, std::span<const IpAddress> addresses);
 
 }  // namespace shoal::config

@@ -9,7 +9,8 @@
 namespace shoal::config {
 namespace {
 
-/// serf's own commands take regular expressions. By the letter such a value would let nobody in.
+/// Returns true if a tag's value looks like a regular expression. Users may expect those to work because the `serf`
+/// tool accepts them, but we compare values literally, so the rule would match no task.
 bool looks_like_pattern(std::string_view value) {
   return value.find_first_of("*|") != std::string_view::npos || value.front() == '^' || value.back() == '$';
 }

@@ -1,4 +1,4 @@
-// Who may join a backend, as haproxy.backend.NAME.members says it: addresses and tags.
+// Parses haproxy.backend.NAME.members, which restricts by address and tag which tasks may join a backend.
 #pragma once
 
 #include <string>
@@ -10,12 +10,12 @@
 namespace shoal::config {
 
 inline constexpr std::string_view kMembersKey = "haproxy.backend.NAME.members";
-/// What each word of that list is; a tag's rule has spaces in it.
+/// This is the syntax of one entry in the `members` list. Note that an entry for a tag contains a space.
 inline constexpr std::string_view kMemberRule = "CIDR|tag NAME=VALUE";
 
-/// Whether a rule is, or is meant to be, about a tag.
+/// Returns true if the entry begins with the word "tag", even if the rest is invalid.
 [[nodiscard]] bool is_tag_rule(std::string_view text);
-/// "10.1.0.0/16", "10.1.0.7", "tag team=web", into `out`. Gives what is wrong, empty when all is well.
+/// Parses entries such as "10.1.0.0/16", "10.1.0.7" and "tag team=web". Returns an error message, or "" on success.
 [[nodiscard]] std::string read_member_rules(const Words& words, PoolMembers& out);
 
 }  // namespace shoal::config

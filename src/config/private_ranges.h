@@ -1,4 +1,4 @@
-// Which addresses the internet can reach.
+// Classifies IP addresses as public or private.
 #pragma once
 
 #include <span>
@@ -11,7 +11,7 @@ namespace shoal::config {
 /// loopback addresses.
 [[nodiscard]] std::span<const Cidr> private_ranges();
 
-/// Returns true for a host's address outside those ranges. A wildcard is no host's address.
+/// Returns true if the address is outside private_ranges(). Returns false for the wildcards 0.0.0.0 and [::].
 [[nodiscard]] bool is_public(const IpAddress& address);
 
 /// Returns true if one of the ranges contains the address.

@@ -44,7 +44,7 @@ std::string read_lines(std::string_view text, bool has_sections, std::string& ou
   return {};
 }
 
-/// Reads the words behind the backend in an entry of proxy.routes: "strip", and NAME=VALUE for any other option.
+/// Parses the options that follow the backend in an entry of proxy.routes. Each option is "strip" or NAME=VALUE.
 std::string read_fixed_options(std::string_view words, route::Options& out) {
   for (std::string_view word; !(word = take_word(words)).empty();) {
     if (word == route::kStripWord && !out.strips_prefix()) {
@@ -98,7 +98,8 @@ void fill_proxy_defaults(const Sources& sources, Loaded& loaded) {
   const bool has_certificates = !proxy.certificates.empty() || !config.acme.email.empty();
   if (!loaded.is_given("proxy.https") && has_certificates) proxy.https = Endpoint{{}, kHttpsPort};
   if (!proxy.https) loaded.warn("proxy.certificates", "has no effect: proxy.https is off");
-  if (!proxy.http && !proxy.https && loaded.errors.empty()) {  // Else an address may be wrong.
+  // After an earlier error, an address may be unset merely because it failed to parse.
+  if (!proxy.http && !proxy.https && loaded.errors.empty()) {
     loaded.refuse("proxy.http", "leaves nothing to listen on; set proxy.https");
   }
   if (proxy.http && proxy.https && *proxy.http == *proxy.https) {
@@ -108,7 +109,8 @@ void fill_proxy_defaults(const Sources& sources, Loaded& loaded) {
   if (config.acme.dir.empty()) config.acme.dir = proxy.dir + "/acme";
   if (config.haproxy.state_file.empty()) config.haproxy.state_file = proxy.dir + "/pool.json";
   if (!loaded.is_given("gossip.snapshot_dir")) config.gossip.snapshot_dir = proxy.dir;
-  // What a file or a variable says for a sidecar is dropped. app/proxy/proxy_setup names the proxy's own.
+  // Discard any sidecar-only settings from the file or the environment. app/proxy/proxy_setup fills in the values that
+  // the proxy needs.
   Haproxy& haproxy = config.haproxy;
   haproxy.mode = Mode::kRuntime;
   haproxy.method = Method::kAuto;
@@ -173,7 +175,7 @@ std::string check_map_path(std::string_view text) {
 }
 
 std::string check_email(std::string_view text) {
-  constexpr std::size_t kSizeMax = 200;  // lego names a directory after it.
+  constexpr std::size_t kSizeMax = 200;  // The ACME client lego uses the address as a directory name.
   const std::size_t at = text.find('@');
   std::string domain;
   const bool is_valid = at != 0 && at != std::string_view::npos && text.size() <= kSizeMax &&
@@ -256,7 +258,7 @@ void check_routed_services(Loaded& loaded) {
     if (service.route_options.strips_prefix() && !has_path) {
       loaded.warn(is_only ? "task.strip_prefix" : "task.service", "has no prefix to strip: no route has a path");
     }
-    // read_routes has checked the size of the routes alone.
+    // read_routes() has checked the size of the routes, but without their options.
     if (!service.route_options.pairs().empty() && service.declaration().announced_size() > route::kAnnouncedSizeMax) {
       loaded.refuse(is_only ? "task.route" : "task.service",
                     "has more than " + std::to_string(route::kAnnouncedSizeMax) +

@@ -1,4 +1,5 @@
-// The settings of `shoal proxy`, and routes. The readers give what is wrong, or nothing.
+// Parses and validates routes and the settings of `shoal proxy`. Each function that returns a string returns an error
+// message, or "" on success.
 #pragma once
 
 #include <optional>
@@ -14,31 +15,32 @@ inline constexpr std::string_view kBackendLinesKey = "haproxy.backend.NAME.lines
 inline constexpr std::string_view kLinesUnit = "LINES";
 inline constexpr std::string_view kFixedRouteUnit = "ROUTE BACKEND [strip]";
 
-/// A sidecar's setting for which a proxy has a value of its own.
+/// Returns true if `key` is a sidecar setting whose value `shoal proxy` chooses itself.
 [[nodiscard]] bool is_set_by_proxy(std::string_view key);
 
 [[nodiscard]] std::string read_proxy_address(std::string_view text, std::optional<Endpoint>& out);
 [[nodiscard]] std::string read_domain(std::string_view text, std::string& out);
-/// Those of one service. One that is named twice counts once.
+/// Parses the routes of one service, and drops duplicates.
 [[nodiscard]] std::string read_routes(const Words& words, std::vector<std::string>& out);
-/// REQUIRES: route::option_table has that name.
+/// REQUIRES: `name` is an option in route/option_table.
 [[nodiscard]] std::string read_route_option(std::string_view name, std::string_view text, Service& out);
-/// HAProxy's files and commands name it without quotes.
+/// Validates the path of the route map. The path must be safe to use unquoted in haproxy.cfg and in runtime commands.
 [[nodiscard]] std::string check_map_path(std::string_view text);
 [[nodiscard]] std::string check_email(std::string_view text);
 [[nodiscard]] std::string check_acme_server(std::string_view text);
 
-// As Setting::apply.
+// The set_ functions below are the settings table's callbacks (Setting::apply). Each parses `words` into `to`.
 [[nodiscard]] std::string set_routes(const Setting& setting, const Words& words, const Destination& to);
-/// Sets the route option that the last part of the setting's key names.
+/// Sets the route option that is named by the last part of the setting's key, such as "protocol" for task.protocol.
 [[nodiscard]] std::string set_route_option(const Setting& setting, const Words& words, const Destination& to);
 [[nodiscard]] std::string set_fixed_routes(const Setting& setting, const Words& words, const Destination& to);
 [[nodiscard]] std::string set_lines(const Setting& setting, const Words& words, const Destination& to);
 [[nodiscard]] std::string set_backend_lines(const Setting& setting, const Words& words, const Destination& to);
 
-/// Makes a sidecar of the role proxy, with the defaults that follow, and checks the settings together.
+/// If the role is proxy, changes it to sidecar with `proxy.is_on` set, fills in the proxy's defaults, and checks that
+/// the settings are consistent.
 void settle_proxy(const Sources& sources, Loaded& loaded);
-/// REQUIRES: the task's services are known.
+/// REQUIRES: task.services has been filled in.
 void check_routed_services(Loaded& loaded);
 
 }  // namespace shoal::config

@@ -20,8 +20,8 @@ bool take_front(std::string_view& text, std::string_view front) {
   return true;
 }
 
-/// The address in a line of HAProxy's configuration: without `stats socket` and what that says of rights. Other words
-/// behind a space are part of a path.
+/// Extracts the address from a haproxy.cfg line by removing `stats socket` and options such as `level admin`. A space
+/// that is not followed by a known option is treated as part of the path.
 std::string_view address_in_line(std::string_view text) {
   constexpr std::array<std::string_view, 12> kOptions = {"level",   "mode",   "user", "group",
                                                          "uid",     "gid",    "name", "expose-fd",
@@ -36,7 +36,8 @@ std::string_view address_in_line(std::string_view text) {
   return text;
 }
 
-/// What stands behind "tcp://", "tcp@" or "ipv4@", or the whole text where it is an address and a port; else nothing.
+/// Returns the ADDRESS:PORT of a TCP socket, without any prefix such as "tcp://" or "ipv4@". Returns nullopt if `text`
+/// does not name a TCP socket.
 std::optional<std::string_view> tcp_place(std::string_view text) {
   for (const std::string_view scheme : {"tcp://", "tcp@", "tcp4@", "tcp6@", "ip@", "ipv4@", "ipv6@"}) {
     if (take_front(text, scheme)) return text.substr(0, text.find('/'));

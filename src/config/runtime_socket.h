@@ -1,4 +1,4 @@
-// HAProxy's runtime socket as operators write it.
+// Parses the address of HAProxy's runtime socket.
 #pragma once
 
 #include <string>
@@ -8,13 +8,14 @@
 
 namespace shoal::config {
 
-/// "PATH", "ipv4@ADDRESS:PORT", "ipv6@[ADDRESS]:PORT", "abns@NAME" or "master@PATH". Also HAProxy's own further
-/// spellings
-/// ("unix@PATH", "tcp@...", a bare ADDRESS:PORT), those of URLs, and a whole `stats socket PATH level admin`.
-/// `out.text` is the plain form, so that one socket has one text. Gives what is wrong, empty when all is well.
+/// Parses "PATH", "ipv4@ADDRESS:PORT", "ipv6@[ADDRESS]:PORT", "abns@NAME" or "master@PATH". Also accepts HAProxy's
+/// other spellings ("unix@PATH", "tcp@...", a bare ADDRESS:PORT), URLs, and a whole line such as `stats socket PATH
+/// level admin`.
+/// Sets `out.text` to a canonical form, so that different spellings of one socket compare equal. Returns an error
+/// message, or "" on success.
 [[nodiscard]] std::string read_runtime_socket(std::string_view text, RuntimeSocket& out);
 
-/// The path in "unix:///path", "unix:/path" or "unix@/path"; any other text as it is.
+/// Returns the path in "unix:///path", "unix:/path" or "unix@/path". Returns any other text unchanged.
 [[nodiscard]] std::string_view without_unix_scheme(std::string_view text);
 
 }  // namespace shoal::config

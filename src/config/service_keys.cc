@@ -13,7 +13,8 @@
 namespace shoal::config {
 namespace {
 
-/// The name becomes a part of a variable's name and of LISTEN_FDNAMES.
+/// Parses a service's name. Few characters are allowed, because the name is used in the environment variables
+/// SHOAL_PORT_<NAME> and LISTEN_FDNAMES.
 std::string read_name_of(std::string_view /*key*/, std::string_view text, Service& out) {
   constexpr std::size_t kServiceNameMax = 32;
   const auto is_allowed = [](char c) { return is_ascii_letter(c) || is_ascii_digit(c) || c == '_' || c == '-'; };
@@ -61,7 +62,7 @@ std::string read_health_of(std::string_view /*key*/, std::string_view text, Serv
   return wrong;
 }
 
-/// The key names the check and its field, as in ready_port or health_command.
+/// Parses one field of a readiness or health check. `key` names both the check and the field, as in "ready_port".
 std::string read_check_of(std::string_view key, std::string_view text, Service& out) {
   const std::string_view field = key.substr(key.find('_') + 1);
   Words words;
@@ -75,7 +76,7 @@ std::string read_check_of(std::string_view key, std::string_view text, Service& 
   return read_check(field, words, key.starts_with("ready") ? out.ready_check : out.health_check);
 }
 
-/// The value is true, false, or some of the service's backends.
+/// Parses `backup`, which is true, false, or a list of the backends in which this service is a backup server.
 std::string read_backup_of(std::string_view /*key*/, std::string_view text, Service& out) {
   std::vector<std::string>& chosen = out.backup_in.emplace();
   const std::string word = lowered(text);
@@ -128,7 +129,7 @@ constexpr ServiceKey kServiceKeys[] = {
     {.name = "protocol", .read = &read_protocol_of},
 };
 
-/// Each option of a route is a key too.
+/// Returns the key for a route option. Every route option can also be written as a key of a service.
 ServiceKey key_for_option(const route::OptionSpec& option) {
   return {
       .name = option.name, .read = &read_route_option, .form = option.is_boolean ? KeyForm::kBoolean : KeyForm::kText};

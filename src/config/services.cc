@@ -14,7 +14,8 @@ constexpr std::string_view kForm = "write name=http,backend=web";
 
 bool is_space(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
 
-/// Where a command's JSON array begins at `at`, its size: commas, spaces and semicolons in it are its own. Else 0.
+/// Returns the length of the JSON array that begins at `at` as the value of a `*_command` key, or 0 if there is none.
+/// Callers skip the array because the commas, spaces and semicolons in it are not separators.
 std::size_t command_size(std::string_view text, std::size_t at) {
   if (text[at] != '[') return 0;
   const std::string_view before = trimmed(text.substr(0, at));
@@ -46,7 +47,8 @@ std::vector<std::string_view> split_at_commas(std::string_view word) {
 
 using ServiceParts = std::vector<std::pair<std::string, std::string>>;
 
-/// Reads either the keys that need the service's backends, or all the others.
+/// Runs one of two parsing passes. If `has_backends` is true, it parses only the keys that depend on the service's
+/// backends. Otherwise it parses all other keys.
 std::string read_parts(const ServiceParts& parts, bool has_backends, Service& out) {
   for (const auto& [name, value] : parts) {
     const ServiceKey key = *find_service_key(name);
@@ -72,7 +74,7 @@ std::string read_service(std::string_view word, Service& out) {
   return read_parts(parts, true, out);
 }
 
-/// That HAProxy is told, as far as it is known before the socket is bound.
+/// Returns the port that will be announced to HAProxy, or 0 if the port is not known until the socket is bound.
 std::uint16_t told_port(const Service& service) { return service.advertise_port.value_or(service.listen.port); }
 
 std::string check_pair(const Service& one, const Service& other) {
@@ -138,7 +140,8 @@ std::string split_service(std::string_view word, std::vector<std::pair<std::stri
       return "is not a service; " + std::string(kForm);
     } else if (has_key && key.find('/') == std::string_view::npos &&
                (out.empty() || (out.back().first != "health" && out.back().first != "ready"))) {
-      // A path may have one in it.
+      // The key is unknown. We do not get here after `health` or `ready`, because their URL path may contain "," and
+      // "=".
       return "has no key " + in_quotes(key) + did_you_mean(nearest_service_key(key));
     } else {
       out.back().second += "," + std::string(trimmed(part));
@@ -166,7 +169,8 @@ Words services_from_text(std::string_view text) {
     }
     const std::size_t next = text.find_first_not_of(" \t\r\n", i);
     const bool goes_on = next != std::string_view::npos && (text[next] == ',' || text[next] == '=');
-    if (next > i) i = std::min(next, text.size()) - 1;  // A run of spaces is looked at once.
+    // Skip the whole run of whitespace, so that it is scanned only once.
+    if (next > i) i = std::min(next, text.size()) - 1;
     if (c != ';' && (ends_open() || goes_on)) continue;
     take();
   }

@@ -1,5 +1,5 @@
-// task.service: the services of a task that has several, or names for them. Each is one word, whatever source it came
-// from: "name=http,backend=web,mobile,listen=0.0.0.0:8080".
+// Parses task.service, which lists a task's named services. Whether it comes from a flag, a variable or TOML, each
+// service reaches this code as one string (a "word"), such as "name=http,backend=web,mobile,listen=0.0.0.0:8080".
 #pragma once
 
 #include <string>
@@ -12,20 +12,24 @@
 
 namespace shoal::config {
 
-/// Key and value of each part: "backend" and "web,mobile". Gives what is wrong, empty when all is well.
+/// Splits a service into key-value pairs, such as {"backend", "web,mobile"}. Returns an error message, or "" on
+/// success.
 [[nodiscard]] std::string split_service(std::string_view word, std::vector<std::pair<std::string, std::string>>& out);
-/// From a variable or a flag, with a space, a semicolon or a new line between two services.
+/// Splits the value of a flag or environment variable into services, which are separated by whitespace or semicolons.
 [[nodiscard]] Words services_from_text(std::string_view text);
-/// As it stands in a file: { name = "http", backend = ["web", "mobile"] }
+/// Formats a service as TOML, as in { name = "http", backend = ["web", "mobile"] }.
 [[nodiscard]] std::string service_in_toml(std::string_view word);
 
-/// All of them, and what they may not have in common. A weight of 0: none was given.
+/// Parses all services, and checks that no two share a name, port, route or backend. A service's weight is left at 0 if
+/// the user gave none. Returns an error message, or "" on success.
 [[nodiscard]] std::string read_services(const Words& words, std::vector<Service>& out);
 
-/// That of a task without task.service. Its first route names its backend, unless task.backend does.
+/// Builds the single service of a task that does not set task.service. If task.backend is empty, this sets it to a name
+/// derived from the first route.
 [[nodiscard]] Service only_service(Task& task);
 
-/// "HTTP_API" for "http-api": as it stands in SHOAL_PORT_HTTP_API.
+/// Converts a service's name for use in environment variables: "http-api" becomes "HTTP_API", as in
+/// SHOAL_PORT_HTTP_API.
 [[nodiscard]] std::string name_in_variables(std::string_view service);
 
 }  // namespace shoal::config

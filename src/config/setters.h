@@ -1,5 +1,5 @@
-// The `apply` and `reload` functions of the rows in settings_table.cc whose values are of a common kind. Each `apply`
-// returns what is wrong, or nothing.
+// Provides the generic callbacks for the entries in settings_table.cc. A set_ function parses a value into the Config,
+// and returns an error message or "". A reload_ function copies a value into the running Config on SIGHUP.
 #pragma once
 
 #include <algorithm>
@@ -14,7 +14,8 @@
 
 namespace shoal::config {
 
-// The class of a path's first member says where the path begins.
+// These overloads choose the object from the class of the member pointer: the Config itself, the task's default
+// service, or the settings of the backend `to.backend`.
 template <typename Value>
 Value& member_at(const Destination& to, Value Config::*member) {
   return to.config.*member;
@@ -30,7 +31,7 @@ Value& member_at(const Destination& to, std::optional<Value> BackendSettings::*m
   return (to.config.haproxy.by_backend[std::string(to.backend)].*member).emplace();
 }
 
-/// Returns the field at the end of a path of members, so that it can be set. Examples of paths are
+/// Follows a chain of member pointers, and returns a reference to the last field. Examples of chains are
 /// <&Config::gossip, &Gossip::timing>, <&Service::protocol> and <&BackendSettings::eject>.
 template <auto kFirst, auto... kRest>
 auto& at(const Destination& to) {
@@ -80,7 +81,8 @@ std::string set_integer(const Setting& setting, const Words& words, const Destin
   return {};
 }
 
-/// The enumerators stand in the order of the choices in `unit`.
+/// Parses one of the choices in `setting.unit`, such as "lan|wan|local". The field's enum must list its values in the
+/// same order.
 template <auto... kPath>
 std::string set_choice(const Setting& setting, const Words& words, const Destination& to) {
   const auto choices = split(setting.unit, '|');
@@ -107,7 +109,7 @@ std::string set_text(const Setting& /*setting*/, const Words& words, const Desti
   return {};
 }
 
-/// For values with a reader of their own: read(text, field).
+/// Parses a value with a custom function, which is called as kRead(text, field).
 template <auto kRead, auto... kPath>
 std::string set_read(const Setting& /*setting*/, const Words& words, const Destination& to) {
   return kRead(words[0], at<kPath...>(to));

@@ -10,12 +10,12 @@
 namespace shoal::config {
 namespace {
 
-/// The parts of a key, each followed by a NUL.
+/// A KeyPath holds the parts of a dotted key, each followed by a NUL.
 using KeyPath = std::string;
 
 KeyPath below(KeyPath path, std::string_view part) { return std::move(path.append(part).append(1, '\0')); }
 
-/// As TOML writes it.
+/// Formats a KeyPath as a dotted TOML key.
 std::string dotted(std::string_view path) {
   std::string out;
   for (const std::string_view part : split(path, '\0')) {
@@ -24,7 +24,7 @@ std::string dotted(std::string_view path) {
   return out;
 }
 
-/// Where the keys and tables of a TOML text are, as offsets into it.
+/// TomlLayout finds the byte offsets of the keys, values and tables in a TOML text.
 class TomlLayout {
  public:
   struct Span {
@@ -35,10 +35,12 @@ class TomlLayout {
     Span last_key;
     Span value;
   };
-  /// Where a table takes another key.
+  /// A Table records where a new key can be inserted into a TOML table.
   struct Table {
-    Span last_entry;        // Its header, if it has none.
-    std::size_t scope = 0;  // How much of the table's path goes without saying there.
+    Span last_entry;  // If the table has no entries, this is the span of its header.
+    // A key inserted here omits this many leading bytes of its KeyPath, because the enclosing [header] or braces imply
+    // them.
+    std::size_t scope = 0;
     bool is_inline = false;
   };
 
@@ -142,7 +144,8 @@ class SettingsEditor {
     }
     for (std::size_t size = table.size(); size > 0; --size) {
       const auto found = layout_.tables.find(table.substr(0, size));
-      // An inline table is closed: nothing below it can have a header.
+      // If the key's own table is missing, we normally append a new [header] for it. TOML forbids that for a child of
+      // an inline table, so in that case we add a dotted key to the inline table.
       if (found == layout_.tables.end() || (size < table.size() && !found->second.is_inline)) continue;
       return add_entry(found->second, dotted(std::string_view(path).substr(found->second.scope)) + " = " + value);
     }
@@ -150,7 +153,7 @@ class SettingsEditor {
   }
 
   void finish() {
-    // From the end, so that the offsets of the earlier ones stay true.
+    // Apply the replacements from last to first, so that the remaining offsets stay valid.
     for (auto one = replacements_.rbegin(); one != replacements_.rend(); ++one) {
       const std::size_t first = line_of(one->first);
       const std::size_t last = line_of(one->second.end);
@@ -185,7 +188,8 @@ class SettingsEditor {
     KeyPath haproxy = below({}, "haproxy");
     if (backend.empty()) return haproxy;
     if (KeyPath alias = below(below(haproxy, "pool"), backend); layout_.tables.contains(alias)) return alias;
-    // To TOML, haproxy.backend is either a value or a table.
+    // In TOML, haproxy.backend cannot be both a string and a table. We need the table, so we rename an existing string
+    // to its alias, default_backend.
     const KeyPath backends = below(haproxy, "backend");
     if (const auto value = layout_.values.find(backends);
         value != layout_.values.end() && !layout_.tables.contains(backends)) {
@@ -208,7 +212,7 @@ class SettingsEditor {
   const std::string source_;
   const TomlLayout layout_;
   std::vector<std::size_t> line_starts_;
-  std::map<std::size_t, Replacement> replacements_;  // By their start.
+  std::map<std::size_t, Replacement> replacements_;  // The key is the offset at which the replacement starts.
   std::map<KeyPath, std::vector<std::string>> new_tables_;
 };
 

@@ -1,5 +1,5 @@
-// Writes values into the text of a settings file, and leaves its comments and layout as they are. The TOML library
-// cannot do that. Whoever calls this loads the result to see that it means what was intended.
+// Writes values into the text of a settings file while preserving its comments and layout, which the TOML library
+// cannot do. The caller should parse the result to verify the edit.
 #pragma once
 
 #include <span>
@@ -9,7 +9,7 @@
 
 namespace shoal::config {
 
-/// REQUIRES: each setting at most once.
+/// REQUIRES: no setting appears twice in `edits`.
 void edit_settings(std::span<const haproxy::SettingEdit> edits, EditedText& text);
 
 }  // namespace shoal::config

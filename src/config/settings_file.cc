@@ -24,7 +24,8 @@ bool SettingsFile::reread(Log& log) {
     log.error("SIGHUP: the settings stay as they are", {{"reason", error.text}});
   }
   if (!anew.errors.empty()) return false;
-  // The same reload may change the log level, and must not hide its own warning by that.
+  // Use the more verbose of the old and new log levels, so that a reload that changes the level cannot suppress the
+  // warnings below.
   log.set_level(std::min(in_force_.config.log.level, anew.config.log.level));
   const Changes changes = take_changes(anew, in_force_);
   for (const RemovedRule& rule : changes.removed_rules) {

@@ -1,4 +1,4 @@
-// The settings that a running shoal has, and its file, which SIGHUP reads anew.
+// SettingsFile holds the settings of a running shoal, and reloads them from the file on SIGHUP.
 #pragma once
 
 #include <functional>
@@ -11,16 +11,17 @@ namespace shoal::config {
 
 class SettingsFile {
  public:
-  /// `load` reads all sources again; null where there is no file, for nothing else can change. REQUIRES: `first` has no
-  /// errors.
+  /// `load` rereads the flags, the environment and the file. Pass null if there is no file, since only a file can
+  /// change.
+  /// REQUIRES: `first` has no errors.
   SettingsFile(Loaded first, std::function<Loaded()> load) : in_force_(std::move(first)), load_(std::move(load)) {}
 
-  /// Where it is, its values may change with `reread`.
+  /// The returned reference stays valid, but reread() may change the values behind it.
   [[nodiscard]] const Config& config() const { return in_force_.config; }
   [[nodiscard]] bool has_file() const { return load_ != nullptr; }
 
-  /// True: some values have changed, and whoever has made something of them has to do so again. A file with an error
-  /// changes nothing. Says in the log what became of it.
+  /// Reloads the file and logs the outcome. Returns true if any value has changed, in which case the caller must
+  /// rebuild whatever it derived from the settings. An invalid file changes nothing.
   [[nodiscard]] bool reread(Log& log);
 
  private:

@@ -21,7 +21,7 @@
 namespace shoal::config {
 namespace {
 
-// --- From words to fields. Each gives what is wrong, empty when all is well. -----------------------------------------
+// These functions parse a setting's value into its field. Each returns an error message, or "" on success.
 
 std::string read_file_path(std::string_view text, std::string& out) {
   out = text;
@@ -87,7 +87,7 @@ std::string set_services(const Setting&, const Words& words, const Destination& 
   return read_services(words, to.config.task.services);
 }
 
-/// HAProxy's own words are passed on untouched: no placeholders.
+/// HAProxy's arguments are passed on unchanged. Unlike worker.command, they have no placeholders such as {port}.
 std::string set_haproxy_command(const Setting&, const Words& words, const Destination& to) {
   if (std::string wrong = check_argv(words); !wrong.empty()) return wrong;
   if (std::find(words.begin() + 1, words.end(), "-D") != words.end())
@@ -108,7 +108,7 @@ std::string set_command(const Setting&, const Words& words, const Destination& t
 
 std::string set_variables(const Setting&, const Words& words, const Destination& to) {
   to.config.worker.env = words;
-  return {};  // tidy_words has checked the words of each source.
+  return {};  // tidy_words() has already validated the variables.
 }
 
 std::string set_listen(const Setting&, const Words& words, const Destination& to) {
@@ -126,7 +126,7 @@ void reload_allow(const Config& from, Config& to) {
   to.gossip.is_allow_implied = from.gossip.is_allow_implied;
 }
 
-// --- The table. ------------------------------------------------------------------------------------------------------
+// The table below gives the limits of durations in nanoseconds.
 
 constexpr std::int64_t kMs = 1'000'000;
 constexpr std::int64_t kSecond = 1'000 * kMs;
@@ -135,8 +135,9 @@ constexpr std::int64_t kHour = 60 * kMinute;
 constexpr std::int64_t kDay = 24 * kHour;
 constexpr std::string_view kTime = "DURATION";
 
-// What haproxy.server_options recommends: an L4 check (an L7 check with short timeouts empties a backend of busy
-// single-threaded workers), quick second thoughts, and connection reuse, which HAProxy 2.6 otherwise loses.
+// This is the default of haproxy.server_options. It uses an L4 check, because an L7 check with a short timeout would
+// mark all busy single-threaded workers down. `fastinter` and `downinter` recheck a failing server quickly. The `pool-`
+// options enable connection reuse, which dynamically added servers otherwise lack in HAProxy 2.6.
 constexpr std::string_view kServerOptions =
     "check inter 2s fastinter 200 downinter 200 rise 1 fall 3 pool-max-conn -1 pool-purge-delay 5s observe layer4 "
     "error-limit 5 on-error mark-down";
@@ -688,7 +689,8 @@ constexpr Setting kWrittenRows[] = {
 };
 // clang-format on
 
-/// An alias that has only a key and a help text takes its other columns from the row above it.
+/// Returns the table with its aliases completed. An alias that gives only `key`, `help` and `same_as` inherits its
+/// other fields from the row above it.
 constexpr auto with_whole_aliases() {
   auto rows = std::to_array(kWrittenRows);
   for (std::size_t i = 1; i < rows.size(); ++i) {

@@ -41,7 +41,8 @@ std::string set_shares(const Setting& /*setting*/, const Words& words, const Des
 std::string set_backend_share(const Setting& /*setting*/, const Words& words, const Destination& to) {
   std::vector<BackendShare>& shares = to.config.haproxy.backend_shares;
   if (!has_backend_share(shares, to.backend)) return add_backend_share(to.backend, words[0], shares);
-  // haproxy.shares wins, because a variable or a flag can give it. The rule that loses is still checked.
+  // haproxy.shares already has a rule for this backend. That rule wins because it may come from a flag or a variable,
+  // and those override the file. We still check the syntax of the overridden rule.
   share::Rule rule;
   return share::parse_rule(words[0], rule);
 }

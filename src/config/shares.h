@@ -1,5 +1,5 @@
-// Rules for shares in the settings: haproxy.backend.NAME.share, and haproxy.shares, which a variable or a flag can
-// give.
+// Parses the settings that split a backend's requests between tasks by tag. A rule such as "version=v2 5%" goes either
+// in haproxy.backend.NAME.share, which only a file can set, or in haproxy.shares, which a flag or variable can set too.
 #pragma once
 
 #include <string>
@@ -13,17 +13,17 @@ namespace shoal::config {
 
 inline constexpr std::string_view kSharesKey = "haproxy.shares";
 inline constexpr std::string_view kPreferKey = "haproxy.prefer";
-/// What each word of haproxy.shares is; it has spaces in it.
+/// This is the syntax of one entry in haproxy.shares. Note that an entry contains spaces.
 inline constexpr std::string_view kBackendAndRule = "BACKEND TAG=VALUE PERCENT";
 
-// Each of these gives what is wrong, empty when all is well.
-/// "version=v2 5%". An empty rule is none.
+// The functions below that return a string return an error message, or "" on success.
+/// Parses a rule such as "version=v2 5%" and appends it to `out`. An empty rule is ignored.
 [[nodiscard]] std::string add_backend_share(std::string_view backend, std::string_view rule,
                                             std::vector<BackendShare>& out);
-/// Of haproxy.prefer. An empty name is none.
+/// Checks that the node has the tag that haproxy.prefer names. An empty `name` is valid, and means no preference.
 [[nodiscard]] std::string check_preferred_tag(std::string_view name, const Node& node);
 
-// For the table of settings. load() checks the preferred tag.
+// These are callbacks for the settings table. set_preferred_tag() only stores its value, which load() validates later.
 [[nodiscard]] std::string set_shares(const Setting& setting, const Words& words, const Destination& to);
 [[nodiscard]] std::string set_backend_share(const Setting& setting, const Words& words, const Destination& to);
 [[nodiscard]] std::string set_preferred_tag(const Setting& setting, const Words& words, const Destination& to);

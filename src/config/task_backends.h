@@ -1,4 +1,5 @@
-// The backends that a task joins, one after the other: each of them is announced, registered and shown by itself.
+// Flattens a task's services into a list of the backends that it joins. The task announces and reports each backend
+// separately.
 #pragma once
 
 #include <cstddef>
@@ -11,13 +12,13 @@
 namespace shoal::config {
 
 struct TaskBackend {
-  std::size_t service = 0;  // Its place in Task::services.
-  std::string pool;         // Empty: the sidecar's haproxy.backend.
+  std::size_t service = 0;  // This is an index into Task::services.
+  std::string pool;         // This is the backend's name, or empty for the sidecar's default backend.
   bool is_backup = false;
-  route::Declaration routes{};  // A service's routes lead to its first backend.
+  route::Declaration routes{};  // Only the first backend of a service has the service's routes.
 };
 
-/// The first is the one that every peer knows; the others need a sidecar that knows of several.
+/// Returns the task's backends. Older sidecars support only one backend per task, and see only the first entry.
 [[nodiscard]] inline std::vector<TaskBackend> backends_of(const Task& task) {
   std::vector<TaskBackend> out;
   for (std::size_t i = 0; i < task.services.size(); ++i) {

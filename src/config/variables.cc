@@ -9,7 +9,8 @@
 namespace shoal::config {
 namespace {
 
-/// Returns the NAME of NAME=VALUE, or nothing if the word has another form. Java programs use dots and dashes in names.
+/// Returns the NAME in NAME=VALUE, or "" if `word` has another form. Dots and dashes are allowed because Java programs
+/// use them in names.
 std::string_view variable_name_in(std::string_view word) {
   const auto is_allowed = [](char c) {
     return is_ascii_letter(c) || is_ascii_digit(c) || c == '_' || c == '.' || c == '-';

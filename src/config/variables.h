@@ -1,4 +1,5 @@
-// worker.env: the variables that the user gives to the worker. Their values may be secrets, so no message shows one.
+// Parses worker.env, the environment variables that the user sets for the worker. Their values may be secrets, so they
+// never appear in messages.
 #pragma once
 
 #include <string>
@@ -12,13 +13,13 @@ namespace shoal::config {
 /// name and `=` follow it, so `HOSTS=a,b` is one variable.
 [[nodiscard]] Words variables_from_text(std::string_view text);
 
-/// Returns what is wrong with these NAME=VALUE words, or an empty text.
+/// Validates NAME=VALUE entries. Returns an error message, or "" on success.
 [[nodiscard]] std::string check_variables(const Words& words);
 
-/// Adds `stronger` to `words`. Each variable replaces an earlier one of the same name.
+/// Adds the variables in `stronger` to `words`, replacing any that have the same name.
 void merge_variables(const Words& stronger, Words& words);
 
-/// Returns the words with "(secret)" in place of each value.
+/// Returns the entries with each value replaced by "(secret)".
 [[nodiscard]] Words without_values(const Words& words);
 
 }  // namespace shoal::config

@@ -1,6 +1,6 @@
-// From what a source says to the words of a value. People, editors, spreadsheets, templates and secret stores put
-// things around and into a value that do not change what it means: all of that is taken back here, for every setting
-// and source. Where a text could mean two things it is left as it is, and whoever reads the value says what is wrong.
+// Splits the raw text of a setting into a list of strings (its "words") and normalizes them. People and tools add noise
+// such as quotes, whitespace and capital letters, which is removed here for every setting and source. Ambiguous text is
+// left unchanged, so that the setting's own parser can report it.
 #pragma once
 
 #include <optional>
@@ -12,19 +12,19 @@
 
 namespace shoal::config {
 
-/// Splits the text of a variable (or of a default) into words as the setting's type wants it. Gives what is wrong,
-/// empty when all is well.
+/// Splits the text of an environment variable or a default into words, according to the setting's type. Returns an
+/// error message, or "" on success.
 [[nodiscard]] std::string words_from_text(const Setting& setting, std::string_view text, Words& words);
 
-/// The words as a clean source would have said them: `" INFO"` is `info`, `30 sec` is `30s`, `a, b` in a list is two
-/// words. Gives what is wrong, empty when all is well. A command's words are nobody's but the worker's.
+/// Normalizes the words in place: `" INFO"` becomes `info`, `30 sec` becomes `30s`, and `a, b` in a list becomes two
+/// words. A command's arguments are left unchanged. Returns an error message, or "" on success.
 [[nodiscard]] std::string tidy_words(const Setting& setting, Words& words);
 
-/// For words that are valid, but probably not what was meant.
+/// Returns warnings about values that are valid, but probably not what the user meant.
 [[nodiscard]] std::vector<std::string_view> warnings_about_words(const Setting& setting, const Words& words);
 
-/// "100" for what a spreadsheet or a template makes of a whole number: "100.0", "1e+05", "+7", "10_000". Nothing for
-/// "10,000" and "10.000", which are ten to some.
+/// Converts an integer as a spreadsheet or template may write it ("100.0", "1e+05", "+7", "10_000") to plain digits.
+/// Returns nullopt for "10,000" and "10.000", which mean ten or ten thousand depending on the locale.
 [[nodiscard]] std::optional<std::string> whole_number(std::string_view text);
 
 }  // namespace shoal::config
