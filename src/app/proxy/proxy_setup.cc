@@ -21,7 +21,8 @@ namespace shoal::app {
 namespace {
 
 constexpr int kExitNoProgram = 127;
-constexpr std::size_t kProxyDirSizeMax = 80;  // HAProxy takes 97 characters for a socket's path.
+// HAProxy limits a socket's path to 97 characters, including the file name.
+constexpr std::size_t kProxyDirSizeMax = 80;
 
 std::string without_final_slashes(const std::string& path) { return path.substr(0, path.find_last_not_of('/') + 1); }
 
@@ -83,7 +84,8 @@ Result<void> make_proxy_directories(const config::Config& config) {
 
 Result<void> prepare_certificates(const config::Config& config) {
   if (!config.proxy.https) return {};
-  // A directory that hangs must not keep the proxy from starting with the copies that it has. The sidecar reports it.
+  // If a directory's file system hangs, the proxy must still start, using its own copies of the certificates. The
+  // sidecar reports the hang later.
   const auto make_unless_stalled = [](const std::string& path, const auto& make) -> Result<void> {
     const auto work = [&make]() -> Result<std::string> {
       const Result<void> done = make();
@@ -92,7 +94,8 @@ Result<void> prepare_certificates(const config::Config& config) {
     const Result<std::string> made = reactor::call_at_start(path, work, reactor::kNoFds, 1s);
     return made.ok() || made.error().code == reactor::kStalled ? Result<void>() : made.error();
   };
-  // One that is somebody else's, and missing, is reported by the sidecar.
+  // Create the certificate directory only if it is inside proxy.dir. A directory elsewhere belongs to the user, and the
+  // sidecar reports it if it is missing.
   if (const std::string& own = config.proxy.certificates; own.starts_with(config.proxy.dir + "/")) {
     static_cast<void>(make_unless_stalled(own, [&own] { return reactor::make_directories(own, kPrivateDirectory); }));
   }
@@ -110,7 +113,7 @@ Result<void> prepare_certificates(const config::Config& config) {
   return saved.ok() ? saved : directory_error(saved.error(), "proxy.dir");
 }
 
-/// Returns true if the last proxy in this directory had lines of the user's, and these settings have none.
+/// Returns true if the previous proxy in proxy.dir had custom haproxy.cfg lines (proxy.lines) and `config` has none.
 bool drops_all_lines(const config::Config& config) {
   return config.proxy.lines.empty() &&
          !last_good_lines(proxy::Files(config.proxy.dir)).value_or(proxy::Lines()).empty();
@@ -190,7 +193,7 @@ Result<void> prepare_proxy(const config::Config& config,
                {"fix", "if that is a mistake, start the proxy with -c and its settings file"}});
   }
   const route::Routes routes = router.in_force();
-  // With lines that have worked before the proxy starts all the same, and the sidecar reports the new ones.
+  // If HAProxy rejects proxy.lines, start with the last lines that worked. The sidecar reports the error later.
   const std::string fault = fault_of_lines(config, routes);
   const std::optional<proxy::Lines> lines = fault.empty() ? config.proxy.lines : last_good_lines(files);
   if (!lines) return Error{config::kExitBadSettings, fault};
@@ -246,7 +249,8 @@ void check_proxy(config::Loaded& loaded) {
     return loaded.warnings.push_back({{}, "role", found.error().message});
   }
   route::Router router;
-  static_cast<void>(load_routes(config, router));  // Another user's are not needed here.
+  // The check works without the saved routes, which may be unreadable because another user owns the file.
+  static_cast<void>(load_routes(config, router));
   if (std::string fault = fault_of_lines(config, router.in_force()); !fault.empty()) {
     loaded.errors.push_back({{}, "proxy.lines", std::move(fault)});
   }

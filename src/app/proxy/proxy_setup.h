@@ -1,5 +1,5 @@
-// What `shoal proxy` does before it is a supervised sidecar like any other. All of it blocks. An error's code is the
-// exit code.
+// Prepares the start of `shoal proxy`, which afterwards runs like any sidecar that supervises HAProxy. All these
+// functions block. The code of a returned Error is the exit code for the process.
 #pragma once
 
 #include <functional>
@@ -11,25 +11,28 @@
 
 namespace shoal::app {
 
-/// Names the proxy's files in the sidecar's settings; an unusable proxy.dir is an error in `loaded`.
+/// Points the sidecar's settings at the files in proxy.dir. Adds an error to `loaded` if proxy.dir is unusable.
 void name_proxy_files(config::Loaded& loaded);
 /// Finds HAProxy, and sets haproxy.command.
 [[nodiscard]] Result<void> find_haproxy(config::Config& config);
 
-// These REQUIRE both of the above.
-/// Has `take_lock` lock the file in proxy.dir, and writes all that HAProxy's first start reads: routes, certificates,
-/// the template.
+// The next three functions and proxy_config_text() require that name_proxy_files() and find_haproxy() have run.
+/// Calls `take_lock` with the path of the lock file in proxy.dir. Then writes the files that HAProxy needs for its
+/// first start: the route map, the certificates and the template of haproxy.cfg.
 [[nodiscard]] Result<void> prepare_proxy(const config::Config& config,
                                          const std::function<Result<void>(const std::string& path)>& take_lock);
-/// Returns an error if --replace would drop the user's HAProxy lines because -c is missing, or would open gossip to
-/// strangers because --local or the gossip key is missing.
+/// Checks that it is safe to replace a running proxy (--replace). Returns an error if the user's custom haproxy.cfg
+/// lines would be lost because -c is missing, or if any machine could join the gossip cluster because --local or the
+/// gossip key is missing.
 [[nodiscard]] Result<void> check_replacement(const config::Config& config, bool has_settings_file);
-/// Why HAProxy could not bind its ports, with the settings to change. Only for after its failure: it may have a
-/// capability that shoal lacks, or hold the ports already.
+/// Returns a message, with the flag to change, for each of the proxy's ports that cannot be bound. Call this only after
+/// HAProxy has failed. Before that, the test can mislead: HAProxy may have a capability that shoal lacks, or may
+/// already be listening on the ports.
 [[nodiscard]] std::vector<std::string> port_problems(const config::Config& config);
-/// For --print. It creates the files that the text names, where they are missing.
+/// Returns the generated haproxy.cfg for --print, and creates any missing files that the text refers to.
 [[nodiscard]] Result<std::string> proxy_config_text(const config::Config& config);
-/// For `shoal config check`: adds what a start would refuse. It changes nothing.
+/// Adds to `loaded` the problems that would keep the proxy from starting, for `shoal config check`. Changes none of the
+/// proxy's files.
 void check_proxy(config::Loaded& loaded);
 
 }  // namespace shoal::app

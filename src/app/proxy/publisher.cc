@@ -10,7 +10,8 @@
 namespace shoal::app {
 namespace {
 
-constexpr std::uint32_t kFailuresUntilFault = 3;  // A reload breaks a connection now and then.
+// A single socket failure is not worth reporting, because an HAProxy reload sometimes breaks the connection.
+constexpr std::uint32_t kFailuresUntilFault = 3;
 
 }  // namespace
 
@@ -41,7 +42,7 @@ void Publisher::poll(const sidecar::Core& core, bool may_send) {
     is_any_up = true;
     asked_ = {core.session(i).info().pid, core.session(i).replacements(), sending_number_};
     if (synced_[i] == asked_) continue;
-    // A new process has read a file that may be newer than what is being sent.
+    // A new HAProxy process may have loaded a file that is newer than `sending_`. Start over with the latest version.
     if (sending_number_ != saved_number_ && synced_[i].pid != asked_.pid) break;
     if (may_retry || is_disk_fault_) ask(i, {});
     return;

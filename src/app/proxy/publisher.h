@@ -1,5 +1,6 @@
-// Brings routes or certificates to HAProxy: first into its files, which the next process reads, and then through the
-// socket into the running one. It asks what HAProxy has, sends the difference, and asks again.
+// Publisher delivers routes or certificates to HAProxy. It first saves them to the files that the next HAProxy process
+// will read. It then updates the running process through the runtime socket: it queries what HAProxy has, sends the
+// difference, and queries again to verify the result.
 #pragma once
 
 #include <cstdint>
@@ -16,37 +17,39 @@
 
 namespace shoal::app {
 
-/// One state of what is published. It does not change.
+/// A Publication is an immutable snapshot of the routes or certificates.
 class Publication {
  public:
   virtual ~Publication() = default;
-  /// Runs as a BackgroundJob, in the turn in which the publication was made.
+  /// Writes the files. This runs as a BackgroundJob, started in the same event loop iteration that made the snapshot.
   [[nodiscard]] virtual Result<void> save() const = 0;
   [[nodiscard]] virtual std::vector<std::string> queries() const = 0;
-  /// From the replies to those. None: HAProxy has it all.
+  /// Given HAProxy's replies to queries(), returns the commands that bring HAProxy up to date, or none if it already
+  /// is.
   [[nodiscard]] virtual Result<std::vector<std::string>> commands(std::span<const std::string> replies) const = 0;
 };
 
 class Publisher {
  public:
   struct Handlers {
-    std::function<std::shared_ptr<const Publication>()> make;  // Of the present state.
-    std::function<void()> on_change;                           // Of `published` or `fault`.
-    std::function<void()> on_refused;                          // Once for a publication that the socket does not take.
+    std::function<std::shared_ptr<const Publication>()> make;  // Returns a snapshot of the current state.
+    std::function<void()> on_change;                           // Runs when published() or fault() changes.
+    std::function<void()> on_refused;                          // Runs once for each publication that HAProxy rejects.
   };
-  /// `file` names it for people.
+  /// `file` is the path of the published file, for use in error messages.
   Publisher(reactor::Loop& loop, const config::Haproxy& settings, std::string file, Handlers handlers);
 
-  /// The state has changed.
+  /// Marks the state as changed, so that poll() publishes a new snapshot.
   void invalidate() { is_stale_ = true; }
-  /// At the end of each turn. `may_send` is false while a reload may have read the files already.
+  /// Call this at the end of each event loop iteration. Pass false for `may_send` during a reload, because the new
+  /// process may have read the files already and would miss commands sent to the old process.
   void poll(const sidecar::Core& core, bool may_send);
-  /// For the way out: waits until the present state is in the files, unless they hang.
+  /// Blocks at shutdown until the current state is saved, unless the file system hangs.
   void close();
 
-  /// The last that all HAProxies have got; null before the first.
+  /// Returns the latest publication that has reached every connected HAProxy, or null if none has yet.
   [[nodiscard]] const Publication* published() const { return published_.get(); }
-  /// Why HAProxy does not get the present state; empty unless that has failed.
+  /// Returns the reason why publishing is failing, or an empty string if it is not.
   [[nodiscard]] const std::string& fault() const { return fault_; }
   void add_blocker(admin::Blockers& out, std::string_view matters) const;
 
@@ -54,7 +57,7 @@ class Publisher {
   struct Process {
     std::uint64_t pid = 0;
     std::uint64_t replacements = 0;
-    std::uint64_t publication = 0;  // Its number.
+    std::uint64_t publication = 0;  // Publications are numbered in the order in which they were saved.
     friend bool operator==(const Process&, const Process&) = default;
   };
 
@@ -72,12 +75,12 @@ class Publisher {
   Rng rng_;
   reactor::BackgroundJob saving_job_;
   CliSession session_;
-  reactor::Timer timer_;  // Only makes a turn of the loop.
+  reactor::Timer timer_;  // This timer only wakes the event loop, so that poll() runs.
   std::shared_ptr<const Publication> saving_, saved_, sending_, published_;
   std::uint64_t saved_number_ = 0;
   std::uint64_t sending_number_ = 0;
   std::uint64_t refused_number_ = 0;
-  std::vector<Process> synced_;  // By socket.
+  std::vector<Process> synced_;  // Records, for each socket, which HAProxy process has which publication.
   Process asked_;
   bool is_stale_ = false;
   bool is_disk_fault_ = false;

@@ -12,9 +12,12 @@
 namespace shoal::app {
 namespace {
 
+/// Undecided route requests are reviewed this often, because time alone can change the router's decision.
 constexpr Duration kReviewInterval = 250ms;
+/// Dropping the route declarations of departed tasks only frees space, so it can run rarely.
 constexpr Duration kSweepInterval = 1min;
-constexpr std::size_t kRoutesLoggedMax = 100;  // Of one change.
+// One update logs at most this many routes, so that it cannot flood the log.
+constexpr std::size_t kRoutesLoggedMax = 100;
 
 }  // namespace
 
@@ -98,7 +101,8 @@ void RouteDesk::poll(bool is_catching_up) {
     const std::vector<std::uint32_t> changed = router_.review(reactor::wall_clock_ms());
     news_.insert(news_.end(), changed.begin(), changed.end());
   }
-  // A part of the routes would send the others' requests to shorter ones.
+  // Do not publish while routes are still being fetched from other proxies. A request for a missing route would match a
+  // shorter route and reach the wrong backend.
   if (!is_catching_up && std::exchange(seen_changes_, router_.changes()) != router_.changes()) publisher_.invalidate();
   publisher_.poll(core_, reloads_ == nullptr || !reloads_->is_loading());
   const auto* const published = static_cast<const Snapshot*>(publisher_.published());
@@ -134,7 +138,8 @@ void RouteDesk::on_published() {
   std::size_t lines = 0;
   for (const auto& [route, target] : *logged_routes_) {
     const auto old = before->find(route);
-    // The router refuses this to a task, but proxy.routes or a proxy with other settings can do it.
+    // Warn if the new backend lacks the old backend's custom haproxy.cfg lines. The router does not let a task move a
+    // route in this way, but proxy.routes or a proxy with different settings can.
     if (old != before->end() && router_.loses_lines(old->second.backend, target.backend)) {
       log_.warn("a route has moved to a backend that lacks the lines of its last one",
                 {{"route", route},

@@ -1,5 +1,5 @@
-// Between the sidecar's records and route::Router: passes on what tasks claim, publishes the routes, and tells each
-// task whether its routes work.
+// RouteDesk connects the sidecar's task records to route::Router. It passes the routes that tasks request to the
+// router, publishes the granted routes to HAProxy, and reports to each task whether its routes work.
 #pragma once
 
 #include <functional>
@@ -22,22 +22,24 @@ namespace shoal::app {
 
 class RouteDesk final : public sidecar::RouteJudge {
  public:
-  /// Gives the core the records of which there is something new to say.
+  /// Notifies sidecar::Core of the task records whose route status may have changed.
   using TellCore = std::function<void(std::span<const std::uint32_t> records)>;
 
-  /// `reloads` is null in a plain sidecar. All outlive this.
+  /// `reloads` is null except in `shoal proxy`. Arguments passed by reference or pointer must outlive this object.
   RouteDesk(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
             route::Router& router, ProxyReloads* reloads, TellCore tell_core);
 
-  /// Before the core hears of that announcement or key.
+  /// Stores the routes that a task declares in its announcement or etcd key. Call this before passing that announcement
+  /// or key to sidecar::Core.
   void on_declared(status::DeclaredRoutes::Key key, const route::Declaration& declaration);
-  /// At the end of each turn. `is_catching_up`: the table is only a part of what other proxies have.
+  /// Call this at the end of each event loop iteration. `is_catching_up` is true while routes are still being fetched
+  /// from other proxies or etcd, so that the route table is incomplete.
   void poll(bool is_catching_up);
   void close() { publisher_.close(); }
 
-  /// As they were last given to the publisher.
+  /// Returns the routes that were last given to the publisher. HAProxy may not have them yet.
   [[nodiscard]] const route::Routes& routes() const { return *routes_; }
-  /// HAProxy has had all routes that other proxies knew at the start.
+  /// Returns true once HAProxy has received all routes that the other proxies knew when this process started.
   [[nodiscard]] bool has_caught_up() const { return has_caught_up_; }
   [[nodiscard]] admin::RouteList list() const;
   [[nodiscard]] admin::RouteLookup look_up(std::string_view host_and_path, const admin::RouteList& all) const;
@@ -72,8 +74,8 @@ class RouteDesk final : public sidecar::RouteJudge {
   Publisher publisher_;
   reactor::Timer timer_;
   std::uint64_t seen_changes_ = 0;
-  std::vector<std::uint32_t> news_;  // For the core.
-  const std::int64_t started_ms_;    // Unix time.
+  std::vector<std::uint32_t> news_;  // These task records are waiting to be passed to `tell_core_`.
+  const std::int64_t started_ms_;    // This is a Unix time.
   Instant sweep_at_{};
   bool has_caught_up_ = false;
 };

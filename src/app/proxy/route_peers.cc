@@ -10,6 +10,7 @@ namespace shoal::app {
 namespace {
 
 constexpr std::uint8_t kRoutesLane = 2;
+/// These are the timeouts of successive attempts to fetch one page of routes from another sidecar.
 constexpr std::array<Duration, 3> kPageWaits = {300ms, 500ms, 1s};
 
 void send_page(GossipDriver& gossip, std::uint64_t ref, const route::Page& page) {

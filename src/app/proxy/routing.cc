@@ -12,7 +12,7 @@
 namespace shoal::app {
 namespace {
 
-/// Returns true if the user's lines may answer a request for this backend, or send it elsewhere.
+/// Returns true if the user's custom haproxy.cfg lines might answer a request for `backend` or send it elsewhere.
 bool may_divert_requests(const proxy::Lines& lines, const std::string& backend) {
   for (const auto& [place, text] : lines) {
     if (place != "frontend" && place != "backend" && place != std::string(proxy::kOneBackend) + backend) continue;
@@ -56,7 +56,8 @@ bool Routing::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
 
 bool Routing::on_response(std::uint64_t token, std::string_view from, Bytes payload) {
   if (peers_.on_response(token, from, payload)) return true;
-  on_announcement(from, payload);  // The answer to a solicit.
+  // When the sidecar asks a task to announce itself again, the announcement arrives as a response.
+  on_announcement(from, payload);
   return false;
 }
 

@@ -1,4 +1,5 @@
-// All that a sidecar does for routes, and in `shoal proxy` for its configuration and certificates, as one object.
+// Routing owns the parts of a sidecar that manage routes. In `shoal proxy` it also owns the parts that manage HAProxy's
+// configuration and certificates.
 #pragma once
 
 #include <functional>
@@ -19,25 +20,27 @@ namespace shoal::app {
 
 class Routing final : public RouteOwner {
  public:
-  /// All outlive this.
+  /// All arguments must outlive this object.
   Routing(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip);
 
-  /// Reads haproxy.route_map. The error names the file and the fix.
+  /// Reads the file that haproxy.route_map names. An error message includes the path and how to fix the problem.
   [[nodiscard]] Result<void> open();
-  /// All that follows needs it. REQUIRES: `writer` follows `core`.
+  /// Call this before any of the methods below. REQUIRES: writer.follow(core) has been called.
   void start(const sidecar::Core& core, ConfigWriter& writer, RouteDesk::TellCore tell_core);
   void handle_requests(admin::ApiDispatcher& api);
   [[nodiscard]] RouteDesk& desk() { return *desk_; }
   [[nodiscard]] route::Router& router() { return router_; }
 
-  // As GossipHandler's, and before the sidecar hears of an announcement. True: nobody else is to handle it.
+  // The next three methods take GossipHandler's events. They must see a task's announcement before sidecar::Core does.
+  // A result of true means that the message was consumed and must not be passed to other handlers.
   void on_member(std::string_view name, const serf::Member* member) { peers_.on_member(name, member); }
   [[nodiscard]] bool on_query(std::uint64_t ref, const serf::QueryEvent& query);
   [[nodiscard]] bool on_response(std::uint64_t token, std::string_view from, Bytes payload);
 
-  /// At the end of each turn. `awaits_etcd`: the routes there have not been read yet.
+  /// Call this at the end of each event loop iteration. `awaits_etcd` is true while the sidecar is still waiting to
+  /// read the routes stored in etcd.
   void poll(bool awaits_etcd);
-  /// After the settings were read again.
+  /// Call this after SIGHUP has reloaded the settings.
   void on_hangup();
   void close();
 
@@ -65,9 +68,9 @@ class Routing final : public RouteOwner {
   route::Router router_;
   RoutePeers peers_;
   proxy::BackendTables tables_{config_, log_, router_};
-  std::unique_ptr<ProxyReloads> reloads_;  // Only in a proxy.
+  std::unique_ptr<ProxyReloads> reloads_;  // This is null except in `shoal proxy`.
   std::unique_ptr<RouteDesk> desk_;
-  std::unique_ptr<HttpsService> https_;  // Only with proxy.https.
+  std::unique_ptr<HttpsService> https_;  // This is null unless proxy.https is set.
   const route::Routes* seen_routes_ = nullptr;
   bool is_closed_ = false;
 };

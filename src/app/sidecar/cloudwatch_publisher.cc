@@ -6,11 +6,14 @@
 namespace shoal::app {
 namespace {
 
-/// One interval's lines for the most backends fit. Memory is used only for the lines that have to wait for the reader.
+/// This buffer size fits one interval's metric lines for the maximum number of backends. Memory is used only for lines
+/// that cannot be written to stderr at once.
 constexpr std::size_t kWaitingLinesBytesMax = std::size_t{4} << 20;
 constexpr Duration kFlushPause = 10ms;
+/// This limits how long an unresponsive HAProxy can delay the metrics or the sidecar's exit.
 constexpr Duration kAnswersWaitMost = 1s;
-/// After a longer hold-up only the last intervals are published, each with its part of the traffic.
+/// If the process stalls for several intervals, the traffic is divided among them. At most this many of the most recent
+/// intervals are then published.
 constexpr std::int64_t kLateIntervalsMax = 10;
 
 }  // namespace
@@ -58,7 +61,7 @@ void CloudWatchPublisher::poll() {
 
 void CloudWatchPublisher::finish(std::function<void()> done) {
   done_ = std::move(done);
-  // The caller may be in the middle of an input to the core.
+  // Defer the read, because it calls into sidecar::Core, which may be on the call stack already.
   loop_.post([this] { begin_reading(kAnswersWaitMost); });
 }
 

@@ -1,5 +1,5 @@
-// Writes the lines of sidecar/cloudwatch.h to stderr: at the end of each interval it has the HAProxies read, waits for
-// their answers, and publishes the sum.
+// CloudWatchPublisher writes CloudWatch metrics to stderr, in the format of sidecar/cloudwatch.h. At the end of each
+// interval it requests the traffic counters of every HAProxy, waits for the replies, and publishes their sum.
 #pragma once
 
 #include <functional>
@@ -14,13 +14,14 @@ namespace shoal::app {
 
 class CloudWatchPublisher {
  public:
-  /// `read_meters` calls Core::read_meters. The lines share `sink` with the log, so that neither cuts into the other.
+  /// `read_meters` must call Core::read_meters. The metrics share `sink` with the log, so that a metric line and a log
+  /// line are never mixed together.
   CloudWatchPublisher(reactor::Loop& loop, const config::Metrics& settings, Log& log, reactor::LogSink& sink,
                       sidecar::Sidecar& sidecar, std::function<void()> read_meters);
 
-  /// To be called at the end of each turn of the loop.
+  /// Call this at the end of each event loop iteration.
   void poll();
-  /// Publishes the part of the interval that has passed, and then calls `done`. It waits for a second at most.
+  /// Publishes the metrics of the unfinished interval, then calls `done`. Waits at most one second for HAProxy.
   void finish(std::function<void()> done);
 
  private:
@@ -36,8 +37,8 @@ class CloudWatchPublisher {
   std::function<void()> read_meters_;
   std::function<void()> done_;
   sidecar::PublishSchedule schedule_;
-  reactor::Timer timer_;            // It only causes a turn of the loop.
-  Instant reading_until_ = kNever;  // kNever while no answers are awaited.
+  reactor::Timer timer_;            // This timer only wakes the event loop, so that poll() runs.
+  Instant reading_until_ = kNever;  // This is the deadline for HAProxy's replies, or kNever if none are pending.
   std::uint64_t reported_drops_ = 0;
   bool has_finished_ = false;
 };

@@ -11,10 +11,15 @@
 namespace shoal::app {
 namespace {
 
+/// This limits how long reading the configuration can delay the use of a new connection to HAProxy.
 constexpr Duration kMaxConnectionHold = 500ms;
-constexpr Duration kMaxConfigWait = 3s;      // From when the core drives a process.
-constexpr Duration kCheckAfterRead = 100ms;  // The servers come first.
-constexpr Duration kCheckInterval = 500ms;   // And a second more for each kBytesPerSecond of configuration.
+// After connecting to an HAProxy process, the sidecar waits at most this long to get that process's configuration.
+constexpr Duration kMaxConfigWait = 3s;
+// Checking a newly read configuration is delayed, so that the sidecar can add its servers first.
+constexpr Duration kCheckAfterRead = 100ms;
+// When tasks change, the configuration is checked again after this delay. Large configurations cost more to check, so
+// the delay grows by one second for every kBytesPerSecond bytes.
+constexpr Duration kCheckInterval = 500ms;
 constexpr std::size_t kBytesPerSecond = 200'000;
 constexpr Duration kFirstRetry = 2s;
 constexpr Duration kFirstRetryWhileAwaited = 50ms;
@@ -35,14 +40,18 @@ struct ConfigMonitor::Instance {
   reactor::Timer retry_timer;
   reactor::Timer wait_timer;
   bool is_holding = false;
-  bool is_late = false;  // The core drives a process whose configuration has not been read.
+  // This is true while the sidecar manages an HAProxy process whose configuration it has not read.
+  bool is_late = false;
   bool is_awaited = false;
-  bool has_waited_in_vain = false;  // A socket that takes no second connection must not delay every reload.
+  // This is set when the wait for the configuration times out, and disables further waits until a read succeeds.
+  // Otherwise a socket that accepts only one connection at a time would delay every reload.
+  bool has_waited_in_vain = false;
   std::uint32_t failures = 0;
 
-  haproxy::Info process;  // Whose configuration this is.
+  haproxy::Info process;  // This is the HAProxy process that `config` belongs to.
   LocatedConfig config;
-  std::optional<admin::SidecarSetup> checked_with;  // Nothing: `findings` are out of date.
+  // `findings` was computed for this setup. If this is empty, `findings` is out of date.
+  std::optional<admin::SidecarSetup> checked_with;
   std::vector<admin::Finding> findings;
 };
 
@@ -81,7 +90,8 @@ void ConfigMonitor::on_report(std::size_t proxy, const std::optional<RunningHapr
   const haproxy::Info* const process = running ? &running->report.info : nullptr;
   const bool is_same = process != nullptr && is_same_process(*process, instance.process);
   const reactor::StallCheck stalls;
-  // What was read when the process was new is truer than what the files say now.
+  // After a successful read, do not read the files again for the same process. They may have been edited since HAProxy
+  // loaded them.
   if (process != nullptr && !(is_same && instance.config.is_found() && instance.config.problem.empty())) {
     instance.process = *process;
     instance.config = locate_config(*running, settings_);
@@ -97,7 +107,7 @@ void ConfigMonitor::on_report(std::size_t proxy, const std::optional<RunningHapr
     instance.checked_with.reset();
     check_soon(kCheckAfterRead);
   }
-  // A file that the settings name may come later.
+  // A missing file in haproxy.config_paths may appear later, so keep retrying.
   const bool is_missing = !instance.config.problem.empty() && !settings_.config_paths.empty();
   if (stalls.has_met_one()) {
     instance.retry_timer.at(loop_.now() + kFirstRetry);
@@ -111,7 +121,8 @@ void ConfigMonitor::on_report(std::size_t proxy, const std::optional<RunningHapr
   release(proxy);
 }
 
-// During a reload the query's connection can reach the old process and the core's the new one.
+// Returns true if the stored configuration does not belong to the HAProxy process that the sidecar manages. During a
+// reload, our query can reach the old process while the sidecar's main connection reaches the new one.
 bool ConfigMonitor::is_of_another_process(std::size_t proxy) const {
   return core_ != nullptr && core_->proxy_up(proxy) &&
          !is_same_process(core_->session(proxy).info(), instances_[proxy]->process);
@@ -214,7 +225,7 @@ void ConfigMonitor::log_news(const Instance& instance, const std::vector<admin::
 void ConfigMonitor::add_findings(std::vector<admin::Finding>& out) const {
   for (std::size_t i = 0; i < instances_.size(); ++i) {
     const Instance& instance = *instances_[i];
-    if (!core_->proxy_up(i) && !instance.config.is_found()) continue;  // That it does not answer is a finding already.
+    if (!core_->proxy_up(i) && !instance.config.is_found()) continue;  // An unreachable HAProxy is reported elsewhere.
     const admin::SidecarSetup setup = setup_now(i);
     std::vector<admin::Finding> loaded =
         instance.checked_with == setup ? instance.findings : check_loaded_config(instance.config, setup);

@@ -1,5 +1,6 @@
-// Reads the configuration of each HAProxy whenever the sidecar connects to it, which it does after each reload too,
-// and keeps the findings about it current while tasks come and go. Only the files' text stays in memory.
+// ConfigMonitor reads each HAProxy's configuration whenever the sidecar connects to it, including after a reload. It
+// checks the configuration for problems ("findings"), and checks again as tasks come and go. Between checks it keeps
+// the text of the files, but not their parsed form.
 #pragma once
 
 #include <memory>
@@ -18,11 +19,12 @@ namespace shoal::app {
 
 class ConfigMonitorHandler {
  public:
-  /// HAProxy number `proxy` has been asked for its files; `config.is_found()` says whether they could be read.
+  /// Runs after an attempt to read the configuration of HAProxy number `proxy`. `config.is_found()` is true on success.
   virtual void on_config_read(std::size_t proxy, const LocatedConfig& config) = 0;
-  /// Whether the configuration of the process that the core drives, or will drive next, is still to come.
+  /// Reports whether sidecar::Core should wait because the configuration of the current HAProxy process (or, while
+  /// disconnected, of the next process) has not been read yet.
   virtual void on_config_awaited(std::size_t proxy, bool is_awaited) = 0;
-  /// The connection that ConfigMonitor::on_connected has held back is to be used now.
+  /// Runs when the sidecar may start to use the connection that ConfigMonitor::on_connected() delayed.
   virtual void on_connection_released(std::size_t proxy) = 0;
 
  protected:
@@ -31,27 +33,28 @@ class ConfigMonitorHandler {
 
 class ConfigMonitor {
  public:
-  /// `settings` and the handler must outlive it. `core` is null until the sidecar has started.
+  /// `settings` and `handler` must outlive this object. `core` is null until the sidecar has started.
   ConfigMonitor(reactor::Loop& loop, const config::Haproxy& settings, Log& log, Rng rng,
                 const sidecar::Core* const& core, ConfigMonitorHandler& handler);
   ~ConfigMonitor();
   ConfigMonitor(const ConfigMonitor&) = delete;
   ConfigMonitor& operator=(const ConfigMonitor&) = delete;
 
-  /// The main connection has been made. It is held back until the configuration is read, so that the first server is
-  /// added with what that says, but no longer than half a second.
+  /// Call this when the sidecar's main connection to HAProxy is established. Use of the connection is delayed until the
+  /// configuration has been read, so that even the first server is added with the configured options. The delay is at
+  /// most half a second.
   void on_connected(std::size_t proxy);
-  /// Ends that wait at once. `is_wanted`: false if the core has given the connection up.
+  /// Ends the delay that on_connected() began. Pass false for `is_wanted` if the sidecar has abandoned the connection.
   void release(std::size_t proxy, bool is_wanted = true);
-  /// At the end of each turn of the loop.
+  /// Call this at the end of each event loop iteration.
   void poll();
-  /// SIGHUP: the settings may have changed, and files that could not be read may be there now.
+  /// Call this on SIGHUP. It retries files that could not be read, and repeats the checks with the new settings.
   void on_settings_changed();
 
   [[nodiscard]] const LocatedConfig& config(std::size_t proxy) const;
-  /// For `shoal doctor`: all findings, with a look at the disk.
+  /// Appends all findings for `shoal doctor`. This also checks the files as they currently are on disk.
   void add_findings(std::vector<admin::Finding>& out) const;
-  /// The errors, and the names of the files.
+  /// Adds the names of the configuration files, and the findings that are errors, to the status.
   void fill(admin::SidecarStatus& out) const;
 
  private:

@@ -5,7 +5,8 @@
 namespace shoal::app {
 namespace {
 
-constexpr Duration kRoutesWaitMax = 10s;  // Then the tasks that gossip brings get their routes without etcd.
+// With gossip enabled, stop waiting for etcd after this long, so that tasks found by gossip still get their routes.
+constexpr Duration kRoutesWaitMax = 10s;
 
 }  // namespace
 

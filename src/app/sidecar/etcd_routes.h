@@ -1,4 +1,4 @@
-// etcd::RouteMirror on the event loop.
+// EtcdRoutes keeps a sidecar's routes in sync with those in etcd, by running etcd::RouteMirror on the event loop.
 #pragma once
 
 #include <vector>
@@ -11,12 +11,12 @@ namespace shoal::app {
 
 class EtcdRoutes {
  public:
-  /// `link` is started. All outlive this.
+  /// `link` must have been started. All references must outlive this object.
   EtcdRoutes(reactor::Loop& loop, const config::Config& config, EtcdLink& link, route::Router& router, Rng rng);
 
-  /// At the end of each turn of the loop.
+  /// Call this at the end of each event loop iteration.
   void settle();
-  /// etcd's routes have not been read yet, and are still waited for.
+  /// Returns true until the routes have been read from etcd or the wait for them has timed out.
   [[nodiscard]] bool is_awaited() const { return !mirror_.is_settled() && loop_.now() < awaited_until_; }
   void find_trouble(std::vector<admin::Finding>& out) const;
 
@@ -26,7 +26,7 @@ class EtcdRoutes {
   const etcd::ShareKeys keys_;
   etcd::RouteMirror mirror_;
   const Instant awaited_until_;
-  reactor::Timer timer_;  // Only makes a turn of the loop.
+  reactor::Timer timer_;  // This timer only wakes the event loop, so that settle() runs.
 };
 
 }  // namespace shoal::app

@@ -8,9 +8,11 @@
 namespace shoal::app {
 namespace {
 
+/// This limits how long deregistering from etcd can delay the sidecar's exit.
 constexpr Duration kUnlistWithin = 300ms;
-constexpr std::uint32_t kBadRulesMost = 20;  // Lines about them...
-constexpr Duration kBadRulesEvery = 10s;     // ...in this time.
+// To avoid flooding the log, at most kBadRulesMost invalid rules are logged per kBadRulesEvery.
+constexpr std::uint32_t kBadRulesMost = 20;
+constexpr Duration kBadRulesEvery = 10s;
 constexpr std::size_t kBadRuleShown = 200;
 
 }  // namespace
@@ -63,14 +65,14 @@ void EtcdRules::on_request(std::string_view question, std::int64_t lease) {
   if (const auto request = announce::parse_report_request(question)) {
     return reports_.prepare(*request, "etcd", true, [this, asked = std::string(question), lease] {
       responder_.on_request(asked, lease);
-      loop_.post([] {});  // `settle` may have had its turn.
+      loop_.post([] {});  // Wake the event loop again, because settle() may already have run in this iteration.
     });
   }
   if (question != kServersQuestion) return responder_.on_request(question, lease);
   if (std::exchange(servers_lease_, lease) != 0) return;
   servers_.renew([this] {
     responder_.on_request(kServersQuestion, std::exchange(servers_lease_, 0));
-    loop_.post([] {});  // `settle` may have had its turn.
+    loop_.post([] {});  // Wake the event loop again, because settle() may already have run in this iteration.
   });
 }
 
@@ -84,7 +86,8 @@ std::string EtcdRules::answer(std::string_view question) const {
   std::vector<admin::SidecarServers> own{servers_.own_list()};
   for (admin::Server& server : own.front().servers) {
     if (!server.traffic) continue;
-    server.traffic->past_requests.clear();  // etcd keeps each answer until its history is compacted.
+    // Keep the response small, because etcd stores every response until its next compaction.
+    server.traffic->past_requests.clear();
     server.traffic->past_failures.clear();
   }
   return to_json(own);

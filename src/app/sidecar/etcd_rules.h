@@ -1,4 +1,6 @@
-// A sidecar's part in shares through etcd: it follows the rules, says that it lives, answers commands, and takes them.
+// EtcdRules connects a sidecar to the share rules in etcd, which split a backend's requests between groups of tasks. It
+// watches the rules, lists the sidecar in etcd as running, and answers the queries that shoal commands send through
+// etcd. It also stores the rules that are set through this sidecar's control socket.
 #pragma once
 
 #include <cstddef>
@@ -24,15 +26,16 @@ class EtcdRules {
   static constexpr std::size_t kCallsMax =
       etcd::RuleMirror::kCallsMax + etcd::Responder::kCallsMax + EtcdRuleStore::kCallsMax;
 
-  /// `link` is started. All outlive this object's use.
+  /// `link` must have been started. All references must stay valid while this object is in use.
   EtcdRules(reactor::Loop& loop, const config::Config& config, Log& log, EtcdLink& link, GossipControl& control,
             Rng rng);
 
-  /// At the end of each turn of the loop.
+  /// Call this at the end of each event loop iteration.
   void settle();
-  /// The desk has etcd's rules, or they are not to be had.
+  /// Returns true once the rules have been read, or etcd has denied access to them.
   [[nodiscard]] bool is_settled() const { return mirror_.is_settled(); }
-  /// Takes this sidecar off the list, so that no command waits for it. Calls `done` at once or within 300 ms.
+  /// Removes this sidecar from etcd's list of running sidecars, so that no command waits for its response. Calls `done`
+  /// within 300 ms, possibly before returning.
   void leave(std::function<void()> done);
 
  private:
@@ -51,8 +54,9 @@ class EtcdRules {
   EtcdRuleStore store_;
   etcd::Responder responder_;
   etcd::RuleMirror mirror_;
-  bool was_followed_ = false;       // Since the start, or the last denial.
-  std::int64_t servers_lease_ = 0;  // Of the request that waits for a new list. 0: none does.
+  bool was_followed_ = false;  // This is set once the watch on the rules works, and cleared when etcd denies access.
+  // This is the etcd lease of the request that is waiting for a fresh server list, or 0 if no request is waiting.
+  std::int64_t servers_lease_ = 0;
   Instant leave_by_ = kNever;
   std::function<void()> on_left_;
   Instant bad_values_since_{};

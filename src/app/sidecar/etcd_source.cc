@@ -10,11 +10,15 @@
 namespace shoal::app {
 namespace {
 
-constexpr Duration kTellAgainEvery = 5s;       // Where the core had no room.
-constexpr Duration kRulesWaitMost = 10s;       // Then servers without their rule are better than none.
-constexpr std::uint32_t kUnreadableMost = 20;  // Lines about unreadable values...
-constexpr Duration kUnreadableEvery = 10s;     // ...in this time.
-constexpr std::size_t kShownMost = 200;        // Of a key or value in a line of the log.
+// Keys that the sidecar's registry rejected because it was full are submitted again after this delay.
+constexpr Duration kTellAgainEvery = 5s;
+// At startup, wait at most this long for the traffic-splitting rules before adding servers. Servers with the wrong
+// weights are better than no servers.
+constexpr Duration kRulesWaitMost = 10s;
+// To avoid flooding the log, at most kUnreadableMost invalid values are logged per kUnreadableEvery.
+constexpr std::uint32_t kUnreadableMost = 20;
+constexpr Duration kUnreadableEvery = 10s;
+constexpr std::size_t kShownMost = 200;  // Keys and values are truncated to this many bytes in the log.
 
 std::string_view shown(std::string_view text) { return text.substr(0, kShownMost); }
 
@@ -39,7 +43,7 @@ sidecar::KeyValue key_value(const etcd::BackendValue& value) {
   out.pool = announce::PoolName(value.pool.view());
   out.weight = value.weight;
   out.role = {value.is_backup, value.is_alternative, !value.routes.routes.empty(), value.speaks_http2, value.warm_up};
-  out.draining = value.draining || value.weight == 0;  // No requests, either way.
+  out.draining = value.draining || value.weight == 0;  // A server with weight 0 gets no new requests either.
   return out;
 }
 
@@ -50,7 +54,8 @@ etcd::SidecarRenewals::Status renewal_status(const sidecar::Core& core, std::str
   if (index == sidecar::Registry::kNone || core.options().dry_run) return {};
   const sidecar::TaskRecord& record = core.registry()[index];
   const announce::Standing standing = core.standing(record, {});
-  // A sidecar that could not reach the old port either loses nothing by the move.
+  // A task that moves to a new port is normally blocked by a sidecar that cannot reach that port. If this sidecar
+  // cannot reach the old port either, it loses nothing, so it reports the move as done.
   const bool is_unaffected = standing.move == MoveStage::kBlocked && record.moved_from != sidecar::Registry::kNone &&
                              core.registry()[record.moved_from].reachability.failures() > 0;
   const MoveStage stage =
@@ -160,7 +165,7 @@ void EtcdSource::settle(Instant tell_from) {
     log_.warn("there are more keys in etcd than gossip.members_max, or longer ones than 1024 bytes: some are left out",
               {{"keys", watcher_->keys()}, {"left_out", watcher_->left_out()}});
   }
-  // The core had no room for some: there is some once others are forgotten.
+  // If the registry was full and rejected some keys, retry later, when old records may have expired.
   if (core_->registry().refused_full() != std::exchange(refused_, core_->registry().refused_full())) {
     tell_again_at_ = earlier(tell_again_at_, loop_.now() + kTellAgainEvery);
   }
@@ -206,7 +211,8 @@ std::int64_t EtcdSource::lease_of(const sidecar::TaskRecord& record) const {
   return watcher_->lease_of(facts_.key_of(record.node));
 }
 
-/// Polls the leases of the keys whose endpoint is in doubt.
+/// Polls the leases of keys whose address may have been taken over by another program. A lease renewal proves that the
+/// key's task is still alive.
 void EtcdSource::check_leases() {
   using Finding = etcd::LeaseProbe::Finding;
   using Kind = sidecar::LeaseFact::Kind;
@@ -220,7 +226,7 @@ void EtcdSource::check_leases() {
     const auto waits = [&claim = endpoints[index], at = since] {
       return claim.awaits_renewal() && claim.asked_since() == at;
     };
-    // A key that has another lease by now, or none, was put again.
+    // If the key has a different lease or no lease, it has been rewritten, which counts as a renewal.
     if (waits() && (result.finding == Finding::kRenewed || lease == 0 || lease != lease_of(registry[index])))
       on_lease_({Kind::kRenewed, index});
     if (waits() && result.finding == Finding::kLongWait) on_lease_({Kind::kLongWait, index});
@@ -260,7 +266,7 @@ void EtcdSource::take(const etcd::Watcher::Change& change) {
   if (!wrong.empty()) return tell_unreadable(change.key, change.value, wrong);
   unreadable_.erase(hash64(as_bytes(change.key)));
   if (std::string_view routes = value.routes.routes; routing_ != nullptr && value.pool.empty() && !routes.empty()) {
-    // A bad one is refused later, with the reason.
+    // Name the backend after the first route. An invalid route is skipped here, and rejected with an error later.
     if (std::string first; route::parse_route(take_word(routes), first).empty())
       value.pool.assign_cut(route::backend_name_of(first));
   }
@@ -282,7 +288,9 @@ void EtcdSource::take(const etcd::Watcher::Change& change) {
 
 void EtcdSource::tell_value(std::string_view key, const sidecar::KeyValue& value, const sidecar::KeyTags& tags) {
   const bool is_new = facts_.find(key) == nullptr;
-  facts_.doubt(Instant{});  // A key that moves has left its old place.
+  // Turn off the grace period for keys that go missing in an etcd outage. If this write changes the key's address, the
+  // old address is certainly obsolete.
+  facts_.doubt(Instant{});
   outage_->on_put(loop_.now(), key);
   if (!facts_.put(loop_.now(), key, value, tags)) return;
   log_.info(is_new ? "backend found in etcd" : "backend changed in etcd",
@@ -294,7 +302,7 @@ void EtcdSource::tell_value(std::string_view key, const sidecar::KeyValue& value
              {"reason", is_new ? "server key added" : "server key updated"}});
 }
 
-/// Once for each key and value, and not more often than anybody can read.
+/// Logs a warning about an invalid value. Each pair of key and value is logged only once, and the rate is limited.
 void EtcdSource::tell_unreadable(std::string_view key, std::string_view value, std::string_view why) {
   const std::uint64_t mark = hash64(as_bytes(value), 1);
   const auto [told, is_new] = unreadable_.try_emplace(hash64(as_bytes(key)), mark);
@@ -335,11 +343,12 @@ std::string_view EtcdSource::trouble() const {
 void EtcdSource::add_blocker(admin::Blockers& out) const {
   if (watcher_ == nullptr || watcher_->is_current()) return;
   const std::string_view why = trouble();
-  if (why.empty() && !has_told_) return;  // The first attempt is under way.
+  if (why.empty() && !has_told_) return;  // The first attempt to read etcd is still in progress.
   using Logged = admin::Blocker::Logged;
   std::string reason = has_told_ ? "the etcd watch is down" : "etcd has not been read since the sidecar started";
   if (!why.empty()) reason.append(": ").append(why);
-  // After the first read HAProxy has its servers, and all proxies lose etcd at once: they stay ready.
+  // This fails the sidecar's readiness check only before the first read of etcd. After that HAProxy has its servers,
+  // and failing the check would take all proxies out of service at once whenever etcd is down.
   admin::add_blocker(out, admin::kCauseEtcd, "etcd", reason, "servers added to or removed from etcd are not seen",
                      admin::etcd_fix(why), !has_told_)
       .logged = link_.is_up() && why != logged_trouble_ ? Logged::kNothing : Logged::kStartAndEnd;

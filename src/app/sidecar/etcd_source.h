@@ -1,5 +1,6 @@
-// etcd as a source of backends: the keys below etcd.prefix are followed, their values read, and the sidecar's core told
-// what they say (sidecar/tasks/key_facts.h). While etcd is away nothing is told: all stands as it was.
+// EtcdSource discovers servers through etcd. It watches the keys under etcd.prefix, parses their values, and reports
+// them to sidecar::Core ("the core"), which knows each key by a node name (see sidecar/tasks/key_facts.h). While etcd
+// is unreachable, no changes are reported, so the servers stay as they are.
 #pragma once
 
 #include <cstdint>
@@ -31,41 +32,45 @@
 
 namespace shoal::app {
 
-/// All its endpoints are this machine's: then a backend's address may be loopback, too.
+/// Returns true if all etcd endpoints are on loopback. In that case servers may have loopback addresses too.
 [[nodiscard]] bool is_local(const config::Etcd& etcd);
 
 class EtcdSource {
  public:
   using Tell = std::function<void(const sidecar::KeyFact&)>;
   using OnLease = std::function<void(const sidecar::LeaseFact&)>;
-  /// Both give their input to the core.
+  /// `tell` and `on_lease` must pass their argument to the core.
   EtcdSource(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng, Tell tell, OnLease on_lease);
 
-  /// The error names setting, file and fix.
+  /// An error message names the setting and the file at fault, and how to fix the problem.
   [[nodiscard]] Result<void> open();
-  /// What `core` remembers keeps its names. All outlive this object's use; `routing` may be null.
+  /// Starts the watch. Servers that `core` has restored from the state file keep their names. The arguments must stay
+  /// valid while this object is in use. `routing` may be null.
   void start(const sidecar::Core& core, GossipControl& control, Routing* routing);
-  /// At the end of each turn of the loop. The core is told nothing before `tell_from`, nor before the rules.
+  /// Call this at the end of each event loop iteration. No key is reported to the core before `tell_from`. The first
+  /// report also waits, for a limited time, until the traffic-splitting rules have been read from etcd.
   void settle(Instant tell_from);
-  /// Before `close`. Calls `done` at once, or within 300 ms.
+  /// Removes this sidecar from etcd's list of running sidecars. Call this before close(). `done` is called within 300
+  /// ms, possibly before this returns.
   void leave(std::function<void()> done);
   void close();
 
-  /// The prefix has been read whole, and the core has been told.
+  /// Returns true once all keys under the prefix have been read and reported to the core.
   [[nodiscard]] bool has_told() const { return has_told_; }
-  /// The caller drives this object. REQUIRES: `start` has been called.
+  /// The caller must poll the returned object and handle its deadlines. REQUIRES: start() has been called.
   [[nodiscard]] etcd::SidecarNotices& notices() { return *notices_; }
   [[nodiscard]] std::int64_t lease_of(const sidecar::TaskRecord& record) const;
-  /// Null unless the sidecar keeps routes.
+  /// Returns null unless the sidecar manages routes.
   [[nodiscard]] const EtcdRoutes* routes() const { return routes_.get(); }
   [[nodiscard]] admin::EtcdStatus status(Instant now) const;
-  /// Adds one while the keys are not followed.
+  /// Adds a problem report to `out` if the etcd watch is down.
   void add_blocker(admin::Blockers& out) const;
-  /// The key that this node stands for; empty: none.
+  /// Returns the etcd key for this node name, or an empty string if there is none.
   [[nodiscard]] std::string_view key_of(std::string_view node) const { return facts_.key_of(node); }
-  /// Of a key's node, also after the key has gone, until the node is forgotten. A change is told as a KeyFact.
+  /// Returns the tags from the node's key. They remain available after the key is deleted, until the node is forgotten.
+  /// The core receives a KeyFact whenever they change.
   [[nodiscard]] const sidecar::KeyTags& tags_of(std::string_view node) const { return facts_.tags_of(node); }
-  /// Empty: it has no such tag. None: the node is forgotten.
+  /// Returns the tag's value, an empty string if the node lacks the tag, or nullopt if the node is unknown.
   [[nodiscard]] std::optional<std::string_view> tag_of(std::string_view node, std::string_view name) const {
     return facts_.tag_of(node, name);
   }
@@ -90,26 +95,28 @@ class EtcdSource {
   OnLease on_lease_;
   EtcdLink link_;
   Rng rng_;
-  std::unique_ptr<etcd::Watcher> watcher_;        // From `start` on.
-  std::unique_ptr<etcd::Outage> outage_;          // Likewise.
-  std::unique_ptr<etcd::LeaseProbe> leases_;      // Likewise.
-  std::unique_ptr<etcd::Departures> departures_;  // Likewise.
-  std::unique_ptr<EtcdRules> rules_;              // Likewise.
-  std::unique_ptr<EtcdRoutes> routes_;            // Likewise, if the sidecar keeps routes.
+  std::unique_ptr<etcd::Watcher> watcher_;  // start() creates the objects from `watcher_` to `renewals_`.
+  std::unique_ptr<etcd::Outage> outage_;
+  std::unique_ptr<etcd::LeaseProbe> leases_;
+  std::unique_ptr<etcd::Departures> departures_;
+  std::unique_ptr<EtcdRules> rules_;
+  std::unique_ptr<EtcdRoutes> routes_;  // This stays null unless the sidecar manages routes.
   std::unique_ptr<etcd::SidecarNotices> notices_;
   std::unique_ptr<etcd::SidecarRenewals> renewals_;
   Routing* routing_ = nullptr;
-  Instant rules_awaited_until_ = kNever;  // From the first reading of the keys on.
-  std::uint64_t lease_questions_ = 0;     // Endpoints' count, as last seen.
+  Instant rules_awaited_until_ = kNever;  // This deadline is set when the keys are first read.
+  std::uint64_t lease_questions_ = 0;     // This is the last seen value of Endpoints::lease_questions().
   sidecar::KeyFacts facts_;
   const sidecar::Core* core_ = nullptr;
   bool has_told_ = false;
   bool is_left_out_told_ = false;
-  std::string logged_trouble_;                                   // With which the watch was last lost.
-  std::unordered_map<std::uint64_t, std::uint64_t> unreadable_;  // Hash of the key -> of the value that was told.
-  Instant told_since_{};                                         // How many such lines since then.
+  std::string logged_trouble_;  // This is the error that was logged when the watch last failed.
+  // Maps the hash of each key with an invalid value to the hash of that value, so that the value is logged only once.
+  std::unordered_map<std::uint64_t, std::uint64_t> unreadable_;
+  Instant told_since_{};  // `told_` counts the warnings about invalid values since this time, to limit their rate.
   std::uint32_t told_ = 0;
-  std::uint64_t refused_ = 0;  // By the core, for want of room, when all keys were told last.
+  // This is the last seen count of records that the core rejected because its registry was full.
+  std::uint64_t refused_ = 0;
   Instant tell_again_at_ = kNever;
   reactor::Timer timer_;
 };

@@ -10,8 +10,10 @@
 namespace shoal::app {
 namespace {
 
-// Notices are repeated, because a worker that keeps crashing announces nothing new.
+// A failing task is notified when most workers of its backend are failing too. The notice is repeated on a timer,
+// because further crashes of the worker cause no new announcement that could trigger it.
 constexpr Duration kNoticesEvery = 2s;
+/// A scan visits every task, so scans are rate-limited. The pause grows with the number of notices in the last scan.
 constexpr Duration kScanRestMin = 200ms;
 constexpr Duration kScanRestPerNotice = 5ms;
 

@@ -1,5 +1,6 @@
-// The sidecar's exchange with tasks about their failures, by gossip (notice_sender.h) or through etcd (etcd/notices.h).
-// It tells tasks when their failure is shared, and hears from them when `shoal ready` is to end an ejection.
+// FailureDesk exchanges messages about failures between a sidecar and tasks, by gossip (notice_sender.h) or through
+// etcd (etcd/notices.h). It notifies a failing task when most workers of the same backend are failing too (a "shared
+// failure"). It also receives a task's request, after `shoal ready`, to put an ejected server back into rotation.
 #pragma once
 
 #include <cstddef>
@@ -20,14 +21,14 @@ class FailureDesk {
   using News = etcd::SidecarNotices::News;
   using TellCore = etcd::SidecarNotices::OnNews;
 
-  /// `etcd` is null, or has been started. All references outlive this object.
+  /// `etcd` must be null or already started. All references must outlive this object.
   FailureDesk(reactor::Loop& loop, GossipDriver& gossip, EtcdSource* etcd, const sidecar::Core& core,
               TellCore tell_core);
 
-  /// Call this at the end of each turn of the loop.
+  /// Call this at the end of each event loop iteration.
   void poll();
   void on_server_ejected() { scan_soon(); }
-  // These return false if the message is not for this class.
+  // on_query() and on_response() return false if the message is meant for another handler.
   [[nodiscard]] bool on_query(std::uint64_t ref, const serf::QueryEvent& query);
   [[nodiscard]] bool on_response(std::uint64_t token, std::string_view from, Bytes payload) {
     return sender_.on_response(token, from, payload);
@@ -36,7 +37,7 @@ class FailureDesk {
  private:
   void scan_soon() { scan_at_ = earlier(scan_at_, rests_until_); }
   void scan();
-  // These return the number of records concerned.
+  // These two methods return the number of failing tasks and of ejected tasks that they found, respectively.
   std::size_t tell_shared_failures();
   std::size_t follow_ejected_keys();
 

@@ -1,4 +1,4 @@
-// The log events for changes of the cluster's members.
+// Provides the log message for each kind of change in cluster membership.
 #pragma once
 
 #include <string_view>

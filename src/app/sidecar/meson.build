@@ -1,4 +1,4 @@
-# `shoal sidecar`.
+# Builds the library that implements `shoal sidecar`.
 app_sidecar_sources = files('cloudwatch_publisher.cc', 'config_monitor.cc',
   'etcd_routes.cc', 'etcd_rules.cc', 'etcd_source.cc', 'failure_desk.cc',
   'own_tags.cc', 'saved_shares.cc', 'sidecar_app.cc',

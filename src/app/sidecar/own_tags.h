@@ -1,4 +1,5 @@
-// The tags that a sidecar publishes: the operator's, shoal's own, and the digest of its rules.
+// OwnTags publishes a sidecar's gossip tags: those that the operator set, shoal's built-in tags, and a digest of the
+// traffic-splitting rules that the sidecar knows.
 #pragma once
 
 #include "app/control/share_desk.h"
@@ -10,12 +11,12 @@ namespace shoal::app {
 
 class OwnTags {
  public:
-  /// Between two digests: each change of a tag is gossiped to every member.
+  /// Updates of the digest are at least this far apart, because every tag change is gossiped to every member.
   static constexpr Duration kPause = 200ms;
 
   OwnTags(reactor::Loop& loop, GossipDriver& gossip, const ShareDesk& desk, const sidecar::Stop& stop);
 
-  /// The caller publishes them.
+  /// Returns the current tags and records them as published, so the caller must publish them.
   [[nodiscard]] Tags all();
   void publish();
 
@@ -27,7 +28,7 @@ class OwnTags {
   const ShareDesk& desk_;
   const sidecar::Stop& stop_;
   share::DigestText digest_;
-  bool is_joining_ = false;  // As published.
+  bool is_joining_ = false;  // This is true if the last published state was "joining".
   Instant paused_until_{};
   reactor::Timer timer_;
 };

@@ -16,7 +16,7 @@ void add_shares(sidecar::LastPool& pool, const sidecar::Core& core, const ShareD
   }
   for (const sidecar::LastServer& server : pool.servers) {
     if (!core.shares().has_zones() && core.shares().find(server.word.pool) == nullptr) continue;
-    // A task's servers follow each other.
+    // Save each task's tags only once. A task's servers are adjacent in the list.
     if (!pool.tags.empty() && server.node == pool.tags.back().node) continue;
     const std::uint32_t task = core.registry().find(server.node);
     if (task != sidecar::Registry::kNone)

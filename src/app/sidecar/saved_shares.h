@@ -1,5 +1,5 @@
-// What the last pool's file needs so that a restarted sidecar gives the same shares before gossip is back: the rules,
-// and the tags of the tasks whose weights depend on them.
+// Saves the share rules, which split a backend's requests between tasks by tag, in the sidecar's state file, together
+// with the tags of the affected tasks. A restarted sidecar can thus set the same weights before it has rejoined gossip.
 #pragma once
 
 #include "app/control/share_desk.h"
@@ -10,8 +10,9 @@
 
 namespace shoal::app {
 
-/// Takes both from `last`, before the core hears of its servers, and has `file` write them from now on. All but `last`
-/// outlive the file's use.
+/// Restores the rules and tags from `last`, the state file's contents, and makes `file` include them in future writes.
+/// Call this before passing the servers in `last` to `core`. The other arguments must stay valid while `file` is in
+/// use.
 void keep_shares_in(PoolFile& file, const sidecar::LastPool& last, const sidecar::Core& core, ShareDesk& desk,
                     SidecarShares& shares, TaskTags& tags);
 

@@ -16,7 +16,7 @@ sidecar::Method method_of(config::Method method) {
   SHOAL_UNREACHABLE();
 }
 
-/// REQUIRES: `options` has the general settings already.
+/// REQUIRES: the settings that apply to all backends are already in `options`.
 void add_backend_settings(const haproxy::BackendName& backend, const config::BackendSettings& own,
                           sidecar::Options& options) {
   if (own.method) options.backend_methods.push_back({backend, method_of(*own.method)});
@@ -50,7 +50,8 @@ sidecar::Options sidecar_options(const config::Config& config, const Endpoint& a
   options.policy.forget_after = config.gossip.reap_after;
   options.policy.removal_floor = config.haproxy.removal_floor;
   options.policy.allow_loopback = advertise.addr.is_loopback();
-  // HAProxy takes every server of its file for up until its check fails: one look at its place comes before that.
+  // Except in runtime mode, servers reach HAProxy through its configuration file, and HAProxy treats them as up until a
+  // check fails. So in those modes Verify::kCheck makes the sidecar try a connection before it adds a server.
   options.reads_only = config.haproxy.mode != config::Mode::kRuntime;
   const bool is_checked = config.haproxy.verify == config::Verify::kCheck;
   options.policy.verify = config.haproxy.verify == config::Verify::kConnect || (is_checked && options.reads_only);
@@ -64,7 +65,7 @@ sidecar::Options sidecar_options(const config::Config& config, const Endpoint& a
     const auto name = haproxy::BackendName::parse(pool);
     if (name && !options.policy.pools.full()) options.policy.pools.push_back(*name);
   }
-  // config has checked the words.
+  // Parsing cannot fail, because the server options were validated when the settings were loaded.
   const bool are_built_in = config::are_built_in(config.haproxy.server_options);
   options.server_options = *haproxy::ServerOptions::parse(config.haproxy.server_options, are_built_in);
   options.eject.by_default = config.haproxy.eject;

@@ -1,4 +1,4 @@
-// What the settings mean to the sidecar's core.
+// Translates the user's settings into the options of sidecar::Core.
 #pragma once
 
 #include "base/endpoint.h"
@@ -7,7 +7,7 @@
 
 namespace shoal::app {
 
-/// `advertise`: our own address.
+/// `advertise` is the address that this sidecar advertises to other members.
 [[nodiscard]] sidecar::Options sidecar_options(const config::Config& config, const Endpoint& advertise);
 
 }  // namespace shoal::app

@@ -25,10 +25,10 @@ void SidecarShares::on_settings_changed() {
   for (const config::Tag& tag : config_.node.tags) {
     if (tag.name == config_.haproxy.prefer) zone = tag.value;
   }
-  for (const config::Tag& tag : tags_.of_sidecar()) {  // With those from ECS.
+  for (const config::Tag& tag : tags_.of_sidecar()) {  // These tags include those from ECS metadata.
     if (zone.empty() && tag.name == config_.haproxy.prefer) zone = tag.value;
   }
-  // Without a value, because ECS has given none, no task is preferred.
+  // If the zone is unknown because ECS did not supply it, prefer no task.
   const std::string_view preferred = zone.empty() ? std::string_view() : config_.haproxy.prefer;
   tell_core_({}, [&](sidecar::ShareRules& rules) { return rules.set_zone(preferred, zone); });
   std::vector<std::string> backends;
@@ -62,7 +62,8 @@ void SidecarShares::follow_core() {
   end_lapsed_shares();
 }
 
-/// The desk passes the memory on to etcd, the state file, and the tasks that have not fetched the rule yet.
+/// Publishes the rule's memory, which records the task versions that existed when the rule was set. ShareDesk forwards
+/// it to etcd, to the state file, and to tasks that have not fetched the rule yet.
 void SidecarShares::publish_memory(std::string_view backend) {
   const sidecar::BackendRule* const known = core_->shares().find(backend);
   if (known == nullptr || is_from_settings(backend) || config_.haproxy.dry_run) return;
@@ -79,7 +80,8 @@ void SidecarShares::end_lapsed_shares() {
     const std::string text = share::to_text(without_lapsed_share(*core_, rule));
     if (next.text == text || !next.text.assign(text)) continue;
     next.memory.reset();
-    ++next.version;  // The same at every sidecar, and below that of any later command.
+    // Rule versions are timestamps. Adding 1 gives the same result on every sidecar, and any later command still wins.
+    ++next.version;
     log_.info("share ended", {{"backend", rule.backend},
                               {"rule", share::to_text(rule.rule)},
                               {"reason", "its tasks are gone, and others have replaced them"}});
@@ -94,11 +96,13 @@ void SidecarShares::update(std::string_view backend) {
     if (text.empty() && share.backend == backend) text = share.rule;
   }
   share::Rule rule;
-  if (!share::parse_rule(text, rule).empty()) return;  // Both sources have checked it.
+  // Rules from commands and from the settings were validated earlier.
+  if (!share::parse_rule(text, rule).empty()) return;
   const share::VersionedRule command =
       is_from_settings(backend) ? share::VersionedRule() : *desk_->rules().find(backend);
   const std::uint64_t version = command.version;
-  // A new sidecar hears old rules too. Only then does the command's clock have to tell them apart.
+  // Decide whether the rule has just been set. During startup the sidecar also receives old rules, so it compares the
+  // rule's version, a timestamp from the command's clock, with its own start time. Afterwards every rule counts as new.
   const bool is_settled = loop_.now() >= core_->shares().all_heard_at() && !core_->shares().is_awaited();
   const bool is_new = started_ms_ != 0 && (is_settled || version == 0 || version >= started_ms_);
   tell_core_(backend, [&](sidecar::ShareRules& rules) {

@@ -1,4 +1,6 @@
-// Which rule is in force for each backend: a command's, or else that of the settings. Tells the core, with the zone.
+// SidecarShares selects each backend's share rule, which gives percentages of the requests to tasks with certain tags.
+// A rule set by a shoal command overrides a rule in the settings. The selected rules and the sidecar's preferred zone
+// are passed to sidecar::Core ("the core").
 #pragma once
 
 #include <functional>
@@ -16,7 +18,7 @@ namespace shoal::app {
 class SidecarShares {
  public:
   using Change = std::function<bool(sidecar::ShareRules&)>;
-  /// Gives both to Core::change_shares.
+  /// This callback must forward its arguments to Core::change_shares.
   using TellCore = std::function<void(std::string_view backend, const Change&)>;
 
   SidecarShares(reactor::Loop& loop, const config::Config& config, Log& log, const TaskTags& tags, TellCore tell_core)
@@ -27,18 +29,20 @@ class SidecarShares {
         loop_(loop),
         event_timer_(loop, [this] { follow_core(); }) {}
 
-  /// Before the core hears of any task. Both outlive this object's use.
+  /// Call this before the core learns of any task. Both arguments must stay valid while this object is in use.
   void start(const sidecar::Core& core, ShareDesk& desk);
   void on_settings_changed();
-  /// Gives a rule from the settings the memory that the state file has for it, unless the settings have changed.
+  /// Restores from the state file a rule's memory, which records the task versions that existed when the rule was set.
+  /// This applies only to a rule from the settings, and only if that rule is unchanged.
   void restore_memory(const share::VersionedRule& saved);
-  /// A share has lapsed, or a rule's memory has grown. This may be called while the core is busy.
+  /// Call this when a share has expired because its tasks were replaced, or when a share::RuleMemory has changed. The
+  /// work is deferred, so it is safe to call this from inside the core.
   void on_rule_event() { event_timer_.at(loop_.now()); }
-  /// While others have rules that this sidecar has not heard yet, no server comes in and no weight changes. The caller
-  /// bounds the time. REQUIRES: started.
+  /// Pass true while other members have rules that this sidecar has not received. Until false is passed, no server
+  /// enters rotation and no weight changes, so the caller must apply a timeout. REQUIRES: start() has been called.
   void set_awaits_rules(bool awaits);
 
-  /// The backend's rule in force, if it has one, is that of the settings.
+  /// Returns true unless a rule set by a command applies to the backend.
   [[nodiscard]] bool is_from_settings(std::string_view backend) const { return commanded(backend).empty(); }
 
  private:
@@ -56,7 +60,7 @@ class SidecarShares {
   ShareDesk* desk_ = nullptr;
   reactor::Loop& loop_;
   reactor::Timer event_timer_;
-  std::uint64_t started_ms_ = 0;  // Unix time; 0 until the first rules are in force.
+  std::uint64_t started_ms_ = 0;  // This is the Unix time at which start() finished, or 0 before that.
 };
 
 }  // namespace shoal::app

@@ -8,9 +8,11 @@
 namespace shoal::app {
 namespace {
 
+/// To save wake-ups, tick() runs after kTickGapMin if the event loop is awake anyway. The timer waits for kTickGapMax.
 constexpr Duration kTickGapMin = 300ms;
 constexpr Duration kTickGapMax = 1s;
-constexpr Duration kConnectionQuietFor = 2500ms;  // Longer than srvtcpka-idle in the shipped haproxy.cfg.
+// This exceeds srvtcpka-idle in the shipped haproxy.cfg, so a live host answers a TCP keep-alive within this time.
+constexpr Duration kConnectionQuietFor = 2500ms;
 constexpr Duration kWarnAgainAfter = 1min;
 constexpr std::string_view kFixWithoutAborts =
     "let HAProxy give up after 4 s: `tcp-ut 4s` on slots or in mode reload, else no connection reuse; or grant "

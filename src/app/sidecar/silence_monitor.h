@@ -1,4 +1,6 @@
-// Connects sidecar/silent_hosts.h to the kernel: the lifelines' keep-alive, probes, and HAProxy's connections.
+// SilenceMonitor does the I/O for sidecar/silent_hosts.h, which detects hosts that have stopped responding. It reads
+// the keep-alive state of the lifelines (idle TCP connections from tasks to the sidecar), probes suspect hosts, and
+// aborts HAProxy's connections to silent hosts.
 #pragma once
 
 #include <cstdint>
@@ -14,11 +16,12 @@ namespace shoal::app {
 
 class SilenceMonitor {
  public:
-  /// `act` has the sidecar act on what was found.
+  /// `act` is called when a host's state may have changed, and must make the sidecar update HAProxy.
   SilenceMonitor(reactor::Loop& loop, Log& log, sidecar::Sidecar& sidecar, reactor::HangUps& lifelines,
                  std::function<void()> act);
 
-  /// For the end of each turn of the loop: an idle sidecar needs no wake-up of its own for this.
+  /// Call this at the end of each event loop iteration. Checking hosts while the loop is awake anyway saves an idle
+  /// sidecar extra wake-ups.
   void poll();
 
  private:

@@ -14,7 +14,7 @@ const Tags* TaskTags::remembered(const sidecar::TaskRecord& task) const {
   const auto found = remembered_.find(task.node.view());
   if (found == remembered_.end()) return nullptr;
   if (!task.by_key || task.is_remembered()) return &found->second;
-  // Only the file has the tags of a key that was deleted before this sidecar started.
+  // If the task's etcd key was deleted before this sidecar started, only the state file has its tags.
   const bool was_never_read = task.membership.status() == MemberStatus::kFailed && etcd_ != nullptr &&
                               !etcd_->tag_of(task.node.view(), {}).has_value();
   return was_never_read ? &found->second : nullptr;

@@ -1,5 +1,5 @@
-// The tags of the tasks that the core has records of: a member's from gossip, a key's from its value, and until either
-// has spoken, those of the state file.
+// TaskTags looks up the tags of the tasks that a sidecar knows. The tags come from gossip, or from the value of the
+// task's etcd key. Until either source has reported a task, the tags saved in the state file are used.
 #pragma once
 
 #include <map>
@@ -17,18 +17,18 @@ namespace shoal::app {
 
 class TaskTags final : public sidecar::TagSource {
  public:
-  /// `etcd` is null where it is no source.
+  /// `etcd` is null if the sidecar does not use etcd.
   TaskTags(const GossipDriver& gossip, const std::unique_ptr<EtcdSource>& etcd) : gossip_(gossip), etcd_(etcd) {}
 
-  /// Before the core is told of that server of the state file.
+  /// Stores a task's tags from the state file. Call this before the task's server is restored in sidecar::Core.
   void remember(std::string_view node, Tags tags) { remembered_[std::string(node)] = std::move(tags); }
 
   [[nodiscard]] std::optional<std::string_view> find(const sidecar::TaskRecord& task,
                                                      std::string_view name) const override;
   [[nodiscard]] bool is_starting_for(const sidecar::TaskRecord& node, std::string_view backend) const override;
-  /// Without shoal's own.
+  /// Returns the task's tags, excluding shoal's built-in tags.
   [[nodiscard]] Tags of(const sidecar::TaskRecord& task) const;
-  /// The sidecar's, with which haproxy.prefer compares them.
+  /// Returns the sidecar's own tags, which haproxy.prefer compares with those of the tasks.
   [[nodiscard]] std::span<const config::Tag> of_sidecar() const { return gossip_.operator_tags(); }
 
  private:

@@ -1,4 +1,5 @@
-// announce::AnnouncerSet on the event loop: sends its queries by gossip and logs its events.
+// Announcements announces a task to the sidecars. It runs announce::AnnouncerSet on the event loop, sends the set's
+// queries by gossip, and logs the set's events.
 #pragma once
 
 #include <cstdint>
@@ -20,11 +21,12 @@ class Announcements {
  public:
   using Announcer = announce::Announcer;
 
-  /// `gossip` may not be started yet.
+  /// `gossip` does not have to be started yet.
   Announcements(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip, Rng rng);
 
   void on_sidecar(std::string_view name, const Endpoint& where, MemberStatus status, std::uint32_t version);
-  /// From now on announcements carry the rule of their backend. `rules` outlives this object's use.
+  /// Makes each later announcement include its backend's traffic-splitting rule. `rules` must stay valid while this
+  /// object is in use.
   void carry(const share::RuleBook& rules) { rules_ = &rules; }
   void describe_task(std::uint16_t port, announce::WorkerKind worker) { set_.describe_task(port, worker); }
   void on_solicit(std::uint64_t ref, std::string_view from, Bytes payload) {
@@ -35,7 +37,8 @@ class Announcements {
   }
   void on_ask_failed(std::uint64_t token) { apply(set_.on_send_failed(loop_.now(), token)); }
   void repeat() { apply(set_.repeat(loop_.now())); }
-  /// `service` is an index into config::Task::services. Another `port` than before begins a move.
+  /// `service` is an index into config::Task::services. If `port` has changed, the sidecars start to move the service's
+  /// traffic to the new port.
   void set_ready(std::size_t service, std::uint16_t port, std::uint16_t weight, WarmUp warm_up) {
     apply(set_.set_ready(loop_.now(), service, port, weight, warm_up));
   }
@@ -60,7 +63,7 @@ class Announcements {
 
  private:
   void apply(announce::AnnouncerSet::Effects effects);
-  /// With the routes and the rule of that backend.
+  /// Returns `announcement` with the routes and the traffic-splitting rule of `backend` added.
   [[nodiscard]] Bytes completed(Bytes announcement, std::string_view backend, MutableBytes memory) const;
   void log_event(std::string_view pool, const announce::AnnouncerEffect& effect);
 

@@ -1,4 +1,4 @@
-// How a task names its backends to commands.
+// Builds the tag from which shoal's commands learn which backends a task serves.
 #pragma once
 
 #include <string>

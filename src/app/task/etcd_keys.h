@@ -1,5 +1,6 @@
-// A task's keys in etcd: PREFIX and its node's name for its first backend, with a dot and the backend's name behind it
-// for each further one. Without etcd.endpoints all of this does nothing, and keeps nobody waiting.
+// EtcdKeys registers a task in etcd, with one key per backend. Under etcd.prefix, the first backend's key is named
+// NODE, and the others are named NODE.BACKEND. If etcd.endpoints is not set, the methods do nothing and report that
+// there is nothing to wait for.
 #pragma once
 
 #include <cstdint>
@@ -22,53 +23,58 @@ class EtcdKeys {
 
   [[nodiscard]] bool is_on() const { return link_ != nullptr; }
   [[nodiscard]] bool is_json() const { return config_.etcd.value == config::EtcdValue::kJson; }
-  /// `desk` gets its way to the sidecars through etcd, and outlives this object's use.
-  /// The error names the setting, the file and the fix.
+  /// Sets up the etcd client, and lets `desk` use it to reach the sidecars. `desk` must stay valid while this object is
+  /// in use. An error message names the setting and the file at fault, and how to fix the problem.
   [[nodiscard]] Result<void> open(ShareDesk& desk);
   void start(std::span<const config::Tag> tags);
   void close();
 
-  // `service`: its place in config::Task::services. The rest as etcd::ServiceKey has it.
+  // In these methods, `service` is an index into config::Task::services. See etcd::ServiceKey for the other arguments.
   void say_ready(std::size_t service, const Endpoint& place, std::uint16_t weight, WarmUp warm_up);
   void step_aside(std::size_t service);
   void step_aside() { step_aside(kAllServices); }
-  /// The task advertises this address now. A service that is bound to one address keeps that.
+  /// Updates the keys after the task's advertised address has changed. A service that is bound to a specific address is
+  /// not affected.
   void move_to(const IpAddress& addr);
-  /// The operator's. Only JSON values have room for them.
+  /// Sets the operator's tags. They are written to etcd only if the values are in JSON format.
   void set_tags(std::span<const config::Tag> tags);
   void depart(EtcdRegistrar::Depart how);
-  /// Sets whether a departure for a while asks the sidecars to let requests wait longer for this task.
+  /// Sets whether the task, when it leaves rotation temporarily, asks the sidecars to let requests wait longer than
+  /// usual for its return.
   void hold_requests(bool holds);
   void set_wish(bool is_out);
   void leave();
-  /// Asks the sidecars to end the ejections of the task's servers.
+  /// Asks the sidecars to put the task's ejected servers back into rotation.
   void readmit();
-  /// Returns a bit for each service whose failure a sidecar has called shared since the last call.
+  /// Returns a bit mask, indexed by service. A bit is set if, since the last call, a sidecar has reported that most
+  /// workers in that service's backend are failing too.
   [[nodiscard]] std::uint32_t take_shared_failures();
 
-  /// Asks the sidecars whether they follow moves, if `roll_call` is due. It outlives the loop's last turn.
+  /// If `roll_call` is due, asks the sidecars whether they support a task changing its port. `roll_call` receives the
+  /// responses, and must stay valid until the event loop has stopped.
   void call_roll(etcd::RollCall& roll_call);
-  /// Sets whether a move to a new port is only done when a sidecar has confirmed it.
+  /// Sets whether a port change counts as complete only after a sidecar has confirmed it.
   void require_confirmation(bool is_required);
-  /// Returns how far the readers of etcd have followed the last change of a port by `say_ready`.
+  /// Returns the proxies' progress in switching to the new port, after say_ready() has changed a port.
   [[nodiscard]] announce::MoveProgress move_progress() const;
-  /// Returns true if a sidecar has said during the present departure that one of the backends has no other server.
+  /// Returns true if, during the current drain, a sidecar has reported that this task is a backend's only server.
   [[nodiscard]] bool is_needed() const;
 
-  // Of all keys.
+  // is_aside() returns true if every key's server is out of rotation. is_over() returns true if the task may exit
+  // because no key's deletion is still being waited for.
   [[nodiscard]] bool is_aside() const;
   [[nodiscard]] bool is_over() const;
-  /// The worst of them, and the first trouble.
+  /// registered() returns the worst registration state among the keys, and trouble() returns the first key error.
   [[nodiscard]] admin::Registered registered() const;
   [[nodiscard]] std::string_view trouble() const;
 
-  /// In the order of backends_of; empty where etcd is not used.
+  /// Returns the status of each key in the order of backends_of(), or an empty vector if etcd is not used.
   [[nodiscard]] std::vector<admin::EtcdKey> status() const;
 
  private:
   static constexpr std::size_t kAllServices = SIZE_MAX;
 
-  /// `f(key, now)` for each key of the service.
+  /// Calls `f(key, now)` for each key of the service.
   template <typename F>
   void drive(std::size_t service, F&& f);
 
@@ -77,9 +83,9 @@ class EtcdKeys {
   Log& log_;
   Rng rng_;
   const std::vector<config::TaskBackend> backends_;
-  std::unique_ptr<EtcdLink> link_;                    // None: etcd is not set.
-  std::vector<std::unique_ptr<EtcdRegistrar>> keys_;  // From `open` on; one for each backend.
-  std::unique_ptr<EtcdRuleStore> rules_;              // From `open` on.
+  std::unique_ptr<EtcdLink> link_;                    // This is null if etcd is not configured.
+  std::vector<std::unique_ptr<EtcdRegistrar>> keys_;  // open() creates one registrar for each backend.
+  std::unique_ptr<EtcdRuleStore> rules_;              // This is null before open().
 };
 
 }  // namespace shoal::app

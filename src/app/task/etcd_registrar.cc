@@ -56,7 +56,7 @@ void EtcdRegistrar::tell(admin::Registered now_is) {
           {{"key", key_.registration().key()},
            {"reason", "registration unknown; still serving" + (why.empty() ? "" : ": " + std::string(why))}});
     case admin::Registered::kNo:
-      // The link has said already why there is no connection.
+      // Connection failures are already logged by EtcdLink.
       if (is_new_trouble && link_.is_up()) log_.warn("not in etcd; tried again for ever", {{"reason", why}});
       return;
   }

@@ -1,4 +1,5 @@
-// Runs one etcd::ServiceKey on the loop and logs what becomes of it.
+// EtcdRegistrar keeps one of a task's keys registered in etcd. It runs an etcd::ServiceKey on the event loop, and logs
+// changes in the key's state.
 #pragma once
 
 #include <string>
@@ -21,10 +22,10 @@ class EtcdRegistrar {
   static constexpr Duration kControllersAct = etcd::ServiceKey::kControllersAct;
   using Depart = etcd::ServiceKey::Depart;
 
-  /// `link` is opened, and outlives this.
+  /// `link` must be open, and must outlive this object.
   EtcdRegistrar(reactor::Loop& loop, Log& log, EtcdLink& link, const etcd::ServiceKey::Options& options, Rng rng);
 
-  /// Call `settle` after an input, and at the end of each turn.
+  /// Call settle() after changing the returned key, and at the end of each event loop iteration.
   [[nodiscard]] etcd::ServiceKey& key() { return key_; }
   [[nodiscard]] etcd::KeyNotices& notices() { return notices_; }
   void hold_requests(bool holds) { holds_requests_ = holds; }
@@ -34,7 +35,7 @@ class EtcdRegistrar {
   [[nodiscard]] announce::MoveProgress move_progress() const;
   [[nodiscard]] bool is_needed() const { return renewal_.is_needed(); }
   [[nodiscard]] admin::Registered registered() const;
-  /// Why it is not as it should be, for people; empty when all is well.
+  /// Returns a human-readable error about the key or the etcd connection, or an empty string if there is none.
   [[nodiscard]] std::string_view trouble() const;
   [[nodiscard]] admin::EtcdKey status() const;
 

@@ -7,10 +7,11 @@
 namespace shoal::app {
 namespace {
 
+/// A task whose worker failed at startup delays its exit by at most this long, so that others can read the reason.
 constexpr Duration kTraceWaitMost = 1s;
 constexpr Duration kTraceJoinPoll = 20ms;
 
-/// Returns the words that follow "its worker", or nothing if the note is about something else.
+/// Describes a failure so as to complete the sentence "its worker ...". Returns "" if `note` is not a worker failure.
 std::string worker_failure_text(const task::Note& note) {
   const std::string status = "status " + std::to_string(note.number);
   if (note.kind == task::Note::Kind::kWorkerExited) return "exited with " + status;

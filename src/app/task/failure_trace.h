@@ -1,5 +1,5 @@
-// Leaves the reason for a worker's failure in the task's tags. Members remember the tags of a task that has left, so
-// `shoal deploy` can say why a new version did not start.
+// FailureTrace records the reason for a worker's failure in the task's gossip tags. Other members keep a task's tags
+// after it has left, so `shoal deploy` can report why a new version did not start.
 #pragma once
 
 #include <string>
@@ -14,12 +14,14 @@ class FailureTrace {
  public:
   FailureTrace(reactor::Loop& loop, GossipDriver& gossip);
 
-  /// Takes each effect of the supervisor before it is carried out. Returns true if the tags must be published again.
+  /// Call this with each action that task::Supervisor emits, before executing the action. Returns true if the tags must
+  /// be published again.
   [[nodiscard]] bool on_effect(const task::SupervisorEffect& effect);
-  /// Returns the value of admin::kFailureTag. It is empty unless a worker has failed and none has been ready since.
+  /// Returns the value for admin::kFailureTag. The value is set when a worker fails, and cleared when a worker is
+  /// ready.
   [[nodiscard]] const std::string& tag() const { return tag_; }
-  /// Leaves the cluster. A task that has failed at its start first gets a moment to join, or nobody would see its tags.
-  /// Without gossip it stays for that moment, so that a command on this host can read them.
+  /// Leaves the cluster. If the worker failed at startup, this first waits briefly for the task to join, so that other
+  /// members receive its tags. With gossip disabled it also waits, so that a command on this host can read the tags.
   void leave();
 
  private:
@@ -30,7 +32,9 @@ class FailureTrace {
   reactor::Timer timer_;
   std::string tag_;
   Instant leave_by_{};
-  bool expects_exit_ = false;  // The worker's exit needs no report: shoal has ordered it, or has said why.
+  // This is true if the worker's exit must not be recorded, because shoal requested it or has already recorded a
+  // failure.
+  bool expects_exit_ = false;
   bool is_stop_requested_ = false;
   bool was_ready_ = false;
 };

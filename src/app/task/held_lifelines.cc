@@ -24,7 +24,8 @@ void HeldLifelines::withdraw(std::string_view sidecar) {
   arm();
 }
 
-/// The connection to a withdrawn sidecar stays until that or the kernel's keep-alive ends it, or its room is needed.
+/// Makes room by closing one connection to a sidecar that was passed to withdraw(). Such connections otherwise stay
+/// open until the sidecar closes them or TCP keep-alive fails.
 void HeldLifelines::close_an_unwanted_one() {
   for (std::size_t i = 0; i < held_.size(); ++i) {
     if (lines_.is_wanted(held_[i].number)) continue;

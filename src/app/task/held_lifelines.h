@@ -1,5 +1,6 @@
-// The connections that a task holds to its sidecars: announce/lifelines.h says to whom and when, gossip opens them, and
-// the loop tells when one has ended.
+// HeldLifelines owns a task's lifelines. A lifeline is an idle TCP connection to a sidecar. The kernel closes it when
+// the task dies, so the sidecar notices at once. announce::Lifelines decides when and where to connect, and
+// GossipDriver opens the connections.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +21,7 @@ class HeldLifelines {
 
  private:
   struct Held {
-    std::uint64_t number = 0;  // As `lines_` calls it.
+    std::uint64_t number = 0;  // This identifies the connection in `lines_`.
     reactor::HangUps::Id connection = 0;
   };
   void close_an_unwanted_one();

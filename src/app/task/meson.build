@@ -1,4 +1,4 @@
-# `shoal task`.
+# Builds the library that implements `shoal task`.
 app_task_sources = files(
   'announcements.cc',
   'etcd_keys.cc',

@@ -10,6 +10,7 @@
 namespace shoal::app {
 namespace {
 
+/// These two limits bound memory use. A command that polls for a discarded entry gets RenewState::kForgotten.
 constexpr std::size_t kRenewRequestsKept = 256;
 constexpr std::size_t kRenewReportsKept = 8;
 
@@ -46,8 +47,8 @@ std::string renewal_fault_text(const task::RenewalProgress& progress, const conf
   return {};
 }
 
-/// A worker that finds its lock or pid file taken by the old one either exits or waits.
-/// cli::fit_fix_to_output recognises the advice about this by its first words.
+/// Returns true if the new worker may have exited or hung because the old worker still holds a lock or pid file.
+/// on_ended() then adds a hint. Keep that hint's opening words unchanged, because cli::fit_fix_to_output matches them.
 bool may_have_met_a_lock(const task::RenewalProgress& progress) {
   return progress.old_serves &&
          (progress.fault == task::RenewalFault::kExited || progress.fault == task::RenewalFault::kNotReady);

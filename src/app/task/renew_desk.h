@@ -1,5 +1,6 @@
-// The task's end of `shoal renew`. It begins one renewal for each request, however often the request arrives, and keeps
-// the reports of the last renewals until their commands fetch them.
+// RenewDesk is the task's side of `shoal renew`, which replaces the worker with a new one. It starts one renewal per
+// request, even if the request is retransmitted, and keeps the latest results for the command to fetch. Successive
+// workers are identified by generation numbers.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +21,7 @@ class RenewDesk {
  public:
   struct Task {
     std::function<bool()> is_stopping;
-    /// Asks for a worker that is started after this call, and returns its generation. It may call `on_ended`.
+    /// Requests a fresh worker, and returns the generation that it will have. May call on_ended() before returning.
     std::function<std::uint32_t()> request;
     std::function<task::RenewalProgress(std::uint32_t generation)> progress;
     /// Rereads the settings and the keyring.
@@ -31,16 +32,17 @@ class RenewDesk {
     std::function<admin::LastOutput()> last_output;
   };
 
-  /// All references outlive this object.
+  /// All references must outlive this object.
   RenewDesk(const config::Config& config, Log& log, RenewApi& api, Task task);
 
-  /// `trouble` is what else is known about a failure, and may be empty. REQUIRES: no later worker has been started.
+  /// Records the result of a renewal. `trouble` holds further details of a failure, and may be empty.
+  /// REQUIRES: no later worker has been started.
   void on_ended(const task::RenewalProgress& progress, const diagnosis::WorkerTrouble& trouble);
 
  private:
   struct Request {
     std::uint64_t id = 0;
-    std::uint32_t generation = 0;  // This is 0 for a reload that has not asked for a new worker.
+    std::uint32_t generation = 0;  // This is 0 if the request was a reload that needed no new worker.
   };
   struct Ended {
     std::uint32_t generation = 0;
@@ -48,14 +50,14 @@ class RenewDesk {
   };
 
   [[nodiscard]] admin::RenewReport answer(const admin::RenewRequest& request, std::string_view from);
-  /// Returns the value for Request::generation.
+  /// Starts to execute a request. Returns the generation of the new worker, or 0 if no new worker is needed.
   [[nodiscard]] std::uint32_t begin(bool is_reload, std::string_view from);
   [[nodiscard]] admin::RenewReport report_on(std::uint32_t generation) const;
 
   const config::Config& config_;
   Log& log_;
   Task task_;
-  std::vector<Request> requests_;  // Both lists have their oldest entry first.
+  std::vector<Request> requests_;  // `requests_` and `ended_` are ordered oldest first.
   std::vector<Ended> ended_;
 };
 

@@ -27,7 +27,8 @@ reactor::Binds binds_of(const ServiceSocket& socket, const std::vector<IpAddress
       if (listener.path.empty() && listener.at.port == bound.port) of_worker.push_back(listener.at.addr);
     }
   }
-  // Behind NAT or a port mapping, requests may arrive at any address. Loopback may be only where shoal checks.
+  // Behind NAT or a port mapping, requests may arrive at any local address. A loopback address in the settings does not
+  // rule this out, because it may only be the address that shoal uses for its own checks.
   const bool names_no_interface = bound.addr.is_unspecified() || bound.addr.is_loopback();
   if (is_forwarded && names_no_interface && of_worker.empty()) return {};
 

@@ -12,9 +12,9 @@
 
 namespace shoal::app {
 
-/// Returns where the service listens. If that is in doubt the result is empty, which stands for all addresses, because
-/// a drain that overlooks a request is worse than a slow one. `announced` has the addresses to which HAProxy connects
-/// at the socket's own port, and `processes` are the worker's.
+/// Returns the addresses on which the service listens. If they cannot be determined, returns an empty list, meaning all
+/// addresses, because a drain that misses a request is worse than a slow drain. `announced` lists the addresses that
+/// HAProxy connects to, and is empty if the port is mapped. `processes` lists the worker's processes.
 [[nodiscard]] reactor::Binds binds_of(const ServiceSocket& socket, const std::vector<IpAddress>& announced,
                                       const std::vector<pid_t>& processes);
 

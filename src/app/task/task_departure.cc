@@ -3,6 +3,7 @@
 namespace shoal::app {
 namespace {
 
+/// task::LastResort has no timer, and must be polled several times a second.
 constexpr Duration kLastResortPoll = 100ms;
 
 }  // namespace
@@ -24,13 +25,15 @@ bool TaskDeparture::may_return() {
   using Phase = task::Drain::Phase;
   if (task_.supervisor.drain_phase() != (is_stop_ ? Phase::kDepart : Phase::kWithdraw)) return false;
   if (!is_stop_) return true;
-  // Sidecars that are too old to follow a move do not say whether the task is needed either.
+  // The task returns to rotation only if a sidecar reports that the backend has no other server. can_move() serves as a
+  // version check here: sidecars too old to support port changes do not send that report either.
   const bool is_told = task_.announcements.sidecars_here() > 0 ? task_.announcements.can_move() : task_.etcd.is_on();
   return is_told && !is_held_out_ && drain_.look().has_connection;
 }
 
 bool TaskDeparture::worker_answers() const {
-  // An unhealthy worker that still answers HTTP is better than none, as it is for the removal floor.
+  // Accept a worker whose health check fails only because of the HTTP status, since it is better than no server at all.
+  // Sidecars use the same reasoning for haproxy.removal_floor.
   const std::string_view fault = task_.services.worker_fault();
   return !statements_.is_stopped(0) && (fault.empty() || fault.starts_with(to_text(task::HealthFault::kBadStatus)) ||
                                         fault.starts_with(to_text(task::HealthFault::kOtherStatus)));
@@ -42,7 +45,8 @@ void TaskDeparture::follow() {
   std::optional<Statement> statement;
   if (phase != (is_stop_ ? Phase::kDepart : Phase::kWithdraw)) statement = last_resort_.end();
   drain_.follow(last_resort_.serves());
-  // In the other cases the supervisor's own effects say what follows.
+  // The drain has ended. Announce that the task is out of rotation only if it is stopping or has no ready worker yet.
+  // Otherwise the supervisor announces the next state itself.
   if (statement && (is_stop_ || phase == Phase::kWithdrawn)) say(*statement);
 }
 
@@ -55,7 +59,8 @@ void TaskDeparture::poll() {
   std::uint64_t requests = gossip.in_flight().requests;
   if (is_last || last_resort_.serves()) {
     const task::Drain::Traffic traffic = drain_.look(&open);
-    if (requests == 0 && task_.etcd.is_on()) requests = traffic.requests;  // etcd carries no counts.
+    // Sidecars send no request counts through etcd, so use the local count.
+    if (requests == 0 && task_.etcd.is_on()) requests = traffic.requests;
     if (requests == 0 && is_stop_) requests = drain_.count_former(task::Evidence::kOpen);
   }
   if (last_resort_.serves()) long_requests_.update(task_.loop.now(), open);
@@ -79,7 +84,8 @@ void TaskDeparture::poll() {
 void TaskDeparture::say(Statement statement) {
   using Depart = EtcdRegistrar::Depart;
   if (statement == Statement::kReady) return statements_.say_all();
-  // The key in etcd stays ready, because its readers would be slow to notice the departure of a key that is gone.
+  // Announce "unready" by gossip only. In etcd it would delete the key, and sidecars would then be slow to notice when
+  // the task finally leaves.
   if (statement == Statement::kUnready) return task_.announcements.set_unready();
   task_.etcd.depart(!is_stop_ ? Depart::kForAWhile : timeout_ == Duration{} ? Depart::kAtOnce : Depart::kForGood);
   task_.announcements.depart(timeout_, statement == Statement::kWithdraw);

@@ -1,4 +1,5 @@
-// Takes the task out of rotation when the supervisor says so, and runs task::LastResort during the drain that follows.
+// TaskDeparture takes the task out of rotation when task::Supervisor requests it. During the drain that follows, it
+// runs task::LastResort, which puts the task back into rotation if its backend has no other server.
 #pragma once
 
 #include <optional>
@@ -14,11 +15,12 @@ class TaskDeparture {
  public:
   TaskDeparture(const TaskParts& task, TaskStatements& statements, TaskDrain& drain);
 
-  /// Carries out task::Withdraw or task::Depart.
+  /// Takes the task out of rotation, permanently if `is_stop` (task::Depart) and otherwise temporarily
+  /// (task::Withdraw).
   void begin(Duration timeout, bool is_stop);
-  /// Call this after each input to the supervisor, before its effects are carried out.
+  /// Call this after passing any event to the supervisor, and before executing the actions that the supervisor emits.
   void follow();
-  /// A task that an operator has taken out does not return.
+  /// Pass true while an operator has taken the task out of rotation. The task is then not put back as a last resort.
   void set_held_out(bool is_held_out) { is_held_out_ = is_held_out; }
 
  private:

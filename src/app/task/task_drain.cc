@@ -32,7 +32,8 @@ TaskDrain::TaskDrain(const TaskParts& task)
 void TaskDrain::follow(bool is_paused) {
   follow_former();
   drain_.set_phase(loop_.now(), is_paused ? Drain::Phase::kNone : supervisor_.drain_phase());
-  // A worker that has been told to stop may go on accepting for a while. A check must not bring its server back.
+  // Keep new connections blocked for good. A worker may continue to accept for a while after its stop signal, and a
+  // passing HAProxy health check would put it back into rotation.
   if (supervisor_.is_stopping() && supervisor_.drain_phase() == Drain::Phase::kNone) block_.make_final();
   keeps_block_ = supervisor_.awaits_old_workers_end();
   update_block();
@@ -114,7 +115,8 @@ Drain::Traffic TaskDrain::count(const Drain::Criteria& criteria, Connections* op
   };
   Drain::Traffic traffic;
   for (WorkerRequests& port : ports_) port.count(loop_.now(), criteria.from_others, evidence_of, traffic, open);
-  // A stop ends the former generation too, whose websockets the sidecars may not count for the task.
+  // Stopping the task also stops a replaced worker that is still running. Count that worker's connections here, because
+  // the sidecars may not include its WebSockets in the task's count.
   if (supervisor_.is_stopping()) add_former(Evidence::kOpen, traffic, open);
   return traffic;
 }
@@ -141,7 +143,8 @@ std::uint64_t TaskDrain::on_former_cut_short() {
 std::uint64_t TaskDrain::on_cut_short() {
   const announce::Announcer::InFlight reported = announcements_.in_flight();
   Drain::Criteria criteria = criteria_;
-  // A HAProxy that still sends has connections without requests, and one whose sidecar is silent has counted nothing.
+  // If a sidecar is gone or unresponsive, estimate the requests from each connection's TCP activity. That sidecar has
+  // reported no count, and counting all open connections would include its HAProxy's idle ones.
   const bool is_uncounted = reported.sidecars_silent > 0 || announcements_.history().has_lost();
   if (is_uncounted && !announcements_.history().is_unsure(loop_.now()))
     criteria = {Evidence::kLikely, Evidence::kLikely};

@@ -1,4 +1,7 @@
-// task::Drain on the event loop: asks its witnesses, checks the service ports and blocks new connections for it.
+// TaskDrain does the I/O for task::Drain, which decides when a worker may be stopped. It collects the reports of the
+// sidecars and etcd, counts requests on the service ports, and blocks new connections when necessary.
+//
+// Each worker has a generation number. The "former" worker is one that has been replaced but is still running.
 #pragma once
 
 #include <cstdint>
@@ -21,21 +24,23 @@ class TaskDrain {
 
   explicit TaskDrain(const TaskParts& task);
 
-  /// Call this after each input to the supervisor, before its effects are carried out. The drain is paused while the
-  /// task is back in rotation as a last resort.
+  /// Call this after passing any event to the supervisor, and before executing the actions that the supervisor emits.
+  /// `is_paused` is true while the task is back in rotation because its backend has no other server.
   void follow(bool is_paused);
   void on_gossip_left() { drain_.on_gossip_left(); }
-  /// At the end of each turn, until there is none.
+  /// Returns the drain's next outcome. At the end of each event loop iteration, call this until it returns nullopt.
   [[nodiscard]] std::optional<task::Drain::Outcome> poll();
 
-  /// Returns the likely requests at the ports of the present drain, and appends the connections to `open`.
+  /// Estimates the requests in flight on the ports being drained, and appends their connections to `open` if given.
   [[nodiscard]] task::Drain::Traffic look(Connections* open = nullptr);
-  /// Returns the requests at the ports that only the supervisor's former generation has.
+  /// Counts the requests on the former worker's ports, excluding ports that it shares with the current worker.
   [[nodiscard]] std::uint64_t count_former(task::Evidence evidence);
 
-  /// The drain ends early. Gives the requests that may be in flight, and adds them to the totals.
+  /// Call this when a drain is aborted. Returns the estimated number of requests in flight, and adds it to
+  /// requests_cut().
   std::uint64_t on_cut_short();
-  /// Returns the requests that a renewal's old worker had when it was told to stop, and adds them to the totals.
+  /// Call this when the former worker is stopped before it has drained. Returns the number of requests that it still
+  /// had, and adds that number to requests_cut().
   std::uint64_t on_former_cut_short();
   [[nodiscard]] std::uint64_t drains_cut() const { return drains_cut_; }
   [[nodiscard]] std::uint64_t requests_cut() const { return requests_cut_; }
@@ -65,16 +70,17 @@ class TaskDrain {
   reactor::Timer timer_;
   bool is_draining_ = false;
   bool doubt_logged_ = false;
-  task::Drain::Criteria criteria_;     // Of the last check.
-  std::vector<WorkerRequests> ports_;  // One for each service, from the first drain on.
+  task::Drain::Criteria criteria_;     // The most recent check_ports() used these criteria.
+  std::vector<WorkerRequests> ports_;  // This is filled when a drain begins, with one entry per service.
   std::uint32_t generation_ = 0;
   std::vector<WorkerRequests> former_ports_;
   std::uint32_t former_ = 0;
-  std::uint64_t former_left_ = 0;  // The last former generation had so many connections at its end.
-  std::vector<pid_t> successor_;   // The processes of a renewal's new generation, whose requests nobody waits for.
+  // This is the number of connections that the last former worker had when it was stopped.
+  std::uint64_t former_left_ = 0;
+  std::vector<pid_t> successor_;  // These are the replacement worker's processes. The drain ignores their connections.
   reactor::ConnectionBlock block_;
   bool is_blocking_ = false;
-  bool keeps_block_ = false;  // Beyond the drain.
+  bool keeps_block_ = false;  // If true, new connections stay blocked after the drain, until the old worker has exited.
   std::uint64_t drains_cut_ = 0;
   std::uint64_t requests_cut_ = 0;
 };

@@ -1,4 +1,5 @@
-// The objects that the drain, the departure and the renewal of a task work with. They outlive all of those.
+// TaskParts bundles the references that TaskDrain, TaskDeparture, TaskRenewal and TaskStatements need. The referenced
+// objects must outlive those users.
 #pragma once
 
 #include "app/task/announcements.h"

@@ -9,8 +9,10 @@ namespace {
 using Readers = etcd::RollCall::Readers;
 
 constexpr Duration kRenewalPoll = 100ms;
-// A HAProxy without a sidecar sends requests to the former port for as long as it is open. This is a pause in them.
+// An HAProxy whose sidecar is down keeps sending requests to the old worker's port. When that is possible, the port
+// counts as idle only after this long without a request.
 constexpr Duration kFormerQuietFor = 2s;
+/// Ports stay reserved for at most this many exited workers, because each reservation uses a file descriptor.
 constexpr std::size_t kKeptPortsMax = 8;
 
 }  // namespace
@@ -44,13 +46,15 @@ task::RenewalWay TaskRenewal::way() const {
   const task::RenewalWay allowed = task_.services.renewal_way();
   if (allowed != task::RenewalWay::kNewPort) return allowed;
   const Announcements& gossip = task_.announcements;
-  // A passed socket need not move, so it does so only if every HAProxy can confirm that.
+  // A worker that inherits its socket from shoal can share it with the new worker. So use a new port only if every
+  // HAProxy's sidecar can confirm the switch.
   if (task_.services.first().is_passed())
     return gossip.can_move() && !gossip.history().has_lost() && !task_.etcd.is_on() ? allowed
                                                                                     : task::RenewalWay::kSameSocket;
   if (task_.etcd.is_on() && roll_call_.readers() != Readers::kAllFollow && !has_only_gossip_sidecars())
     return task::RenewalWay::kStopFirst;
-  // While all sidecars are away, nobody would hold requests for a stop. A move waits for one, or fails without harm.
+  // If no sidecar is running, still use a new port. Stopping the old worker first needs a sidecar to make requests
+  // wait, whereas a port change either completes when a sidecar returns or fails harmlessly.
   return gossip.can_move() || gossip.sidecars_here() == 0 ? allowed : task::RenewalWay::kStopFirst;
 }
 
@@ -74,7 +78,8 @@ announce::MoveProgress TaskRenewal::move_progress() const {
 bool TaskRenewal::is_former_port_idle(announce::MoveStage stage) {
   const Instant now = task_.loop.now();
   const announce::SidecarHistory& history = task_.announcements.history();
-  // Unless the sidecars have counted, any open connection may be an idle websocket.
+  // Without reliable request counts from the sidecars, treat every open connection as busy, because it may be a
+  // WebSocket that is quiet for the moment.
   const bool is_counted = task_.announcements.sidecars_here() > 0 && !task_.etcd.is_on() && !history.has_lost() &&
                           !history.is_unsure(now) && task_.supervisor.is_serving();
   if (!task_.supervisor.is_former_retiring() || stage != announce::MoveStage::kDone ||
@@ -103,11 +108,11 @@ void TaskRenewal::on_worker_gone(std::uint32_t generation) {
   const bool was_left = generation <= newest_served_ && task_.services.port_of(generation, 0) != task_.services.port(0);
   if (!was_left) return task_.services.release(generation);
   kept_ports_.push_back(generation);
-  // A reader of etcd may be away without anybody knowing.
+  // With etcd, assume that old ports are still in use, because a sidecar can be down without the task noticing.
   const bool may_be_used = task_.etcd.is_on() || task_.announcements.history().has_lost() ||
                            move_progress().stage != announce::MoveStage::kDone;
   while (kept_ports_.size() > (may_be_used ? kKeptPortsMax : 0)) {
-    // The oldest port is the one that a HAProxy has if its sidecar was lost for good, so that one goes last.
+    // Release the oldest port last, because an HAProxy that has permanently lost its sidecar still points at that port.
     const auto released = kept_ports_.begin() + (kept_ports_.size() > 1 ? 1 : 0);
     task_.services.release(*released);
     kept_ports_.erase(released);
@@ -118,7 +123,7 @@ void TaskRenewal::follow(const task::SupervisorOutbox& out) {
   renewer_.observe(out);
   newest_served_ = std::max(newest_served_, task_.supervisor.generation());
   task_.announcements.hold_requests(renewer_.is_between_workers());
-  // The answers count for one renewal only.
+  // Between renewals, forget which sidecars support a port change, so that the next renewal asks them again.
   if (!needs_roll_call() && task_.supervisor.newcomer() == 0 && !task_.supervisor.has_fallback()) roll_call_.reset();
   task_.etcd.require_confirmation(task_.supervisor.has_fallback() && !has_only_gossip_sidecars());
   task_.etcd.hold_requests(renewer_.is_between_workers());

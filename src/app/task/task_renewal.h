@@ -1,4 +1,6 @@
-// Runs task::Renewer on the event loop: gathers its facts, checks the new worker's health, and explains failures.
+// TaskRenewal replaces a task's worker with a new one (a "renewal") by running task::Renewer on the event loop. It
+// collects the renewer's inputs, checks the new worker's health, and explains failures. Successive workers are
+// identified by generation numbers.
 #pragma once
 
 #include <cstdint>
@@ -18,30 +20,32 @@ namespace shoal::app {
 
 class TaskRenewal {
  public:
-  /// `on_due` has to call `step` as an input to the supervisor.
+  /// `on_due` is a timer callback. It must call step(), and handle the output as for any other supervisor event.
   TaskRenewal(const TaskParts& task, TaskDrain& drain, std::function<void()> on_due);
 
   [[nodiscard]] task::Renewer& renewer() { return renewer_; }
   void step(task::SupervisorOutbox& out);
   void on_sighup(task::SupervisorOutbox& out);
   void on_worker_ready(std::uint32_t generation, task::SupervisorOutbox& out);
-  /// Gives up the generation's ports, unless a HAProxy may still send requests there.
+  /// Releases the exited worker's ports, unless an HAProxy may still send requests to them.
   void on_worker_gone(std::uint32_t generation);
-  /// Call this after each input to the supervisor, before its effects are carried out.
+  /// Call this after passing any event to the supervisor, and before executing the actions in `out`.
   void follow(const task::SupervisorOutbox& out);
 
-  /// Returns what else is known about a renewal that has just failed.
+  /// Returns details of why a renewal has just failed, beyond the fault code in `outcome`.
   [[nodiscard]] diagnosis::WorkerTrouble trouble_of(const task::RenewalProgress& outcome) const;
-  /// Returns the supervisor's state for health and status, to which a planned stop of the worker is no crash.
+  /// Returns the supervisor state to show in health and status reports. While a renewal stops the old worker, kEnding
+  /// is shown as kChanging, so that the planned stop does not look like a crash.
   [[nodiscard]] task::Supervisor::State shown_state() const;
 
  private:
   [[nodiscard]] task::RenewalWay way() const;
-  /// Returns true if a renewal is about to begin, and its way depends on the readers of etcd.
+  /// Returns true if a renewal is about to begin and must first ask the sidecars that use etcd whether they support a
+  /// port change.
   [[nodiscard]] bool needs_roll_call() const;
   /// Returns true if the task knows sidecars by gossip, and none through etcd.
   [[nodiscard]] bool has_only_gossip_sidecars() const;
-  /// Returns the check of the first service that has not passed, or null.
+  /// Returns the first of the new worker's health checks that is pending or has failed, or null if all have passed.
   [[nodiscard]] const TrialCheck* open_check() const;
   [[nodiscard]] announce::MoveProgress move_progress() const;
   [[nodiscard]] bool is_former_port_idle(announce::MoveStage stage);
@@ -51,12 +55,12 @@ class TaskRenewal {
   task::Renewer renewer_;
   etcd::RollCall roll_call_;
   reactor::Timer timer_;
-  std::vector<std::unique_ptr<TrialCheck>> checks_;  // The first trial makes one for each service.
+  std::vector<std::unique_ptr<TrialCheck>> checks_;  // This holds one health check per service, created on first use.
   std::uint32_t newest_served_ = 0;
   std::uint32_t on_trial_ = 0;
   std::string move_obstacle_;
   Instant former_busy_at_{};
-  std::vector<std::uint32_t> kept_ports_;  // These generations have ended, and their ports stay reserved.
+  std::vector<std::uint32_t> kept_ports_;  // This lists the generations that have exited but whose ports stay reserved.
 };
 
 }  // namespace shoal::app

@@ -11,8 +11,10 @@ etcd::Binding binding_of(const config::Config& config, std::size_t service) {
   using Access = etcd::Binding::Access;
   const config::Service& its = config.task.services[service];
   const Kind advertise = config.gossip.advertise.kind;
-  if (advertise == Kind::kAddress) return {its.listen.addr, Access::kForwarded};  // Perhaps a NAT's.
-  // Of an attached server loopback is only where shoal reaches it.
+  // An explicitly advertised address may belong to a NAT gateway.
+  if (advertise == Kind::kAddress) return {its.listen.addr, Access::kForwarded};
+  // With task.attach, shoal does not start the server. A loopback address then only tells shoal where to reach the
+  // server, which may listen on other addresses too.
   if (config.task.attach && its.listen.addr.is_loopback()) return {its.listen.addr, Access::kForwarded};
   if (config.worker.gets_socket() && !its.advertise_port) return {its.listen.addr, Access::kDirect};
   return {its.listen.addr, advertise == Kind::kAuto ? Access::kUnknown : Access::kForwarded};

@@ -1,4 +1,5 @@
-// The services of a task: the socket of each, and what is looked at there while a worker accepts.
+// TaskServices owns the socket and the health monitoring of each service that a task offers. Successive workers of the
+// task are identified by generation numbers.
 #pragma once
 
 #include <cstdint>
@@ -17,10 +18,11 @@
 
 namespace shoal::app {
 
-/// Gossip announces only a port, so HAProxy sends the requests to whatever has that port at the advertised address.
+/// Warns about each service that does not listen on the advertised address. Gossip announces only the service's port,
+/// so HAProxy would send the requests to whichever program has that port on the advertised address.
 void warn_of_other_addresses(const config::Config& config, const IpAddress& advertised, Log& log);
 
-/// For the address of that service in etcd.
+/// Describes how the service is bound, which determines the address written to its etcd key.
 [[nodiscard]] etcd::Binding binding_of(const config::Config& config, std::size_t service);
 
 class TaskServices {
@@ -28,38 +30,41 @@ class TaskServices {
   TaskServices(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng, CheckContext& checks,
                WorkerWatchHandler& handler);
 
-  /// Binds all of them. The error names the setting, the address and the likely fix.
+  /// Binds the sockets of all services. An error message names the setting, the address and the likely fix.
   [[nodiscard]] Result<void> open();
-  /// Nothing more is looked at, and our copies of the listeners are closed.
+  /// Stops the health monitoring and closes shoal's copies of the listening sockets.
   void stop_serving();
 
   [[nodiscard]] std::size_t size() const { return sockets_.size(); }
-  /// Whatever takes no generation concerns the serving one: the last that `follow` was told is ready.
+  /// Methods without a `generation` argument refer to the serving worker, which is the last ready generation passed to
+  /// follow().
   [[nodiscard]] ServicePorts& sockets() { return sockets_; }
   /// The result is valid until a generation starts, ends or is released.
   [[nodiscard]] std::span<const ServiceSocket> sockets_of(std::uint32_t generation) const {
     return sockets_.of(generation).used;
   }
   [[nodiscard]] const ServiceSocket& first() const { return sockets_[0]; }
-  /// That HAProxy is to use.
+  /// Returns the port that HAProxy should connect to, which may differ from the bound port.
   [[nodiscard]] std::uint16_t port(std::size_t service) const;
   [[nodiscard]] std::uint16_t port_of(std::uint32_t generation, std::size_t service) const;
-  /// Returns how the serving worker is renewed, according to its ports and worker.renewal.
+  /// Returns the strategy for replacing the serving worker, which depends on its ports and on worker.renewal.
   [[nodiscard]] task::RenewalWay renewal_way() const { return sockets_.renewal_way(); }
-  /// See ServicePorts::release.
+  /// Allows the generation's ports to be freed, because no HAProxy uses them any more. See ServicePorts::release.
   void release(std::uint32_t generation) { sockets_.release(generation); }
 
-  /// Returns the addresses that gossip and etcd give to HAProxy for this service. With a port mapping there are none.
+  /// Returns the service's addresses as announced by gossip and in etcd. Returns an empty list if the announced port
+  /// differs from the bound port.
   [[nodiscard]] std::vector<IpAddress> announced_addresses(std::size_t service) const;
 
   void advertised_at(const IpAddress& address);
-  /// See WorkerWatch::follow. `accepts`: a bit for each service at which this generation was seen to accept.
+  /// Starts to monitor `ready_generation`, which is 0 if no worker is ready. Bit i of `accepts` is set if that worker
+  /// has been seen to accept connections for service i. See WorkerWatch::follow.
   void follow(std::uint32_t ready_generation, std::uint32_t accepts);
-  /// The service's own health, where it has one.
+  /// Returns the result of the service's own health check, or true if it has none.
   [[nodiscard]] bool is_healthy(std::size_t service) const;
-  /// By worker.health.
+  /// Returns the result of the worker.health check, which applies to the worker as a whole.
   [[nodiscard]] bool is_worker_healthy() const { return !is_of_worker(0) || watches_[0]->health().is_healthy(); }
-  /// Why not; else empty.
+  /// Returns the reason why the worker.health check fails, or an empty string if the worker is healthy.
   [[nodiscard]] std::string_view worker_fault() const {
     return is_of_worker(0) ? watches_[0]->reason() : std::string_view();
   }
@@ -70,9 +75,9 @@ class TaskServices {
   void on_shared_failure(std::size_t service) { watches_[service]->on_shared_failure(); }
   [[nodiscard]] bool is_of_worker(std::size_t service) const { return watches_[service]->is_of_worker(); }
 
-  /// For the tag `services`: "http:41233 grpc:41234"; empty for one without a name.
+  /// Returns the value of the `services` tag, such as "http:41233 grpc:41234". Unnamed services are omitted.
   [[nodiscard]] std::string tag() const;
-  /// Nothing where the worker binds the port itself.
+  /// Returns nullopt if the worker binds the port itself.
   [[nodiscard]] std::optional<admin::AcceptQueue> accept_queue(std::size_t service) const;
 
  private:

@@ -7,7 +7,8 @@ namespace shoal::app {
 TaskStatements::TaskStatements(const TaskParts& task) : task_(task), worker_id_base_(reactor::entropy_u64()) {}
 
 void TaskStatements::say(std::size_t service) {
-  // Where nobody accepts, the last statement stays, because a new worker may be about to accept there.
+  // If no worker accepts connections for a secondary service, leave its announced state unchanged, because a new worker
+  // may be about to take the service over.
   if (service > 0 && !accepts_at(service)) return;
   if (!is_well(service)) return say_unready(service);
   const std::uint16_t port = task_.services.port(service);

@@ -29,7 +29,7 @@ TrialCheck::TrialCheck(reactor::Loop& loop, const config::Config& config, std::s
       timeout_(loop, [this] { end_try(std::string(task::to_text(task::HealthFault::kNoAnswer))); }) {}
 
 void TrialCheck::start(bool accepts) {
-  // Readiness has just shown that the worker empties its accept queue.
+  // A kQueue check passes at once, because the readiness check has just shown that the worker empties its accept queue.
   if (!accepts || how_ == config::WorkerHealth::kOff || how_ == config::WorkerHealth::kQueue) return end_try({});
   result_ = task::Renewer::Check::kPending;
   fails_at_ =

@@ -1,5 +1,5 @@
-// Runs a service's health check against a renewal's new worker until it has passed once. The worker gets as much time
-// as a serving one would need to be called unhealthy.
+// TrialCheck runs a service's health check against a replacement worker, and retries until the check passes once. It
+// gives up after the time that it would take to declare a serving worker unhealthy.
 #pragma once
 
 #include <string>
@@ -12,20 +12,20 @@ namespace shoal::app {
 
 class TrialCheck {
  public:
-  /// `context` describes the new worker, and outlives this object.
+  /// `context` describes the new worker, and must outlive this object.
   TrialCheck(reactor::Loop& loop, const config::Config& config, std::size_t service, CheckContext& context);
 
-  /// A service at which the worker does not accept has nothing to pass.
+  /// `accepts` is false if the worker does not accept connections for this service. The check then passes immediately.
   void start(bool accepts);
   void stop();
   [[nodiscard]] task::Renewer::Check result() const { return result_; }
-  /// Returns why the last try has failed.
+  /// Returns the reason why the last attempt failed.
   [[nodiscard]] const std::string& failure() const { return failure_; }
 
  private:
   void try_once();
   void on_probe(WorkerProbe::Result result, int status);
-  /// `failure` is empty if the try has passed.
+  /// `failure` is empty if the attempt passed.
   void end_try(std::string failure);
 
   reactor::Loop& loop_;

@@ -1,4 +1,5 @@
-// What the settings make of a task's server: a worker that shoal starts, or one that it attaches to.
+// Creates a task's Worker and its supervisor's options from the settings. The Worker is either a program that shoal
+// starts, or a server that something else starts (task.attach).
 #pragma once
 
 #include <memory>
@@ -11,7 +12,7 @@
 
 namespace shoal::app {
 
-/// To be called before the process has a child.
+/// Call this before the process starts any child process.
 [[nodiscard]] std::unique_ptr<Worker> make_worker(reactor::Loop& loop, const config::Config& config, ProcessLog& log,
                                                   Rng rng, WorkerHandler& handler);
 

@@ -11,6 +11,7 @@
 namespace shoal::app {
 namespace {
 
+/// This limits how long a killed check command can delay shoal's exit.
 constexpr Duration kEndChecksWithin = 500ms;
 
 }  // namespace
@@ -52,7 +53,8 @@ void AttachedServer::advertised_at(const IpAddress& address) {
   const bool is_own = address.is_loopback() || reactor::is_own_address(address);
   for (std::size_t i = 0; i < ports_.size(); ++i) {
     const config::Service& service = config_.task.services[i];
-    // A key in etcd has the service's own address, unless another is set or that one is of no use to others.
+    // Determine whether HAProxy connects to the advertised address. With gossip it always does. An etcd key holds the
+    // service's listen address instead, unless that is a wildcard or loopback address, or gossip.advertise is set.
     const IpAddress& own = service.listen.addr;
     const bool is_advertised = config_.gossip.enabled || own.is_unspecified() || own.is_loopback() ||
                                config_.gossip.advertise.kind != config::Advertise::Kind::kAuto;
@@ -72,7 +74,8 @@ void AttachedServer::look() {
   for (std::size_t i = 0; i < ports_.size() && is_watching_; ++i) look_at(i);
 }
 
-/// A socket counts only if HAProxy's requests reach it. Else they would fail, or go to whoever has the port there.
+/// Checks whether the server listens on the service's port. A socket counts only if it covers the address that HAProxy
+/// connects to, because requests would otherwise fail or reach another program.
 void AttachedServer::look_at(std::size_t service) {
   Port& port = ports_[service];
   const Endpoint& wanted = config_.task.services[service].listen;
@@ -86,7 +89,7 @@ void AttachedServer::look_at(std::size_t service) {
       listeners.push_back(listener.inode);
     }
   });
-  if (!is_known) return;  // No descriptor is left, which says nothing about the server.
+  if (!is_known) return;  // shoal is out of file descriptors, so the server's state is unknown.
   const bool served = port.attachment.serves();
   const task::Attachment::Check check = port.attachment.on_look(loop_.now(), listeners);
   if (!listeners.empty()) {
@@ -133,11 +136,12 @@ void AttachedServer::on_ready(std::size_t service, task::ReadyBy by) {
   tell(service);
 }
 
-/// That this service has begun or ceased to serve.
+/// Notifies the handler that the service has started or stopped serving.
 void AttachedServer::tell(std::size_t service) {
   if (!was_ready_) return;
   if (service == 0) return handler_.on_stopped_or_continued();
-  if (is_away()) return;  // All services are withdrawn, and return with the first.
+  // While service 0 is down, all services are out of rotation. They are announced again when it recovers.
+  if (is_away()) return;
   handler_.on_service(generation_, service, ports_[service].attachment.serves());
 }
 
@@ -175,7 +179,7 @@ void AttachedServer::fill_status(Instant /*now*/, std::uint32_t /*serving*/, boo
   out.attached = first.serves() ? "serving" : first.listens() ? "starting" : "absent";
 }
 
-// The ports have not been looked at since the stop began, so `serves` is of that moment.
+// Polling ends when the task begins to stop, so attachment.serves() still reflects the state at that time.
 bool AttachedServer::has_left_early() const {
   for (std::size_t i = 0; i < ports_.size(); ++i) {
     bool listens = false;

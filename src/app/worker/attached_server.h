@@ -1,6 +1,6 @@
-// A server that something else starts and stops (task.attach), in shoal's network namespace. The shell of
-// task::Attachment. To the task it is one generation of a worker that never exits: while it does not listen, or is not
-// ready again, it counts as stopped.
+// AttachedServer monitors a server that shoal neither starts nor stops (task.attach), and that runs in shoal's network
+// namespace. It does the I/O for task::Attachment. The rest of the task sees a single worker that never exits. If the
+// server stops listening, it is treated like a suspended worker (see stopped_services()) until it is ready again.
 #pragma once
 
 #include <memory>
@@ -19,7 +19,7 @@ namespace shoal::app {
 
 class AttachedServer final : public Worker {
  public:
-  /// To be made before the first child of the process.
+  /// Construct this before the process starts any child process.
   AttachedServer(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng, WorkerHandler& handler);
 
   [[nodiscard]] Result<void> open() override;
@@ -42,8 +42,10 @@ class AttachedServer final : public Worker {
   struct Port {
     std::unique_ptr<ReadyProbe> probe;
     task::Attachment attachment{};
-    std::optional<IpAddress> for_proxies{};  // Where HAProxy connects, if that is a socket of this namespace.
-    diagnosis::WorkerTrouble absence{};      // Why nobody counts as listening; else empty.
+    // This is the address that HAProxy connects to. It is set only if HAProxy reaches the socket directly, without NAT.
+    std::optional<IpAddress> for_proxies{};
+    // This explains why no usable listener was found. It is empty if there is a listener.
+    diagnosis::WorkerTrouble absence{};
   };
 
   [[nodiscard]] bool is_away() const { return was_ready_ && !ports_.front().attachment.serves(); }
@@ -58,7 +60,7 @@ class AttachedServer final : public Worker {
   Log& log_;
   WorkerHandler& handler_;
   CheckContext checks_;
-  reactor::Reaper reaper_;  // For check commands, and for orphans where shoal is process 1.
+  reactor::Reaper reaper_;  // Reaps check commands, and also orphans if shoal runs as PID 1.
   std::vector<Port> ports_;
   reactor::Timer timer_;
   std::uint32_t generation_ = 0;

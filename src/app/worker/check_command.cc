@@ -13,7 +13,7 @@
 namespace shoal::app {
 namespace {
 
-// The end of the output is kept, because that is where a program says why it gives up.
+// Keep the end of the output, because that is where a failing program usually prints its error.
 constexpr reactor::Subprocess::Options kCheckProcess = {
     .capture = reactor::Subprocess::Capture::kTail, .output_bytes_max = 300, .kills_group_at_exit = true};
 
@@ -41,7 +41,8 @@ task::WorkerSurroundings CheckContext::describe(const config::Config& config, st
   for (const std::string& variable : config.worker.env) {
     around.own_variables.push_back(config::fill_variable(variable, {address_text.view(), services}));
   }
-  // A check gets no socket, and cannot speak for the worker.
+  // A check command gets neither the listening socket nor NOTIFY_SOCKET, with which it could report the worker as
+  // ready.
   around.socket_is_passed = false;
   around.output_is_read = true;
   environment = task::worker_environment(around);
@@ -77,7 +78,7 @@ CheckCommand::~CheckCommand() { std::erase(context_.commands, this); }
 
 void CheckCommand::run(pid_t worker) {
   end();
-  // So that commands which SIGKILL does not end (a hung file system) do not pile up.
+  // Do not let processes pile up if SIGKILL cannot end them, for example on a hung file system.
   if (process_.has_child()) return fail_soon(Result::kFailed, "the previous run of the command has not finished");
   const AddressText address = to_text(context_.advertised);
   reactor::SpawnOptions options;

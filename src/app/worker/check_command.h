@@ -1,4 +1,5 @@
-// Ready and health checks that run a program, and what every check has to know of the worker.
+// CheckCommand runs a program as a readiness or health check. CheckContext holds what any kind of check needs to know
+// about the worker.
 #pragma once
 
 #include <sys/types.h>
@@ -19,45 +20,48 @@ namespace shoal::app {
 
 class CheckCommand;
 
-/// A CheckContext describes one generation of the worker to its checks. The Worker fills it in.
+/// A CheckContext describes one run of the worker. The Worker class fills it in.
 struct CheckContext {
   std::vector<config::PlaceholderValues::Service> services;
-  std::vector<Endpoint> listeners;  // Of the same services.
+  std::vector<Endpoint> listeners;  // listeners[i] is the bound address of services[i].
   IpAddress advertised;
   std::vector<std::string> environment;
-  std::string directory;  // This is worker.dir, as it was resolved when the generation started.
-  pid_t serving = 0;      // The generation's leader.
+  std::string directory;  // This is worker.dir, as it was resolved when the worker started.
+  pid_t serving = 0;      // This is the worker's main process.
   std::vector<CheckCommand*> commands;
 
-  /// Sets all but `directory` and `serving`. Gives what a worker's environment has in common with a check's.
+  /// Sets `services`, `listeners`, `advertised` and `environment`. Returns the inputs from which `environment` was
+  /// built, so that the caller can build the worker's environment from them too.
   task::WorkerSurroundings describe(const config::Config& config, std::span<const ServiceSocket> sockets,
                                     const IpAddress& address);
-  /// At the port that the check names, on the address of this service.
+  /// Points `probe` at the listener of `service`. If `check` names another service or port, that takes precedence.
   void aim(WorkerProbe& probe, const config::Check& check, std::size_t service) const;
-  /// It belongs to a check, and not to the worker.
+  /// Returns true if the process belongs to a check command rather than to the worker.
   [[nodiscard]] bool owns(pid_t pid) const;
 };
 
-/// Runs one command at a time, in a process group of its own that ends with it. Deadlines are the caller's.
+/// Runs one command at a time, in a new process group that is killed when the command exits. The caller must enforce
+/// any timeout.
 class CheckCommand {
  public:
   enum class Result : std::uint8_t {
     kPassed,
     kFailed,
-    kNotTried,  // No descriptor, process or memory: it says nothing about the worker.
+    kNotTried,  // shoal ran out of file descriptors, processes or memory, so the worker's state is unknown.
   };
-  /// `context` and `argv` outlive it.
+  /// `context` and `argv` must outlive this object.
   CheckCommand(reactor::Loop& loop, CheckContext& context, const std::vector<std::string>& argv,
                std::function<void(Result)> handler);
   ~CheckCommand();
   CheckCommand(const CheckCommand&) = delete;
   CheckCommand& operator=(const CheckCommand&) = delete;
 
-  /// `worker`: for MAINPID; 0 where there is none. The result never comes inside the call.
+  /// Starts the command, with MAINPID set to `worker` unless that is 0. The handler is never called before this
+  /// returns.
   void run(pid_t worker);
-  /// SIGKILL to what runs; no result comes.
+  /// Kills the running command with SIGKILL. The handler is not called.
   void end();
-  /// Of the last run that did not pass, with the end of its output: one line of text.
+  /// Returns a one-line description of the last failed run, including the end of its output.
   [[nodiscard]] const std::string& failure() const { return failure_; }
   /// Returns the process group of the last run, or 0.
   [[nodiscard]] pid_t group() const { return process_.group(); }
@@ -72,7 +76,7 @@ class CheckCommand {
   std::function<void(Result)> handler_;
   reactor::Subprocess process_;
   reactor::Timer soon_;
-  Result result_ = Result::kFailed;  // That `soon_` delivers.
+  Result result_ = Result::kFailed;  // The timer `soon_` passes this result to the handler.
   std::string failure_;
 };
 

@@ -11,13 +11,15 @@
 namespace shoal::app {
 namespace {
 
-// A look reads a file for each process of the machine, so the pause grows with the time that the worker has taken.
+// Surveying the worker's ports reads a /proc file for every process on the machine. To limit the cost, the pause
+// between surveys is a tenth of the time since the worker started, within these bounds.
 constexpr Duration kSurveyPauseMin = 100ms;
 constexpr Duration kSurveyPauseMax = 500ms;
 constexpr int kSurveyPauseShare = 10;
 constexpr Duration kMetricsAnswerWithin = 2s;
 constexpr Duration kMetricsBodyWithin = 100ms;
-// A worker that binds PORT on loopback may still be about to take the passed socket too.
+// Wait this long before reporting a worker that has bound $PORT only on loopback. It may be about to accept on the
+// socket that it inherited from shoal as well.
 constexpr Duration kOfferMisusedAfter = 5s;
 
 struct PortReach {
@@ -25,7 +27,7 @@ struct PortReach {
   bool reaches_stranger = false;
 };
 
-/// Finds out who would get HAProxy's connections to this port.
+/// Determines whether HAProxy's connections to `wanted` would reach the worker, another program, or both.
 PortReach reach_at(const Endpoint& wanted, const reactor::WorkerSockets& sockets) {
   // Behind NAT, connections arrive at some address of this host other than loopback.
   const bool is_direct = wanted.addr.is_loopback() || reactor::is_own_address(wanted.addr);
@@ -37,8 +39,8 @@ PortReach reach_at(const Endpoint& wanted, const reactor::WorkerSockets& sockets
   return reach;
 }
 
-/// Returns a server's arguments and variables. One that sets its process title has overwritten them in /proc, so what
-/// shoal gave to the worker is added.
+/// Returns the process's command line and environment as one string. A server that sets its process title overwrites
+/// both in /proc, so the command and variables with which shoal started the worker are appended.
 std::string words_of_server(const config::Worker& settings, pid_t pid) {
   std::string words = reactor::text_of(pid, "cmdline") + " - " + reactor::text_of(pid, "environ");
   words.append(" PORT=").append(reactor::environment_variable("PORT").value_or(""));
@@ -122,7 +124,8 @@ void PortFinder::look(Search& search) {
   if (elapsed > config_.worker.ready_timeout) return stop();
   timer_.at(loop_.now() + std::clamp<Duration>(elapsed / kSurveyPauseShare, kSurveyPauseMin, kSurveyPauseMax));
   if (search.is_ready) {
-    // Only the offered port can still win, and one question to the kernel shows whether it is worth a survey.
+    // Once the worker is ready, a survey can only switch it to the port that shoal offered in $PORT. Skip the expensive
+    // survey unless something listens on that port.
     const std::uint16_t offered = search.offered.bound().port;
     bool is_open = false;
     if (search.probed_port == offered) return;
@@ -159,7 +162,8 @@ task::PortLook PortFinder::survey(const Search& search) const {
     }
     // With SO_REUSEPORT, the previous worker may still listen on the same port.
     if (reach.reaches_stranger && port != search.previous_port) hint = task::PortHint::kNoService;
-    // A listener without a descriptor is only guessed to be the worker's, by its user.
+    // If no file descriptor was found, the socket was attributed to the worker only by its user ID, which is
+    // unreliable.
     if (listener.descriptor < 0) hint = task::PortHint::kNoService;
     look.ports.push_back({.at = listener.at,
                           .hint = hint,
@@ -168,7 +172,8 @@ task::PortLook PortFinder::survey(const Search& search) const {
                           .has_socket = sockets.holds(listener.pid, passed) != reactor::Holds::kNo,
                           .pid = listener.pid});
   }
-  // /proc hides the sockets of another user's process. Only the worker has been told the offered port, though.
+  // /proc hides the sockets of a worker that runs as another user. Assume that a listener on the port offered in $PORT
+  // is the worker, because no other program was given that number.
   const Endpoint offered{search.wanted, search.offered.bound().port};
   if (!sockets.are_all_seen() && !is_known(offered.port) && reach_at(offered, sockets).reaches_worker) {
     look.ports.push_back({.at = offered});
@@ -186,7 +191,8 @@ void PortFinder::follow(Search& search, const task::PortVerdict& verdict, const 
   if (verdict.kind == Kind::kOffered) return probe_at(search, search.offered);
   if (verdict.kind == Kind::kOwn) {
     task::OpenPort port = verdict.port;
-    // Another program may have the same port on loopback, where a wildcard address would be probed first.
+    // Prefer a specific address for the probe. A wildcard address is probed on loopback first, where another program
+    // may have the same port.
     const bool is_everywhere = port.at.addr.unmapped().is_unspecified();
     if (is_everywhere) port.at.addr = search.passed.bound().addr;
     if (!is_everywhere && reactor::is_own_address(search.wanted)) port.at.addr = search.wanted;
@@ -199,7 +205,8 @@ void PortFinder::follow(Search& search, const task::PortVerdict& verdict, const 
   if (misuses_offer && loop_.now() - search.told_at >= kOfferMisusedAfter) handler_.on_offer_misused();
 }
 
-/// Looks once for signs that a port is not meant for requests. Returns true when the latest survey has had the result.
+/// Tests, once per port, for signs that the port is not meant for requests, such as serving metrics. Returns false
+/// while the test is pending, and true if no test is needed or the latest survey() has taken the result into account.
 bool PortFinder::is_examined(Search& search, const task::OpenPort& port) {
   if (port.at.port == search.previous_port || port.hint > task::PortHint::kNamed) return true;
   if (std::exchange(search.asked_port, port.at.port) != port.at.port) {

@@ -1,6 +1,9 @@
-// The shell of task::PortChoice. It looks where a starting worker listens, and tells its owner where to probe for
-// readiness. The passed socket wins as soon as the worker accepts on it, and the offered port wins over one of the
-// worker's own. Both are watched until worker.ready_timeout has passed, even if the worker already serves elsewhere.
+// PortFinder finds the port on which a starting worker listens, so that its owner knows where to probe for readiness.
+// It does the I/O for task::PortChoice. The candidates are, in order of preference:
+//   1. the "passed" socket, which the worker inherits from shoal, once the worker accepts a connection on it;
+//   2. the "offered" port, which shoal puts in the environment variable PORT;
+//   3. a port that the worker chose itself.
+// The first two are watched until worker.ready_timeout expires, even if the worker already serves on another port.
 #pragma once
 
 #include <optional>
@@ -17,9 +20,10 @@ class PortFinderHandler {
   virtual ~PortFinderHandler() = default;
   /// The worker should be probed at this socket from now on.
   virtual void on_port_found(const ServiceSocket& socket) = 0;
-  /// No port can be chosen, and the log has said why. An empty trouble ends the previous one.
+  /// Reports why no port can be chosen. The reason is already logged. An empty `trouble` clears the previous report.
   virtual void on_port_trouble(const diagnosis::WorkerTrouble& trouble) = 0;
-  /// The worker has bound the offered port where HAProxy cannot reach it, and might take the passed socket without it.
+  /// Reports that the worker has bound the offered port on an address that HAProxy cannot reach. If restarted without
+  /// that offer, the worker might use the passed socket instead.
   virtual void on_offer_misused() = 0;
 };
 
@@ -27,10 +31,11 @@ class PortFinder {
  public:
   PortFinder(reactor::Loop& loop, const config::Config& config, Log& log, PortFinderHandler& handler);
 
-  /// Does nothing if `ports` has no offered port. `previous` belongs to the last worker that served.
+  /// Starts the search, unless `ports` has no offered port. `previous` holds the ports of the last worker that served.
   void start(const WorkerFamily& family, const GenerationPorts& ports, const GenerationPorts& previous,
              const IpAddress& advertised);
-  /// Says that the worker is ready at the socket that was found last, or at the passed one if none was.
+  /// Call this when the worker is ready on the socket last given to on_port_found(), or on the passed socket if there
+  /// has been no such call.
   void on_ready();
   void stop();
 
@@ -45,12 +50,14 @@ class PortFinder {
     std::uint16_t previous_port = 0;
     std::uint16_t probed_port = 0;
     bool is_ready = false;
-    bool has_knocked = false;  // A connection of `knock_` waits in the passed socket's queue.
+    bool has_knocked = false;  // This is true once `knock_` has opened a test connection to the passed socket.
     task::PortVerdict::Kind told = task::PortVerdict::Kind::kNothing;
     Instant told_at{};
-    std::uint16_t asked_port = 0;  // `metrics_` has asked this port.
+    std::uint16_t asked_port = 0;  // GET /metrics was sent to this port, to detect a port that only serves metrics.
     Instant answer_by{};
-    bool has_doubt = false;  // The worker's code, or the lack of an HTTP response, speaks against `asked_port`.
+    // This is true if `asked_port` is probably not the service's port: either the worker's program appears to support a
+    // passed socket, or the port did not respond to HTTP.
+    bool has_doubt = false;
   };
 
   void look(Search& search);

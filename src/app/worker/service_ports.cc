@@ -7,6 +7,7 @@
 namespace shoal::app {
 namespace {
 
+/// Ports are kept for at most this many workers, which bounds the file descriptors used for exited workers.
 constexpr std::size_t kGenerationsKept = 16;
 
 }  // namespace
@@ -55,7 +56,7 @@ task::RenewalWay ServicePorts::renewal_way() const {
   const config::WorkerRenewal wanted = config_.worker.renewal;
   if (wanted == config::WorkerRenewal::kStopFirst) return Way::kStopFirst;
   const std::vector<config::Service>& services = config_.task.services;
-  // With worker.backlog_wait, clients queue on a crashed worker's socket, so its successor must have the same one.
+  // With worker.backlog_wait, clients queue on a crashed worker's socket, so the next worker must get the same socket.
   const bool keeps_socket = config_.worker.socket == config::WorkerSocket::kPass || config_.worker.backlog_wait > 0s;
   const bool can_move = !keeps_socket && serving().source() != task::PortSource::kOwn &&
                         std::none_of(services.begin(), services.end(), &config::has_fixed_port);
@@ -68,14 +69,16 @@ Result<void> ServicePorts::prepare(std::uint32_t generation, bool overlaps, bool
   GenerationPorts& before = all_[index_of(serving_)];
   const bool all_are_passed =
       std::all_of(before.given.begin(), before.given.end(), [](const ServiceSocket& one) { return one.is_passed(); });
-  // A second start with reserved ports has failed too, so the passed socket was not the cause.
+  // A worker that fails with inherited sockets is retried with ports that it binds itself. If that retry failed too,
+  // the inherited sockets were not the cause, so go back to passing them.
   if (!before.was_ready && config_.worker.gets_socket() && !all_are_passed) {
     if (auto passed = reopen_all(before, config_.worker.socket); !passed.ok()) return passed;
   }
   GenerationPorts next{generation, before.given, before.offered, {}};
   const bool moves = overlaps && renewal_way() == task::RenewalWay::kNewPort;
   for (std::size_t i = 0; i < size(); ++i) {
-    // A socket that the previous worker ignored still has shoal's probes in its queue.
+    // Replace an inherited socket that the previous worker ignored, because shoal's probe connections are still queued
+    // on it.
     const bool is_new = next.given[i].is_passed() ? (moves && own_port) || !before.used[i].is_passed() : moves;
     if (!is_new) continue;
     if (auto bound = bind_anew(i, next.given[i]); !bound.ok()) return bound;
@@ -143,7 +146,8 @@ bool ServicePorts::is_needed(const ServiceSocket& socket) const {
   });
 }
 
-/// Leaves only reservations of the announced ports, which refuse connections.
+/// Closes the sockets of a worker that has exited. Ports that HAProxy may still use stay bound without listening, so
+/// that they refuse connections.
 void ServicePorts::retire(GenerationPorts& ports) {
   if (!ports.was_ready || ports.source() == task::PortSource::kOwn || is_needed(ports.used[0])) {
     ports.is_released = true;
@@ -152,7 +156,8 @@ void ServicePorts::retire(GenerationPorts& ports) {
   ports.offered.reset();
   for (ServiceSocket& socket : ports.used) {
     if (ports.is_released || socket.how() == config::WorkerSocket::kReserve) continue;
-    static_cast<void>(socket.reopen_as(config::WorkerSocket::kReserve));  // Another program may have been faster.
+    // This can fail if another program has already taken the port.
+    static_cast<void>(socket.reopen_as(config::WorkerSocket::kReserve));
   }
 }
 

@@ -1,8 +1,10 @@
-// The ports of a task's services, for each generation of the worker.
+// ServicePorts tracks the ports of a task's services for each generation of the worker. Every start of the worker is a
+// new generation. A worker either inherits a listening socket from shoal (a "passed" socket), or binds a port that
+// shoal has reserved for it.
 //
-// A new generation gets the sockets of the one that served before it. While that one still runs, a worker that binds
-// its ports gets new ones instead. The old ports stay reserved until they are released, so that a HAProxy which has not
-// moved yet cannot reach another program there.
+// A new generation normally reuses its predecessor's sockets. If the predecessor is still running and the worker binds
+// its own ports, it gets new ports instead. The old ports stay reserved until release(), so that an HAProxy that still
+// uses them cannot reach an unrelated program.
 #pragma once
 
 #include <cstdint>
@@ -18,9 +20,10 @@ namespace shoal::app {
 
 struct GenerationPorts {
   std::uint32_t generation = 0;
-  std::vector<ServiceSocket> given;      // The worker is started with these, one for each service.
-  std::optional<ServiceSocket> offered;  // This port is in PORT, beside a passed socket.
-  std::vector<ServiceSocket> used;       // The worker accepts on these. Only the first can differ from `given`.
+  std::vector<ServiceSocket> given;      // The worker is started with these sockets, one per service.
+  std::optional<ServiceSocket> offered;  // This port is offered in $PORT, for a worker that ignores the passed socket.
+  // The worker actually accepts connections on these sockets. Only used[0] can differ from its entry in `given`.
+  std::vector<ServiceSocket> used;
   bool was_ready = false;
   bool is_gone = false;
   bool is_released = false;
@@ -29,7 +32,7 @@ struct GenerationPorts {
   [[nodiscard]] task::PortSource source() const;
 };
 
-/// As a range, ServicePorts holds the sockets of the serving generation. Their addresses in memory never change.
+/// Iterating over a ServicePorts yields the serving generation's sockets. Pointers to these elements stay valid.
 class ServicePorts {
  public:
   explicit ServicePorts(const config::Config& config);
@@ -44,23 +47,27 @@ class ServicePorts {
   [[nodiscard]] std::size_t size() const { return sockets_.size(); }
   [[nodiscard]] const ServiceSocket& operator[](std::size_t service) const { return sockets_[service]; }
 
-  /// Returns the serving generation's ports if `generation` is unknown. The next change invalidates the reference.
+  /// Returns the ports of `generation`, or of the serving generation if `generation` is unknown. Any non-const call
+  /// invalidates the reference.
   [[nodiscard]] const GenerationPorts& of(std::uint32_t generation) const { return all_[index_of(generation)]; }
   [[nodiscard]] const GenerationPorts& serving() const { return of(serving_); }
   [[nodiscard]] task::RenewalWay renewal_way() const;
 
-  /// Chooses the ports of a generation that is about to start. `overlaps` says that the serving one still runs. With
-  /// `own_port`, a passed socket is not shared either, if the settings allow another.
+  /// Chooses the ports for a generation that is about to start. `overlaps` is true if the serving generation is still
+  /// running. The two generations then share any passed socket, unless `own_port` is set and the settings allow a new
+  /// port.
   [[nodiscard]] Result<void> prepare(std::uint32_t generation, bool overlaps, bool own_port);
-  /// Turns the passed sockets into reservations of the same ports. REQUIRES: no worker holds them.
+  /// Closes the passed sockets and reserves their ports, so that the worker can bind them itself.
+  /// REQUIRES: no worker has the sockets open.
   [[nodiscard]] Result<void> reserve_instead(std::uint32_t generation, config::WorkerSocket how);
   void withdraw_offer(std::uint32_t generation) { all_[index_of(generation)].offered.reset(); }
-  /// Records that the generation is ready, and where it accepts for the first service.
+  /// Records that the generation is ready. `first` is the socket on which it accepts connections for service 0.
   void on_ready(std::uint32_t generation, const ServiceSocket& first);
   void on_gone(std::uint32_t generation);
-  /// Makes this the serving generation.
+  /// Makes `generation` the serving generation.
   void serve(std::uint32_t generation);
-  /// Says that no HAProxy uses the generation's ports. They are given up once it is gone and another one serves.
+  /// Call this when no HAProxy uses the generation's ports any more. The ports are freed once that generation has
+  /// exited and another generation is serving.
   void release(std::uint32_t generation);
 
  private:
@@ -74,7 +81,8 @@ class ServicePorts {
   void settle();
 
   const config::Config& config_;
-  std::vector<GenerationPorts> all_;  // The oldest comes first. Generation 0 stands in until a worker has served.
+  // Entries are ordered oldest first. Generation 0 is a placeholder until the first worker serves.
+  std::vector<GenerationPorts> all_;
   std::vector<ServiceSocket> sockets_;
   std::uint32_t serving_ = 0;
 };

@@ -15,11 +15,15 @@
 namespace shoal::app {
 namespace {
 
-constexpr Duration kFirstScanAfter = 1s;     // Not in the way of the announcement, and a pre-fork server has forked.
-constexpr Duration kScanAfterSignal = 50ms;  // The rest of its group has had the signal too.
+// The first scan waits so that it does not delay the task's announcement, and so that a pre-fork server has time to
+// fork.
+constexpr Duration kFirstScanAfter = 1s;
+// When a child stops or continues, wait briefly for the signal to reach the rest of its process group.
+constexpr Duration kScanAfterSignal = 50ms;
 constexpr Duration kScanBackoffMax = 1min;
 constexpr Duration kPollUndecided = 100ms;
-// Together over a second, so that the poll rides on the wake-up for gossip's probe.
+// The interval and its slack add up to more than a second, so the poll can share the wake-up for gossip's periodic
+// probe.
 constexpr Duration kPollIdle = 500ms;
 constexpr Duration kPollIdleSlack = 700ms;
 
@@ -61,7 +65,8 @@ void StopWatch::on_child_changed(bool at_terminal) {
   timer_.at(earlier(timer_.deadline(), scan_at_));
 }
 
-// A scan reads a file for each process of the machine, and a busy or forking worker gives cause all the time.
+// Scans back off because each scan reads a /proc file for every process on the machine, and a busy or forking worker
+// triggers this call constantly.
 void StopWatch::suspect() {
   if (family_.leader == 0 || scan_at_ != kNever) return;
   if (loop_.now() - last_scan_ > kScanBackoffMax) suspicions_ = 0;
@@ -109,7 +114,8 @@ void StopWatch::scan() {
     processes.push_back({pid, reactor::parent_of(pid), hash64(as_bytes(reactor::text_of(pid, "cmdline"))),
                          is_in_frozen_cgroup(pid) || state == reactor::RunState::kStopped});
   }
-  // A connection that waits says more than a new one would.
+  // Do not reconnect a probe that is still waiting to be accepted. Its long wait is the better evidence of a suspended
+  // worker.
   const std::uint32_t waiting = waiting_probes();
   detector_.on_processes(now, processes);
   if (at_terminal_ && detector_.is_undecided()) detector_.skip_grace(now);
@@ -120,7 +126,7 @@ void StopWatch::scan() {
 
 bool StopWatch::has_changed() {
   for (const task::WorkerProcess& process : detector_.watched()) {
-    // SIGCHLD tells of the leader, unless a debugger has it.
+    // Skip the worker's main process, because SIGCHLD reports when it stops (unless a debugger is attached).
     if (process.pid == family_.leader && !process.is_stopped && !has_own_cgroup_) continue;
     const reactor::RunState state = reactor::run_state(process.pid);
     if (state == reactor::RunState::kGone) {
@@ -135,7 +141,7 @@ bool StopWatch::has_changed() {
   return false;
 }
 
-// In our own cgroup it cannot be frozen while we run.
+// A process in shoal's own cgroup cannot be frozen, because shoal would be frozen too.
 bool StopWatch::is_in_frozen_cgroup(pid_t pid) {
   const std::string cgroups = reactor::text_of(pid, "cgroup");
   if (cgroups.empty() || cgroups == reactor::text_of(::getpid(), "cgroup")) return false;

@@ -1,8 +1,9 @@
-// The shell of task::StopDetector, for one generation of the worker at a time.
+// StopWatch detects that the worker has been suspended ("stopped") by a signal, a debugger or a frozen cgroup. It does
+// the I/O for task::StopDetector, and watches one worker at a time.
 //
-// The kernel reports the stop of a child of ours, so a worker of one process costs nothing. Of processes further down,
-// and of those in a cgroup of their own, nobody is told: one of each kind is read in /proc when the loop is awake
-// anyway.
+// SIGCHLD reports when a direct child stops, so a single-process worker needs no polling. There is no such signal for
+// deeper descendants or for a frozen cgroup. For these cases, a sample of the worker's processes is polled in /proc, at
+// times when the event loop is awake anyway.
 #pragma once
 
 #include <functional>
@@ -18,22 +19,24 @@ namespace shoal::app {
 
 class StopWatch {
  public:
-  /// `on_change`: stopped_services() has changed, and the log has said so.
+  /// `on_change` is called after stopped_services() has changed and the change has been logged.
   StopWatch(reactor::Loop& loop, Log& log, std::size_t services, std::function<void()> on_change);
 
   void aim(std::size_t service, const Endpoint& listener, const IpAddress& advertised);
-  /// No leader: nothing is watched. `accepts`: a bit for each service at which it was seen to accept. Costs nothing
-  /// when neither has changed.
+  /// Watches the processes in `family`, or nothing if family.leader is 0. Bit i of `accepts` is set if the worker has
+  /// been seen to accept connections for service i. Repeating a call with the same arguments does nothing.
   void follow(const WorkerFamily& family, std::uint32_t accepts);
-  /// A child of ours has stopped or continued. `at_terminal`: the worker wants the terminal, and the log has said so.
+  /// Call this when a child process has stopped or continued. `at_terminal` is true if the worker was stopped for
+  /// accessing the terminal, which the caller has already logged.
   void on_child_changed(bool at_terminal);
-  /// Something may be wrong, such as connections that wait: all processes are read again, with a back-off.
+  /// Schedules a scan of all the worker's processes. Call this on a sign that the worker may be stopped, such as
+  /// unaccepted connections. Repeated calls are subject to a backoff.
   void suspect();
-  /// SIGCONT to the stopped processes that are known, in the worker's process group or not.
+  /// Sends SIGCONT to every process known to be stopped, even outside the worker's process group.
   void resume() const;
 
   [[nodiscard]] pid_t leader() const { return family_.leader; }
-  /// A bit for each service; the first stands for the whole worker.
+  /// Returns a mask in which bit i is set if service i is stopped. Bit 0 means that the whole worker is stopped.
   [[nodiscard]] std::uint32_t stopped_services() const { return detector_.stopped_services(); }
 
  private:
@@ -47,15 +50,15 @@ class StopWatch {
   reactor::Loop& loop_;
   Log& log_;
   std::function<void()> on_change_;
-  std::vector<std::unique_ptr<WorkerProbe>> probes_;  // One for each service.
+  std::vector<std::unique_ptr<WorkerProbe>> probes_;  // There is one probe per service.
   reactor::Timer timer_;
   task::StopDetector detector_;
   WorkerFamily family_;
   std::uint32_t accepts_ = 0;
   Instant scan_at_ = kNever;
   Instant last_scan_{};
-  std::uint32_t suspicions_ = 0;  // For the back-off.
-  bool has_own_cgroup_ = false;   // Some process of the worker is in another than ours.
+  std::uint32_t suspicions_ = 0;  // Counts the recent scans that suspect() scheduled, to compute the backoff.
+  bool has_own_cgroup_ = false;   // This is true if some worker process is in a different cgroup than shoal.
   bool at_terminal_ = false;
 };
 

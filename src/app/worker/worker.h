@@ -1,5 +1,6 @@
-// A task's server, as the task sees it: processes that shoal starts (WorkerProcesses), or a server that it attaches to
-// (AttachedServer). What is not abstract here concerns processes, and does nothing for a server that has none of ours.
+// Worker is the task's interface to its server. WorkerProcesses implements it for processes that shoal starts, and
+// AttachedServer for a server that something else starts. The methods for managing processes do nothing by default,
+// because an attached server does not need them. Each start of the worker is a "generation", identified by a number.
 #pragma once
 
 #include <sys/types.h>
@@ -19,24 +20,27 @@
 
 namespace shoal::app {
 
-/// What is told of generations. A call may ask for anything.
+/// Receives the events of a Worker. The callbacks may call any method of the Worker.
 class WorkerHandler {
  public:
   virtual ~WorkerHandler() = default;
   virtual void on_worker_started(std::uint32_t generation, pid_t pid) = 0;
-  /// `exit_code`: 126 not executable, 127 not found. It has been said in the log. Nothing else comes of this
-  /// generation.
+  /// Reports a failure to start, which has already been logged. `exit_code` is 126 if the program is not executable,
+  /// and 127 if it was not found. No further events follow for this generation.
   virtual void on_worker_not_started(std::uint32_t generation, int exit_code) = 0;
   virtual void on_worker_ready(std::uint32_t generation, task::ReadyBy by) = 0;
-  /// A ready worker has begun to accept on the passed socket or the offered port, which replaces its previous port.
+  /// Reports that a ready worker has changed its port, by starting to accept connections on the socket that it
+  /// inherited from shoal or on the port in $PORT.
   virtual void on_worker_moved(std::uint32_t /*generation*/) {}
-  /// After it was ready: somebody accepts at this service too, or nobody has for some seconds.
+  /// Reports that a ready worker has started to accept connections for an additional service (`accepts` is true), or
+  /// has not accepted them for several seconds (false).
   virtual void on_service(std::uint32_t generation, std::size_t service, bool accepts) = 0;
-  /// `in_background`: what was started has ended with 0 as soon as its server was there, or before, and that runs on.
+  /// `in_background` is true if the worker daemonized: its main process exited with status 0 during or right after
+  /// startup, and left a server running.
   virtual void on_worker_exit(std::uint32_t generation, const reactor::ExitStatus& status, bool in_background) = 0;
-  /// Worker::stopped_services has changed.
+  /// Reports that Worker::stopped_services() has changed.
   virtual void on_stopped_or_continued() = 0;
-  /// After its exit, often at once.
+  /// Reports that the generation's remaining processes have ended. This follows on_worker_exit(), often immediately.
   virtual void on_worker_gone(std::uint32_t generation) = 0;
 };
 
@@ -44,53 +48,58 @@ class Worker {
  public:
   virtual ~Worker() = default;
 
-  /// The error is finished for the log.
+  /// An error's message can be logged as it is.
   [[nodiscard]] virtual Result<void> open() { return {}; }
-  /// Starts a generation, and watches until it is ready. ServicePorts::prepare explains `own_port`.
+  /// Starts a generation, and probes it until it is ready. `own_port` requests a new socket instead of one shared with
+  /// the previous generation (see ServicePorts::prepare).
   virtual void start(std::uint32_t generation, ServicePorts& ports, IpAddress advertised, bool own_port) = 0;
-  /// The node has got another address.
+  /// Call this when the task's advertised address changes.
   virtual void advertised_at(const IpAddress& /*address*/) {}
-  /// Nothing more is asked or told about readiness.
+  /// Stops probing and reporting readiness.
   virtual void stop_watching() = 0;
-  /// A bit for each service at which somebody of this generation was seen to accept.
+  /// Returns a mask in which bit i is set if the generation has been seen to accept connections for service i.
   [[nodiscard]] virtual std::uint32_t accepts(std::uint32_t generation) const = 0;
-  /// Why the last generation is not ready, as far as it was looked for.
+  /// Returns the diagnosis, if one has been made, of why the newest generation is not ready.
   [[nodiscard]] virtual const diagnosis::WorkerTrouble& trouble() const = 0;
-  /// The same in a few words for `shoal health`; may be empty.
+  /// Returns a short reason why the worker is not ready, for `shoal health`. The result may be empty.
   [[nodiscard]] virtual std::string_view why_not_ready() const = 0;
-  /// Describes the serving generation.
+  /// Returns the context for running checks against the serving generation.
   [[nodiscard]] virtual CheckContext& checks() = 0;
-  /// Describes the generation that was started last.
+  /// Returns the context for running checks against the newest generation.
   [[nodiscard]] virtual CheckContext& new_checks() { return checks(); }
-  /// The leader of some generation runs; an attached server listens.
+  /// Returns true if any generation's main process is running or, for an attached server, if the server is listening.
   [[nodiscard]] virtual bool any_runs() const = 0;
-  /// The workers of `out`. `serving` is the supervisor's generation.
+  /// Fills in the worker fields of `out`. `serving` is the generation that the supervisor regards as current.
   virtual void fill_status(Instant now, std::uint32_t serving, bool is_ready, admin::TaskStatus& out) const = 0;
-  /// A bit for each service at which the ready worker serves nobody for now.
+  /// Returns a mask in which bit i is set if service i is temporarily unavailable, because the worker is suspended or
+  /// the attached server is down.
   [[nodiscard]] virtual std::uint32_t stopped_services() const = 0;
-  /// Why, for the first service.
+  /// Returns the reason why stopped_services() includes service 0.
   [[nodiscard]] virtual std::string_view why_stopped() const = 0;
-  /// Returns what an operator can do about that, or an empty text.
+  /// Returns advice for the operator on how to fix the problem in why_stopped(), or an empty string.
   [[nodiscard]] virtual std::string_view fix_for_stopped() const = 0;
-  /// For the way out: SIGKILL to everybody below us, a wait for their ends, and their last words.
+  /// Kills all descendant processes with SIGKILL at shutdown, waits for them to exit, and forwards their remaining
+  /// output.
   virtual void end_all() = 0;
 
-  /// After a drain: an attached server that served when the stop began has stopped listening by itself.
+  /// Call this after the final drain. Returns true if an attached server stopped listening before the drain finished.
   [[nodiscard]] virtual bool has_left_early() const { return false; }
-  /// Connections of ours that should have shown that the last generation accepts, and that another one accepted.
+  /// Returns how many readiness probe connections meant for the newest generation were accepted by another generation.
   [[nodiscard]] virtual std::uint32_t taken_by_others() const { return 0; }
-  /// Its leader and what that has started; none where it has exited.
+  /// Returns the generation's main process and its descendants, or an empty list if the main process has exited.
   [[nodiscard]] virtual std::vector<pid_t> processes_of(std::uint32_t /*generation*/) const { return {}; }
-  /// Returns the last lines of the worker that was started last.
+  /// Returns the last lines of output of the newest generation.
   [[nodiscard]] virtual admin::LastOutput last_output() { return {}; }
-  /// What runs on of the last worker that went into the background.
+  /// Describes the processes left running by the last worker that daemonized.
   [[nodiscard]] virtual std::string_view left_behind() const { return {}; }
-  /// Nothing happens where it is gone. `whole_group`: not the leader alone.
+  /// Signals the generation's main process, or its process group if `whole_group`. Does nothing if the generation is
+  /// gone.
   virtual void signal(std::uint32_t /*generation*/, int /*signal*/, bool /*whole_group*/) {}
-  /// The generation that serves, or is to: it is watched for being stopped (SIGSTOP and the like).
+  /// Selects the generation to watch for being suspended, as by SIGSTOP. Pass the one that serves or is about to serve.
   virtual void follow(std::uint32_t /*generation*/) {}
   virtual void suspect_stop() {}
-  /// SIGCONT to that generation, in case it is stopped: requests in flight are about to be waited for.
+  /// Sends SIGCONT to the generation given to follow(). Call this before a drain, so that a suspended worker can finish
+  /// its requests.
   virtual void resume() {}
 };
 

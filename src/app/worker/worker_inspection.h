@@ -1,4 +1,5 @@
-// These functions ask the kernel where a worker listens. diagnosis/worker_advice puts the result into words.
+// Inspects a worker's sockets and program files to find out where and how it listens. diagnosis/worker_advice turns the
+// results into messages.
 #pragma once
 
 #include <cstdint>
@@ -12,32 +13,34 @@
 
 namespace shoal::app {
 
-/// A worker that should serve at `port`.
+/// Describes a worker that is expected to serve on `port`.
 struct WatchedWorker {
   WorkerFamily family;
-  int listener_fd = -1;  // Passed on to it; -1: it binds the port itself.
+  // This is the socket that the worker inherited from shoal, or -1 if the worker binds the port itself.
+  int listener_fd = -1;
   Endpoint port;
-  bool is_shared = false;  // An older worker accepts on the same port.
-  bool has_offer = false;  // It has been offered a port in PORT beside the passed socket.
+  bool is_shared = false;  // This is true if an older worker accepts connections on the same port.
+  bool has_offer = false;  // This is true if the worker got a free port in $PORT as well as the inherited socket.
 };
 
 /// Returns how strongly the worker's sockets suggest that it will not accept connections.
 [[nodiscard]] task::Doubt doubt_about(const WatchedWorker& worker);
 [[nodiscard]] diagnosis::ListenerSurvey survey_listeners(const WatchedWorker& worker);
 
-/// Returns true if the process's program, or a script in its arguments, has the words with which code takes a passed
-/// socket. This may read megabytes.
+/// Returns true if the process's executable, or a script in its arguments, contains strings such as LISTEN_FDS that
+/// suggest support for an inherited socket. This may read megabytes.
 [[nodiscard]] bool has_code_for_passed_socket(pid_t pid);
 
-/// Returns true if the command seems to run a Python script that binds shoal's port without SO_REUSEADDR, which fails
-/// while the port is reserved. Python's `socketserver` lacks that option by default, unlike other languages' servers.
+/// Returns true if the command appears to run a Python script that binds its assigned port without SO_REUSEADDR. Such a
+/// bind fails while shoal keeps the port bound to reserve it. Python's `socketserver` omits the option by default,
+/// unlike the servers of other languages.
 [[nodiscard]] bool has_code_without_reuseaddr(std::span<const std::string> command, const std::string& directory);
 
-/// Returns the sockets that listen on this port at all of the host's addresses, as in "0.0.0.0:3000, [::]:3000". A
-/// socket on a single other address is left out, because it may belong to another program.
+/// Lists the sockets that listen on this port with a wildcard address, as in "0.0.0.0:3000, [::]:3000". Sockets bound
+/// to a specific address are omitted, because they may belong to another program.
 [[nodiscard]] std::string wildcard_listeners_at(std::uint16_t port);
 
-/// Warns if the server of a local task has bound its port on all addresses.
+/// Warns if the worker of a task started with --local listens on a wildcard address.
 void say_if_not_local(Log& log, const WatchedWorker& worker);
 
 }  // namespace shoal::app
