@@ -10,7 +10,11 @@
 namespace shoal::sidecar {
 namespace {
 
-constexpr Duration kBackupsWaitAtMost = 3s;  // Less than the hold lasts.
+// A new backup server waits at most this long for the active servers to enter rotation. This is shorter than the 5 s
+// for which hold.lua lets requests wait at an empty backend.
+constexpr Duration kBackupsWaitAtMost = 3s;
+// The sidecar may have to switch to a backup itself, so this polling interval bounds the failover delay. It grows with
+// the number of servers, so that HAProxy reports at most 1,000 rows per second.
 constexpr Duration kBackupPoll = 250ms;
 constexpr Duration kBackupPollPerServer = 1ms;
 
@@ -51,7 +55,8 @@ void Rotation::on_task_changed(Instant now, std::uint32_t row, const TaskRecord&
   gaps_.on_claimed(row, task);
   schedule_.plan(row);
   if (!server.probe.answered && server.probe.connect == 0) return;
-  // A probe says nothing of the task's next absence, nor of an address that it has left.
+  // Discard the probe results if the task has recovered or changed its address. They say nothing about its next failure
+  // or its new address.
   const bool has_moved = server.observed().present && !same_place(server.observed().address, task.endpoint());
   if (has_moved || !candidate_of(now, server, table_, inputs_, is_atomic_).is_suspect()) SuspectProbes::forget(server);
 }
@@ -59,7 +64,7 @@ void Rotation::on_task_changed(Instant now, std::uint32_t row, const TaskRecord&
 void Rotation::on_probe_result(Instant now, std::uint32_t row, const Connect& connect, ConnectResult result) {
   if (table_[row].maintenance_probe.connect == connect.id) maintenance_probes_.on_result(now, row, connect, result);
   if (table_[row].probe.connect != connect.id) return;
-  // If HAProxy is out of reach too, it may be the sidecar that is cut off: silences do not add up.
+  // If HAProxy is unreachable too, the sidecar itself may be cut off, so do not let probe timeouts accumulate.
   if (!is_seen_ && !is_atomic_) SuspectProbes::forget(table_[row]);
   gaps_.on_probe_result(now, table_[row], result);
   probes_.on_result(now, row, connect, result);
@@ -107,7 +112,8 @@ bool Rotation::needs_row(Instant now, const Server& server) const {
 
 BackendPolicy Rotation::policy_of(Instant now, std::uint32_t backend) const {
   static const share::Rule no_rule;
-  // Backends beyond the limit share one number, so none of them has room below its floor.
+  // All backends beyond kBackendsMax share one number, so their servers cannot be counted per backend. To be safe, set
+  // their removal floor (the percentage of servers that must stay in rotation) to 100.
   if (backend == ServerTable::kBackendsMax) return {.floor_percent = 100, .is_atomic = is_atomic_};
   const std::string_view name = table_.backend_name(backend).view();
   const BackendRule* const found = rules_.find(name);
@@ -162,7 +168,8 @@ Instant Rotation::next_poll(Instant now) const {
   return earlier(shares_.next_poll(now), with_backups_.empty() || table_.used() == 0 ? kNever : now + pause);
 }
 
-/// The active servers, whose number it returns, and then the backups by name.
+/// Fills `rows_` with the backend's active servers, then its backups sorted by name. Returns the number of active
+/// servers.
 std::size_t Rotation::collect_rows(std::uint32_t backend) {
   rows_.clear();
   table_.each_of_backend(backend, [this](std::uint32_t row) {
@@ -178,7 +185,8 @@ std::size_t Rotation::collect_rows(std::uint32_t backend) {
   return active;
 }
 
-/// It is being restored, or has only just come and nothing has failed yet.
+/// Returns true if backups should wait for this server to enter rotation. That is the case while it is being restored
+/// after a reload, or if it is new and has not failed yet.
 bool Rotation::is_expected(Instant now, Server& server, const Candidate& candidate) {
   Instant& since = server.rotation.expected_since_;
   const bool has_arrived = server.observed().in_rotation() || server.is_on_standby();
@@ -186,7 +194,8 @@ bool Rotation::is_expected(Instant now, Server& server, const Candidate& candida
   since = has_arrived || cannot_come ? kNever : earlier(since, now);
   if (server.retry.is_refused()) return false;
   if (server.saved.exists()) {
-    if (candidate.health == Health::kDown) since = now - kBackupsWaitAtMost;  // Its next check is not its first.
+    // Mark the wait as expired, so that a server that was down is not later awaited like a new one.
+    if (candidate.health == Health::kDown) since = now - kBackupsWaitAtMost;
     return candidate.health != Health::kDown;
   }
   const TaskRecord* const task = task_of(server, inputs_.registry);
@@ -208,7 +217,8 @@ std::span<const Listing> Rotation::list_rows(Instant now) {
                          .is_expected = is_expected(now, server, candidates_[i]),
                          .is_new = !is_enabled && !server.saved.exists()});
   }
-  if (!is_seen_) schedule_.plan_all_at(next_poll(now));  // No table comes that would end a wait.
+  // While HAProxy is unreachable, no reply triggers a new decision, so a timer has to end the backups' wait.
+  if (!is_seen_) schedule_.plan_all_at(next_poll(now));
   return listings_.view();
 }
 
@@ -296,7 +306,8 @@ void Rotation::store(Instant now, std::uint32_t row, const Candidate& candidate,
   }
 }
 
-/// Each new server makes up for one that is lost, so that the floor is not a share of both.
+/// Counts each new server as the replacement of one server whose task was lost. Otherwise both would add to the
+/// backend's size, of which haproxy.removal_floor is a percentage.
 void Rotation::note_replacement(std::uint32_t row, const Candidate& candidate) {
   Server& server = table_[row];
   RotationState& state = server.rotation;

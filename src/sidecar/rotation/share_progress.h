@@ -1,5 +1,6 @@
-// How one HAProxy follows the rules for shares: whether a change has arrived, which sides have no server, and what each
-// side's requests have come to.
+// ShareProgress tracks how one HAProxy follows the traffic-splitting rules. A rule such as `version=v2 5%` divides a
+// backend's tasks into groups, called "sides", and gives each side a share of the requests. This class tracks whether a
+// changed rule has been applied, logs sides that have no server, and counts each side's requests.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +16,7 @@
 
 namespace shoal::sidecar {
 
-/// An event about one side of a backend's rule.
+/// Logs an event about one side of a backend's rule.
 void log_side(EventKind kind, const haproxy::BackendName& backend, const share::Rule& rule, share::Side side,
               Reporter& report);
 
@@ -24,18 +25,19 @@ class ShareProgress {
   ShareProgress(const Registry& registry, ShareRules& rules, ServerTable& table, PlanSchedule& schedule)
       : registry_(registry), rules_(rules), table_(table), schedule_(schedule) {}
 
-  /// An empty `backend`: all of them.
+  /// An empty `backend` means all backends.
   void on_rules_changed(std::string_view backend);
   void on_decided(std::uint32_t backend, const BackendPolicy& policy, const BackendSummary& summary, bool has_standby,
                   Reporter& report);
-  /// The step that follows from the server's decision.
+  /// Call this with the next change that the server needs in HAProxy, or with Step::kNone if it needs none.
   static void on_step(Server& server, Step step);
-  /// These rows of one backend have new counters.
+  /// Call this after the counters of one backend's servers (`rows`) have been read.
   void on_counters(Instant now, std::span<const std::uint32_t> rows);
 
-  /// When to read the table again: HAProxy's checks change the shares, and may call for the standby. kNever: no need.
+  /// Returns when to read HAProxy's server table again, or kNever. Polling is needed because a failed health check
+  /// changes the weights of the other servers, and may require standby servers to take over.
   [[nodiscard]] Instant next_poll(Instant now) const;
-  /// A server of the backend that does not have what the last change of rules asks for yet; null if there is none.
+  /// Returns a server of the backend to which the latest rule has not been applied yet, or null if there is none.
   [[nodiscard]] const Server* find_unsettled(std::string_view backend) const;
 
  private:
@@ -44,8 +46,9 @@ class ShareProgress {
   ServerTable& table_;
   PlanSchedule& schedule_;
   RollbackWatch rollbacks_{registry_, table_};
-  // By backend.
-  ZeroedArray<std::uint8_t> empty_sides_{ServerTable::kBackendsMax + 1};  // With a share and no server, as last logged.
+  // The following fields are indexed by backend number.
+  // Each bit stands for a side that was last logged as having a share but no server.
+  ZeroedArray<std::uint8_t> empty_sides_{ServerTable::kBackendsMax + 1};
   IndexSet with_rule_{ServerTable::kBackendsMax + 1};
   IndexSet with_standby_{ServerTable::kBackendsMax + 1};
 };

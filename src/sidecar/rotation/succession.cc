@@ -8,7 +8,8 @@
 namespace shoal::sidecar {
 namespace {
 
-// Right after a task has left, little evidence is enough. Later, chance has had many more tries.
+// For kAlertFor after a task has left, weak evidence is enough to conclude that the remaining tasks are overloaded.
+// After that we demand stronger evidence, because the more often we test, the likelier a false alarm becomes.
 constexpr Duration kAlertFor = 15s;
 constexpr OverloadLimits kWhileAlert{.evidence = 6.5, .points = 0.02, .delay = 100ms};
 constexpr OverloadLimits kAfterAlert{.evidence = 14, .points = 0.02, .delay = 400ms};
@@ -22,7 +23,9 @@ std::uint8_t Succession::fill(Instant now, std::uint32_t backend, std::span<Cand
   if (rules_.take_census(now, registry_, name.view())) {
     log_side(EventKind::kCensusTaken, name, rule->rule, share::kOthers, report);
     report.file_changed();
-    schedule_.plan_all();  // The present decision still uses the rollbacks from before the census.
+    // take_census() may have changed which versions count as rolled back. The decision in progress still uses the old
+    // set, so schedule another.
+    schedule_.plan_all();
   }
   origins_.clear();
   table_.each_of_backend(backend, [&](std::uint32_t row) {
@@ -48,7 +51,8 @@ std::uint8_t Succession::fill(Instant now, std::uint32_t backend, std::span<Cand
     const std::uint8_t bit = share::side_bit(side);
     if ((history.spilled > 0) == ((spilling_[backend] & bit) != 0)) continue;
     spilling_[backend] ^= bit;
-    if (rule->rule.wanted(side) == 0) continue;  // The rule has changed.
+    // Log nothing if the rule has changed and gives these tasks no requests.
+    if (rule->rule.wanted(side) == 0) continue;
     log_side(history.spilled > 0 ? EventKind::kSideSpills : EventKind::kSpillEnded, name, rule->rule, side, report);
   }
   return lenders;
@@ -62,9 +66,9 @@ void Succession::on_counters(Instant now, std::span<const std::uint32_t> rows, c
   rule->rate.add(now, started);
   for (share::Side side = 0; side < share::kSidesMax; ++side) {
     SideHistory& history = rule->history.sides[side];
-    // Under a load that it has carried before, its trouble has another cause.
+    // If the load per task is no higher than before tasks left, any failures must have a cause other than overload.
     if (!history.may_spill || history.load <= history.load_when_full) continue;
-    // If the only chosen version is gone, the standby version that serves in its place may be overloaded as well.
+    // If the version with 100% has no task left, check the standby tasks that serve in its place for overload instead.
     const bool is_gone =
         history.vacant == history.places && history.successors == 0 && rule->rule.wanted(side) == share::kWhole;
     GroupLoad load(usual, now - history.shrunk_at < kAlertFor ? kWhileAlert : kAfterAlert);

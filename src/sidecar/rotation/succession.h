@@ -1,4 +1,7 @@
-// Applies vacancies.h to one HAProxy's servers, watches the sides that have shrunk for overload, and logs both.
+// Succession lets idle tasks replace the serving tasks that leave a backend, by applying vacancies.h to one HAProxy.
+//
+// A rule such as `version=v2 100%` divides a backend's tasks into groups, called "sides". This class watches the sides
+// that have lost tasks. If such a side is overloaded, its requests "spill over" to idle tasks, and this is logged.
 #pragma once
 
 #include <cstdint>
@@ -18,11 +21,13 @@ class Succession {
   Succession(const Registry& registry, ShareRules& rules, const ServerTable& table, PlanSchedule& schedule)
       : registry_(registry), rules_(rules), table_(table), schedule_(schedule), origins_(table.capacity()) {}
 
-  /// Before the decision about `servers`, which are the backend's in the table's order. Returns as fill_vacancies.
+  /// Reassigns idle servers to the sides that need them, and returns a bit mask of the sides that they came from. Call
+  /// this before decide(). `servers` are the backend's non-backup servers, in ServerTable::each_of_backend() order.
   [[nodiscard]] std::uint8_t fill(Instant now, std::uint32_t backend, std::span<Candidate> servers, Reporter& report);
-  /// These rows of one backend have new counters.
+  /// Call this after the counters of one backend's servers (`rows`) have been read.
   void on_counters(Instant now, std::span<const std::uint32_t> rows, const UsualLoad& usual);
-  /// A side that could spill over has just shrunk, so the counters are to be read often.
+  /// Returns true if the counters should be read more often, because a side has just lost tasks and may need to spill
+  /// over.
   [[nodiscard]] bool is_alert(Instant now) const { return now < alert_until_; }
 
  private:
@@ -30,8 +35,9 @@ class Succession {
   ShareRules& rules_;
   const ServerTable& table_;
   PlanSchedule& schedule_;
-  FixedVector<TaskOrigin> origins_;                                    // Of one pass.
-  ZeroedArray<std::uint8_t> spilling_{ServerTable::kBackendsMax + 1};  // By backend: the sides, as last logged.
+  FixedVector<TaskOrigin> origins_;  // This is scratch space for fill().
+  // Holds, for each backend, a bit mask of the sides that were last logged as spilling over.
+  ZeroedArray<std::uint8_t> spilling_{ServerTable::kBackendsMax + 1};
   Instant alert_until_{};
 };
 

@@ -9,11 +9,12 @@ constexpr Duration kRetryWhenConnectsFull = 1s;
 constexpr Duration kLifelineProbeMin = 5ms;
 constexpr Duration kIntervalWhileUnsure = 100ms;
 constexpr Duration kIntervalWhileAwaited = 500ms;
-// A server that stops deletes its key first and exits soon after. Until that is seen it counts as missing, and the next
-// one that stops may be held for it.
+// A service that stops deletes its etcd key first and exits soon after. We probe it quickly for this long, to notice
+// the exit early. Until we do, the backend seems short of a server, which could keep the next stopping server in
+// rotation.
 constexpr Duration kKeyOwnerStopsWithin = 60s;
 
-/// No later answer would change anything.
+/// Returns true if no further probe could change the decision about the server.
 bool is_final(const Server& server) {
   const Decision& decision = server.decision();
   const bool is_deleted = decision.goal == Goal::kAbsent && !server.observed().present;
@@ -31,7 +32,7 @@ Probe SuspectProbes::result(Instant now, const Server& server) {
 
 Duration SuspectProbes::quick_interval(std::size_t servers, Duration usual) {
   constexpr Duration kLeast = 250ms;
-  constexpr Duration kPerServer = 10ms;  // A hundred connects a second in all.
+  constexpr Duration kPerServer = 10ms;  // This allows 100 probes per second in total.
   return std::min(usual, std::max(kLeast, kPerServer * static_cast<int>(servers)));
 }
 
@@ -47,16 +48,17 @@ Duration SuspectProbes::interval(Instant now, const Server& server) const {
   const Decision& decision = server.decision();
   const std::uint32_t silences = server.probe.silences;
   Duration usual = decision.is_kept() ? kIntervalWhileOpen : kIntervalWhileClosed;
-  // It would be open if its task answered, so the end of a partition is to be seen soon.
+  // Probe more often if the server only needs a reply from its task to serve again, so that we notice the end of a
+  // network partition quickly.
   const bool is_awaited = decision.hold == Hold::kSuspended || (decision.is_kept() && server.gaps.is_check_stopped());
   if (silences > 0 && is_awaited) usual = kIntervalWhileAwaited;
-  // Without HAProxy's check only these probes tell a lost packet from a host that is gone.
+  // If HAProxy has no health check, only repeated probes can distinguish a lost packet from a dead host.
   const bool is_unsure = silences > 0 && silences < ProbeHistory::kSilencesForDoubt && !server.observed().has_check;
   if (is_unsure && decision.is_kept()) usual = kIntervalWhileUnsure;
   const TaskRecord* const task = task_of(server, registry_);
   if (task == nullptr) return usual;
-  // A killed task's lifeline may end a moment before its port closes, so early answers say little: the interval is as
-  // long as the time from the end of the lifeline to the last answer.
+  // `cut_since` is when the task's TCP connection with the sidecar (its lifeline) closed. A killed task's port may stay
+  // open a moment longer, so an early success means little. Probe again soon, and back off exponentially.
   if (task->cut_since != kNever)
     return std::clamp<Duration>(server.probe.at - task->cut_since, kLifelineProbeMin, usual);
   const Instant gone_since = task->membership.gone_since();
@@ -72,7 +74,7 @@ void SuspectProbes::probe_if_due(Instant now, std::uint32_t row, std::uint8_t in
   if (now < due) return schedule_.plan_all_at(due);
   const Endpoint endpoint = endpoint_of(server, registry_);
   if (endpoint.port == 0 || endpoint.addr.empty()) {
-    probe.add(now, ConnectResult::kRefused);  // HAProxy has no address to send requests to either.
+    probe.add(now, ConnectResult::kRefused);  // A server without an address cannot get requests either.
     return schedule_.plan_all();
   }
   probe.connect = connects_.ask(Connect::Before::kLeaving, {row, instance}, endpoint);
@@ -83,7 +85,8 @@ void SuspectProbes::on_result(Instant now, std::uint32_t row, const Connect& con
   Server& server = table_[row];
   schedule_.plan(row);
   server.probe.connect = 0;
-  if (same_place(endpoint_of(server, registry_), connect.place)) server.probe.add(now, result);  // Else it has moved.
+  // Ignore the result if the server's address has changed since the probe began.
+  if (same_place(endpoint_of(server, registry_), connect.place)) server.probe.add(now, result);
 }
 
 }  // namespace shoal::sidecar

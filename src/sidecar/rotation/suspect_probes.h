@@ -1,4 +1,5 @@
-// Connects again and again to the endpoints of one HAProxy's suspect servers, until they refuse or the suspicion ends.
+// SuspectProbes repeatedly connects to one HAProxy's suspect servers, which are servers whose task is unready or may
+// have died. It stops probing a server when the connection is refused or the task recovers.
 #pragma once
 
 #include <cstdint>
@@ -12,22 +13,25 @@ namespace shoal::sidecar {
 
 class SuspectProbes {
  public:
+  /// A server that still gets requests ("open") is probed more often than a server that is out of rotation.
   static constexpr Duration kIntervalWhileOpen = 5s;
   static constexpr Duration kIntervalWhileClosed = 10s;
+  /// A probe's result expires after this time, which must exceed both intervals.
   static constexpr Duration kValidFor = 15s;
 
   SuspectProbes(const Registry& registry, ServerTable& table, Connects& connects, PlanSchedule& schedule)
       : registry_(registry), table_(table), connects_(connects), schedule_(schedule) {}
 
   [[nodiscard]] static Probe result(Instant now, const Server& server);
-  /// For one of so many servers that are all probed quickly; at most `usual`.
+  /// Returns the interval for probing `servers` servers quickly. It grows with their number, up to `usual`.
   [[nodiscard]] static Duration quick_interval(std::size_t servers, Duration usual);
 
-  /// Before a decision: takes over what SilentHosts has just found.
+  /// Records a timed-out probe if SilentHosts has already found the host unresponsive. Call this before deciding
+  /// whether the server stays in rotation.
   void add_known_silence(Instant now, Server& server) const;
-  /// After a decision about a suspect. `instance` is the HAProxy's number.
+  /// Call this after each decision about a suspect server. `instance` is the HAProxy's index.
   void probe_if_due(Instant now, std::uint32_t row, std::uint8_t instance);
-  /// REQUIRES: the row waits for this connect.
+  /// REQUIRES: `connect` is the pending probe of the server in `row`.
   void on_result(Instant now, std::uint32_t row, const Connect& connect, ConnectResult result);
   static void forget(Server& server) { server.probe = {}; }
 

@@ -11,24 +11,27 @@
 namespace shoal::sidecar {
 namespace {
 
-// Servers that enter an empty backend within this time start level, so that the first does not get all requests.
+// Servers that join an empty backend within this time of each other all start at full weight. Otherwise the first would
+// get nearly all requests.
 constexpr Duration kWarmUpHeadStart = 3s;
-// The counters of an idle backend are not read. After this time without a reading, the level follows the clock.
+// A server's "level" is the fraction of its weight that it gets while warming up. The level normally follows HAProxy's
+// counters, but those are not read in an idle backend. After this long without a reading, it rises linearly with time.
 constexpr Duration kWarmUpIdleAfter = 2s;
 constexpr Duration kWarmUpTick = 1s;
 
-/// This stays true while the server is being restored after a reload.
+/// The result stays true while the server is being restored after a reload.
 bool is_given_requests(const Server& server) {
   return server.last_known().in_rotation() && !server.decision().is_idle_backup;
 }
 
-/// Returns true if the server can take the requests that a cold one is spared.
+/// Returns true if the server is healthy enough to take over requests from a cold server.
 bool can_relieve_cold_servers(const Server& server, const Candidate& candidate) {
   return is_given_requests(server) && candidate.intent == Intent::kServe && candidate.ownership < Ownership::kDoubted &&
          candidate.suspicion <= Suspicion::kUnproven && candidate.health < Health::kOutlier;
 }
 
-/// Backups are compared only with each other.
+/// Returns the group of servers that this server is compared with. Each traffic share (such as `version=v2 5%`) is a
+/// group, and the backups form another.
 std::size_t warm_up_group_of(const Server& server, const Candidate& candidate) {
   return server.is_backup() ? share::kSidesMax : candidate.group.side;
 }
@@ -37,33 +40,34 @@ std::size_t warm_up_group_of(const Server& server, const Candidate& candidate) {
 
 std::string_view why_no_warm_up(const Options& options, const PoolFact* backend) {
   if (options.reads_only) return "it needs haproxy.mode = \"runtime\"";
-  // Under a hash each change of a weight would move clients. HAProxy 3.3 calls its default, `random`, "unknown".
+  // Hash algorithms are excluded, because each change of a weight would move clients. HAProxy 3.3 reports its default
+  // algorithm, `random`, as "unknown".
   const bool follows_weights = backend == nullptr || backend->algorithm.empty() ||
                                haproxy::is_one_of(backend->algorithm.view(), "roundrobin leastconn random unknown");
   return follows_weights ? "" : "it needs `balance roundrobin`, leastconn or random";
 }
 
-/// Sums over the servers of one group that can relieve a cold one. Each counts by its level, so the average describes
-/// what a request would meet there.
+/// Holds sums over the servers of one group that can take requests from a cold server. `weight` and `waiting` are
+/// weighted by each server's level, so their ratio reflects the queue that a typical request would find.
 struct WarmUps::Peers {
   std::uint32_t count = 0;
   double weight = 0;
   double waiting = 0;
   TrafficSums traffic;
-  bool has_head_start = false;  // One of them has served for a while.
+  bool has_head_start = false;  // Some server of the group is warm, or has served for kWarmUpHeadStart.
   float highest_level = 0;
 
   void add(Instant now, const Server& server, const Candidate& candidate) {
     const WarmUpState& state = server.warm_up;
     ++count;
-    // A server whose task a new sidecar has yet to hear of has only the weight that HAProxy shows.
+    // If the server's task has not announced itself to this sidecar yet, use the weight that HAProxy reports.
     weight += state.level() * (candidate.weight > 0 ? candidate.weight : server.last_known().weight);
     waiting += state.level() * static_cast<double>(server.traffic().waiting());
     traffic.add(server.traffic().latest());
     has_head_start |= state.is_warming() ? now - state.began_at_ >= kWarmUpHeadStart : state.phase_ != Phase::kCold;
   }
 
-  /// Compares one of these servers with the others. REQUIRES: there is another.
+  /// Compares `server` with the rest of its group. REQUIRES: it was passed to add(), and `count` is at least 2.
   [[nodiscard]] WarmUpReading reading_of(Instant now, const Server& server, std::uint16_t full_weight) const {
     const ServerTraffic& own = server.traffic();
     const double level = server.warm_up.level();
@@ -90,7 +94,7 @@ WarmUp WarmUps::wanted_by(const Server& server) const {
 bool WarmUps::is_pending(const Server& server) const {
   const WarmUpState& state = server.warm_up;
   if (state.phase_ == Phase::kCold || state.is_warming()) return true;
-  // This runs for every server in every pass, so the usual case is spared the comparison of names in `task_of`.
+  // This function runs very often, so the common case (no warm-up) avoids the string comparison in task_of().
   if (!server.task.has_record() || inputs_.registry[server.task.record()].announcement->role.warm_up.seconds == 0) {
     return false;
   }
@@ -114,7 +118,8 @@ void WarmUps::update_phase(Instant now, Server& server, const Candidate& candida
   const WarmUp wanted = wanted_by(server);
   const bool is_new_worker = std::exchange(state.worker_id_, wanted.worker_id) != wanted.worker_id;
   if (state.phase_ == Phase::kNone && is_given_requests(server)) {
-    // An earlier sidecar has opened the server, and HAProxy's table shows how far it has come.
+    // An earlier sidecar put the server into rotation. Resume its warm-up from the weight and uptime that HAProxy
+    // reports.
     const Observed& shown = server.last_known();
     const double level = static_cast<double>(shown.weight) / std::max<int>(candidate.weight, 1);
     state.phase_ = Phase::kWarming;
@@ -163,7 +168,8 @@ bool WarmUps::lower_weights(Instant now, std::span<const std::uint32_t> rows, st
     has_pending = true;
     if (is_seen || inputs_.options.reads_only) update_phase(now, table_[rows[i]], candidates[i]);
   }
-  // Without the table, decisions reach HAProxy only through the written file, which should have the full weights.
+  // While HAProxy's server table is unknown, decisions only go into the haproxy.cfg that shoal writes, and that file
+  // should have the full weights.
   if (!has_pending || !is_seen) return has_pending;
 
   std::array<Peers, share::kSidesMax + 1> groups{};

@@ -1,9 +1,10 @@
-// Applies task.warm_up to one HAProxy's servers.
+// WarmUps implements task.warm_up for one HAProxy: it gives a newly started worker fewer requests until it is warm.
 //
-// A warm-up lowers only the task's own weight, never to 0, and does so before `decide` runs. Shares, standby and the
-// removal floor therefore hold as for any other weight, and no request has to queue in HAProxy. A server is compared
-// with its peers, which are the healthy servers that get requests for the same share. One of them always has its full
-// weight, so a warm-up does nothing to a lone task.
+// A warm-up only lowers the task's weight, never to 0, and does so before decide() runs. So traffic splitting and
+// failover work as with any other weight, and no request has to queue in HAProxy.
+//
+// A server is compared with its peers: the healthy servers in rotation that belong to the same traffic share (such as
+// `version=v2 5%`). The warmest server of that group keeps its full weight, so a warm-up has no effect on a lone task.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +21,7 @@
 
 namespace shoal::sidecar {
 
-/// Returns why task.warm_up has no effect in a backend, or nothing if it has. `backend` is null if it is not known.
+/// Returns why task.warm_up cannot work in a backend, or an empty string if it can. `backend` is null if unknown.
 [[nodiscard]] std::string_view why_no_warm_up(const Options& options, const PoolFact* backend);
 
 class WarmUps {
@@ -28,14 +29,15 @@ class WarmUps {
   WarmUps(const GoalInputs& inputs, ServerTable& table, PlanSchedule& schedule, const BackendCatalog& catalog)
       : inputs_(inputs), table_(table), schedule_(schedule), catalog_(catalog) {}
 
-  /// Returns true if the server is not warm yet, so that it has to be decided together with its backend.
+  /// Returns true if the server is not warm yet, so that its weight depends on the other servers of its backend.
   [[nodiscard]] bool is_pending(const Server& server) const;
-  /// Lowers the weights of the servers that are not warm yet, and returns true if there are any. `rows` are all of one
-  /// backend's, and `candidates` has one entry for each. `is_seen` says that HAProxy's present table is known.
+  /// Lowers the weights of the servers that are not warm yet, and returns true if there are any. `rows` lists all
+  /// servers of one backend, and `candidates` has an entry for each. `is_seen` is true if HAProxy's current server
+  /// table is known.
   bool lower_weights(Instant now, std::span<const std::uint32_t> rows, std::span<Candidate> candidates, bool is_seen);
-  /// Notes that these rows have new counters.
+  /// Call this after the counters of the servers in `rows` have been read.
   void on_counters(Instant now, std::span<const std::uint32_t> rows);
-  /// Returns true while a server warms up, so that the counters are to be read often.
+  /// Returns true if the counters should be read more often, because a server is warming up.
   [[nodiscard]] bool is_alert(Instant now) const { return now < alert_until_; }
 
  private:

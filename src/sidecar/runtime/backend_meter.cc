@@ -6,16 +6,21 @@
 namespace shoal::sidecar {
 namespace {
 
-// HAProxy is read between two publications too, because a crash loses what was counted since the last reading.
+// The counters are read more often than they are published, because a crash of HAProxy loses everything that it counted
+// since the last reading.
 constexpr Duration kMeterPause = 1s;
-// An old process is read more often, because its counters are lost when it ends. So is a process behind the master's
-// socket, because a reload can end it before the sidecar asks again.
+// This shorter interval applies to processes that may exit, and lose their counters, before the next reading: old
+// processes after a reload, and any process that we reach through the master CLI.
 constexpr Duration kShortMeterPause = 200ms;
 constexpr Duration kAnswerIsRecentFor = 5s;
-constexpr Duration kMeterPausePerRow = 5ms;     // A row costs HAProxy about 10 µs.
-constexpr Duration kCatchUpMost = 1min;         // Requests from a longer gap would look like a burst of load.
-constexpr std::size_t kHandOverRowsMax = 3000;  // With more backends, two rows for each might not fit into a reply.
-constexpr std::uint64_t kStreamsSlack = 1000;   // `show info` is a moment older than the counters.
+constexpr Duration kMeterPausePerRow = 5ms;  // One row of `show stat` costs HAProxy about 10 µs.
+// Requests from a longer gap between readings are dropped, because they would look like a burst of load.
+constexpr Duration kCatchUpMost = 1min;
+// An old process forwards requests to the new process through a special "hand-over" server in each backend. With more
+// backends than this, we skip the rows of those servers, because the reply might get too long.
+constexpr std::size_t kHandOverRowsMax = 3000;
+// This allows for requests that arrive between `show info` and `show stat`.
+constexpr std::uint64_t kStreamsSlack = 1000;
 
 template <typename Map>
 auto& entry_of(Map& map, std::string_view name) {
@@ -24,13 +29,14 @@ auto& entry_of(Map& map, std::string_view name) {
 }
 
 std::int64_t errors_in(const haproxy::CountRow& row) {
-  // A request whose client has left without a response is in `status_other`, and is no error of the backend's.
+  // Our `status_5xx` includes `status_other`: requests whose client left before the response. They are not the
+  // backend's fault.
   const haproxy::Totals& totals = row.totals;
   return static_cast<std::int64_t>(row.is_http ? totals.status_5xx - row.status_other : totals.refused + totals.broken);
 }
 
-/// Returns true if the backends have more requests than their process has ever had. With `stats-file`, a new process
-/// begins with its predecessor's counters.
+/// Returns true if the backends report more requests than the process has ever handled. That happens with `stats-file`,
+/// which makes a new process start with its predecessor's counters.
 bool has_inherited_counters(std::string_view reply, std::uint32_t streams) {
   std::uint64_t requests = 0;
   haproxy::CountReader reader(reply);
@@ -73,7 +79,7 @@ void BackendMeter::on_up(Instant now, bool is_replaced) {
     if (down_since != kNever && now - down_since > kCatchUpMost) current_ = {};
     return;
   }
-  // The requests of a process that is older than this sidecar may have been published by the previous sidecar.
+  // If the process is older than this sidecar, skip its requests so far, which the previous sidecar may have published.
   const std::chrono::seconds uptime(session_.info().uptime_sec);
   current_ = {};
   current_.counts_from_zero = uptime <= std::min(kCatchUpMost, now - started_at_);
@@ -106,7 +112,7 @@ void BackendMeter::read(Process& process, std::string_view reply) {
   haproxy::CountReader reader(reply);
   if (!reader.is_table()) return;
   if (!process.was_read && has_inherited_counters(reply, process.streams)) process.counts_from_zero = false;
-  haproxy::CountRow hand_over;  // A server's row comes before its backend's.
+  haproxy::CountRow hand_over;  // This is the hand-over server's row, which precedes its backend's row.
   for (haproxy::CountRow row; reader.next(row);) {
     if (!row.is_backend()) {
       hand_over = row;
@@ -126,7 +132,8 @@ void BackendMeter::read(Process& process, std::string_view reply) {
     Backend& backend = entry_of(backends_, row.backend);
     backend.was_read = true;
     backend.is_published = backend.is_published || is_for_tasks(row);
-    // A task that came or left since the last reading has had its part of these requests.
+    // Divide by the larger server count, because a task that came or left since the last reading served some of the
+    // requests.
     const std::uint32_t servers_before = backend.servers;
     if (&process == &current_) count_servers(row, backend);
     if (!process.counts_from_zero) {
@@ -160,7 +167,8 @@ void BackendMeter::count_servers(const haproxy::CountRow& row, Backend& backend)
   backend.servers = std::max(tasks, row.active_servers);
 }
 
-/// CloudWatch bills for each metric, so backends such as a statistics page or one with static servers are left out.
+/// Returns true if the backend is meant for shoal's tasks. Other backends, such as a statistics page, are not
+/// published, because CloudWatch bills for each metric.
 bool BackendMeter::is_for_tasks(const haproxy::CountRow& row) const {
   const auto& allowed = options_.policy.pools;
   if (!allowed.empty()) return std::find(allowed.begin(), allowed.end(), row.backend) != allowed.end();
@@ -174,7 +182,8 @@ void BackendMeter::take(Instant now, TrafficByBackend& out) {
     auto& [name, backend] = *it;
     BackendTraffic& traffic = backend.traffic;
     const bool was_read = std::exchange(backend.was_read, false);
-    // A hand-over that is subtracted after its request was published leaves a debt for the next time.
+    // A count can be negative if a request was published before it was subtracted as forwarded to the new process.
+    // Carry negative counts over to the next period.
     const BackendTraffic rest{.requests = std::min<std::int64_t>(traffic.requests, 0),
                               .errors = std::min<std::int64_t>(traffic.errors, 0),
                               .requests_per_task = std::min(traffic.requests_per_task, 0.0),

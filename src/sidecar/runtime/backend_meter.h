@@ -1,11 +1,11 @@
-// Counts the traffic of each backend of one HAProxy, for an autoscaler.
+// BackendMeter counts the traffic of each backend of one HAProxy, for an autoscaler.
 //
-// It reads the backends' own rows of `show stat`, and not the servers' rows as RequestCounter does. A backend's row
-// counts a request once however often it is retried, keeps the requests of deleted servers, and has the 503s that
-// HAProxy sends when there is no server.
+// It reads the backend rows of `show stat`, whereas RequestCounter reads the server rows. A backend row counts a
+// retried request only once, keeps the requests of deleted servers, and includes the 503s that HAProxy sends when there
+// is no server.
 //
-// Each HAProxy process has counters of its own, so an old process is read until it ends. A request that it hands over
-// to its successor is counted by both processes, and is therefore subtracted from the old one's.
+// Each HAProxy process has its own counters, so after a reload the old process is read until it exits. The old process
+// may forward requests to the new process. Both count such a request, so it is subtracted from the old process's total.
 #pragma once
 
 #include <array>
@@ -22,41 +22,42 @@
 
 namespace shoal::sidecar {
 
-/// The traffic of one backend during some time.
+/// Holds the traffic of one backend during one reporting period.
 struct BackendTraffic {
-  std::int64_t requests = 0;  // In TCP mode, connections.
+  std::int64_t requests = 0;  // In TCP mode, this counts connections.
   std::int64_t errors = 0;
-  double requests_per_task = 0;  // Each request is divided by the number of tasks that served at its time.
+  double requests_per_task = 0;  // Each request adds 1/n, where n tasks were serving when it arrived.
   std::uint64_t responses = 0;
-  std::uint64_t response_ms = 0;  // The sum over those responses.
-  std::uint32_t tasks = 0;        // Those that served at the end.
+  std::uint64_t response_ms = 0;  // This is the total response time of all `responses`.
+  std::uint32_t tasks = 0;        // Counts the tasks that were serving at the end of the period.
 };
 using TrafficByBackend = std::map<std::string, BackendTraffic, std::less<>>;
 
 class BackendMeter {
  public:
-  /// It asks HAProxy nothing unless `options.meters_backends` is set. `is_master`: the socket is the master's.
+  /// The meter sends no queries unless `options.meters_backends` is set. `is_master` is true if the session uses
+  /// HAProxy's master CLI.
   BackendMeter(const Options& options, const ServerTable& table, haproxy::RuntimeSession& session, bool is_master,
                Instant now)
       : options_(options), table_(table), session_(session), is_master_(is_master), started_at_(now) {}
 
-  /// Takes every event of the session.
+  /// Call this for every event of the session.
   void on_event(Instant now, const haproxy::SessionEvent& event);
-  /// Adds the query to the session's next batch, if it is due.
+  /// Adds `show stat` to the session's next batch of commands, if a reading is due.
   void add_query(Instant now);
   [[nodiscard]] Instant next_deadline() const { return options_.meters_backends ? read_at_ : kNever; }
 
-  /// Has all processes read as soon as possible.
+  /// Schedules an immediate reading of all HAProxy processes.
   void read_now(Instant now);
-  /// Returns true if every process that can be asked has answered since the last `read_now`.
+  /// Returns true if every reachable process has replied since the last read_now().
   [[nodiscard]] bool is_up_to_date() const;
-  /// Adds the traffic since the last call to `out`, which may have that of other HAProxies. A HAProxy that has not
-  /// answered since the last call, nor in the last seconds, adds nothing, because zeros would claim that its backends
-  /// are idle.
+  /// Adds the traffic since the last call to `out`, which may already hold the traffic of other HAProxies. Adds nothing
+  /// if HAProxy has not replied since the last call or within the last few seconds, because zeros would make its
+  /// backends look idle.
   void take(Instant now, TrafficByBackend& out);
 
  private:
-  /// One backend's counters in one process, as of the last reading.
+  /// Holds one backend's counters in one process, as of the last reading.
   struct Counters {
     std::uint64_t started = 0;
     std::int64_t requests = 0;
@@ -65,16 +66,16 @@ class BackendMeter {
   };
   struct Process {
     std::map<std::string, Counters, std::less<>> backends;
-    bool counts_from_zero = false;  // If false, the next reading is only the base for later ones.
+    bool counts_from_zero = false;  // If this is false, the next reading only sets the baseline.
     bool was_read = false;
     bool is_awaited = false;
-    std::uint32_t streams = 0;  // CumReq of `show info`.
+    std::uint32_t streams = 0;  // This is CumReq from `show info`.
   };
   struct Backend {
     BackendTraffic traffic;
-    std::uint32_t servers = 0;  // Those that shared the requests at the last reading, including static ones.
+    std::uint32_t servers = 0;  // Counts the servers in rotation at the last reading, including static servers.
     bool is_published = false;
-    bool was_read = false;  // Since the last `take`.
+    bool was_read = false;  // The backend's counters have been read since the last take().
   };
 
   void on_up(Instant now, bool is_replaced);

@@ -13,7 +13,9 @@ void Batch::clear() {
 }
 
 bool Batch::has_room_for_step() const {
-  constexpr std::size_t kOtherQueries = 6;  // The hold, the backends, the table, and waiting for the threads.
+  // This reserves room for the commands that concern hold.lua's variables, list the backends, read the server table,
+  // and wait for HAProxy's threads.
+  constexpr std::size_t kOtherQueries = 6;
   return session_.batch_room() >= step_commands_ + kStepCommandsMax + kOtherQueries + kRowQueriesMax + kDrainPollsMax;
 }
 
@@ -32,7 +34,8 @@ bool Batch::can_query_rows() const {
   if (steps_.size() * options_.rows_for_a_question > table_.used()) return false;
   return std::none_of(steps_.begin(), steps_.end(), [this](const PlannedStep& planned) {
     const Server& server = table_[planned.row];
-    // A slot's row depends on other rows. A new server's address may be a foreign server's, which is to be adopted.
+    // These cases need the whole server table. For example, which task a `server-template` slot belongs to depends on
+    // the other rows, and a new server may have the address of an existing server that haproxy.adopt should remove.
     return server.slot.exists() || server.adoption.is_foreign() || planned.step == Step::kDrain ||
            server.saved.exists() || server.observed().is_operators() ||
            (planned.step == Step::kAdd && !options_.adopt.empty()) ||

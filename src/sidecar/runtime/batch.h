@@ -1,5 +1,5 @@
-// The next batch of commands for one HAProxy: its number, the steps that are planned for it, the order of their
-// commands, and the queries that show what they did.
+// Batch builds the next batch of runtime commands for one HAProxy. It collects "steps" (changes to one server, such as
+// adding it), orders their commands, and appends the queries that read back the result.
 #pragma once
 
 #include <cstdint>
@@ -17,8 +17,10 @@ namespace shoal::sidecar {
 
 class Batch {
  public:
-  static constexpr std::size_t kRowQueriesMax = 64;   // With more steps than this, the whole table is read.
-  static constexpr std::size_t kDrainPollsMax = 256;  // Room for these is kept free.
+  // With more steps than this, the whole server table is read instead of one row per step.
+  static constexpr std::size_t kRowQueriesMax = 64;
+  // Each batch reserves room for this many queries about draining servers.
+  static constexpr std::size_t kDrainPollsMax = 256;
 
   Batch(const Options& options, haproxy::RuntimeSession& session, ServerTable& table, const BackendCatalog& backends)
       : options_(options),
@@ -27,19 +29,20 @@ class Batch {
         backends_(backends),
         steps_(options.session.batch_commands_max) {}
 
-  /// Of the batch that is being built; the first has 1.
+  /// Returns the sequence number of the batch being built, starting at 1.
   [[nodiscard]] std::uint64_t number() const { return last_sent_ + 1; }
-  /// Of the batch that replies belong to.
+  /// Returns the sequence number of the batch that incoming replies belong to.
   [[nodiscard]] std::uint64_t last_sent() const { return last_sent_; }
 
-  /// REQUIRES, as do all that follow: the session can begin a batch.
+  /// This method and all methods below require that the session can begin a batch.
   void clear();
   [[nodiscard]] bool has_room_for_step() const;
   void plan(const PlannedStep& step, std::size_t commands);
   [[nodiscard]] std::span<const PlannedStep> steps() const { return steps_.view(); }
 
-  /// Adds the commands of all planned steps, phase by phase. `commands_for(step)` gives them, and
-  /// `on_command(server, command, is_added)` is called for each; one that is too long is not added.
+  /// Adds the commands of all planned steps, phase by phase. `commands_for(step)` returns a step's commands.
+  /// `on_command(server, command, is_added)` is called for each command, with `is_added` false if it was too long to
+  /// send.
   template <typename CommandsFor, typename OnCommand>
   void add_steps(CommandsFor&& commands_for, OnCommand&& on_command) {
     for (const Phase phase : {Phase::kAdd, Phase::kCookies, Phase::kServe, Phase::kRemove}) {
@@ -55,21 +58,22 @@ class Batch {
     }
   }
 
-  /// Whether the rows of the changed servers are enough to show what the steps did, and cheaper than the table.
+  /// Returns true if reading only the changed servers' rows shows the result of the steps, and is cheaper than reading
+  /// the whole server table.
   [[nodiscard]] bool can_query_rows() const;
   void query_rows();
   void query_table();
-  /// Asks for a server's `show stat` row once HAProxy's threads have caught up, so that its request counts are
-  /// complete. False when the batch is full.
+  /// Queries a server's `show stat` row after waiting for HAProxy's threads to catch up, so that the request counts are
+  /// complete. Returns false if the batch is full.
   [[nodiscard]] bool query_counted_row(std::uint32_t row, std::uint32_t id);
-  /// The same without waiting for the threads.
+  /// Queries a server's `show stat` row without waiting for HAProxy's threads. Returns false if the batch is full.
   [[nodiscard]] bool query_row(std::uint32_t row, std::uint32_t id);
 
   /// Returns the number of commands.
   std::size_t send(Instant now, haproxy::SessionOutbox& out);
 
  private:
-  /// Cookie commands apply to the whole backend: once in a batch is enough.
+  /// Returns true once per backend and batch. Cookie commands apply to the whole backend, so they need not be repeated.
   [[nodiscard]] bool is_first_for_cookies(std::uint32_t backend_number);
 
   const Options& options_;
@@ -80,7 +84,8 @@ class Batch {
   FixedVector<PlannedStep> steps_;
   std::size_t step_commands_ = 0;
   bool waits_for_threads_ = false;
-  ZeroedArray<std::uint64_t> cookies_batch_{ServerTable::kBackendsMax};  // By backend: the last with such commands.
+  // Holds, for each backend, the number of the last batch that had cookie commands.
+  ZeroedArray<std::uint64_t> cookies_batch_{ServerTable::kBackendsMax};
 };
 
 }  // namespace shoal::sidecar

@@ -1,4 +1,4 @@
-// Polls the request counts of servers that are out of rotation, until each is seen without a request.
+// DrainPoller polls the request counts of servers that have left rotation, until each has no request in flight.
 #pragma once
 
 #include <algorithm>
@@ -21,25 +21,26 @@ class DrainPoller {
         draining_(table.capacity()),
         interval_(inputs.options.drain_poll_min, inputs.options.drain_poll_max) {}
 
-  /// The server is in maintenance, or on its way there.
+  /// Starts watching a server that is in maintenance or is being put there.
   void watch(std::uint32_t row) { draining_.insert(row); }
   void poll_soon(Instant now) { poll_at_ = now; }
-  /// HAProxy's row of the server has been read.
+  /// Call this after the server's state has been read from HAProxy.
   void on_observed(Instant now, std::uint32_t row, bool was_in_maintenance);
-  /// The time of a drain is measured from this ...
+  /// Starts timing the server's drain, for the metrics.
   void on_left_rotation(Instant now, Server& server);
-  /// ... unless this comes first.
+  /// Cancels the timing of the server's drain.
   static void on_entered_rotation(Server& server) { server.drain.out_since_ = kNever; }
   static void on_deleted(Server& server) { server.drain.in_flight_ = 0; }
-  /// The row takes over the slot of `previous`.
+  /// Copies the drain state when the server in `row` takes over the `server-template` slot of `previous`.
   void inherit(std::uint32_t row, const Server& previous);
 
-  /// Polls the servers that this batch takes out, and with `polls_all` all others. True if it added a query.
+  /// Adds a query for each server that this batch takes out of rotation or, with `polls_all`, for every draining
+  /// server. Returns true if it added any.
   [[nodiscard]] bool add_polls(Instant now, bool polls_all, Batch& batch);
-  /// The reply to a poll. True if the server has just been drained.
+  /// Handles the reply to a poll. Returns true if the server has just finished draining.
   [[nodiscard]] bool on_count(Instant now, Server& server, std::uint64_t in_flight, Reporter& report);
 
-  /// When all are to be polled again.
+  /// Returns when all draining servers should be polled again.
   [[nodiscard]] Instant next_deadline() const { return std::max(poll_at_, paused_until_); }
 
  private:
@@ -47,8 +48,8 @@ class DrainPoller {
 
   ServerTable& table_;
   IndexSet draining_;
-  std::size_t cursor_ = 0;  // In `draining_`: where the last full batch ended.
-  DoublingWait interval_;   // Doubles while nothing happens.
+  std::size_t cursor_ = 0;  // Polling resumes at this index of `draining_` after a batch ran out of room.
+  DoublingWait interval_;   // The interval doubles until a server starts or finishes draining.
   Instant poll_at_ = kNever;
   Instant paused_until_{};
 };

@@ -11,9 +11,13 @@ namespace {
 
 constexpr Duration kAddressPoll = 10ms;
 constexpr Duration kUnseenPassGap = 20ms;
+// shoal changes a drain that an operator has set only if it read the server's state at most this long ago.
 constexpr Duration kMarkValidFor = 100ms;
-constexpr Duration kReadBeforeWrite = 100ms;   // So that the next file has what an operator has just set by hand.
-constexpr std::size_t kDetailQueriesMax = 64;  // Each time that the table is read.
+// If shoal manages servers only through haproxy.cfg, it reads HAProxy's server table this soon after a task changes, so
+// that the next file includes what an operator has just set by hand.
+constexpr Duration kReadBeforeWrite = 100ms;
+// This limits the extra `show stat` queries that accompany each read of the server table.
+constexpr std::size_t kDetailQueriesMax = 64;
 constexpr std::string_view kCrashedTwice =
     "HAProxy crashed twice when servers were added to this backend, so it is paused; if it has `option "
     "external-check`, remove `check` from haproxy.backend.NAME.server_options";
@@ -71,14 +75,15 @@ void HaproxyInstance::on_task_changed(Instant now, const TaskRecord& task, bool 
   const std::uint32_t previous = table_.last_claimed_by(record);
   if (left_a_server && previous != ServerTable::kNone) schedule_.plan(previous);
   each_former_server(task, table_, registry_, [&](std::uint32_t former) {
-    // An operator may have set a mark since the last reading.
+    // The task has changed its port. An operator's drain or maintenance must carry over to the new server, so reread
+    // the table in case one was just set.
     if (table_[former].decision().cause != Cause::kMoved) next_read_at_ = now;
     saved_.pass_on_mark(now, table_[former]);
     schedule_.plan(former);
   });
   long_holds_.on_task_changed(task);
 
-  // A slot may stand for the task already, in this process or in an old one.
+  // A `server-template` slot may already have the task's address, in the current HAProxy process or in an old one.
   std::uint32_t row = table_.find(backend->view(), task.server.view());
   const bool has_none = row == ServerTable::kNone || !table_[row].is_in_haproxy();
   const std::uint32_t slot = has_none ? slots_.find_orphan(record) : SlotTable::kNone;
@@ -88,7 +93,7 @@ void HaproxyInstance::on_task_changed(Instant now, const TaskRecord& task, bool 
   if (row == ServerTable::kNone) return;
   Server& server = table_[row];
   server.speaks_http2 = task.announcement->role.speaks_http2;
-  // One that was in rotation before its announcement says nothing of how long that takes.
+  // Leave a server out of the time-to-rotation metric if it was in rotation before its task announced itself.
   if (server.observed().in_rotation()) server.task.count_once(task.announcement.ready_since());
   if (slot != SlotTable::kNone) slots_.adopt(now, slot, row);
   if (old_row != ServerTable::kNone) old_.take_over(row, old_row);
@@ -100,7 +105,8 @@ void HaproxyInstance::on_task_changed(Instant now, const TaskRecord& task, bool 
   table_.claim(row, record);
   rotation_.on_task_changed(now, row, task);
   server.retry.retry_at_once();
-  // Its departure may be answered before the next decision.
+  // Discard earlier "idle" results from old HAProxy processes at once. The sidecar may reply to the departing task
+  // before the next decision, and must not report it as drained based on stale counts.
   if (task.departs() && server.decision().goal != Goal::kAbsent) OldProcesses::poll_again(server);
   if (server.observed().is_draining()) drains_.poll_soon(now);
 }
@@ -122,7 +128,8 @@ void HaproxyInstance::advance(Instant now, Outbox& out) {
   old_.poll(now, session_);
 }
 
-/// Decisions go on while HAProxy's table cannot be read: the written file and the status need them.
+/// Updates the decisions while HAProxy's server table cannot be read. They are still needed for status reports and for
+/// the haproxy.cfg that shoal writes.
 void HaproxyInstance::decide_unseen(Instant now, Reporter& report) {
   next_unseen_pass_at_ = now + kUnseenPassGap;
   rotation_.update(now, report);
@@ -153,7 +160,7 @@ Instant HaproxyInstance::next_deadline() const {
   return earlier(next, batch_at);
 }
 
-// ---- what HAProxy says
+// ---- events and replies from HAProxy
 
 void HaproxyInstance::handle_session_events(Instant now, Outbox& out) {
   using Kind = haproxy::SessionEvent::Kind;
@@ -176,7 +183,8 @@ void HaproxyInstance::handle_session_events(Instant now, Outbox& out) {
         slots_.bind_marked_slots(now);
         saved_.on_retired(now, event.slot, session_);
         if (variables_.may_lease()) session_.keep_old_lease(event.slot);
-        // The reload may have removed a `server` line, and the old process no longer checks that server.
+        // Ending its lease makes the old process forward new requests to the new process. Do that if there are static
+        // servers, because the reload may have removed one, and the old process has stopped checking their health.
         if (reader_.has_foreign_beside_hand_over()) session_.end_old_lease(event.slot);
         break;
       case Kind::kOldCount: old_.on_count(event, report); break;
@@ -189,7 +197,7 @@ void HaproxyInstance::handle_session_events(Instant now, Outbox& out) {
       case Kind::kReply: on_reply(now, event, report); break;
       case Kind::kBatchDone:
         crashes_.answered(batch_.last_sent());
-        // A table that cannot be read (a socket below operator level) is not asked for in a tight loop.
+        // Back off if the server table could not be read, for example because the socket is below operator level.
         next_batch_at_ = now + (has_read() ? options_.batch_gap : options_.refusal_backoff_min);
         break;
     }
@@ -216,7 +224,7 @@ void HaproxyInstance::on_up(Instant now, const haproxy::SessionEvent& event, Rep
   event.replaced ? on_replaced(now, report) : crashes_.still_there();
 }
 
-/// The new process knows nothing of the old one's servers, and the old one may have crashed.
+/// Resets the per-process state when a new HAProxy process appears, and checks whether the previous process crashed.
 void HaproxyInstance::on_replaced(Instant now, Reporter& report) {
   for (Server& server : table_.rows()) {
     OldProcesses::remember_address(server);
@@ -292,7 +300,7 @@ void HaproxyInstance::on_table(Instant now, std::string_view reply, Reporter& re
   next_read_at_ = std::min({next_read_at_, rotation_.gaps().next_poll(now), rotation_.next_poll(now)});
 }
 
-/// One row of `show stat`: asked for after a step, as a drain poll, or for details.
+/// Handles one row of `show stat`, which was requested to verify a change, to poll a drain, or by query_details().
 void HaproxyInstance::on_stat_row(Instant now, const haproxy::SessionEvent& event, Reporter& report) {
   const std::uint32_t row = event.tag;
   Server& server = table_[row];
@@ -312,13 +320,13 @@ void HaproxyInstance::on_stat_row(Instant now, const haproxy::SessionEvent& even
   const auto counters = haproxy::parse_counters(event.text, server.backend.view(), name.view());
   if (!counters || !drains_.on_count(now, server, counters->queued + counters->sessions, report)) return;
   schedule_.plan(row);
-  // A slot that was out before the sidecar started, and that no task claims, is free for another one.
+  // Free a `server-template` slot that was in maintenance before the sidecar started and belongs to no task.
   const bool is_spare = server.slot.exists() && !server.task.has_record();
   if (is_spare && options_.may_change_haproxy()) return reader_.on_absent(now, row, report);
   if (!server.old.may_exist()) report.log(EventKind::kServerDrained, server);
 }
 
-// ---- what it is told
+// ---- commands to HAProxy
 
 void HaproxyInstance::send_batch(Instant now, Outbox& out, Reporter& report) {
   batch_.clear();
@@ -328,12 +336,13 @@ void HaproxyInstance::send_batch(Instant now, Outbox& out, Reporter& report) {
   if (reads_table) backends_.query_names();
   if (!has_read()) backends_.query_configuration();
   if (!has_read() && !options_.dry_run) variables_.query();
-  // After a crash only the whole table counts.
+  // Read back only the changed rows if possible, but always read the whole table after a crash of HAProxy.
   if (has_steps && !reads_table && !crashes_.is_careful() && batch_.can_query_rows()) {
     batch_.query_rows();
   } else if (reads_table || has_steps) {
     batch_.query_table();
-    next_read_at_ = now + options_.reconcile_interval;  // If the batch breaks off, the next session reads at once.
+    // If the connection breaks during this batch, on_up() schedules an immediate read.
+    next_read_at_ = now + options_.reconcile_interval;
   }
   if (reads_table && has_read()) query_details(now);
   const bool polls_all = reads_table || now >= drains_.next_deadline();
@@ -355,7 +364,8 @@ void HaproxyInstance::send_batch(Instant now, Outbox& out, Reporter& report) {
   ++report.counts().batches;
 }
 
-/// What `show servers state` does not say: why a check fails, whether one has failed before, and whether cookies work.
+/// Queries what `show servers state` omits: why a health check fails, whether it failed earlier, and whether cookies
+/// work.
 void HaproxyInstance::query_details(Instant now) {
   backends_.query_missing_files();
   const bool tests_cookies = backends_.has_untested_cookies();
@@ -371,7 +381,7 @@ void HaproxyInstance::query_details(Instant now) {
   }
 }
 
-/// True if the batch changes something.
+/// Adds the pending server changes ("steps") to the batch. Returns true if there are any.
 bool HaproxyInstance::plan_steps(Instant now, Reporter& report) {
   if (crashes_.is_careful()) schedule_.plan_all();
   rotation_.update(now, report);
@@ -400,30 +410,31 @@ ProcessVariables::Pass HaproxyInstance::summarize_pass() const {
   return pass;
 }
 
-/// Adds the server's next step to the batch, if it has one and nothing holds it up. False if the batch is full.
+/// Adds the server's next step to the batch, unless it needs none or has to wait. Returns false if the batch is full.
 bool HaproxyInstance::plan_server(Instant now, std::uint32_t row, Reporter& report) {
   Server& server = table_[row];
-  // A server in doubt is planned again when its row has been read.
+  // If the result of the server's last step is unknown, skip it. It is planned again once its row has been read.
   if (!server.used || server.retry.is_in_doubt()) return true;
   PlannedStep planned = choose_step(now, row, report);
   ShareProgress::on_step(server, planned.step);
   if (planned.step == Step::kNone) server.dry_run_hash = 0;
   if (planned.step == Step::kNone && server.observed().present && server.retry.is_refused()) {
-    server.retry.clear_refusal();  // HAProxy has it as it should be, if not in rotation.
+    server.retry.clear_refusal();  // The refusal is obsolete, because the server is in the desired state.
     report.status_changed(server);
     schedule_.plan_all();
   }
   if (planned.step == Step::kNone || options_.reads_only) return true;
   if ((planned.step == Step::kCloseMark || planned.step == Step::kOpenMark) && now - read_at_ > kMarkValidFor) {
-    next_read_at_ = now;  // The operator may have changed the mark since.
+    next_read_at_ = now;  // Reread the table first, because the operator may have changed the server's state.
     return true;
   }
   if (planned.step == Step::kAdd && !backends_.may_exist(server.backend.view())) return true;
-  if (planned.step == Step::kDelete && server.slot.exists()) {  // A slot stays in maintenance, for the next task.
+  // A slot is not deleted. It stays in maintenance until another task needs it.
+  if (planned.step == Step::kDelete && server.slot.exists()) {
     if (options_.dry_run) return true;
     report.log(EventKind::kSlotFreed, server);
     reader_.on_absent(now, row, report);
-    if (server.used) schedule_.plan_all();  // Its task has moved, and needs another slot.
+    if (server.used) schedule_.plan_all();  // The task has changed its address, and needs another slot.
     return true;
   }
   if (brings_in(planned.step) && server.decision().awaits_turn) return true;
@@ -460,7 +471,8 @@ PlannedStep HaproxyInstance::choose_step(Instant now, std::uint32_t row, Reporte
   Decision goal = server.decision();
   goal.weight = slots_.allowed_weight(server, goal.weight);
   if (goal.goal == Goal::kInRotation && slots_.has_left_inherited_mark(server) && options_.may_change_haproxy()) {
-    reader_.on_absent(now, row, report);  // The slot keeps its mark and is nobody's; the task gets another one.
+    // An operator disabled this slot for a different address. Release it unchanged, and give the task another slot.
+    reader_.on_absent(now, row, report);
     schedule_.plan_all();
     return {};
   }
@@ -483,7 +495,8 @@ PlannedStep HaproxyInstance::choose_step(Instant now, std::uint32_t row, Reporte
   return *planned;
 }
 
-/// Its backend is left out for a while, or HAProxy is being filled one backend at a time (crashes.h).
+/// Returns true if the server must wait because HAProxy has crashed (crashes.h). Either its backend is paused as the
+/// likely cause, or servers are being restored one backend at a time and it is another backend's turn.
 bool HaproxyInstance::must_wait_after_crash(Instant now, Server& server, Reporter& report) {
   const Instant until = crashes_.left_out_until(now, server.backend_number);
   if (until != kNever) {
@@ -503,7 +516,7 @@ bool HaproxyInstance::would_crash_on_add(const Server& server) const {
   return backends_.options().config(backend).has_external_check && backends_.server_options(backend).has_check();
 }
 
-/// Whether `add server` is safe. Refuses the server if it is known not to be.
+/// Returns true if `add server` is known to be safe. Marks the server as refused if the command would crash HAProxy.
 bool HaproxyInstance::may_add(Instant now, Server& server, Reporter& report) {
   if (backends_.options().is_awaited()) return !backends_.server_options(server.backend.view()).has_check();
   if (!would_crash_on_add(server)) {
@@ -511,7 +524,8 @@ bool HaproxyInstance::may_add(Instant now, Server& server, Reporter& report) {
     return true;
   }
   replies_.refuse(now, server, haproxy::Outcome::kWouldCrash, kExternalCheck, report);
-  server.retry.retry_at_once();  // Nothing was sent, and new settings are to apply without a wait.
+  // Do not back off, because nothing was sent, and corrected settings should apply at once.
+  server.retry.retry_at_once();
   return false;
 }
 
@@ -526,7 +540,7 @@ bool HaproxyInstance::assign_slot(Instant now, std::uint32_t row, Reporter& repo
   if (assignment == SlotAllocator::Assignment::kAssigned) return true;
   Server& server = table_[row];
   if (assignment == SlotAllocator::Assignment::kNoSlot) {
-    server.retry.retry_at_once();  // Its last wait is over; the refusal starts the next.
+    server.retry.retry_at_once();  // Clear the previous backoff, so that refuse() starts a new one.
     replies_.refuse(now, server, haproxy::Outcome::kNoSlot, slots_.why_no_slot(server), report);
   }
   schedule_.plan_all_at(server.retry.not_before());
@@ -542,7 +556,8 @@ void HaproxyInstance::add_step(Instant now, const PlannedStep& planned) {
   if (rotation_.gaps().on_step(now, server, planned.step)) next_read_at_ = now;
   if (brings_in(planned.step)) crashes_.comes(batch_.number(), server.backend_number);
   if (planned.step == Step::kTakeOut) drains_.watch(planned.row);
-  if (planned.step == Step::kPurgeIdle) server.count_delete_refusal();  // So that the next step is a delete again.
+  // Advancing this count makes the next step retry `del server`.
+  if (planned.step == Step::kPurgeIdle) server.count_delete_refusal();
 }
 
 StepCommands HaproxyInstance::commands_for(const PlannedStep& planned) const {

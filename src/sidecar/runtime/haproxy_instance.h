@@ -1,4 +1,5 @@
-// One HAProxy: the connection to its runtime socket, its server table, and the loop that reconciles them.
+// HaproxyInstance manages one HAProxy. It owns the connection to the runtime socket and a copy of HAProxy's server
+// table, and runs the loop that brings the servers into the desired state:
 //
 //   replies -> TableReader -> server table -> Rotation (decisions) -> next_step -> Batch -> commands
 #pragma once
@@ -36,35 +37,38 @@ namespace shoal::sidecar {
 
 class HaproxyInstance final {
  public:
-  /// `shared` outlives it.
+  /// `shared` must outlive this object.
   HaproxyInstance(Shared& shared, std::size_t number, Rng rng, Instant now);
-  HaproxyInstance(const HaproxyInstance&) = delete;  // Its parts refer to each other.
+  HaproxyInstance(const HaproxyInstance&) = delete;  // The members hold references to each other.
   HaproxyInstance& operator=(const HaproxyInstance&) = delete;
 
-  /// An input for the runtime socket: `input(haproxy::RuntimeSession&, haproxy::SessionOutbox&)`.
+  /// Passes a socket event to the session by calling `input(haproxy::RuntimeSession&, haproxy::SessionOutbox&)`, then
+  /// handles the session's resulting events.
   template <typename Input>
   void tell_session(Instant now, Outbox& out, Input&& input) {
     input(session_, out.session(number_));
     handle_session_events(now, out);
   }
 
-  /// A task's record has changed. `left_a_server`: its previous server is nobody's now.
+  /// Call this when a task's record has changed. `left_a_server` is true if the change leaves the task's previous
+  /// server without a task.
   void on_task_changed(Instant now, const TaskRecord& task, bool wants_server, bool left_a_server);
-  /// Any server may need another step than before.
+  /// Schedules a new decision about every server.
   void plan_all() { schedule_.plan_all(); }
-  /// Asks HAProxy for its servers' request counts, with the next batch.
+  /// Makes the next batch of commands query the servers' request counts.
   void count_requests() { requests_.set_wanted(session_.is_up()); }
-  /// Reads the table, and tries again what has been refused.
+  /// Schedules a read of the server table, and a retry of the commands that HAProxy has refused.
   void recheck(Instant now);
-  /// The whole table is read at most so long after the last time.
+  /// Schedules the next read of the whole server table for at most `gap` after the previous read.
   void read_table_within(Duration gap) {
     if (has_read() && session_.can_begin()) next_read_at_ = earlier(next_read_at_, read_at_ + gap);
   }
-  /// Ends the requests of the task's server so that HAProxy retries them. False if this HAProxy would not.
+  /// Aborts the requests in flight at the task's server, so that HAProxy retries them. Returns false if that is not
+  /// possible with this HAProxy.
   bool shut_down_sessions(const TaskRecord& task) {
     return !options_.dry_run && session_.level() == haproxy::Level::kAdmin && shutdowns_.request(task, session_);
   }
-  /// Ends every input: sends the next batch, if one is due.
+  /// Sends the next batch of commands, if one is due. Call this after every input event.
   void advance(Instant now, Outbox& out);
   [[nodiscard]] Instant next_deadline() const;
 
@@ -88,14 +92,14 @@ class HaproxyInstance final {
     return variables_.exist() && !backends_.options().config(backend).lacks_hold;
   }
   [[nodiscard]] bool has_read() const { return status_.has_read(); }
-  /// When the whole table was last read; kNever = not yet.
+  /// Returns when the whole server table was last read, or kNever.
   [[nodiscard]] Instant compared_at() const { return read_at_; }
   [[nodiscard]] const Server* find(const TaskRecord& task) const { return status_.find(task); }
 
  private:
   [[nodiscard]] Reporter reporter(Outbox& out) { return {number_, shared_.registry, shared_.changes, out}; }
 
-  // What HAProxy says.
+  // These methods handle events and replies from HAProxy.
   void handle_session_events(Instant now, Outbox& out);
   void on_up(Instant now, const haproxy::SessionEvent& event, Reporter& report);
   void on_replaced(Instant now, Reporter& report);
@@ -103,7 +107,7 @@ class HaproxyInstance final {
   void on_table(Instant now, std::string_view reply, Reporter& report);
   void on_stat_row(Instant now, const haproxy::SessionEvent& event, Reporter& report);
 
-  // What it is told.
+  // These methods plan and send commands to HAProxy.
   [[nodiscard]] Instant batch_not_before() const;
   void decide_unseen(Instant now, Reporter& report);
   void send_batch(Instant now, Outbox& out, Reporter& report);
@@ -152,11 +156,11 @@ class HaproxyInstance final {
   StepReplies replies_;
 
   Instant read_at_ = kNever;
-  Instant sent_at_{};  // The last batch.
+  Instant sent_at_{};  // This is when the last batch was sent.
   Instant next_read_at_;
   Instant next_batch_at_;
   Instant next_unseen_pass_at_{};
-  // What has been reported already.
+  // These fields keep the same warning from being logged twice.
   bool has_reported_level_ = false;
   std::string_view reported_fault_;
 };

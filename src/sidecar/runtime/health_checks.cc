@@ -34,7 +34,8 @@ bool HealthChecks::only_connects(const Server& server) const {
 }
 
 bool HealthChecks::may_start(const Server& server) const {
-  if (server.slot.exists()) return true;  // The configuration's check runs anyway.
+  // A `server-template` slot has its check from haproxy.cfg, so the check runs in any case.
+  if (server.slot.exists()) return true;
   const bool is_needed = waits_for_check(server, checks_first(server));
   return crashes_.has_checks(server.backend_number) && (is_needed || !crashes_.is_careful());
 }

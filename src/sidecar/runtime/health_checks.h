@@ -1,5 +1,5 @@
-// HAProxy's own health checks of shoal's servers: when they may start (crashes.h), whether a server has to pass one
-// before its first request, how often their result is polled, and why one fails.
+// HealthChecks manages HAProxy's own health checks of shoal's servers. It decides when a check may start (crashes.h),
+// and whether a server must pass it before getting requests. It also polls the results, and records why a check fails.
 #pragma once
 
 #include <string_view>
@@ -27,25 +27,29 @@ class HealthChecks {
         schedule_(schedule),
         poll_(options.check_poll_min, 24h) {}
 
-  /// The table has been read. The result of a check shows whether it does more than connect.
+  /// Call this after the server table has been read. It infers from the results which backends have application-level
+  /// checks.
   void on_table();
-  /// No request before its check has passed: by `verify = "check"`, or as that tests more than the sidecar's connect.
+  /// Returns true if the server must pass its check before it gets requests. That applies with `verify = "check"`, or
+  /// if the check tests more than the sidecar's own TCP connect does.
   [[nodiscard]] bool checks_first(const Server& server) const;
-  /// Its check is a bare connect to its own port, every few seconds: the worker is used to those.
+  /// Returns true if the server's check is a plain TCP connect to its own port every few seconds. Such a worker
+  /// evidently tolerates empty connections, so the sidecar may probe it too.
   [[nodiscard]] bool only_connects(const Server& server) const;
-  /// Whether the check may start as soon as the server is enabled.
+  /// Returns true if the check may start as soon as the server is enabled.
   [[nodiscard]] bool may_start(const Server& server) const;
   void on_step(Server& server, Step step);
-  /// A command of a step has joined the batch.
+  /// Call this for each command that is queued to change the server.
   void on_command(Instant now, Server& server, const haproxy::Command& command);
   static void on_process_replaced(Server& server);
-  /// After a crash checks are withheld, and started here one backend after the other. True if it added a command.
+  /// Starts the checks that were postponed after a crash of HAProxy, one backend at a time. Returns true if it queued a
+  /// command.
   [[nodiscard]] bool start_withheld(Instant now, haproxy::RuntimeSession& session);
 
-  /// Only HAProxy's table shows that a server has passed its check. While one waits for that, this is when to read the
-  /// table again, later each time; else kNever.
+  /// Returns when to read the server table again to see whether an awaited check has passed, or kNever if no server is
+  /// waiting for its check. The interval doubles with each call.
   [[nodiscard]] Instant next_poll(Instant now);
-  /// The `show stat` row of a server that its check keeps out.
+  /// Records why the server's check fails. `reply` is the server's `show stat` row.
   void on_failing_row(Server& server, std::string_view reply, Reporter& report) const;
 
  private:
@@ -54,8 +58,8 @@ class HealthChecks {
   ServerTable& table_;
   Crashes& crashes_;
   PlanSchedule& schedule_;
-  DoublingWait poll_;  // Up to the reconcile interval, which may change.
-  ZeroedArray<bool> shows_application_check_{ServerTable::kBackendsMax + 1};  // By backend number.
+  DoublingWait poll_;  // next_poll() caps this at the reconcile interval, which can change at run time.
+  ZeroedArray<bool> shows_application_check_{ServerTable::kBackendsMax + 1};  // The index is the backend's number.
 };
 
 }  // namespace shoal::sidecar

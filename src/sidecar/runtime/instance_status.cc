@@ -9,8 +9,10 @@
 namespace shoal::sidecar {
 namespace {
 
-constexpr Duration kGoneAfter = 1s;         // Longer than the socket is missing during a reload.
-constexpr Duration kMasterGoneAfter = 10s;  // 2.6's master does not listen while it reads the configuration.
+// HAProxy counts as gone when its socket has had no listener for this long. The gap during a reload is shorter.
+constexpr Duration kGoneAfter = 1s;
+// The master CLI gets more time, because HAProxy 2.6 closes it while parsing the configuration.
+constexpr Duration kMasterGoneAfter = 10s;
 
 }  // namespace
 
@@ -51,7 +53,7 @@ announce::ReasonText InstanceStatus::configured_fault() const {
 void InstanceStatus::add_to_status(announce::Standing& status, const TaskRecord& task, std::string_view name,
                                    bool is_current) const {
   const Server* server = name.empty() ? nullptr : table_.find_server(task.announcement->pool, name);
-  // An earlier start's backend is not remembered, nor whether it was a backup.
+  // For an earlier run of the task, search all rows. We know neither its backend nor whether it was a backup.
   for (std::uint32_t row = 0; !is_current && server == nullptr && row < table_.size(); ++row) {
     std::string_view own = table_[row].name.view();
     if (table_[row].is_backup()) own.remove_suffix(haproxy::kBackupSuffix.size());
@@ -60,17 +62,19 @@ void InstanceStatus::add_to_status(announce::Standing& status, const TaskRecord&
   const bool is_out_elsewhere = status.out;
   sidecar::add_to_status(status, task, server, is_current, visibility(), registry_.server_prefix(),
                          server != nullptr && is_excused(*server, table_, registry_));
-  // Its drain has begun. A task whose departure is not accepted drops new connections, which the queue needs.
+  // The server is still enabled only to work off the backend's queue. Report it as out of rotation anyway. Without that
+  // confirmation, a departing task would drop new connections, which the queued requests need.
   if (const std::uint64_t left = server != nullptr && has_read_ ? queues_.requests_left(*server) : 0; left > 0) {
     status.out = is_out_elsewhere && task.departs() && !task.by_key;
     status.in_flight += static_cast<std::uint32_t>(left);
   }
   if (is_current && session_.is_up()) adoption_.add_to_status(task, status);
   if (is_current) add_former_servers(status, task);
-  // No event says when this ends: the task repeats its departure until it is drained.
+  // No event signals when the conditions below clear. None is needed, because a departing task keeps asking until it is
+  // drained.
   if (!status.drained || !task.departs()) return;
   status.drained = !old_.has_unread() && !slots_.may_be_in_unclaimed_slot(task, visibility() != Visibility::kGone);
-  // The server of its predecessor at that endpoint has sent it requests too.
+  // Also wait for the server of an earlier task at the same address, because its requests reach this worker too.
   registry_.endpoints().each_at(task.endpoint(), [&](std::uint32_t index) {
     const Server* const other = registry_.endpoints()[index].is_taken() ? find(registry_[index]) : nullptr;
     if (other == nullptr || other->backend != task.announcement->pool.view() || !session_.is_up()) return;
@@ -97,7 +101,7 @@ void InstanceStatus::add_former_servers(announce::Standing& status, const TaskRe
 }
 
 bool InstanceStatus::has_other_server(const TaskRecord& task) const {
-  // When thousands of tasks stop together, each must not cost a pass over all of them.
+  // Limit the search, so that thousands of tasks stopping together do not take quadratic time.
   constexpr std::size_t kRowsMax = 256;
   std::size_t rows = 0;
   return table_.any_of_backend(table_.backend_number(task.announcement->pool), [&](std::uint32_t row) {

@@ -1,4 +1,4 @@
-// What can be said of one HAProxy and of a task's server there. It sends HAProxy nothing.
+// InstanceStatus reports the status of one HAProxy, and of each task's server in it. It never sends commands.
 #pragma once
 
 #include <cstddef>
@@ -20,7 +20,7 @@ namespace shoal::sidecar {
 
 class InstanceStatus {
  public:
-  /// `number` is the HAProxy's place among the sockets.
+  /// `number` is the HAProxy's index in the list of sockets.
   InstanceStatus(const Shared& shared, std::size_t number, const haproxy::RuntimeSession& session,
                  const ServerTable& table, const BackendCatalog& backends, const SlotAllocator& slots,
                  const Adoption& adoption, const OldProcesses& old, const QueueDrains& queues)
@@ -34,26 +34,28 @@ class InstanceStatus {
         old_(old),
         queues_(queues) {}
 
-  /// The session has come up or gone down, so the table has to be read again.
+  /// Call this when the connection to HAProxy comes up or goes down. It resets has_read().
   void on_session_changed(Reporter& report);
   void on_table_read(Reporter& report);
-  /// Reports it when HAProxy has been away for long enough to count as gone, or is back.
+  /// Reports a status change when HAProxy has been unreachable for long enough to count as gone, and when it returns.
   void on_time_passed(Reporter& report);
 
-  /// The table has been read since the session came up.
+  /// Returns true if HAProxy's server table has been read since the connection came up.
   [[nodiscard]] bool has_read() const { return has_read_; }
   [[nodiscard]] Visibility visibility() const;
-  /// The task's server; null if the table has none.
+  /// Returns the task's server, or null if it has none.
   [[nodiscard]] const Server* find(const TaskRecord& task) const;
-  /// False only if it is certain that this HAProxy will not take the task's server.
+  /// Returns false only if this HAProxy is certain to reject the task's server.
   [[nodiscard]] bool may_take(const TaskRecord& task) const;
-  /// Why it takes no task into a backend that the settings name; empty = nothing is known to be wrong.
+  /// Returns why HAProxy cannot accept tasks in a backend that shoal's settings name, or "" if no problem is known.
   [[nodiscard]] announce::ReasonText configured_fault() const;
-  /// Adds what this HAProxy has of the server `name`, which is of the task's present start or of another.
+  /// Merges the state of the server `name` in this HAProxy into `status`. Each run of a task has its own server, and
+  /// `is_current` is true if `name` belongs to the current run.
   void add_to_status(announce::Standing& status, const TaskRecord& task, std::string_view name, bool is_current) const;
-  /// Returns true if another of shoal's servers takes the requests of the task's backend, or stands by to do so.
+  /// Returns true if the task's backend has another shoal-managed server that is in rotation or on standby.
   [[nodiscard]] bool has_other_server(const TaskRecord& task) const;
-  /// Sets the first reason here that keeps the task's server from its goal. REQUIRES: the session is up.
+  /// Writes into `status` the first reason why the task's server is not in its desired state in this HAProxy.
+  /// REQUIRES: the session is up.
   void explain(const TaskRecord& task, announce::Standing& status) const;
 
  private:

@@ -5,7 +5,10 @@
 namespace shoal::sidecar {
 namespace {
 
+// hold.lua lets requests wait at an empty backend until a deadline, which the sidecar advances at this interval. The
+// interval must be shorter than the few seconds by which the deadline lies ahead.
 constexpr Duration kLongHoldRenewalGap = 1s;
+// A task that is starting within this time of another task's clean stop is assumed to replace it.
 constexpr Duration kSuccessorStartsWithin = 1min;
 
 bool is_expected_back(const TaskRecord& task) {
@@ -19,7 +22,7 @@ bool has_just_stopped(Instant now, const TaskRecord& task) {
 
 using NewNodes = InlineVector<std::uint32_t, 64>;
 
-/// Returns the tasks whose present start has announced nothing yet.
+/// Returns the tasks that have joined the cluster, but have not announced a server since they last started.
 NewNodes find_new_nodes(const Registry& registry) {
   NewNodes nodes;
   for (std::uint32_t i = 0; i < registry.size() && !nodes.full(); ++i) {

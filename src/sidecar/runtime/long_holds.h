@@ -1,8 +1,9 @@
-// Lets requests wait longer for a backend while one of its tasks is away for a planned renewal, or while a new
-// task is starting in the place of one that has just stopped.
+// LongHolds extends the time for which HAProxy lets requests wait at an empty backend. It does so while a task is
+// restarting its worker on purpose, or while a new task is starting to replace one that has just stopped.
 //
-// packaging/hold.lua reads a deadline for each backend. That deadline lies only a few seconds ahead and is renewed, so
-// the usual limit applies again by itself when the renewal ends or the sidecar dies.
+// The waiting is done by packaging/hold.lua, which reads a deadline for each backend. The sidecar sets that deadline
+// only a few seconds ahead and keeps advancing it. So the normal timeout returns automatically when the restart is over
+// or the sidecar dies.
 #pragma once
 
 #include <cstdint>
@@ -23,12 +24,12 @@ class LongHolds {
   void on_task_changed(const TaskRecord& task) {
     if (task.is_returning || task.stopped_at != kNever) records_.insert(task.index);
   }
-  /// Adds the commands that are due to the next batch.
+  /// Queues the commands that advance the deadlines, if they are due.
   void renew(Instant now);
   [[nodiscard]] Instant next_deadline() const { return records_.empty() || !variables_.exist() ? kNever : renew_at_; }
 
  private:
-  /// Returns true if one of these nodes is starting for the task's backend.
+  /// Returns true if any of `nodes` is starting a worker for the task's backend.
   [[nodiscard]] bool has_successor(const TaskRecord& task, std::span<const std::uint32_t> nodes) const;
 
   const Shared& shared_;

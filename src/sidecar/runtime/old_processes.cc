@@ -8,9 +8,11 @@
 namespace shoal::sidecar {
 namespace {
 
-constexpr Duration kOldPollInterval = 250ms;  // An unclaimed server's goal changes without an event.
+// The servers are rescanned periodically, because a server without a task can leave rotation without any event.
+constexpr Duration kOldPollInterval = 250ms;
 constexpr Duration kAbandonedCountsFor = 24h;
-// All servers of an old process are polled when it has this age, or when so many newer old processes exist.
+// All servers of an old HAProxy process are polled once it has been replaced for kPollAllAfter, or once kPollAllBehind
+// newer old processes exist. Both come well before the sidecar stops tracking the process.
 constexpr Duration kPollAllAfter = 10min;
 constexpr std::size_t kPollAllBehind = haproxy::kOldMax - 2;
 
@@ -51,7 +53,7 @@ void OldProcesses::on_count(const haproxy::SessionEvent& event, Reporter& report
   report.status_changed(server);
   if (event.in_flight > 0) return;
   old.state = State::kIdle;
-  poll_soon();  // The session may have room for another server now.
+  poll_soon();  // The session polls a limited number of servers at a time, and may have room for another.
   report_if_drained(server, server.old.goal_, report);
 }
 
@@ -79,7 +81,8 @@ void OldProcesses::on_gone(Instant now, const haproxy::SessionEvent& event, Repo
 }
 
 void OldProcesses::remember_address(Server& server) {
-  if (server.observed().present) server.old.address_ = server.observed().address;  // Else an earlier one's stays.
+  // If the replaced process lacked the server, keep the address from an earlier process.
+  if (server.observed().present) server.old.address_ = server.observed().address;
 }
 
 void OldProcesses::poll_again(Server& server) {
@@ -148,7 +151,8 @@ void OldProcesses::inherit(Server& server, const Server& previous) {
   server.old.processes_ = previous.old.processes_;
   server.old.in_abandoned_process_ = previous.old.in_abandoned_process_;
   for (OldRequests::InProcess& old : server.old.processes_) {
-    if (old.state == State::kPolled) old.state = State::kUnpolled;  // The session's replies name the other row.
+    // Poll again, because replies to the running poll are tagged with the row of `previous`.
+    if (old.state == State::kPolled) old.state = State::kUnpolled;
   }
 }
 

@@ -1,9 +1,10 @@
-// HAProxy processes from before a reload (haproxy/runtime/retired_process.h): which servers may still have requests
-// there. Those out of rotation are polled, because they are idle only when no process has a request for them.
+// OldProcesses tracks which servers may still have requests in the HAProxy processes that a reload has replaced
+// (haproxy/runtime/retired_process.h). It polls the servers that have left rotation, because a server is drained only
+// when no process has a request for it.
 //
-// Idle clients can keep an old process alive for hours, and the sidecar follows only a few processes for a limited
-// time. So before it has to let go of one, it polls all servers there. That ends the process's lease, and from then on
-// the process hands every new request over. A server that was idle at this poll needs no further look at that process.
+// Idle clients can keep an old process alive for hours, but the sidecar tracks only a few processes, for a limited
+// time. So before it abandons a process, it polls all servers there. Polling also makes the old process forward all new
+// requests to the current process (the "hand-over"). A server that is idle at that poll therefore stays idle there.
 #pragma once
 
 #include <bitset>
@@ -22,37 +23,40 @@ class OldProcesses {
  public:
   OldProcesses(const GoalInputs& inputs, ServerTable& table) : inputs_(inputs), table_(table) {}
 
-  // The session's events kRetired, kOldCount and kOldGone.
-  /// `has_read`: some table of this HAProxy has been read since the sidecar started.
+  // on_retired(), on_count() and on_gone() handle the session's events kRetired, kOldCount and kOldGone.
+  /// `has_read` is true if this HAProxy's server table has been read at least once since the sidecar started.
   void on_retired(const haproxy::SessionEvent& event, const BackendCatalog& backends, bool has_read, Reporter& report);
-  /// Notes that the process of a kRetired event has the variables of the hand-over.
+  /// Records that the configuration of this old process supports the hand-over. Call this after on_retired().
   void expect_hand_over(std::size_t process) { hands_over_[process] = true; }
   void on_count(const haproxy::SessionEvent& event, Reporter& report);
   void on_gone(Instant now, const haproxy::SessionEvent& event, Reporter& report);
-  /// Another process answers. REQUIRES: the server is still as the previous one showed it.
+  /// Saves the server's address when a new HAProxy process appears.
+  /// REQUIRES: `server` still has the state that the previous process reported.
   static void remember_address(Server& server);
-  /// That an old process had no request for the server does not count any more.
+  /// Discards earlier results that found the server idle in old processes, so that it is polled again.
   static void poll_again(Server& server);
 
-  /// A process was replaced before the sidecar had seen its servers, so it may have requests for any task.
+  /// Returns true if a process was replaced before the sidecar had read its servers. That process may have requests for
+  /// any task.
   [[nodiscard]] bool has_unread() const { return unread_.any(); }
   void poll_soon() { poll_at_ = Instant{}; }
-  /// Has the session poll the servers that are out of rotation or leaving it, in each old process that has them.
+  /// Polls the servers that have left or are leaving rotation, in each old process that has them.
   void poll(Instant now, haproxy::RuntimeSession& session);
-  /// Whether an abandoned process has requests is never known, so its servers are not called drained. That ends when
-  /// the task is gone, or after a day.
+  /// A server that may have requests in an abandoned process is not reported as drained. This function lifts that
+  /// restriction once the server's task is gone, or after a day.
   void expire_abandoned(Instant now, Server& server, Reporter& report) const;
 
-  /// The row of an unclaimed slot at the task's endpoint that exists only in old processes; kNone if there is none.
+  /// Returns the row of a `server-template` slot that has the task's address, belongs to no task, and exists only in
+  /// old processes. Returns ServerTable::kNone if there is none.
   [[nodiscard]] std::uint32_t find_unclaimed_slot(const TaskRecord& task) const;
-  /// The task's `row` takes over that one, which is erased.
+  /// Moves the old-process state from row `unclaimed` to the task's `row`, and erases `unclaimed`.
   void take_over(std::uint32_t row, std::uint32_t unclaimed);
   static void inherit(Server& server, const Server& previous);
 
  private:
   using State = OldRequests::State;
 
-  /// Returns the processes that hand requests over, and that the sidecar may soon have to let go of.
+  /// Returns the old processes that support the hand-over, and that the sidecar may soon have to abandon.
   [[nodiscard]] std::bitset<haproxy::kOldMax> soon_let_go(Instant now, const haproxy::RuntimeSession& session) const;
 
   GoalInputs inputs_;
