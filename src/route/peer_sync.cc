@@ -8,7 +8,9 @@
 namespace shoal::route {
 namespace {
 
-constexpr Duration kWithoutRoutesInterval = 60s;  // It may be restarted as a proxy unnoticed; it then says so itself.
+// A sidecar that keeps no routes is polled this rarely. If it restarts as a proxy, its first request to us triggers an
+// immediate poll.
+constexpr Duration kWithoutRoutesInterval = 60s;
 
 }  // namespace
 

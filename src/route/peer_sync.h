@@ -1,5 +1,5 @@
-// Copies the route tables of the other proxies. Each asks every other one for what has changed there since its last
-// answer: every few seconds, and at once when that one says that it has news.
+// PeerSync copies the route tables of the other proxies. It polls each peer every few seconds for the changes since
+// that peer's last response. It polls at once if the peer reports that its table has changed.
 #pragma once
 
 #include <cstddef>
@@ -17,51 +17,53 @@
 namespace shoal::route {
 
 struct PageRequest {
-  std::uint64_t table = 0;  // Of the last answer, as is the next.
+  std::uint64_t table = 0;  // `table` and `after` repeat Page::table and Page::last from the previous response.
   std::uint64_t after = 0;
-  bool has_news = false;  // The asker's own table has changed.
+  bool has_news = false;  // The sender's own table has changed, so the receiver should poll the sender.
 };
 
 struct Page {
+  // With `entries` up to this size, a page fits into one gossip response.
   static constexpr std::size_t kSizeMax = 600;
 
-  std::uint64_t table = 0;  // Another one at each start of the proxy. 0: it keeps no routes.
-  std::uint64_t last = 0;   // The number of the last change in `entries`.
+  std::uint64_t table = 0;  // This id changes each time the proxy starts. It is 0 if the sender keeps no routes.
+  std::uint64_t last = 0;   // This is the sequence number of the last change in `entries`.
   bool has_more = false;
-  std::string entries;  // Lines, as entry_line writes them.
+  std::string entries;  // Each line is one route, formatted by entry_line().
 };
 
 class PeerSync {
  public:
   static constexpr Duration kInterval = 5s;
-  static constexpr std::size_t kRequestsMax = 8;  // Under way at once.
+  static constexpr std::size_t kRequestsMax = 8;  // At most this many requests are in flight at once.
 
-  /// To be ended by `on_answer`.
+  /// The caller sends each Request to `node`, and must then call on_answer(), even if no response arrives.
   struct Request {
     std::string node;
     PageRequest page;
   };
 
-  /// `router` outlives this.
+  /// `router` must outlive this object.
   PeerSync(Router& router, Rng rng) : router_(router), rng_(rng), table_id_(rng_.next() | 1) {}
 
-  /// Another sidecar is alive, or no longer.
+  /// Starts polling the sidecar `node` if it is alive, and forgets it otherwise.
   void on_sidecar(Instant now, std::string_view node, bool is_alive);
   [[nodiscard]] Page answer(Instant now, std::string_view node, const PageRequest& request);
-  /// `page` is null if no answer has come.
+  /// Completes a request. `page` is null if the peer did not respond.
   void on_answer(Instant now, std::int64_t unix_ms, std::string_view node, const Page* page);
 
-  /// After each input, each change of the table and at the deadline, until it gives nothing.
+  /// Returns the next request to send. Call this until it returns nullopt, after every input, after every change to the
+  /// route table, and at next_deadline().
   [[nodiscard]] std::optional<Request> poll(Instant now);
   [[nodiscard]] Instant next_deadline() const;
-  /// Some sidecar has not been asked yet, or has sent only a part of its routes.
+  /// Returns true if the first poll of some peer has not finished, or if a peer has more pages to send.
   [[nodiscard]] bool is_catching_up() const;
 
  private:
   struct Peer {
     PageRequest position;
     Instant due{};
-    std::uint64_t told_changes = 0;  // Of our table, at the last request.
+    std::uint64_t told_changes = 0;  // This was our table's change count when we last sent this peer a request.
     DoublingWait retry{1s, 30s};
     bool is_asked = false;
     bool has_more = true;

@@ -58,7 +58,8 @@ std::string check_path(std::string_view path) {
 }  // namespace
 
 std::size_t Declaration::announced_size() const {
-  constexpr std::size_t kFieldHeaderSize = 4;  // The pairs have a protobuf field, with its number and length.
+  // The options are sent in a protobuf field of their own, whose tag and length take this many bytes.
+  constexpr std::size_t kFieldHeaderSize = 4;
   return routes.size() + (options.pairs().empty() ? 0 : kFieldHeaderSize + options.pairs().size());
 }
 

@@ -1,7 +1,8 @@
-// A route is a host and perhaps a path: "app.example.com", "app.example.com/api", "*.example.com". Parsing leaves only
-// characters that mean nothing in HAProxy's files and commands, so a parsed route can be written anywhere as it is.
+// Parses and matches routes. A route is a host with an optional path: "app.example.com", "app.example.com/api",
+// "*.example.com". A parsed route has no characters that are special in HAProxy's files or commands, so it never needs
+// escaping.
 //
-// The parsers return what is wrong and how to fix it, or nothing.
+// The parse functions return an error message that suggests a fix, or an empty string on success.
 #pragma once
 
 #include <cstddef>
@@ -16,16 +17,17 @@
 namespace shoal::route {
 
 inline constexpr std::size_t kRouteSizeMax = 255;
-/// Of one service's routes, with a space between two, and their options: they have to fit into its announcement.
+/// A service's space-separated routes and their options may take this many bytes, because they must fit into the
+/// message that announces the service to the sidecars.
 inline constexpr std::size_t kAnnouncedSizeMax = 480;
 inline constexpr std::size_t kRoutesMax = 10'000;
 inline constexpr std::size_t kBackendsMax = 1'000;
-/// The route of the default backend. It matches every request that no other route does.
+/// This route leads to the default backend. It matches every request that no other route matches.
 inline constexpr std::string_view kAnyHost = "*";
-/// Begins the names of the proxy's own frontends and backends.
+/// The names of the proxy's internal frontends and backends begin with this prefix.
 inline constexpr std::string_view kReservedPrefix = "shoal_";
 
-/// Where a route leads.
+/// A Target is the destination of a route.
 struct Target {
   std::string backend;
   Options options{};
@@ -33,9 +35,9 @@ struct Target {
 };
 using Routes = std::map<std::string, Target, std::less<>>;
 
-/// What a task says for one of its backends.
+/// A Declaration holds the routes that a task requests for one of its backends.
 struct Declaration {
-  std::string routes;  // With a space between two. Not checked.
+  std::string routes;  // The routes are separated by spaces, and have not been validated.
   Options options{};
 
   /// Returns how much of kAnnouncedSizeMax the routes and their options take.
@@ -43,28 +45,30 @@ struct Declaration {
   friend bool operator==(const Declaration&, const Declaration&) = default;
 };
 
-/// A name or "*.NAME". `out` is in lower case, without a final dot.
+/// Parses a host name or a wildcard such as "*.example.com". `out` is in lower case and has no trailing dot.
 [[nodiscard]] std::string parse_host(std::string_view text, std::string& out);
-/// `out` has no scheme and no final slash. kAnyHost is refused.
+/// Parses a route into `out`, dropping any scheme and trailing slash. Rejects kAnyHost.
 [[nodiscard]] std::string parse_route(std::string_view text, std::string& out);
-/// It is kAnyHost, or just what parse_route gives.
+/// Returns true if `text` is kAnyHost, or a route in the normalized form that parse_route() produces.
 [[nodiscard]] bool is_route(std::string_view text);
 [[nodiscard]] bool is_backend_name(std::string_view text);
 
 [[nodiscard]] std::string_view host_of(std::string_view route);
-/// Empty, or it begins with a slash.
+/// Returns the path with its leading slash, or an empty string if the route has no path.
 [[nodiscard]] std::string_view path_of(std::string_view route);
-/// "*.example.com" for "app.example.com".
+/// Returns "*.example.com" for "app.example.com".
 [[nodiscard]] std::string wildcard_of(std::string_view host);
-/// The host is one of the domains, or below one.
+/// Returns true if `host` is one of `domains` or a subdomain of one of them.
 [[nodiscard]] bool is_under(std::string_view host, std::span<const std::string> domains);
-/// The backend of a task that names none: "app.example.com:api". Different routes give different names.
+/// Derives a backend name for a task that specifies only a route: "app.example.com/api" gives "app.example.com:api".
+/// Different routes give different names.
 [[nodiscard]] std::string backend_name_of(std::string_view route);
-/// Returns the target with those options that apply to this route: one without a path has no prefix to strip.
+/// Builds the target for `route`. Drops the option to strip the path prefix if the route has no path.
 [[nodiscard]] Target target_for(std::string_view route, std::string_view backend, const Options& options);
 [[nodiscard]] std::string joined_routes(std::span<const std::string> routes);
 
-/// The routes that match a request for this URL, best first, as HAProxy chooses. The scheme may be left out.
+/// Returns every route that would match `url`, best match first, in HAProxy's order of precedence. The URL's scheme is
+/// optional.
 [[nodiscard]] std::vector<std::string> routes_matching(std::string_view url);
 
 }  // namespace shoal::route

@@ -14,14 +14,15 @@ constexpr std::string_view kHeader = "# shoal routes ";
 constexpr std::string_view kFormat = "1";
 constexpr std::string_view kEntryMark = "#@ ";
 
-/// Of keys that match one request, HAProxy takes the greatest by this.
+/// Ranks a key. If several keys match a request, HAProxy uses the key with the highest rank.
 std::tuple<bool, bool, std::size_t> precedence_of(std::string_view key) {
   return {!key.starts_with('*'), !key.starts_with("*/"), key.size()};
 }
 
 std::string map_command(std::string_view verb, std::string_view file, std::string_view key, std::string_view value) {
   std::string out = std::string(verb).append(" map ").append(file).append(" ");
-  for (const char c : key) out.append(c == ';' || c == '\\' ? "\\" : "").append(1, c);  // Of one added by hand.
+  // A key that an operator added by hand may contain characters that need escaping.
+  for (const char c : key) out.append(c == ';' || c == '\\' ? "\\" : "").append(1, c);
   return value.empty() ? out : out.append(" ").append(value);
 }
 
@@ -95,7 +96,8 @@ Result<std::vector<std::string>> map_commands(std::string_view file, std::string
   for (const auto& [key, value] : present) {
     if (!wanted.contains(std::string(key))) deletions.push_back(key);
   }
-  // A route must not be there without the more exact ones that take requests from it.
+  // Add the most specific routes first and delete them last. Otherwise a broader route would briefly get their
+  // requests.
   std::stable_sort(puts.begin(), puts.end(),
                    [](const auto* a, const auto* b) { return precedence_of(a->first) > precedence_of(b->first); });
   std::stable_sort(deletions.begin(), deletions.end(),

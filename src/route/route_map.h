@@ -1,4 +1,4 @@
-// The routes as a map for HAProxy's `map_beg`, and its file, which also stores the table:
+// Converts routes into a map for HAProxy's `map_beg`, and formats and parses the map file:
 //
 //   # shoal routes 1
 //   app.example.com/ web
@@ -6,11 +6,13 @@
 //   #@ app.example.com web 1767000000000 1767000000000
 //   #@ app.example.com/api api 1767000000000 1767000000000 strip
 //
-// A key is a route and a slash, so that it matches whole segments. A value is the backend, and behind it the prefix to
-// strip, if any. HAProxy takes the entries of the table for comments; shoal reads nothing else.
+// A key is a route plus a slash, so that it matches only whole path segments. A value is the backend's name, followed
+// by the path prefix to strip, if any.
 //
-// In the map of `shoal proxy`, a value ends with "&NAME=VALUE" for each further option. One command therefore changes a
-// route together with its options.
+// The "#@" lines store the RouteTable. HAProxy skips them as comments, and shoal restores its routes from them alone.
+//
+// Under `shoal proxy`, a value also ends with "&NAME=VALUE" for each other option of the route, so that a single
+// runtime command changes a route together with its options.
 #pragma once
 
 #include <cstddef>
@@ -27,10 +29,11 @@ namespace shoal::route {
 
 using MapEntries = std::map<std::string, std::string>;
 
-/// `applied` has the options for which haproxy.cfg has rules. A user's own haproxy.cfg has none, and would take them
-/// for a part of the backend's name. The prefix to strip is always written.
+/// Builds the map. `applied` lists the route options that haproxy.cfg implements, and only these are appended to the
+/// values. Leave it empty for a user-written haproxy.cfg, which would mistake the options for part of the backend's
+/// name. The prefix to strip is always included.
 [[nodiscard]] MapEntries map_entries(const Routes& routes, OptionTable applied = {});
-/// One line for each.
+/// Returns a "KEY VALUE" line for each entry.
 [[nodiscard]] std::string map_lines(const MapEntries& entries);
 [[nodiscard]] std::string map_file_text(const Routes& routes, const RouteTable& table, OptionTable applied = {});
 
@@ -38,11 +41,13 @@ struct MapFile {
   std::vector<std::pair<std::string, Entry>> entries;
   std::size_t damaged_lines = 0;
 };
-/// An error if it has entries that shoal did not write, or is of a later format: that must not be overwritten.
+/// Fails if the file has entries that shoal did not write, or is in a newer format. The caller must not overwrite such
+/// a file.
 [[nodiscard]] Result<MapFile> parse_map_file(std::string_view bytes);
 
-/// The commands that turn the map that `show map` has listed into `wanted`. None of the steps between sends a request
-/// to a backend that neither of the two does. An error if the reply is no list.
+/// Returns the runtime commands that change HAProxy's map into `wanted`. `listed` is the reply to `show map`; the call
+/// fails if that reply is an error. The commands are ordered so that, while they run, every request goes either to its
+/// old backend or to its new one.
 [[nodiscard]] Result<std::vector<std::string>> map_commands(std::string_view file, std::string_view listed,
                                                             const MapEntries& wanted);
 

@@ -23,7 +23,7 @@ bool take_time(std::string_view& text, std::int64_t& out) {
 std::int64_t Entry::next_version() const { return std::min(version + 1, kTimeMax - 1); }
 
 bool Entry::is_newer_than(const Entry& other) const {
-  // Of two with one version, the earlier claim.
+  // If the versions are equal, the entry with the earlier since_ms wins, so since_ms is swapped between the tuples.
   const auto ours = std::tie(version, other.since_ms, target.backend);
   const auto theirs = std::tie(other.version, since_ms, other.target.backend);
   return ours == theirs ? target.options.outranks(other.target.options) : ours > theirs;
@@ -67,7 +67,8 @@ bool RouteTable::put(std::string_view route, const Entry& entry) {
              std::pair(entry.version, std::string(route)) < *removed_.begin()) {
     return false;
   }
-  Rows::value_type row(route, Row{entry, ++changes_});  // The arguments may be parts of the old row.
+  // Copy the arguments first, because they may point into the row that is erased below.
+  Rows::value_type row(route, Row{entry, ++changes_});
   if (known != rows_.end()) erase(known);
   const Rows::value_type& added = *rows_.insert(std::move(row)).first;
   by_change_.emplace(changes_, &added);

@@ -1,5 +1,6 @@
-// Which backend owns each route that a task has ever claimed. Proxies copy entries from each other, and the newest
-// wins. A removed route stays as an entry without a backend, so that a proxy that was away does not bring it back.
+// RouteTable records which backend owns each route that a task has ever requested. Proxies copy entries from each
+// other, and the newest entry wins. A removed route stays as a tombstone (an entry without a backend), so that a proxy
+// that missed the removal does not restore the route.
 #pragma once
 
 #include <cstddef>
@@ -17,42 +18,45 @@ namespace shoal::route {
 
 struct Entry {
   Target target;
-  std::int64_t since_ms = 0;  // Unix time at which that backend got the route.
-  std::int64_t version = 0;   // Likewise of the last change, but above every earlier version.
+  std::int64_t since_ms = 0;  // This is the Unix time at which the backend got the route.
+  // This is the Unix time of the last change in ms, raised if necessary to exceed all earlier versions.
+  std::int64_t version = 0;
 
   [[nodiscard]] bool is_removed() const { return target.backend.empty(); }
-  /// Never one that `parse_entry` refuses: others would take the entry for damaged, and overwrite it again and again.
+  /// Returns version + 1, capped at the largest value that parse_entry() accepts. Other proxies would treat an entry
+  /// with a larger version as corrupt, and keep overwriting it.
   [[nodiscard]] std::int64_t next_version() const;
   [[nodiscard]] bool is_newer_than(const Entry& other) const;
   friend bool operator==(const Entry&, const Entry&) = default;
 };
 
-/// As it is stored and sent: "BACKEND SINCE VERSION", then the options. "(removed)" stands for no backend.
+/// Serializes an entry as "BACKEND SINCE VERSION", followed by the options. BACKEND is "(removed)" for a tombstone.
 [[nodiscard]] std::string to_text(const Entry& entry);
-/// Further words that are no options are ignored.
+/// Parses the output of to_text(). Ignores trailing tokens that are not options.
 [[nodiscard]] std::optional<Entry> parse_entry(std::string_view text);
-/// "ROUTE ENTRY" and a line end.
+/// Returns the route, a space, to_text(entry) and a newline.
 [[nodiscard]] std::string entry_line(std::string_view route, const Entry& entry);
 [[nodiscard]] std::optional<std::pair<std::string, Entry>> parse_entry_line(std::string_view line);
 
 class RouteTable {
  public:
-  /// The sides of a partition may each have reached the limits that claims have.
+  /// The table holds twice as many routes and backends as a proxy grants, because each side of a network partition may
+  /// reach the limits before their tables merge.
   static constexpr std::size_t kLiveMax = 2 * kRoutesMax;
   static constexpr std::size_t kOwnersMax = 2 * kBackendsMax;
-  static constexpr std::size_t kRemovedMax = kRoutesMax;  // Beyond it the oldest is forgotten.
+  static constexpr std::size_t kRemovedMax = kRoutesMax;  // Above this number of tombstones, the oldest is dropped.
 
   struct Row {
     Entry entry;
-    std::uint64_t change = 0;  // Its number in this table.
+    std::uint64_t change = 0;  // This is the local sequence number of the row's latest change.
   };
   using Rows = std::map<std::string, Row, std::less<>>;
 
-  /// False if there is no room: nothing has changed then.
+  /// Inserts or replaces an entry. Returns false, and changes nothing, if the table is full.
   bool put(std::string_view route, const Entry& entry);
   [[nodiscard]] const Entry* find(std::string_view route) const;
   [[nodiscard]] const Rows& rows() const { return rows_; }
-  /// The row that was changed next after that change; null if none was.
+  /// Returns the row with the lowest sequence number above `change`, or null if there is none.
   [[nodiscard]] const Rows::value_type* next_after(std::uint64_t change) const;
   [[nodiscard]] std::uint64_t changes() const { return changes_; }
 
@@ -65,8 +69,8 @@ class RouteTable {
 
   Rows rows_;
   std::map<std::uint64_t, const Rows::value_type*> by_change_;
-  std::set<std::pair<std::int64_t, std::string>> removed_;  // By version.
-  std::map<std::string, std::size_t, std::less<>> owners_;  // How many routes each has.
+  std::set<std::pair<std::int64_t, std::string>> removed_;  // Holds each tombstone's version and route.
+  std::map<std::string, std::size_t, std::less<>> owners_;  // Counts the routes of each backend.
   std::uint64_t changes_ = 0;
 };
 

@@ -9,7 +9,8 @@
 namespace shoal::route {
 namespace {
 
-constexpr std::size_t kShownSizeMax = 100;  // Of a route in a refusal, so that the fix fits into the answer.
+// An error message truncates the route to this length, so that the suggested fix still fits into the response.
+constexpr std::size_t kShownSizeMax = 100;
 
 std::string about(std::string_view route, std::string_view what) {
   if (route == kAnyHost) return "the default route " + std::string(what);
@@ -156,7 +157,8 @@ bool Router::may_have_unknown_tasks(std::int64_t now_ms, const Entry& entry) con
 
 bool Router::are_options_wanted(std::int64_t now_ms, const std::string& route, const Entry& entry) {
   const std::string_view pairs = entry.target.options.pairs();
-  // An entry without pairs may come from a released proxy, which drops them. It is mended without a wait.
+  // Older proxies drop NAME=VALUE options when they copy an entry. So if the entry has no such options, we correct it
+  // without waiting to discover more tasks.
   if (!pairs.empty() && may_have_unknown_tasks(now_ms, entry)) return true;
   const auto backend = backends_.find(entry.target.backend);
   if (backend == backends_.end()) return false;
@@ -177,13 +179,13 @@ bool Router::settle_options(std::int64_t now_ms, const std::string& route, const
   const Options& wanted = task.declaration.options;
   if (entry == nullptr || entry->target.options.pairs() == wanted.pairs() || rules_.fixed.contains(route)) return true;
   if (!task.is_ready || !knowledge_.has_peers_routes || are_options_wanted(now_ms, route, *entry)) return false;
-  // Proxies that see different tasks would overwrite each other without end. After its first rewrite, a proxy
-  // therefore yields to options that outrank its own.
+  // Proxies that see different tasks could overwrite each other's options forever. To break the tie, a proxy that has
+  // already rewritten the options once gives way to options that sort after its own.
   if (const auto backend = backends_.find(task.backend); backend != backends_.end()) {
     const bool has_rewritten = std::exchange(backend->second.disputes[route].has_rewritten, true);
     if (has_rewritten && entry->target.options.pairs() > wanted.pairs()) return false;
   }
-  // The time of the claim stays. With a later one, the other proxies would defend their entry as the earlier claim.
+  // Keep since_ms. If it advanced, the other proxies would see a later, competing claim and restore their own entry.
   const std::int64_t version = std::max(now_ms, entry->next_version());
   table_.put(route, {target_for(route, task.backend, wanted), entry->since_ms, version});
   has_news_ = true;
@@ -219,7 +221,8 @@ Router::Grant Router::judge(std::int64_t now_ms, TaskId id, const Task& task) {
   }
   for (const std::string& route : routes) {
     const Claim claim = weigh(now_ms, id, route, target_of(route));
-    // The task is most likely the guarded service itself, which any new route would open to everybody.
+    // One of the task's routes was refused because its backend lacks haproxy.cfg lines that protect that route, such as
+    // a password check. Grant the task no new route either, because that would probably expose the protected service.
     if (!out.guarded.empty() && claim.outcome != Outcome::kHeld && !claim.bars_task) continue;
     const bool takes_it = claim.outcome == Outcome::kFree && task.is_ready && !is_barred;
     if (takes_it) write(now_ms, route, target_of(route));
@@ -247,7 +250,9 @@ void Router::merge(std::int64_t now_ms, std::string_view route, const Entry& the
   const Entry* const ours = table_.find(route);
   if (ours != nullptr && !theirs.is_newer_than(*ours)) return;
   const bool is_owned = ours != nullptr && !ours->is_removed();
-  // Also against a removal and the owner's own later claim: after either, a rival's claim could look the earlier one.
+  // Reassert our earlier entry if its backend has had tasks since before the peer's entry was made. Do so even if the
+  // peer's entry is a removal or names the same backend. Accepting such an entry would advance since_ms, and a
+  // competing backend could then appear to have been first.
   if (is_owned && ours->since_ms < theirs.since_ms) {
     const auto owner = backends_.find(ours->target.backend);
     if (owner != backends_.end() && owner->second.has_tasks_since_ms < theirs.since_ms &&

@@ -1,20 +1,23 @@
-// Decides who gets a route.
+// Router decides which backend owns each route. A task claims (requests) routes for its backend:
 //
-//   the route is                                a task's claim is
-//   in the proxy's settings                     granted if they name the task's backend, otherwise refused
-//   free, or the task's backend's               granted
-//   another backend's, which has tasks          refused
-//   another backend's, which has none           granted, once this proxy can be sure of that
+//   if the route is                             the claim is
+//   fixed in the proxy's settings               granted if the settings name the task's backend, otherwise refused
+//   free, or owned by the task's backend        granted
+//   owned by another backend that has tasks     refused
+//   owned by another backend without tasks      granted, once this proxy is sure that the owner has no tasks
 //
-// A backend's own lines may hold a password. So a route is refused to a backend that lacks a line of its present owner,
-// or of the backend that is named after the route. The latter also guards it at a proxy that has lost its table.
+// A backend may have custom haproxy.cfg lines, for example to require a password. A route must not lose that
+// protection, so a backend gets a route only if it has all the custom lines of the current owner. It also needs the
+// lines of the backend whose name is derived from the route, in case this proxy has lost its record of the owner.
 //
-// A backend's tasks may declare different options during a deployment. Unless they must agree on them, all get
-// requests, and the route keeps its options for as long as a task declares them.
+// During a deployment, the tasks of one backend may declare different options for a route. The route keeps its current
+// options as long as any task declares them. All the tasks get requests, unless they differ in an option that requires
+// agreement.
 //
-// Proxies that cannot hear each other may grant one route to two backends. The newer entry then wins, except where a
-// proxy has seen the earlier owner keep its tasks all along: that proxy renews the earlier claim, and all follow it.
-// It does the same if the route was removed by a proxy that could not see those tasks.
+// During a network partition, two proxies may grant one route to different backends. Afterwards the newer entry
+// normally wins. But if a proxy knows that the earlier owner had tasks the whole time, it reissues the earlier entry
+// with a higher version, and all proxies adopt that entry. A removal made during the partition is undone in the same
+// way.
 #pragma once
 
 #include <cstdint>
@@ -35,78 +38,86 @@ class Router {
   using TaskId = std::uint32_t;
 
   struct Rules {
-    std::vector<std::string> domains;               // Empty: any host.
-    Routes fixed;                                   // From the settings.
-    std::string default_backend;                    // Its tasks without a route claim kAnyHost. Empty: nobody does.
-    std::set<std::string, std::less<>> reserved{};  // No task may join these, nor any with kReservedPrefix.
+    std::vector<std::string> domains;  // Routes must be under these domains. An empty list allows any host.
+    Routes fixed;                      // These routes come from the proxy's settings.
+    std::string default_backend;       // If set, this backend's tasks claim kAnyHost when they declare no route.
+    // Tasks may not join these backends, or any whose name begins with kReservedPrefix.
+    std::set<std::string, std::less<>> reserved{};
   };
-  /// The lines that HAProxy has for single backends, by backend.
+  /// Maps a backend's name to its custom haproxy.cfg lines.
   using BackendLines = std::map<std::string, std::set<std::string>, std::less<>>;
   struct Task {
     std::string backend;
     Declaration declaration;
-    bool is_ready = false;  // It could take requests. Until then it claims nothing.
+    bool is_ready = false;  // The task can serve requests. Only a ready task acquires new routes.
     friend bool operator==(const Task&, const Task&) = default;
   };
   struct Grant {
     std::vector<std::string> granted;
-    std::string refusal;                 // Of the first route that is refused, with the fix.
-    bool waits = false;                  // Some claim cannot be decided yet.
-    bool is_admitted = true;             // It may get its backend's requests.
-    std::vector<std::string> guarded{};  // The routes that are refused because its backend lacks their lines.
-    bool has_pending_options = false;    // A granted route does not yet have the options that the task declares.
+    std::string refusal;      // Explains why the first refused route was refused, and how to fix that.
+    bool waits = false;       // Some claim cannot be decided yet.
+    bool is_admitted = true;  // The task may receive its backend's requests.
+    // These routes were refused because the task's backend lacks custom lines that protect them.
+    std::vector<std::string> guarded{};
+    bool has_pending_options = false;  // A granted route does not yet have the options that the task declares.
     friend bool operator==(const Grant&, const Grant&) = default;
   };
   /// An objection says why a route cannot be removed.
   struct Objection {
-    std::string reason;      // It is empty if the route can be removed.
-    bool is_needed = false;  // The settings or a task hold the route. Otherwise this proxy only knows too little.
+    std::string reason;  // The reason is empty if the route can be removed.
+    // This is true if the settings or a task need the route, and false if this proxy merely lacks information.
+    bool is_needed = false;
   };
-  /// What this proxy has heard so far.
+  /// Knowledge describes how complete this proxy's view of the cluster is.
   struct Knowledge {
     bool has_peers_routes = false;
     bool has_all_tasks = false;
-    std::int64_t started_ms = INT64_MAX;  // Whoever has got a route since is known, even without has_all_tasks.
+    // This is when the proxy started. If a backend got its route after that, its tasks count as known even while
+    // has_all_tasks is false.
+    std::int64_t started_ms = INT64_MAX;
     friend bool operator==(const Knowledge&, const Knowledge&) = default;
   };
 
-  /// An owner that another proxy has just named may have tasks that this one is still to hear of.
+  /// After another proxy reports that a backend owns a route, we wait this long before concluding that the backend has
+  /// no tasks, because they may not have contacted us yet.
   static constexpr std::int64_t kNewOwnerWaitMs = 5000;
 
-  // `now_ms` is Unix time.
+  // In the methods below, `now_ms` is Unix time.
   void set_rules(Rules rules);
   void set_lines(BackendLines lines);
   void set_knowledge(const Knowledge& knowledge);
-  /// A task that lives, and whose backend lets it in.
+  /// Adds or updates a task, and returns the verdict on its claims. The task must be alive and allowed to join its
+  /// backend.
   const Grant& set_task(std::int64_t now_ms, TaskId id, Task task);
   void remove_task(TaskId id);
-  /// An entry from the map's file. Returns false if there is no room.
+  /// Restores an entry that was saved in the map file. Returns false if the table is full.
   bool load(std::string_view route, const Entry& entry) { return table_.put(route, entry); }
-  /// Another proxy's entry.
+  /// Merges an entry received from another proxy.
   void merge(std::int64_t now_ms, std::string_view route, const Entry& theirs);
-  /// An operator's command. Returns why it cannot be done, or nothing.
+  /// Removes a route at an operator's request. Returns an error message, or an empty string on success.
   [[nodiscard]] std::string remove_route(std::int64_t now_ms, std::string_view route);
   [[nodiscard]] Objection objection_to_removal(std::string_view route) const;
 
-  /// Judges again what may have another outcome by now. Returns the tasks whose verdict has changed.
+  /// Re-evaluates the claims whose outcome may have changed. Returns the tasks whose verdict did change.
   [[nodiscard]] std::vector<TaskId> review(std::int64_t now_ms);
-  /// Something has happened that `review` has to look at. Not while a table is being copied: it would be each page.
+  /// Returns true if review() should be called. Returns false while a peer's table is being copied, to avoid a review
+  /// after every page of that table.
   [[nodiscard]] bool needs_review() const {
     return knowledge_.has_peers_routes && (must_review_all_ || (has_news_ && !unsettled_.empty()));
   }
-  /// Time alone may change a verdict, so `review` is due now and then.
+  /// Returns true if a verdict may change merely because time passes. The caller must then call review() periodically.
   [[nodiscard]] bool has_unsettled() const { return !unsettled_.empty(); }
 
-  /// Null for a task that is not set.
+  /// Returns null for an unknown task.
   [[nodiscard]] const Grant* verdict(TaskId id) const;
-  /// Returns null unless the task is set, and may get its backend's requests.
+  /// Returns the task if it is known and may receive its backend's requests, and null otherwise.
   [[nodiscard]] const Task* admitted_task(TaskId id) const;
   [[nodiscard]] Routes in_force() const;
-  /// Grows with whatever changes `in_force` or the table.
+  /// Returns a counter that increases whenever in_force() or the table changes.
   [[nodiscard]] std::uint64_t changes() const { return table_.changes() + rule_changes_; }
-  /// Those that are admitted.
+  /// Returns the number of tasks that may receive the backend's requests.
   [[nodiscard]] std::size_t tasks_of(std::string_view backend) const;
-  /// Returns true if the backend `from` has a line that `to` lacks.
+  /// Returns true if the backend `from` has a custom line that `to` lacks.
   [[nodiscard]] bool loses_lines(std::string_view from, std::string_view to) const;
   [[nodiscard]] const RouteTable& table() const { return table_; }
   [[nodiscard]] const Rules& rules() const { return rules_; }
@@ -116,21 +127,25 @@ class Router {
     Task task;
     Grant verdict;
   };
-  /// What this proxy remembers of a route whose options differ from those of one of its tasks.
+  /// An OptionDispute tracks a route whose current options differ from those that one of its tasks declares.
   struct OptionDispute {
-    std::optional<TaskId> witness{};  // This task last declared the route's options. It saves a search of all tasks.
-    bool has_rewritten = false;       // This proxy has already replaced the route's options once.
+    // Caches a task that was found to declare the current options, to avoid searching all tasks.
+    std::optional<TaskId> witness{};
+    bool has_rewritten = false;  // This proxy has already replaced the route's options once.
   };
   struct Backend {
     std::set<TaskId> tasks;
     std::int64_t has_tasks_since_ms = 0;
-    std::map<std::string, OptionDispute> disputes{};  // The key is the route. Any change of the tasks clears this.
+    // The key is the route. The map is cleared whenever the backend's tasks change.
+    std::map<std::string, OptionDispute> disputes{};
   };
   enum class Outcome : std::uint8_t { kHeld, kFree, kWaits, kRefused, kGuarded };
   struct Claim {
     Outcome outcome = Outcome::kRefused;
     std::string refusal{};
-    bool bars_task = false;  // Its backend gets these requests in a form that the task does not expect.
+    // The task must get no requests at all, because its backend owns the route with options that conflict with the
+    // task's.
+    bool bars_task = false;
   };
 
   [[nodiscard]] bool is_allowed(std::string_view route) const;
@@ -138,10 +153,12 @@ class Router {
     return knowledge_.has_all_tasks || entry.since_ms >= knowledge_.started_ms;
   }
   [[nodiscard]] bool is_claimed(std::string_view route, const Backend& backend) const;
-  /// Returns the backend whose lines the route would lose at `backend`, or nothing.
+  /// Returns the name of the backend whose custom lines the route would lose by moving to `backend`, or an empty string
+  /// if the move is safe.
   [[nodiscard]] std::string guard_of(const std::string& route, const std::string& backend) const;
   [[nodiscard]] Claim weigh(std::int64_t now_ms, TaskId id, const std::string& route, const Target& wanted) const;
-  /// Gives a route that the task holds the task's options, if it may. Returns false if that has to be tried again.
+  /// Applies the task's options to a route that the task was granted. Returns false if the options cannot be changed
+  /// yet, so the call must be retried.
   [[nodiscard]] bool settle_options(std::int64_t now_ms, const std::string& route, const Task& task);
   /// Returns true if the route's backend has, or may have, a task that declares the entry's options.
   [[nodiscard]] bool are_options_wanted(std::int64_t now_ms, const std::string& route, const Entry& entry);
@@ -156,9 +173,10 @@ class Router {
   Knowledge knowledge_;
   RouteTable table_;
   std::map<TaskId, Claimant> tasks_;
-  std::map<std::string, Backend, std::less<>> backends_;            // Those with tasks.
-  std::set<TaskId> unsettled_;                                      // Refused, or waiting.
-  std::map<std::string, std::int64_t, std::less<>> new_owners_ms_;  // By backend: when a peer last gave it a route.
+  std::map<std::string, Backend, std::less<>> backends_;  // Holds only backends that have tasks.
+  std::set<TaskId> unsettled_;  // These tasks have a refused or undecided claim, or options that are not applied yet.
+  // Records, for each backend, when a peer last reported it as the owner of a route.
+  std::map<std::string, std::int64_t, std::less<>> new_owners_ms_;
   std::uint64_t rule_changes_ = 0;
   bool has_news_ = false;
   bool must_review_all_ = false;

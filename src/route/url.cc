@@ -28,7 +28,8 @@ bool is_ipv6_host(std::string_view text) {
   return text.find(':') != std::string_view::npos && escaped_for_request(text) == text && IpAddress::parse(text);
 }
 
-/// This accepts more hosts than `parse_host` does, because a wildcard or the default route can match them.
+/// Parses HOST[:PORT]. It accepts some hosts that would be invalid in a route, because a wildcard route or the default
+/// route can still match them.
 std::string read_authority(std::string_view text, Url& out) {
   constexpr std::size_t kNameSizeMax = 253;
   if (const std::size_t colon = text.rfind(':'); colon != std::string_view::npos && !is_ipv6_host(text)) {

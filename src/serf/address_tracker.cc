@@ -6,7 +6,8 @@ namespace shoal::serf {
 namespace {
 
 constexpr Duration kAddressCheckInterval = 1s;
-/// An address that moves from one interface to another is missing for a moment.
+/// A missing address is checked again after this delay, because an address briefly disappears while it moves between
+/// interfaces.
 constexpr Duration kAddressGrace = 300ms;
 
 }  // namespace
@@ -19,7 +20,7 @@ AddressTracker::Source AddressTracker::source_of(const IpAddress& addr, std::spa
 }
 
 void AddressTracker::start(Instant now, bool present) {
-  // A configured address that the host never had is that of a NAT, which cannot be checked from here.
+  // If the host lacks the configured address at startup, assume that it is a NAT's public address, and never check it.
   if (present || source_ != Source::kSettings) schedule(now + kAddressCheckInterval, kAddressCheckInterval);
 }
 
@@ -32,9 +33,10 @@ AddressTracker::Lookup AddressTracker::lookup(const Check& check) const {
     if (state_ == State::kPresent || source_ == Source::kSettings) return Lookup::kNone;
     return source_ == Source::kInterface ? Lookup::kInterface : Lookup::kRoute;
   }
-  // The node started before its host's network. A task that has found a sidecar all the same is served where it is.
+  // kFallback means that the node started before the network was up, so keep searching for a real address. A task that
+  // has reached a sidecar anyway keeps its current address.
   if (source_ == Source::kFallback) return is_task_ && check.has_sidecar ? Lookup::kNone : Lookup::kRoute;
-  // Other hosts reach the local sidecar at its address, so they can reach this task there too.
+  // A task that joined through a sidecar on its own host adopts that sidecar's address, which other hosts can reach.
   return source_ == Source::kLocalSeed && is_task_ ? Lookup::kLocalSidecars : Lookup::kNone;
 }
 
@@ -60,7 +62,7 @@ AddressTracker::Changes AddressTracker::on_check(Instant now, const Check& check
   return changes;
 }
 
-/// The advertised address if it is among the candidates; empty if none is usable.
+/// Returns a usable candidate, preferring the currently advertised address. Returns an empty address if none is usable.
 IpAddress AddressTracker::choose(Lookup lookup, std::span<const IpAddress> candidates) const {
   IpAddress chosen;
   if (lookup == Lookup::kNone) return chosen;

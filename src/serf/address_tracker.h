@@ -1,8 +1,8 @@
-// When a node advertises another address. A host can lose its address and get another at any time, and nobody reaches
-// a node that goes on advertising the old one.
+// AddressTracker decides when a gossip node must change the address that it advertises. A host's address can change at
+// any time, and a node that keeps advertising the old address is unreachable.
 //
-// At each deadline the shell checks whether the host has the address, runs the lookup that `lookup` asks for, and
-// gives both results to `on_check`.
+// The class does no I/O. At each deadline, the caller checks whether the host still has the address, performs the
+// search that lookup() returns, and passes both results to on_check().
 #pragma once
 
 #include <cstdint>
@@ -15,51 +15,54 @@ namespace shoal::serf {
 
 class AddressTracker {
  public:
-  /// Where the address comes from, which decides what may replace it.
+  /// Source records how the address was chosen, which determines what may replace it. A seed is an address through
+  /// which the node joins the cluster.
   enum class Source : std::uint8_t {
-    kSettings,   // The settings name it, or a socket is bound to it alone.
-    kInterface,  // An interface or network that the settings name.
-    kRoute,      // The route to a seed, or the default route.
-    kLocalSeed,  // All seeds are on this host, so the route to them says little.
-    kFallback,   // The host had nothing but loopback.
+    kSettings,   // The address is configured, or a socket is bound to that specific address.
+    kInterface,  // The address belongs to a configured interface or network.
+    kRoute,      // The address is the source address of the IP route to a seed, or of the default route.
+    kLocalSeed,  // All seeds are on this host, so the IP route to them does not show what other hosts can reach.
+    kFallback,   // The host had only a loopback address.
   };
-  /// Where to look for candidates.
+  /// Lookup tells the caller where to search for replacement addresses.
   enum class Lookup : std::uint8_t {
     kNone,
     kInterface,
-    kRoute,          // Towards the other members, or etcd.
-    kLocalSidecars,  // The addresses of this host that living sidecars advertise.
+    kRoute,          // Use the source address of the IP route to the other members or to etcd.
+    kLocalSidecars,  // Use the addresses of this host that live sidecars advertise.
   };
   struct Check {
     bool present = true;       // The host has the advertised address.
-    bool has_sidecar = false;  // A living sidecar is known.
+    bool has_sidecar = false;  // This node knows of a live sidecar.
   };
   struct Changes {
     bool regained = false;
-    bool lost = false;  // And nothing can replace it yet.
+    bool lost = false;  // The address is gone, and there is no replacement yet.
     bool moved = false;
   };
 
-  /// The source of an address that was chosen by routes. `seeds_hidden`: the seeds listen on loopback only.
+  /// Classifies an address that was chosen from the kernel's routing table. `seeds_hidden` means that the seeds listen
+  /// only on loopback.
   [[nodiscard]] static Source source_of(const IpAddress& addr, std::span<const Endpoint> seeds, bool seeds_hidden);
 
   AddressTracker() = default;
   AddressTracker(const Endpoint& advertised, Source source, bool is_task)
       : advertised_{advertised.addr.unmapped(), advertised.port}, source_(source), is_task_(is_task) {}
 
-  /// Begins the checks. `present`: as in Check.
+  /// Starts the periodic checks. `present` is true if the host has the advertised address.
   void start(Instant now, bool present);
-  /// The members have changed, and a sidecar (for a sidecar: any other node) is among them.
+  /// Call this when the member list changes. A task calls it only if the list includes a sidecar, and a sidecar only if
+  /// the list includes another node.
   void on_contact(Instant now);
   [[nodiscard]] Lookup lookup(const Check& check) const;
-  /// `candidates`: the result of that lookup. Empty addresses are skipped.
+  /// `candidates` holds the addresses found by the search that lookup() requested. Empty addresses are skipped.
   [[nodiscard]] Changes on_check(Instant now, const Check& check, std::span<const IpAddress> candidates);
 
   [[nodiscard]] const Endpoint& advertised() const { return advertised_; }
   [[nodiscard]] Source source() const { return source_; }
   [[nodiscard]] bool is_lost() const { return state_ == State::kLost; }
   [[nodiscard]] Instant next_deadline() const { return next_check_; }
-  /// How much later than its deadline the next check may come, to share a wake-up.
+  /// Returns how long the next check may be delayed, so that it can share a wake-up with other timers.
   [[nodiscard]] Duration slack() const { return slack_; }
 
  private:

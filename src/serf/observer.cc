@@ -1,15 +1,16 @@
-// An observer takes no part in gossip. It hands what all should hear to a few members, and asks each member directly:
-// only an answer to its own datagram gets back through NAT or a firewall.
+// Implements Node's observer mode, in which a command talks to the cluster without becoming a member. To broadcast, an
+// observer sends the message to a few members, which gossip it. To query, it contacts every member directly, because a
+// NAT or firewall lets in responses only from addresses that the observer has sent to.
 #include "serf/node.h"
 
 namespace shoal::serf {
 namespace {
 
 constexpr std::size_t kHandOverTo = 3;
-// Paced, so that the answers fit into a socket's buffer.
+// A query goes out in bursts with pauses between them, so that the responses do not overflow the socket's buffer.
 constexpr std::size_t kFanOutBurst = 64;
 constexpr Duration kFanOutPause = 10ms;
-// For lost datagrams. A member that has had the query ignores it.
+// A query is sent several times in case datagrams are lost. Members ignore the duplicates.
 constexpr std::uint32_t kFanOutPasses = 3;
 constexpr Duration kFanOutRepeat = 400ms;
 
@@ -56,7 +57,8 @@ void Node::advance_fan_out() {
   fan.due = --fan.passes_left > 0 ? now_ + kFanOutRepeat : kNever;
 }
 
-// Of a member that has been gone for a while a push/pull has only the name. `force-leave` is for just those.
+// Records a member that left or failed a while ago. A state sync (push/pull) carries the name of such a member but no
+// address. The observer still needs the entry, because `force-leave` is meant for these members.
 void Node::observe_gone(std::string_view node, LamportTime ltime, bool left) {
   if (node.empty() || node.size() > swim::kNameBytesMax || members_.find(node) != kNoSlot) return;
   Text evicted;

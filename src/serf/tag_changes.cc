@@ -15,11 +15,11 @@ struct TagValues {
   std::string_view after = "(unset)";
 };
 
-// More than the text can name, which bounds the work for a meta of many tiny tags.
+// This limit bounds the work if a member has many tiny tags. The output has no room to list this many anyway.
 constexpr std::size_t kComparedTagsMax = 128;
 using ComparedTags = InlineVector<TagValues, kComparedTagsMax>;
 
-/// False if some tags found no room.
+/// Stores each tag's value in the `side` field of its entry in `tags`. Returns false if `tags` ran out of room.
 bool collect_tags(Bytes meta, std::string_view TagValues::*side, ComparedTags& tags) {
   if (meta.empty() || !wire::for_each_tag(meta, [](std::string_view, std::string_view) {})) return true;
   bool has_all = true;
@@ -35,7 +35,8 @@ bool collect_tags(Bytes meta, std::string_view TagValues::*side, ComparedTags& t
   return has_all;
 }
 
-/// Appends one entry of the list, or nothing if that would leave less than `reserve` bytes.
+/// Appends `parts` as one item of the comma-separated list. Returns false, and appends nothing, if fewer than `reserve`
+/// bytes would remain free.
 bool append_change(TagChanges& out, std::initializer_list<std::string_view> parts, std::size_t reserve) {
   TagChanges longer = out;
   bool fits = longer.append(out.empty() ? "" : ", ");

@@ -6,8 +6,12 @@
 namespace shoal::share {
 namespace {
 
-constexpr double kEvidenceOfChange = 2;    // The peers do worse than they used to.
-constexpr double kEvidenceOfRecovery = 6;  // The latest requests are better than the rest of the window.
+// Above this log-likelihood ratio, the peers are doing worse than usual, so their history is not used as the baseline.
+// Chance reaches it about once in 7 tries (e^2).
+constexpr double kEvidenceOfChange = 2;
+// Above this log-likelihood ratio, an improvement in the latest requests counts as a recovery. Chance reaches it about
+// once in 400 tries (e^6).
+constexpr double kEvidenceOfRecovery = 6;
 
 double log_likelihood(const Outcomes& outcomes) {
   const auto term = [](double x) { return x > 1e-9 ? x * std::log(x) : 0; };
@@ -45,7 +49,7 @@ void Comparison::add(const Margin& seen, const Outcomes& own, const Outcomes& pe
 
 bool Comparison::is_worse(const Standard& standard, const Outcomes& usual) const {
   if (better_tail_.requests > 0 || own_.bad < standard.bad_min) return false;
-  // A hundredth is left for rounding.
+  // excess_^2 / excess_squares_ estimates how many seconds the failures have lasted. The 0.99 allows for rounding.
   if (std::max(0.0, excess_) * excess_ < 0.99 * seconds_of(standard.lasting) * excess_squares_) return false;
   const bool have_changed = Margin{}.evidence(peers_, usual) > kEvidenceOfChange;
   const Outcomes& longer = usual.requests > peers_.requests && !have_changed ? usual : peers_;

@@ -1,12 +1,13 @@
-// Whether some servers do clearly worse than their peers: the one test behind `shoal rollout`, ejection and `shoal
-// doctor`. They differ in what they call a bad request, and in their Standard. It may be asked after every sample.
+// Comparison tests whether some servers (`own`) do clearly worse than their peers. `shoal rollout`, outlier ejection
+// and `shoal doctor` all use it, each with its own definition of a bad request and its own thresholds (a Standard). The
+// test may be repeated after every sample. In this file, a "share" is the fraction of requests that were bad.
 //
-// A window opens with the first bad request, and counts the servers' requests and their peers' over the same time. It
-// closes as soon as the servers are within the margin, or have recovered. They are worse when chance explains the
-// difference neither
-//   - against the peers in the window, which clears all when they begin to fail together, nor
-//   - against what is usual for the peers, which clears all under a steady share of bad requests.
-// Both are likelihood-ratio tests. Real failures come in bursts, so a Standard may also ask that the difference lasts.
+// A window opens at the servers' first bad request, and counts the requests of both groups from then on. It closes as
+// soon as the servers are within the tolerated margin, or have recovered. The servers count as worse only if two
+// likelihood-ratio tests both find a significant difference:
+//   - The first compares them with the peers during the window, so no server is blamed when all start failing at once.
+//   - The second compares them with the peers' history, so no server is blamed for a steady background error rate.
+// Real failures come in bursts, so a Standard can also require the difference to last for a minimum time.
 #pragma once
 
 #include "base/time.h"
@@ -19,7 +20,7 @@ struct Outcomes {
 
   [[nodiscard]] double share() const { return requests > 0 ? bad / requests : 0; }
   [[nodiscard]] double good() const { return requests - bad; }
-  /// The same share, of at most so many requests.
+  /// Scales both counts down so that `requests` does not exceed `limit`.
   [[nodiscard]] Outcomes at_most(double limit) const { return requests > limit ? *this * (limit / requests) : *this; }
   Outcomes operator+(const Outcomes& other) const { return {requests + other.requests, bad + other.bad}; }
   Outcomes operator-(const Outcomes& other) const { return {requests - other.requests, bad - other.bad}; }
@@ -27,28 +28,30 @@ struct Outcomes {
 };
 
 [[nodiscard]] inline double seconds_of(Duration time) { return static_cast<double>(to_ms(time)) / 1000; }
-/// What is left after `elapsed` of a sum that covers about the last `memory`.
+/// Returns the decay factor to apply after `elapsed` to a moving sum whose time constant is `memory`.
 [[nodiscard]] inline double fading(Duration elapsed, Duration memory) {
   return seconds_of(memory) / seconds_of(memory + elapsed);
 }
 
-/// The logarithm of how much better two shares explain these counts than a common one. Chance alone reaches x about
-/// once in e^x tries. All evidence is in this unit.
+/// Returns the log-likelihood ratio for `a` and `b` having different shares rather than the same share. Chance alone
+/// produces a value of x about once in e^x tries. Every value named "evidence" is on this scale.
 [[nodiscard]] double log_likelihood_ratio(const Outcomes& a, const Outcomes& b);
 
-/// How far a share of bad requests may be above the peers'.
+/// A Margin says how far the share of bad requests may exceed the peers' share. To get the tolerated share, multiply
+/// the peers' odds of a bad request by `odds`, convert back to a share, and add `points` (0.01 is one percentage
+/// point).
 struct Margin {
-  double odds = 1;    // A factor on their odds,
-  double points = 0;  // and this on top.
+  double odds = 1;
+  double points = 0;
 
   [[nodiscard]] double above(double share) const;
-  /// That `own` is beyond this margin; 0 if it is not.
+  /// Returns the strength of the evidence that `own` exceeds the tolerated share, or 0 if it is within the margin.
   [[nodiscard]] double evidence(const Outcomes& own, const Outcomes& peers) const;
 };
 
 struct Standard {
-  Margin seen;    // The counts have to be beyond this,
-  Margin proven;  // and `evidence_with_history` is that they are beyond this.
+  Margin seen;    // The observed share must exceed this margin.
+  Margin proven;  // The evidence that the share exceeds this margin must reach `evidence_with_history`.
   double evidence_in_window = 0;
   double evidence_with_history = 0;
   double bad_min = 5;
@@ -57,23 +60,26 @@ struct Standard {
 
 class Comparison {
  public:
-  /// What has ended on both sides during the same `span`. A recovery has to last for `recovery`.
+  /// Adds the requests that both groups completed during `span`. An improvement counts as a recovery once it has lasted
+  /// for `recovery`.
   void add(const Margin& seen, const Outcomes& own, const Outcomes& peers, Duration span = {}, Duration recovery = {});
-  /// `usual`: the peers' requests of late.
+  /// `usual` is the peers' recent history.
   [[nodiscard]] bool is_worse(const Standard& standard, const Outcomes& usual) const;
 
   [[nodiscard]] bool is_open() const { return own_.bad > 0; }
-  // Of the open window.
+  // These return the counts of the current window.
   [[nodiscard]] const Outcomes& own() const { return own_; }
   [[nodiscard]] const Outcomes& peers() const { return peers_; }
 
  private:
   Outcomes own_;
   Outcomes peers_;
-  Outcomes better_tail_;  // The end of `own_`, while that has less than half its share of bad requests.
+  // Holds the most recent part of `own_`, as long as that part's share is below half of the whole window's.
+  Outcomes better_tail_;
   Duration better_for_{};
-  // Bad requests beyond the margin, and their squares per second. The first squared, over the second, is for how long
-  // an even excess would have lasted: a burst counts for its own seconds, however large it is.
+  // These two sums estimate how long the servers have been failing. Let e be a sample's bad requests above the margin.
+  // `excess_` sums e, and `excess_squares_` sums e^2 divided by the sample's seconds. The estimate is excess_^2 /
+  // excess_squares_: a steady excess over 10 s gives 10 s, but a one-second burst of any size gives 1 s.
   double excess_ = 0;
   double excess_squares_ = 0;
 };

@@ -1,4 +1,4 @@
-// What became of the requests to the tasks of one side.
+// Counts holds the request statistics for one side of a rollout: the tasks of either the new or the old version.
 #pragma once
 
 #include <algorithm>
@@ -8,16 +8,20 @@
 namespace shoal::share {
 
 struct Counts {
-  std::uint64_t requests = 0;  // Attempts that have ended. Each is in at most one of the next three.
-  std::uint64_t failures = 0;  // Errors and retries.
-  std::uint64_t aborts = 0;    // The client gave up; in TCP mode also: the server has stopped sending anything.
+  // Counts finished attempts. Each is in at most one of `failures`, `aborts` and `status_4xx`.
+  std::uint64_t requests = 0;
+  std::uint64_t failures = 0;  // Counts errors and retries.
+  // Counts requests that the client abandoned and, in TCP mode, connections to a server that stopped sending.
+  std::uint64_t aborts = 0;
   std::uint64_t status_4xx = 0;
   std::uint64_t status_3xx = 0;
-  std::uint64_t timed = 0;    // Responses,
-  std::uint64_t time_ms = 0;  // and the sum of the times until their heads.
+  std::uint64_t timed = 0;    // Counts the responses that contribute to `time_ms`.
+  std::uint64_t time_ms = 0;  // Sums the times until the response headers arrived.
   std::uint64_t crashes = 0;
   std::uint64_t ejections = 0;
-  std::uint64_t cold_ejections = 0;  // Of those, a server's first for being slow, which a cold start may explain.
+  // Counts the subset of `ejections` that a cold start may explain, namely a server's first ejection if it was for
+  // slowness.
+  std::uint64_t cold_ejections = 0;
 
   static constexpr auto fields() {
     return std::array{&Counts::requests,   &Counts::failures,      &Counts::aborts,  &Counts::status_4xx,
@@ -28,7 +32,7 @@ struct Counts {
     for (const auto field : fields()) this->*field += other.*field;
     return *this;
   }
-  /// Nothing if a counter has fallen.
+  /// Returns the increase since `earlier`, or all zeros if any counter has decreased.
   [[nodiscard]] Counts since(const Counts& earlier) const {
     Counts out;
     for (const auto field : fields()) {

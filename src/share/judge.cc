@@ -1,3 +1,8 @@
+// Implements Judge, which compares the requests of a rollout's new version (the "new side", or `own`) with those of the
+// old version (the "old side", or `peers`). The old side is the control group as long as it gets enough requests.
+//
+// test/sim/rollout checks the constants below as a set. Of 1,000 simulated good versions at most one may be rolled
+// back, and bad versions must be rolled back in the first step.
 #include "share/judge.h"
 
 #include <algorithm>
@@ -9,23 +14,33 @@
 namespace shoal::share {
 namespace {
 
+// These thresholds are log-likelihood ratios. Chance reaches x about once in e^x tries, which is once in 160,000, 1,100
+// and 7 tries respectively.
 constexpr double kEvidenceToRollBack = 12;
 constexpr double kEvidenceOfTrouble = 7;
 constexpr double kEvidenceOfDoubt = 2;
+// To rule out a burst, errors and 3xx or 4xx statuses must last this long before a rollback. kAloneLast applies when
+// there is no control group.
 constexpr Duration kErrorsLast = 5s;
 constexpr Duration kStatusesLast = 10s;
 constexpr Duration kAloneLast = 20s;
-constexpr Duration kSlowRecovery = 5s;  // What has to last for a minute will have a good second in it.
+// Slowness and aborts count as over only after this long. They may have to persist for a minute to cause a rollback,
+// and one good second must not restart that minute.
+constexpr Duration kSlowRecovery = 5s;
 
+// Failures are correlated, so at most this many requests per second count as independent trials.
 constexpr double kTrialsPerSecond = 50;
 constexpr double kPeerTrialsPerSecond = 100;
-constexpr Duration kSampleSpanMax = 2s;  // The failures of a longer sample may all be of one moment.
-constexpr Duration kUsualMemory = 30s;   // An outage that lasts longer is the new normal.
+// A longer sample counts as only this long, because its failures may all have come in one burst.
+constexpr Duration kSampleSpanMax = 2s;
+// The old side's baseline covers about this much time. If an unusual failure rate lasts longer, it enters the baseline.
+constexpr Duration kUsualMemory = 30s;
 constexpr Duration kCheckpointEvery = 10s;
 constexpr double kAlikeInOutage = 1.5;
 constexpr double kUsualRequestsMin = 20;
 constexpr double kUsualUncertaintyMax = 0.05;
-/// Without a control, this part of a long step may be outages that would have hit the old side too.
+/// Without a control group, tolerate this extra fraction of bad requests over a step. They may be due to outages that
+/// would have hit the old side too.
 constexpr double kUnseenOutages = 0.12;
 
 Outcomes part_of(const Counts& counts, std::uint64_t Counts::*bad) {
@@ -43,7 +58,7 @@ std::optional<Margin> margin_of(std::optional<std::uint16_t> rise) {
   return rise ? std::optional(Margin{1, static_cast<double>(*rise) / kWhole}) : std::nullopt;
 }
 
-/// The true share may be this high, given how few requests there were.
+/// Returns an upper estimate of the true fraction of bad requests, allowing for the sample's size.
 double upper_share(const Outcomes& outcomes) {
   const double uncertainty = (1 + 2 * std::sqrt(outcomes.bad)) / (outcomes.requests + 1);
   return std::min(1.0, outcomes.share() + std::min(uncertainty, kUsualUncertaintyMax));
@@ -59,7 +74,8 @@ bool Judge::Track::is_unusual(const Outcomes& sample) const {
 
 void Judge::Track::note_failures(const Outcomes& own, const Outcomes& peers, bool has_control) {
   const double plain_failure = std::min(usual_max, (1 + usual.share()) / 2);
-  // A sample that is too small to be unusual still shows that a failure goes on.
+  // Once the old side is failing, a high failure rate keeps the flag set even if the sample is too small to be
+  // significant.
   if (peers.requests > 0 || !has_control)
     do_peers_fail = is_unusual(peers) || (do_peers_fail && peers.share() > plain_failure);
   if (own.requests > 0)
@@ -75,15 +91,16 @@ void Judge::Track::add(const Outcomes& own, const Outcomes& peers, const Sample&
   Outcomes peer_trials = peers.at_most(kPeerTrialsPerSecond * seconds_of(std::min(span, kSampleSpanMax)));
   const bool are_peers_unusual = is_unusual(peer_trials);
   note_failures(own, peer_trials, has_control);
-  // A grave outage that hits both sides alike never becomes usual. One broken old task does, or it would hide a new
-  // side that is much worse. A new side without requests is out of rotation, which counts as failing them all.
+  // Keep a severe outage of both sides out of the baseline (`usual`). Other lasting failures, such as one broken old
+  // task, must enter the baseline. Otherwise they would look like a permanent outage and hide a much worse new side. A
+  // new side without requests is out of rotation, so its failure rate is taken as 100%.
   const bool is_alike = (own.requests > 0 ? own.share() : 1) <= kAlikeInOutage * peers.share();
   const bool is_grave = sample.is_excused && are_peers_unusual && is_alike && peers.share() > usual_max / 2;
   if (peers.requests > 0 && !is_grave) {
     unusual_for = are_peers_unusual ? unusual_for + span : Duration{};
     if (!are_peers_unusual || unusual_for > kUsualMemory) usual = usual * fading(span, kUsualMemory) + peer_trials;
   }
-  // A version that mends what the old one fails has to be able to pass.
+  // The outage counts as common only if the new side fails too, so that a version that fixes the failures can pass.
   is_common_outage = are_peers_unusual && (own.requests == 0 || 2 * own.share() > peers.share());
   if (is_common_outage || sample.is_excused) return;
   const bool is_passing_trouble = are_peers_unusual && unusual_for <= kUsualMemory;
@@ -110,7 +127,8 @@ Judge::Judge(const Limits& limits, const Counts& earlier) : limits_(limits), pac
   track(Symptom::kStatus3xx).margin = margin_of(limits.rise_of_3xx);
   track(Symptom::kAborts).margin = margin_of(limits.rise_of_aborts);
   track(Symptom::kSlow).recovery = track(Symptom::kAborts).recovery = kSlowRecovery;
-  // By Markov's inequality, at most one sample in `slowdown` can be that far above a mean.
+  // By Markov's inequality, up to 1/slowdown of the samples can exceed `slowdown` times the mean, so base the margin on
+  // that fraction.
   if (limits.slowdown) track(Symptom::kSlow).margin = Margin{1, std::clamp(1 / *limits.slowdown, 0.3, 0.5)};
   for (const auto& [symptom, bad] : kCounted) {
     const Outcomes usual = part_of(earlier, bad).at_most(kPeerTrialsPerSecond * seconds_of(kUsualMemory));
@@ -125,7 +143,8 @@ void Judge::expect_little() {
 }
 
 void Judge::add(const Sample& sample) {
-  // What was gathered without a control may be an outage of both sides.
+  // Restart the tests when the control group appears or disappears. Failures that were recorded without a control group
+  // may have been an outage of both sides.
   if (std::exchange(has_control_, sample.has_control) != sample.has_control) {
     for (Track& each : tracks_) each.comparison = each.checkpoints[0].comparison = each.checkpoints[1].comparison = {};
   }
@@ -138,7 +157,8 @@ void Judge::add(const Sample& sample) {
     track(symptom).add(part_of(sample.ended.new_side, bad), part_of(sample.ended.old_side, bad), sample, has_control_);
   }
   pace_.add(sample);
-  // The old side's times are in the limit already. An outage's quick errors say nothing of speed.
+  // Ignore response times during a common outage, because errors return quickly. The threshold for a slow request
+  // already reflects the old side's times, so the old side is recorded as having no slow requests.
   const Outcomes slow = track(Symptom::kErrors).is_common_outage ? Outcomes{} : pace_.slow_requests(limits_);
   track(Symptom::kSlow).add(slow, {10 * slow.requests, 0}, sample, true);
 }

@@ -1,8 +1,10 @@
-// Whether a release's new side is clearly worse than the old one, and whether its requests speak for it.
+// Judge decides from request statistics whether the new version in a rollout (the "new side") is clearly worse than the
+// old version (the "old side"), or good enough to proceed. Each Symptom has its own statistical test and a margin,
+// which is the tolerated difference between the sides.
 //
-// Each Symptom has its own comparison.h. Real failures are not independent, so a second counts as at most 50 requests.
-// While both sides are far worse than usual, nothing counts for or against either. Without a control the new side is
-// compared with what was usual for the old one, which takes longer.
+// Real failures are correlated, so each second counts as at most 50 requests. Samples are ignored while both sides do
+// far worse than usual. If the old side gets too few requests to be a control group, the new side is compared with the
+// old side's history, and a verdict takes longer.
 #pragma once
 
 #include <array>
@@ -20,47 +22,52 @@ namespace shoal::share {
 enum class Symptom : std::uint8_t { kErrors, kStatus4xx, kStatus3xx, kSlow, kAborts };
 inline constexpr std::size_t kSymptoms = 5;
 
-/// One and a half times the odds, and one percentage point.
+/// The new side may have 1.5 times the old side's odds of an error, plus one percentage point.
 inline constexpr Margin kErrorMargin{1.5, 0.01};
 
 class Judge {
  public:
-  /// What a cold start may explain: slow or aborted requests for so long, and so many of them.
+  /// Patience allows for a cold start. Slow or aborted requests cause a rollback only once they have persisted for
+  /// `time` and there have been at least `requests` of them.
   struct Patience {
     Duration time{};
     double requests = 0;
   };
-  /// A step that bad requests have held up may still pass by a later stretch.
+  /// Requests are totalled over two periods: the whole rollout step, and its most recent part (a stretch). A step with
+  /// an early burst of bad requests can still pass if a later stretch is good.
   enum class Period : std::uint8_t { kStep, kStretch };
 
-  /// `earlier`: the old side before the first sample.
+  /// `earlier` holds the old side's counts from before the rollout.
   Judge(const Limits& limits, const Counts& earlier);
 
   void add(const Sample& sample);
-  /// A step is also its first stretch.
+  /// Resets the totals of `period`. Beginning a step also begins a stretch.
   void begin(Period period);
   /// Forgets the bad requests of the last 10 to 20 s, which may have been the beginning of an outage.
   void rewind();
-  /// For a service of which nothing is known, and nothing can be learnt: only plain failure counts.
+  /// Loosens the margins so that only blatant failure counts. Use this when there are no old tasks to compare with.
   void expect_little();
 
-  /// Reason enough to roll back.
+  /// Returns a symptom that justifies a rollback, if any.
   [[nodiscard]] std::optional<Symptom> clearly_worse(const Patience& patience) const;
-  /// Too marked for chance, but perhaps a burst, or an outage that would hit the old side too.
+  /// Returns a symptom that has lasted for `time` and is unlikely to be chance. It does not yet justify a rollback,
+  /// because it may be a burst, or an outage that would hit the old side too.
   [[nodiscard]] std::optional<Symptom> worse_for(Duration time) const;
-  /// Evidence is building up, so it is no moment to raise the share.
+  /// Returns a symptom for which there is at least weak evidence. The rollout should not advance while one exists.
   [[nodiscard]] std::optional<Symptom> in_doubt() const;
-  /// The period's requests are beyond the margin.
+  /// Returns a symptom whose rate over `period` exceeds its margin, whether or not that is statistically significant.
   [[nodiscard]] std::optional<Symptom> beyond_margin(Period period) const;
-  /// The step's are so by two standard deviations. For one look at a long step, not for repeated ones.
+  /// Returns a symptom whose rate over the step exceeds its margin by two standard deviations. Call this only once, at
+  /// the end of a long step, because repeated tests would raise false alarms.
   [[nodiscard]] std::optional<Symptom> rejected() const;
-  /// The new side's that count.
+  /// Returns the number of the new side's requests in `period`, excluding those during an outage of both sides.
   [[nodiscard]] double requests(Period period) const;
   [[nodiscard]] bool is_common_outage() const;
-  // These return true if that side's latest requests hang, or are far worse than is usual for the old side.
+  // These return true if the named side's latest requests hang, or do far worse than is usual for the old side.
   [[nodiscard]] bool do_old_requests_fail() const;
   [[nodiscard]] bool do_new_requests_fail() const;
-  /// Behind the present verdict or doubt, of the new and the old side: shares of bad requests, or seconds.
+  /// Returns the {new side, old side} measurements for a symptom. They are response times in seconds for kSlow, and
+  /// fractions of bad requests otherwise.
   [[nodiscard]] std::array<double, 2> figures(Symptom symptom) const;
   [[nodiscard]] const Pace& pace() const { return pace_; }
 
@@ -74,19 +81,19 @@ class Judge {
     std::array<Sides, 2> periods{};
   };
   struct Track {
-    std::optional<Margin> margin;  // None: turned off.
-    double usual_max = 1;          // A larger share is an outage, however long it lasts.
+    std::optional<Margin> margin;  // The symptom is ignored if it has no margin.
+    double usual_max = 1;  // A higher fraction of bad requests always counts as an outage, however long it lasts.
     Duration recovery{};
     Comparison comparison;
-    Outcomes usual;  // The old side's.
+    Outcomes usual;  // This is the old side's recent history.
     Duration unusual_for{};
-    Duration idle_for{};  // Since the new side's last request.
+    Duration idle_for{};  // This is the time since the new side's last request.
     bool is_common_outage = false;
-    // These two keep their values through samples without requests.
+    // These flags are for the old side (peers) and the new side (own). A sample without requests leaves them unchanged.
     bool do_peers_fail = false;
     bool does_own_fail = false;
     std::array<Sides, 2> periods{};
-    std::array<Checkpoint, 2> checkpoints{};  // The older one is first.
+    std::array<Checkpoint, 2> checkpoints{};  // The older checkpoint comes first.
 
     void add(const Outcomes& own, const Outcomes& peers, const Sample& sample, bool has_control);
     void note_failures(const Outcomes& own, const Outcomes& peers, bool has_control);

@@ -1,4 +1,5 @@
-// How much worse than the old tasks the new ones of a rollout may be. A limit without a value is turned off.
+// Limits says how much worse than the old tasks the new tasks of a rollout may be. An unset limit is disabled, unless
+// noted otherwise.
 #pragma once
 
 #include <cstdint>
@@ -9,14 +10,16 @@
 namespace shoal::share {
 
 struct Limits {
-  // In hundredths of a percent of the requests.
+  // Each rise is in hundredths of a percentage point of all requests, so 1000 allows a rise from 2% to 12%.
   std::optional<std::uint16_t> rise_of_4xx = 1000;
-  std::optional<std::uint16_t> rise_of_3xx = 5000;  // A redirect loop, but not better caching.
+  // This default catches a redirect loop, but tolerates more 304s due to better caching.
+  std::optional<std::uint16_t> rise_of_3xx = 5000;
   std::optional<std::uint16_t> rise_of_aborts = 1000;
-  std::optional<double> slowdown = 10;  // A factor on the response time,
-  Duration slow_above = 1s;             // which counts only above this.
+  std::optional<double> slowdown = 10;  // The response time may grow by this factor.
+  Duration slow_above = 1s;             // Response times up to this value never count as slow.
   bool counts_crashes = true;
-  std::optional<std::uint32_t> crashes;  // In one step. Without a value: a tenth of the new tasks.
+  // This many crashes are allowed per rollout step. If unset, one crash per ten new tasks is allowed.
+  std::optional<std::uint32_t> crashes;
 };
 
 }  // namespace shoal::share

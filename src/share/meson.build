@@ -1,4 +1,4 @@
-# share: rules that give the tasks with a tag a share of a backend's requests.
+# Builds the `share` library, which splits a backend's requests between groups of tasks by tag, and runs rollouts.
 share_sources = files(
   'comparison.cc',
   'judge.cc',

@@ -3,9 +3,11 @@
 namespace shoal::share {
 namespace {
 
-// A single task often fails for a second or two. An outage lasts for three looks.
+// Both the new and the old tasks must fail for this long (three polls) to count as an outage, because a single task
+// often fails for a second or two.
 constexpr Duration kOutageMin = 2s;
-// This covers a first ejection, or the health checks of a task that recovers some seconds after the others.
+// The new tasks are not judged for this long after an outage. That outlasts a server's first ejection (about 10 s), and
+// allows for a task that passes its health checks some seconds later than the rest.
 constexpr Duration kOutageRecovery = 15s;
 constexpr Duration kCrashesTogetherWithin = 15s;
 
@@ -21,27 +23,29 @@ void OutageWatch::Crashes::add(Instant now, double count, bool has_working_task)
 }
 
 bool OutageWatch::Crashes::is_down(const SideLook& side) const {
-  // Tasks that have exited with their workers are in no count. They differ from stopped ones only by their crashes.
+  // A task that exits when its worker crashes disappears from the task counts. Only the recorded crash distinguishes it
+  // from a task that was stopped on purpose.
   const bool have_all_exited = side.working() == 0 && recent_until_ != Instant{};
   return side.failing > side.working() || 2 * recent_ > side.working() + side.failing || have_all_exited;
 }
 
 void OutageWatch::on_look(Instant now, const RolloutLook& look, const SideCounts& ended, const Judge& judge,
                           bool is_accused) {
-  // Every sidecar counts the same crashes.
+  // Every sidecar reports the same crashes, so divide the sum by the number of sidecars.
   const auto sidecars = static_cast<double>(look.sidecars.size());
   new_crashes_.add(now, static_cast<double>(ended.new_side.crashes) / sidecars,
                    look.sidecars[0].new_side.working() > 0);
   old_crashes_.add(now, static_cast<double>(ended.old_side.crashes) / sidecars,
                    look.sidecars[0].old_side.working() > 0);
-  // If only one sidecar sees the old tasks fail, the fault is that sidecar's.
+  // The old tasks count as down only if all sidecars agree. Otherwise the problem is local to a sidecar.
   bool is_old_down = true;
   bool is_new_down = false;
   for (const SidecarLook& sidecar : look.sidecars) {
     is_old_down = is_old_down && old_crashes_.is_down(sidecar.old_side);
     is_new_down = is_new_down || sidecar.new_side.working() == 0 || new_crashes_.is_down(sidecar.new_side);
   }
-  // Unhealthy old tasks do not excuse the new side's errors while other old ones are healthy and answer everything.
+  // If the remaining healthy old tasks serve every request while the new tasks return errors, this is not a shared
+  // outage, however many old tasks are unhealthy.
   const bool does_old_answer =
       look.sidecars[0].old_side.working() > 0 && ended.old_side.requests > 0 && ended.old_side.failures == 0;
   if (does_old_answer && judge.do_new_requests_fail()) is_old_down = false;

@@ -1,8 +1,9 @@
-// Recognises an outage that both sides of a rollout share, such as that of their database.
+// OutageWatch recognises an outage that hits both sides of a rollout (the new and the old version), such as a failure
+// of their database. The new version should not be rolled back for such an outage.
 //
-// The sides need not fail in the same way. The only canary may be out of rotation as unhealthy, while the removal floor
-// keeps old tasks in, which respond with errors. Nor do the sides recover at the same moment, so the new side is
-// excused for some time after the outage.
+// The sides need not fail in the same way. For example, the only new task may be out of rotation as unhealthy, while
+// old tasks return errors because shoal keeps a minimum of servers in rotation. Nor do the sides recover at the same
+// moment, so the new side gets a grace period after the outage.
 #pragma once
 
 #include "base/time.h"
@@ -14,18 +15,19 @@ namespace shoal::share {
 
 class OutageWatch {
  public:
-  /// `ended` is what all sidecars have counted since the last look, and `judge` has already seen it. `is_accused` says
-  /// that a fault of the new side awaits its verdict. REQUIRES: the look has a sidecar.
+  /// Processes one poll of the sidecars (`look`). `ended` counts the requests since the previous poll, and must already
+  /// have been added to `judge`. `is_accused` is true if the new side has shown a fault and its rollback is pending.
+  /// REQUIRES: `look.sidecars` is not empty.
   void on_look(Instant now, const RolloutLook& look, const SideCounts& ended, const Judge& judge, bool is_accused);
 
-  /// Returns true if both sides were in trouble at the last look. That may be too brief to be an outage.
+  /// Returns true if both sides were failing at the last poll, even if too briefly to count as an outage.
   [[nodiscard]] bool do_both_fail() const { return both_fail_since_ != kNever; }
-  /// Returns true during an outage and shortly after it. Nothing then counts for or against the new side.
+  /// Returns true during an outage and its grace period, when the new side must not be judged.
   [[nodiscard]] bool excuses(Instant now) const { return now < excused_until_; }
   [[nodiscard]] bool has_seen_outage() const { return excused_until_ != Instant{}; }
 
  private:
-  /// Follows the crashes of one side. A worker that restarts at once may look healthy at every look.
+  /// Tracks the recent crashes of one side, because a worker that restarts at once may appear healthy at every poll.
   class Crashes {
    public:
     void add(Instant now, double count, bool has_working_task);

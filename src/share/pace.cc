@@ -10,12 +10,15 @@ namespace {
 constexpr Duration kRateMemory = 5s;
 constexpr Duration kUsualTimeMemory = 1min;
 constexpr double kEarlierResponsesMax = 200;
-constexpr double kResponsesSmoothed = 4;  // One alone, however long, is not enough.
-constexpr double kInFlightMin = 5;        // Fewer may be somebody's downloads.
+// Smoothing ensures that one response, however slow, does not make the new version count as slow.
+constexpr double kResponsesSmoothed = 4;
+// Fewer requests in flight are not evidence of slowness, because they may be a few long downloads.
+constexpr double kInFlightMin = 5;
 constexpr std::uint64_t kStalledRequestsMin = 3;
 constexpr double kStalledResponseTimes = 20;
 constexpr double kSilentResponseTimes = 5;
-constexpr double kSilentHistoryMin = 20;  // Fewer requests do not tell how long one usually takes.
+// At least this many requests are needed to estimate the usual request duration.
+constexpr double kSilentHistoryMin = 20;
 constexpr double kLongRequestSeconds = 10;
 
 bool is_side_stalled(const Counts& ended, std::uint64_t in_flight) {
@@ -31,7 +34,9 @@ void Pace::Times::add(const Counts& counts, std::uint64_t now_in_flight, Duratio
   const double present_rate = std::max(0.0, ended + in_flight - before) / seconds_of(std::max<Duration>(span, 1s));
   rate += (present_rate - rate) * (1 - fading(span, kRateMemory));
   until_head = static_cast<double>(counts.response_ms()) / 1000;
-  whole = in_flight / std::max({rate, present_rate / 2, 0.01});  // The mean lags when a step raises the rate.
+  // Estimate the request duration by Little's law. `present_rate` is included because the smoothed `rate` lags when the
+  // rollout shifts more traffic to these tasks.
+  whole = in_flight / std::max({rate, present_rate / 2, 0.01});
   silent_for = is_side_stalled(counts, now_in_flight) ? silent_for + span : Duration{};
 }
 
@@ -58,7 +63,7 @@ void Pace::add(const Sample& sample) {
   old_.add(old, sample.old_in_flight, sample.span);
   has_control_ = sample.has_control;
   const bool is_old_stalled = has_control_ && is_side_stalled(old, sample.old_in_flight);
-  // An outage of the old side must not raise the bar for a minute.
+  // Keep an outage of the old version out of the usual response time. It would loosen the slowness limit for a minute.
   const bool is_unusual = usual_until_head_.count >= 20 && old_.until_head > 1 + 10 * usual_until_head_.value();
   if (!is_unusual)
     usual_until_head_.add(static_cast<double>(old.time_ms) / 1000, static_cast<double>(old.timed), sample.span);
@@ -78,7 +83,7 @@ Outcomes Pace::slow_requests(const Limits& limits) {
     if (ratio > 1) last_slow_times_ = {own, of_peers};
     return ratio;
   };
-  // The number in flight varies by chance.
+  // The number of requests in flight varies by chance, so discount it by one standard deviation.
   const double surely = new_.in_flight < kInFlightMin ? 0 : 1 - 1 / std::sqrt(new_.in_flight);
   const double whole =
       surely * times_the_limit(new_.whole, old_.whole, std::max(usual_whole_.value(), usual_until_head_.value()));

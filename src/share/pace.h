@@ -1,8 +1,10 @@
-// How long the requests of a rollout's new side take beside the old side's, and whether they end at all.
+// Pace compares the response times of a rollout's new version (the "new side") with the old version's (the "old side"),
+// and detects requests that hang.
 //
-// There are two times. HAProxy measures the one until the response's head. The requests in flight over the rate at
-// which they begin give the whole time (Little's law), also of those that never end. Each is compared with its like,
-// so streams and websockets are no fault where the old side has them too.
+// It tracks two times. HAProxy measures the time until the response headers arrive. The total duration of a request is
+// estimated by Little's law, as requests in flight divided by their arrival rate, which also covers requests that never
+// end. Each time is compared with the same time on the old side, so streams and WebSockets do not count as slow if the
+// old side has them too.
 #pragma once
 
 #include <array>
@@ -15,46 +17,50 @@
 
 namespace shoal::share {
 
-/// What has happened since the last one.
+/// A Sample describes the traffic since the previous sample.
 struct Sample {
   SideCounts ended;
   std::uint64_t new_in_flight = 0;
   std::uint64_t old_in_flight = 0;
   Duration span = 1s;
   bool has_control = true;  // The old side gets enough requests to compare with.
-  bool is_counted = true;   // False at first, and if all counters have restarted: what has ended is not known.
+  // This is false if `ended` is unknown, as in the first sample or after all counters have restarted.
+  bool is_counted = true;
   bool is_excused = false;  // Both sides share an outage, or are recovering from one.
 };
 
 class Pace {
  public:
-  /// `earlier`: the old side before the first sample.
+  /// `earlier` holds the old side's counts from before the rollout.
   explicit Pace(const Counts& earlier);
 
   void add(const Sample& sample);
 
-  /// Once after each sample, the new side's requests: all bad if they were too slow on average, else none.
+  /// Returns the new side's requests in the last sample. All are marked bad if they were too slow on average, and none
+  /// otherwise. Call this exactly once after each add().
   [[nodiscard]] Outcomes slow_requests(const Limits& limits);
-  /// When they last were: the new side's seconds, and the old side's.
+  /// Returns the {new side, old side} times, in seconds, from the last sample in which the new side was too slow.
   [[nodiscard]] std::array<double, 2> last_slow_times() const { return last_slow_times_; }
-  /// For how long the new side alone has had requests, and ended none well; 0 while the old side's take about as long.
+  /// Returns how long the new side has had requests in flight without completing any successfully. Returns 0 if the old
+  /// side is stalled too, or if the old side's usual request duration could explain the wait.
   [[nodiscard]] Duration stalled_for() const;
-  /// The old side's mostly stay open, so the new side's cannot be expected to end within a step.
+  /// Returns true if the old side's requests are long-lived, so the new side's may not finish within a rollout step.
   [[nodiscard]] bool has_long_requests() const;
-  // These return true if that side has not answered for much longer than the old side's requests used to take.
+  // These return true if the named side has sent no response for much longer than the old side's usual request
+  // duration.
   [[nodiscard]] bool is_new_silent() const { return is_silent(new_); }
   [[nodiscard]] bool is_old_silent() const { return has_control_ && is_silent(old_); }
 
  private:
-  /// Of one side, in seconds.
+  /// Times holds the latest measurements of one side. `until_head` (until the headers) and `whole` are in seconds.
   struct Times {
     double in_flight = 0;
-    double ended = 0;     // In the last sample.
-    double requests = 0;  // Those, or the ones that began if they are more.
+    double ended = 0;     // Counts the requests that ended in the last sample.
+    double requests = 0;  // Counts the requests that began or that ended in the last sample, whichever is more.
     double rate = 0;
     double until_head = 0;
     double whole = 0;
-    Duration silent_for{};  // For so long it has had requests, and has answered none.
+    Duration silent_for{};  // The side has had requests in flight but no successful response for this long.
 
     void add(const Counts& counts, std::uint64_t now_in_flight, Duration span);
   };
@@ -74,7 +80,7 @@ class Pace {
   Mean usual_whole_;
   Mean whole_before_silence_;  // This is `usual_whole_` as it was when the old side last answered.
   std::array<double, 2> last_slow_times_{};
-  double lateness_ = 0;  // The last few responses' time until the head, over its limit.
+  double lateness_ = 0;  // This is the smoothed ratio of the time until the headers to its limit. Above 1 is too slow.
   Duration stalled_for_{};
   bool is_stalled_ = false;
   bool has_control_ = true;

@@ -1,3 +1,8 @@
+// Implements Rollout, which shifts requests in steps from the old version (the "old side") to the new version (the "new
+// side"). Each step is watched for a minimum time, the "hold". If failures appear above 75%, a "trial" returns to 75%,
+// so that the old side gets enough requests to be a control group.
+//
+// test/sim/rollout checks the constants below as a set, against simulated good and bad versions.
 #include "share/rollout.h"
 
 #include <algorithm>
@@ -11,17 +16,24 @@ namespace {
 using Period = Judge::Period;
 
 constexpr Duration kRollbackWait = 10s;
-constexpr Duration kLastingErrors = 1min;  // Longer than one burst.
-constexpr Duration kUnhealthyFor = 3s;     // Longer than a reload of HAProxy hides servers.
-constexpr Duration kCountedWithin = 3s;    // The sidecars read their counters at their own pace.
-// Whole weights do not give a quarter exactly.
+// At a timeout, the step's overall error rate can cause a rollback only if the timeout is at least this long, so that
+// one burst does not decide.
+constexpr Duration kLastingErrors = 1min;
+// All new tasks must be unhealthy for this long to count as a fault, because a HAProxy reload hides servers briefly.
+constexpr Duration kUnhealthyFor = 3s;
+// A request may take this long to appear in the counts, because each sidecar polls HAProxy on its own schedule.
+constexpr Duration kCountedWithin = 3s;
+// The old side needs 24% of the requests to be a control group. A trial gives it 25%, but integer weights are inexact.
 constexpr std::uint32_t kControlShareMin = kWhole - Rollout::kTrialAmount - 100;
 
-// The new side hangs if it is stalled for the longest of these times.
+// The new side counts as hanging once it has completed no request for the longest of these three times that applies.
 constexpr Duration kStalledFor = 10s;
-constexpr Duration kStalledAloneFor = 20s;  // Without an old side that shows a common cause.
-constexpr Duration kStalledPerTask = 20ms;  // A sidecar reads the counters of many servers less often.
+constexpr Duration kStalledAloneFor = 20s;  // This applies if there is no control group to reveal a common cause.
+// This is multiplied by the number of tasks, because a sidecar polls a large backend less often.
+constexpr Duration kStalledPerTask = 20ms;
 
+// Slow or aborted requests cause a rollback only after kSlowFor. To allow for a cold start, the first step waits up to
+// kColdStartMax, and each new task may have some slow requests.
 constexpr Duration kSlowFor = 15s;
 constexpr Duration kColdStartMax = 1min;
 constexpr double kColdRequestsPerTask = 10;
@@ -33,8 +45,9 @@ constexpr std::uint64_t kTrialRequests = 50;
 constexpr Duration kRelapseWithin = 10s;
 constexpr std::uint32_t kRelapsesMax = 2;
 
-// An accusation waits so long for the old side to fail too. A task that is out of rotation harms nobody meanwhile, but
-// errors reach clients, and have already lasted for some seconds.
+// After a fault of the new side, wait this long before rolling back, to see whether the old side fails too. Waiting is
+// harmless while a failed task is out of rotation. The wait is shorter for errors, because they reach clients and have
+// already taken some seconds to detect.
 constexpr Duration kAccusedFor = 10s;
 constexpr Duration kAccusedOfErrorsFor = 3s;
 constexpr Duration kWatchedAfterOutage = 5s;
@@ -51,7 +64,7 @@ bool lacks_new_tasks(const SidecarLook& sidecar) {
   return 2 * sidecar.new_side.working() < std::max(sidecar.new_side.tasks, 1U);
 }
 
-/// What the old tasks do as well is no fault of the new ones.
+/// Returns how many crashes the new tasks may have in a step. The limit rises if the old tasks crash too.
 std::uint64_t crashes_allowed(const Limits& limits, const SidecarLook& sidecar, std::uint64_t old_crashes) {
   const std::uint64_t old_tasks = std::max(sidecar.old_side.tasks, 1U);
   return limits.crashes.value_or(sidecar.new_side.tasks / 10) +
@@ -70,7 +83,7 @@ Rollout::Rollout(RolloutPlan plan, Instant now)
 std::uint16_t Rollout::amount() const { return has_failed_ ? 0 : is_in_trial() ? kTrialAmount : plan_.steps[step_]; }
 
 std::uint64_t Rollout::crashes() const {
-  std::uint64_t most = 0;  // Every sidecar sees the same ones.
+  std::uint64_t most = 0;  // Take the maximum instead of the sum, because all sidecars see the same crashes.
   for (const Counter& counter : counters_) most = std::max(most, counter.in_step.new_side.crashes);
   return most;
 }
@@ -143,7 +156,7 @@ void Rollout::on_look(Instant now, const RolloutLook& look) {
   }
   if (!look.sidecars.empty()) take_sample(now, look);
   if (outage_.excuses(now)) return sit_out_outage(now, look);
-  // New tasks that an outage has kept away have yet to show that they work.
+  // Extend the hold while new tasks are still missing after an outage, so that they are watched once they return.
   if (outage_.has_seen_outage() && now < deadline_ && any_sidecar(look, lacks_new_tasks))
     hold_until_ = std::max(hold_until_, now + kWatchedAfterOutage);
   if (follow_accusation(now, look)) return;
@@ -151,11 +164,12 @@ void Rollout::on_look(Instant now, const RolloutLook& look) {
   reason_ = is_in_trial() ? check_trial(now) : check_step(now, look);
   if (reason_ == Reason::kDone && step_ + 1 < plan_.steps.size()) return begin_step(now, step_ + 1);
   if (reason_ == Reason::kDone) phase_ = Phase::kEnded;
-  // The check has a deadline of its own, and so has the hold after a trial.
+  // The deadline does not cut short the --check command or the hold after a trial. Both have their own time limits.
   if (now >= deadline_ && reason_ >= Reason::kNotApplied && reason_ <= Reason::kTrial) end_at_deadline();
 }
 
-/// Forgets what the outage may have caused, including its first seconds, in which only the new side may have failed.
+/// Pauses the rollout during an outage of both sides, and discards the faults that the outage may have caused. These
+/// include faults from just before it was recognised, when only the new side may have been failing.
 void Rollout::sit_out_outage(Instant now, const RolloutLook& look) {
   accusation_.reset();
   symptom_.reset();
@@ -183,7 +197,7 @@ void Rollout::sit_out_outage(Instant now, const RolloutLook& look) {
 Duration Rollout::wait_for_old_side(Reason fault, const RolloutLook& look) const {
   if (!plan_.has_old_tasks || fault == Reason::kHangs) return {};
   if (fault == Reason::kWorse) {
-    // The other symptoms, and a trial, take long enough by themselves.
+    // Other symptoms, and verdicts during a trial, take so long to establish that they need no extra wait.
     return symptom_ == Symptom::kErrors && has_served_well_ && !is_in_trial() ? kAccusedOfErrorsFor : Duration{};
   }
   const bool is_spreading = any_sidecar(look, [](const SidecarLook& sidecar) { return sidecar.old_side.failing > 0; });
@@ -196,7 +210,7 @@ bool Rollout::follow_accusation(Instant now, const RolloutLook& look) {
   if (fault != Reason::kHold && !accusation_) accusation_ = Accusation{fault, symptom_, now};
   if (!accusation_) return false;
   const Accusation first = *accusation_;
-  // A later fault can hasten the verdict, as when a crash is followed by errors.
+  // A second fault can shorten the wait for the rollback, as when a crash is followed by errors.
   const Duration wait_of_latest = fault == Reason::kWorse ? wait_for_old_side(fault, look) : Duration::max();
   symptom_ = first.symptom;
   reason_ = Reason::kAccused;
@@ -210,7 +224,8 @@ bool Rollout::follow_accusation(Instant now, const RolloutLook& look) {
 }
 
 void Rollout::end_at_deadline() {
-  // Trouble that is still there, or errors that never came densely but have lasted through the whole timeout.
+  // At the timeout, roll back if the new side is currently worse, or if its errors were too sparse for a verdict but
+  // add up to too many over the whole step.
   std::optional<Symptom> symptom = has_control_ ? judge_.clearly_worse({.time = kTrialStretch}) : std::nullopt;
   const bool has_lasted = plan_.timeout >= kLastingErrors && counts_.new_side.requests >= plan_.min_requests;
   if (!symptom && has_lasted) symptom = judge_.rejected();
@@ -224,7 +239,8 @@ Rollout::Counter& Rollout::counter_of(const SidecarLook& sidecar) {
   for (Counter& counter : counters_) {
     if (counter.sidecar == sidecar.name) return counter;
   }
-  // A first reading only sets the base: it may hold requests of an earlier attempt with the same rule.
+  // Store an id that cannot match, so that the first reading serves only as the baseline. That reading may include
+  // requests from an earlier rollout with the same shares.
   return counters_.emplace_back(Counter{sidecar.name, ~sidecar.counting_id, {}, {}});
 }
 
@@ -244,7 +260,7 @@ void Rollout::take_sample(Instant now, const RolloutLook& look) {
   counts_ += sample.ended;
   trial_.counts += sample.ended;
   in_flight_ = sample.new_in_flight;
-  // Clients with a cookie do not go back to the old side, whatever its weight.
+  // A trial may bring the old side almost no requests, because clients with a sticky cookie ignore the weights.
   const bool is_trial_in_vain =
       is_in_trial() && trial_.counts.new_side.requests > 20 * (trial_.counts.old_side.requests + 1);
   const auto has_old_share = [](const SidecarLook& sidecar) { return sidecar.old_side.possible >= kControlShareMin; };
@@ -267,7 +283,7 @@ Rollout::Reason Rollout::find_fault_of_tasks(Instant now, const RolloutLook& loo
     const SideCounts& seen = counter_of(sidecar).in_step;
     const std::uint64_t allowed = crashes_allowed(plan_.limits, sidecar, seen.old_side.crashes);
     if (has_task && plan_.limits.counts_crashes && seen.new_side.crashes > allowed) return Reason::kCrashes;
-    // One of many tasks may have a bad host.
+    // Require ejections for half of the new tasks, because a single task may just be on a bad host.
     const std::uint64_t ejections =
         seen.new_side.ejections - std::min(seen.new_side.ejections, seen.new_side.cold_ejections);
     if (ejections > 0 && 2 * ejections >= sidecar.new_side.tasks) return Reason::kEjected;
@@ -283,7 +299,7 @@ Rollout::Reason Rollout::find_fault(Instant now, const RolloutLook& look) {
   if (symptom_) return Reason::kWorse;
   const Duration limit = std::max(has_control_ ? kStalledFor : kStalledAloneFor,
                                   kStalledPerTask * (any.new_side.tasks + any.old_side.tasks));
-  // Without old tasks nothing tells whether the service's requests are meant to stay open.
+  // Without old tasks to compare with, hanging requests cannot be told from requests that are meant to stay open.
   if (plan_.has_old_tasks && judge_.pace().stalled_for() >= limit) return Reason::kHangs;
   return find_fault_of_tasks(now, look);
 }
@@ -302,7 +318,8 @@ void Rollout::begin_trial(Instant now, std::uint32_t relapses) {
 bool Rollout::begin_trial_if_needed(Instant now, const RolloutLook& look) {
   if (!can_try_old_side(now, look)) return false;
   symptom_ = judge_.worse_for(kTroubleBeforeTrial);
-  // If nothing is known of the old side, even a few bad requests cannot be judged without it.
+  // If the very first step is above 75%, the old side has no history. A trial is then needed to judge even a few bad
+  // requests.
   if (!symptom_ && step_ == 0 && trial_.ended_at == kNever && reason_ == Reason::kInDoubt) {
     symptom_ = judge_.beyond_margin(Period::kStep);
   }
@@ -310,7 +327,7 @@ bool Rollout::begin_trial_if_needed(Instant now, const RolloutLook& look) {
   const bool is_relapse = !trial_.saw_outage && trial_.ended_at != kNever && now - trial_.ended_at <= kRelapseWithin;
   begin_trial(now, is_relapse ? trial_.relapses + 1 : 0);
   reason_ = Reason::kTrial;
-  // The new side can carry three quarters of the requests, and no more.
+  // Failures that return after every trial mean that the new side can handle 75% of the load, but no more.
   if (trial_.relapses >= kRelapsesMax) roll_back(symptom_ ? Reason::kWorse : Reason::kHangs);
   return true;
 }
@@ -347,11 +364,11 @@ Rollout::Reason Rollout::check_step(Instant now, const RolloutLook& look) {
 
 Rollout::Reason Rollout::check_requests(Instant now) {
   if (judge_.is_common_outage()) return Reason::kCommonOutage;
-  // Streams and websockets count once they have been answered.
+  // Long-lived requests, such as streams and WebSockets, count as soon as their response headers have arrived.
   const auto open =
       static_cast<double>(judge_.pace().has_long_requests() ? std::min(in_flight_, counts_.new_side.timed) : 0);
   const auto needed = static_cast<double>(plan_.min_requests);
-  // A rerun raises no share, so it needs no proof.
+  // In a rerun the new side already has 100%, so the step may pass without the minimum number of requests.
   const bool is_idle = counts_.new_side.requests + in_flight_ == 0;
   const bool is_excused = plan_.is_rerun && (is_idle || now >= deadline_);
   if (judge_.requests(Period::kStep) + open < needed && !is_excused) return Reason::kFewRequests;

@@ -1,11 +1,16 @@
-// The steps of `shoal rollout`. Its driver gives the new side amount() whenever must_set_rule(), else looks about once
-// a second, and hands each answer to on_look() until the phase is kEnded.
+// Rollout is the state machine of `shoal rollout`. It raises the share of requests that goes to the new version (the
+// "new side") in steps, watches each step for a minimum time (the "hold"), and rolls back if the new side does worse
+// than the old side.
 //
-// Above 75% the old side is no control: trouble may be an outage that would hit it too. So the rollout then goes back
-// to 75% for a trial, until the new side is clearly worse, or well again.
+// The caller loops until the phase is kEnded. If must_set_rule() is true, it sets the new side's share to amount().
+// Otherwise it polls the sidecars about once a second. Either way, it passes their response to on_look().
 //
-// The new side may also be just the first to feel an outage (outage_watch.h). So a fault is an accusation at first, and
-// leads to the rollback only if the old side does not fail as well within some seconds.
+// Above 75%, the old side gets too few requests to be a control group, so a bad version cannot be told from a general
+// outage. If failures appear there, the rollout starts a "trial": it returns to 75% until the new side has either
+// proved worse or recovered.
+//
+// A general outage may also hit the new side first (see outage_watch.h). So a fault is first recorded as an Accusation,
+// and causes a rollback only if the old side does not fail too within a few seconds.
 #pragma once
 
 #include <cstddef>
@@ -27,26 +32,26 @@ class Rollout {
   static constexpr std::uint16_t kTrialAmount = kWhole / 4 * 3;
 
   enum class Phase : std::uint8_t { kApplying, kHolding, kRollingBack, kEnded };
-  /// Why the step is not over; at the end, why the rollout is.
+  /// Reason says why the current step has not passed yet or, once the rollout is over, why it ended.
   enum class Reason : std::uint8_t {
     kHold,
     kAwaitsCheck,
     kAccused,
-    // These end it at the step's timeout. The share stays.
+    // If one of these reasons persists until the step's timeout, the rollout ends and leaves the share as it is.
     kNotApplied,
-    kNotHealthy,  // At some sidecar most of the new tasks are not.
+    kNotHealthy,  // Some sidecar sees most of the new tasks as unhealthy.
     kFewRequests,
     kCommonOutage,
-    kInDoubt,  // Of symptom(), or without one: of a stall.
+    kInDoubt,  // There is inconclusive evidence of symptom(), or of hanging requests if symptom() is empty.
     kTrial,
-    // These roll back.
-    kWorse,  // In symptom().
+    // These reasons cause a rollback.
+    kWorse,  // symptom() says in which way the new side is worse.
     kNoHealthyTask,
     kCrashes,
     kEjected,
     kHangs,
     kCheckFailed,
-    // These end it at once.
+    // These reasons end the rollout at once.
     kReplaced,
     kDone,
   };
@@ -54,13 +59,14 @@ class Rollout {
   Rollout(RolloutPlan plan, Instant now);
 
   [[nodiscard]] bool must_set_rule() const { return must_set_rule_; }
-  /// 0 for the rollback.
+  /// Returns the share that the new side should get, in hundredths of a percent. It is 0 for a rollback.
   [[nodiscard]] std::uint16_t amount() const;
-  /// The command is about to stop. A fault that still waits for the old side to fail too rolls back at once.
+  /// Call this when the command is interrupted. If an Accusation is pending, the rollback starts at once.
   void on_interrupted();
-  /// If must_set_rule(), the answer to setting it.
+  /// Processes the sidecars' reports. If must_set_rule() is true, `look` must be their response to setting the share.
   void on_look(Instant now, const RolloutLook& look);
-  /// True if the plan's check is to be run now. Its result counts at the next look.
+  /// Returns true if the caller should run the user's --check command now. The result, passed to on_check(), takes
+  /// effect at the next on_look().
   [[nodiscard]] bool take_due_check(Instant now);
   void on_check(Instant now, bool has_passed);
 
@@ -73,11 +79,11 @@ class Rollout {
   [[nodiscard]] bool has_control() const { return has_control_; }
   [[nodiscard]] const RolloutPlan& plan() const { return plan_; }
   [[nodiscard]] std::size_t step() const { return step_; }
-  /// Of this step.
+  /// Returns the counts of the current step.
   [[nodiscard]] const SideCounts& counts() const { return counts_; }
-  /// Of the step before.
+  /// Returns the counts of the previous step.
   [[nodiscard]] const SideCounts& passed_counts() const { return passed_counts_; }
-  /// Of new tasks in this step.
+  /// Returns how often new tasks have crashed in the current step.
   [[nodiscard]] std::uint64_t crashes() const;
   [[nodiscard]] const Judge& judge() const { return judge_; }
 
@@ -86,21 +92,21 @@ class Rollout {
     std::string sidecar;
     std::uint64_t id = 0;
     SideCounts last;
-    SideCounts in_step;  // Under any id.
+    SideCounts in_step;  // This total for the step carries on when the sidecar's counters restart with a new `id`.
   };
   struct Trial {
     Instant since = kNever;
     SideCounts counts;
     bool saw_outage = false;
     Instant ended_at = kNever;
-    std::uint32_t relapses = 0;  // Trials in a row after which the trouble was back at once.
+    std::uint32_t relapses = 0;  // Counts consecutive trials after which the failures returned at once.
   };
   struct Check {
     Instant due_at = kNever;
     Instant running_since = kNever;
     bool has_failed = false;
-    bool is_final = false;    // One that began after the hold has passed.
-    bool is_excused = false;  // An outage has overlapped the last run.
+    bool is_final = false;    // The last completed run began after the hold had ended.
+    bool is_excused = false;  // The last run overlapped an outage, so its result is ignored.
   };
   struct Accusation {
     Reason fault;
@@ -114,7 +120,7 @@ class Rollout {
   Counter& counter_of(const SidecarLook& sidecar);
   void take_sample(Instant now, const RolloutLook& look);
   void sit_out_outage(Instant now, const RolloutLook& look);
-  /// Returns true if a fault of the new side awaits its verdict, or has just led to the rollback.
+  /// Returns true if an Accusation is pending, or has just caused the rollback.
   bool follow_accusation(Instant now, const RolloutLook& look);
   [[nodiscard]] Duration wait_for_old_side(Reason fault, const RolloutLook& look) const;
   [[nodiscard]] bool can_try_old_side(Instant now, const RolloutLook& look) const;
@@ -122,10 +128,10 @@ class Rollout {
   // These return kHold if there is no reason to roll back.
   Reason find_fault_of_tasks(Instant now, const RolloutLook& look);
   Reason find_fault(Instant now, const RolloutLook& look);
-  /// True if there is trouble, and no control to judge it by.
+  /// Starts a trial and returns true if the new side shows failures while there is no control group.
   bool begin_trial_if_needed(Instant now, const RolloutLook& look);
   Reason check_trial(Instant now);
-  /// kDone if nothing holds the step.
+  /// Returns why the step cannot pass yet, or kDone if it has passed.
   Reason check_step(Instant now, const RolloutLook& look);
   Reason check_requests(Instant now);
   void end_at_deadline();
@@ -139,7 +145,7 @@ class Rollout {
   bool has_failed_ = false;
   bool has_control_ = true;
   std::size_t step_ = 0;
-  Instant deadline_{};  // Of the step, or of the rollback.
+  Instant deadline_{};  // The current step, or the rollback, times out at this instant.
   Instant hold_until_{};
   Instant stretch_since_{};
   Instant looked_at_{};
@@ -147,7 +153,7 @@ class Rollout {
   std::vector<Counter> counters_;
   SideCounts counts_;
   SideCounts passed_counts_;
-  std::uint64_t in_flight_ = 0;  // Of the new side.
+  std::uint64_t in_flight_ = 0;  // Counts the new side's requests in flight.
   Trial trial_;
   Check check_;
   OutageWatch outage_;

@@ -1,4 +1,4 @@
-// What the sidecars report to a rollout, about once a second.
+// Defines the reports that `shoal rollout` collects from the sidecars about once a second.
 #pragma once
 
 #include <algorithm>
@@ -10,21 +10,22 @@
 
 namespace shoal::share {
 
-/// One side at one sidecar.
+/// SideLook is one sidecar's view of the tasks of either the new or the old version.
 struct SideLook {
-  Counts counts;  // Since SidecarLook::counting_id has changed.
+  Counts counts;  // These counters restart whenever SidecarLook::counting_id changes.
   std::uint32_t tasks = 0;
   std::uint32_t healthy = 0;
   std::uint32_t ejected = 0;
   std::uint32_t in_flight = 0;
-  std::uint32_t possible = 0;  // Its share by the weights.
-  std::uint32_t failing = 0;   // These tasks are unhealthy, restarting, marked down or ejected.
-  std::uint32_t held = 0;      // These failing tasks are still in rotation, so `healthy` counts them too.
+  // HAProxy's weights give these tasks this share of the requests, in hundredths of a percent.
+  std::uint32_t possible = 0;
+  std::uint32_t failing = 0;  // Counts the tasks that are unhealthy, restarting, marked down or ejected.
+  std::uint32_t held = 0;     // Counts the failing tasks that are kept in rotation. `healthy` includes them.
 
   [[nodiscard]] std::uint32_t working() const { return healthy - std::min(healthy, held); }
 };
 
-/// What a sidecar that has the rollout's rule reports.
+/// SidecarLook is the report of one sidecar that has received the rollout's traffic split.
 struct SidecarLook {
   std::string name;
   std::uint64_t counting_id = 0;
@@ -33,8 +34,8 @@ struct SidecarLook {
 };
 
 struct RolloutLook {
-  bool is_replaced = false;  // Somebody else has changed the shares since.
-  bool is_applied = false;   // By all sidecars.
+  bool is_replaced = false;  // Another command has changed the traffic split since the rollout set it.
+  bool is_applied = false;   // All sidecars have applied the rollout's traffic split.
   std::vector<SidecarLook> sidecars;
 };
 

@@ -5,7 +5,8 @@
 namespace shoal::share {
 namespace {
 
-/// Each share of `a` that gets requests is in `b`, except another side's 100%, which only says who the old side is.
+/// Returns true if every share of `a` is unchanged in `b`. For versions other than `own`, which is being rolled out,
+/// shares of 0% are ignored. So are shares of 100%, which only name the version that gets the remaining requests.
 bool keeps_shares_of(const Rule& a, const Rule& b, const Share& own) {
   return std::all_of(a.shares.begin(), a.shares.end(), [&](const Share& share) {
     if (!share.has_tag_of(own) && (share.amount == 0 || share.amount == kWhole)) return true;
@@ -23,7 +24,8 @@ std::uint16_t RolloutRules::amount_at_start() const {
 Result<Rule> RolloutRules::with_amount(std::uint16_t amount) const {
   Rule change;
   change.shares.push_back({share_.tag, share_.value, amount});
-  // An earlier rollback keeps its tasks in maintenance; but at 100% the old side's clients are not to be moved.
+  // `moves_clients` forces sticky clients off the versions at 0%. Keep the flag if an earlier rollback set it. Clear it
+  // at 100%, where it would also force clients off the old version.
   change.moves_clients = amount == 0 ? !keeps_clients_ : base_.moves_clients && amount < kWhole;
   Rule rule = base_;
   if (std::string wrong = apply_change(rule, change, facts_); !wrong.empty()) return Error{1, std::move(wrong)};

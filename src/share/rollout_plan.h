@@ -1,4 +1,5 @@
-// Whether a rollout can begin, which steps it has, and the rule for each.
+// Plans a rollout: checks that it can begin, selects its steps, and builds the traffic-splitting rule for each step. An
+// "amount" is the new version's share of the requests, in hundredths of a percent.
 #pragma once
 
 #include <cstdint>
@@ -16,50 +17,51 @@
 namespace shoal::share {
 
 struct RolloutPlan {
-  std::vector<std::uint16_t> steps;  // Rising, and not empty.
+  std::vector<std::uint16_t> steps;  // Lists each step's amount, in ascending order. It must not be empty.
   Duration hold = 2min;
-  Duration timeout = 10min;          // How much longer than `hold` a step may last.
-  std::uint64_t min_requests = 200;  // Of the new side, in each step.
+  Duration timeout = 10min;          // A step lasts at least `hold`, and at most `hold` plus this time.
+  std::uint64_t min_requests = 200;  // The new version must receive this many requests in each step.
   Limits limits{};
   bool has_check = false;
-  Counts earlier{};       // The old side's, just before.
-  bool is_rerun = false;  // The new side has 100% already.
+  Counts earlier{};       // These are the old version's counts from just before the rollout.
+  bool is_rerun = false;  // The new version already has 100%.
   bool has_old_tasks = true;
 };
 
-/// Healthy tasks.
+/// Fleet counts the healthy tasks.
 struct Fleet {
   std::uint32_t new_tasks = 0;
-  std::uint32_t old_tasks = 0;  // That serve, or would after a rollback.
+  std::uint32_t old_tasks = 0;  // Counts only the old tasks that get requests, or would get them after a rollback.
 };
 
-/// The backend's rule with the new side's share at any amount.
+/// RolloutRules derives the rules for the steps from the rule that the backend had before the rollout.
 class RolloutRules {
  public:
   RolloutRules(const Rule& in_force, const Share& share, bool keeps_clients, RuleFacts facts)
       : base_(in_force), share_(share), keeps_clients_(keeps_clients), facts_(std::move(facts)) {}
 
   [[nodiscard]] const Share& share() const { return share_; }
-  /// Before the rollout.
+  /// Returns the new version's amount before the rollout.
   [[nodiscard]] std::uint16_t amount_at_start() const;
-  /// 0 is the rollback.
+  /// Returns the rule that gives the new version `amount`. Pass 0 for the rollback.
   [[nodiscard]] Result<Rule> with_amount(std::uint16_t amount) const;
-  /// Somebody has changed `own`, the last rule that the rollout knows, into `theirs`. False if that is a decision about
-  /// the same requests. Otherwise, as with one more share of 0%, later rules keep the change.
+  /// Handles another command changing the rule from `own` to `theirs` during the rollout. Returns false if the change
+  /// conflicts with the rollout. A harmless change, such as adding a version at 0%, is kept in later steps.
   [[nodiscard]] bool follow(const Rule& own, const Rule& theirs);
 
  private:
-  Rule base_;  // Still has the share of 100% that a last step ends, for a rollback to bring it back.
+  Rule base_;  // Keeps the old version's 100% entry, which the last step removes, so that a rollback can restore it.
   Share share_;
   bool keeps_clients_;
   RuleFacts facts_;
 };
 
-/// Leaves out the steps below the present share. Returns why the rollout cannot begin, or nothing.
+/// Drops the steps below the new version's current amount. Returns why the rollout cannot begin, or an empty string.
 [[nodiscard]] std::string fit_plan(RolloutPlan& plan, const RolloutRules& rules, const Fleet& fleet,
                                    std::string_view backend);
 
-/// How many times the load of an old task a new one has at that amount; nothing unless it is more than twice.
+/// Returns the load per new task at `amount`, as a multiple of the load per old task before the rollout. Returns
+/// nullopt unless that factor exceeds 2.
 [[nodiscard]] std::optional<std::uint32_t> overload_at(std::uint16_t amount, const Fleet& fleet);
 
 }  // namespace shoal::share

@@ -16,7 +16,7 @@ std::string quoted(std::string_view text) {
 
 bool is_digits(std::string_view text) { return text.find_first_not_of("0123456789") == std::string_view::npos; }
 
-/// Also without a space before it, of any kind that locales write there.
+/// Strips a trailing percent sign, and any of the kinds of space that locales put before it.
 std::string_view without_percent_sign(std::string_view text) {
   for (const std::string_view sign : {" %", "\u00a0%", "\u202f%", "\u2009%", "%"}) {
     if (text.ends_with(sign)) return text.substr(0, text.size() - sign.size());
@@ -24,7 +24,7 @@ std::string_view without_percent_sign(std::string_view text) {
   return text;
 }
 
-/// Of all shares but the one of 100%.
+/// Sums the shares, excluding a 100% share, which stands for whatever the other shares leave.
 std::uint32_t sum_of_parts(const Rule& rule) {
   std::uint32_t sum = 0;
   for (const Share& share : rule.shares) sum += share.amount == kWhole ? 0 : share.amount;
@@ -127,7 +127,8 @@ std::string parse_tag(std::string_view text, Share& out) {
   if (text.find_first_of(kWhiteSpace) != std::string_view::npos || plain_text(text) != text) {
     return quoted(text) + " has a space or a control character; use a tag without";
   }
-  // --tag takes patterns. Taken literally here, one would keep no new task on standby.
+  // Users may expect wildcards to work, because --tag accepts them. Here "version=v2* 0%" would match no task, so the
+  // new tasks would get requests.
   if (text.find('*') != std::string_view::npos) return quoted(text) + " is a pattern; a share needs the exact value";
   if (!out.tag.assign(text.substr(0, equals)) || !out.value.assign(text.substr(equals + 1))) {
     return quoted(text) + " is too long; in a rule a tag's name has at most 63 bytes, and its value 127";
@@ -168,7 +169,7 @@ std::string change_rule(Rule& rule, const Rule& change) {
     rule.shares.push_back(share);
   }
   rule.moves_clients = change.moves_clients;
-  // Whoever asks for 100% is not to get less without a word.
+  // Report an error instead of silently giving less to a version for which the user has just requested 100%.
   if (has_new_whole && kept + sum_of_parts(change) > 0) {
     return "the shares add up to more than 100% (" + to_text(rule) + "); set the others to 0%";
   }

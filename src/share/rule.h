@@ -1,9 +1,9 @@
-// A backend's rule: which share of its requests the tasks with a tag get. Its text is the same on the command line, in
-// the settings, in etcd and on the wire:
+// A Rule splits a backend's requests between groups of tasks, which it selects by tag. A rule has the same text on the
+// command line, in the settings, in etcd and on the wire:
 //
-//   version=v2 5%                        the others get the rest
-//   version=v2 100% version=v3 5%        100% is all that the other shares leave; the others stand by
-//   version=v2 0% move-clients           standby servers are in maintenance, so no cookie leads to them
+//   version=v2 5%                   v2 gets 5%, and all other tasks get 95%.
+//   version=v2 100% version=v3 5%   100% means "the rest": v3 gets 5%, v2 gets 95%, and other tasks get nothing.
+//   version=v2 0% move-clients      Servers at 0% are put into maintenance, so even sticky clients leave them.
 #pragma once
 
 #include <cstddef>
@@ -18,7 +18,7 @@ namespace shoal::share {
 
 /// Shares are counted in hundredths of a percent.
 inline constexpr std::uint16_t kWhole = 10000;
-inline constexpr std::size_t kSharesMax = 6;  // In one rule.
+inline constexpr std::size_t kSharesMax = 6;  // A rule has at most this many shares.
 inline constexpr std::size_t kRuleTextMax = 300;
 inline constexpr std::string_view kMoveClients = "move-clients";
 
@@ -33,29 +33,30 @@ struct Share {
   friend bool operator==(const Share&, const Share&) = default;
 };
 
-/// The tasks of one share, by its place in the rule; or those that no share names.
+/// A Side identifies a group of tasks. It is an index into Rule::shares, or kOthers for tasks that match no share.
 using Side = std::uint8_t;
 inline constexpr Side kOthers = kSharesMax;
-/// Tasks that still wait for a tag which decides their side. They have no share.
+/// This side holds the tasks that do not yet know the value of a tag that decides their side. Its share is 0%.
 inline constexpr Side kUndecided = kOthers + 1;
 inline constexpr std::size_t kSidesMax = kUndecided + 1;
 [[nodiscard]] constexpr std::uint8_t side_bit(Side side) { return static_cast<std::uint8_t>(1U << side); }
 
-/// Names the tags that a node still waits for: "zone,version".
+/// This tag lists the tags whose values a node is still fetching from ECS, as in "zone,version".
 inline constexpr std::string_view kPendingTag = "ecs_pending";
-/// `pending`: the value of that tag.
+/// Returns true if `name` is listed in `pending`, which is the value of kPendingTag.
 [[nodiscard]] bool is_pending(std::string_view name, std::string_view pending);
 
-/// How often a task has restarted its worker after a crash. It has the tag from the first time on.
+/// This tag counts how often a task has restarted its worker after a crash. It is absent before the first restart.
 inline constexpr std::string_view kCrashesTag = "shoal_crashes";
 
 struct Rule {
-  InlineVector<Share, kSharesMax> shares;  // The oldest first. Empty: no rule.
+  InlineVector<Share, kSharesMax> shares;  // The oldest share is first. An empty list means that there is no rule.
   bool moves_clients = false;
 
   [[nodiscard]] bool empty() const { return shares.empty(); }
   [[nodiscard]] bool operator==(const Rule& other) const;
-  /// The share with the same tag, and the one of 100%. Null if there is none.
+  /// find() returns the share with the same tag and value as `like`, and whole() returns the 100% share. Both return
+  /// null if there is no such share.
   [[nodiscard]] const Share* find(const Share& like) const;
   [[nodiscard]] const Share* whole() const;
   /// Returns the side of the share with the same tag, or kOthers.
@@ -64,9 +65,10 @@ struct Rule {
   [[nodiscard]] bool has_whole_of(const Rule& other) const;
   /// Returns the name of the tag that tells versions apart. REQUIRES: !empty().
   [[nodiscard]] std::string_view version_tag() const;
-  /// What that side is to get. All sides add up to kWhole.
+  /// Returns the part of the requests that `side` should get. The results for all sides add up to kWhole.
   [[nodiscard]] std::uint16_t wanted(Side side) const;
-  /// `value_of(name)` gives a task's tag, empty if it has none. Of several shares that fit, the smallest counts.
+  /// Returns a task's side. `value_of(name)` must return the value of the task's tag, or an empty string if it is
+  /// unset. If the task matches several shares, the smallest share applies.
   template <typename ValueOf>
   [[nodiscard]] Side side_of(const ValueOf& value_of) const {
     Side side = kOthers;
@@ -85,26 +87,29 @@ struct Rule {
   }
 };
 
-// Each of these returns what is wrong and the fix, or nothing. After an error the result may hold anything.
-/// "5%", "5 %", "0.25%", "0,25%", or the same without the sign.
+// The parse functions and change_rule() return an error message that suggests a fix, or an empty string on success.
+// After an error, the output argument is unspecified.
+/// Accepts "5%", "5 %", "0.25%" and "0,25%". The percent sign is optional.
 [[nodiscard]] std::string parse_amount(std::string_view text, std::uint16_t& out);
-/// "version=v2"
+/// Parses text such as "version=v2".
 [[nodiscard]] std::string parse_tag(std::string_view text, Share& out);
-/// Words between any white space. A text without words is no rule.
+/// Parses a whole rule, with any whitespace between the tokens. Blank text gives an empty rule.
 [[nodiscard]] std::string parse_rule(std::string_view text, Rule& out);
-/// Sets the shares that `change` names, and takes its `moves_clients`. Other shares stay, but a new one of 100% ends
-/// the previous one of 100%.
+/// Copies the shares and `moves_clients` from `change` into `rule`. Other shares are kept, except that a new 100% share
+/// replaces the previous 100% share.
 [[nodiscard]] std::string change_rule(Rule& rule, const Rule& change);
 
-/// For "0.5" or "1.0", which other programs take for a half and the whole: what it means here. Else nothing.
+/// Returns a warning if the user may have meant `amount` as a fraction: "0.5" means 0.5% here, not 50%. Otherwise
+/// returns an empty string.
 [[nodiscard]] std::string note_on_fraction(std::string_view amount);
 
-/// How far a side may be from what it is to get before people are told: a tenth of it, at most half a percent.
+/// Returns how far a side's actual share may deviate from `wanted` before shoal reports it. The tolerance is a tenth of
+/// `wanted`, up to half a percentage point.
 [[nodiscard]] std::uint32_t tolerance_of(std::uint32_t wanted);
 
-/// "5%", "0.25%"
+/// Formats 500 as "5%", and 25 as "0.25%".
 [[nodiscard]] std::string amount_text(std::uint32_t amount);
-/// "version=v2"
+/// Returns text such as "version=v2".
 [[nodiscard]] std::string tag_text(const Share& share);
 [[nodiscard]] std::string to_text(const Rule& rule);
 

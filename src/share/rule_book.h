@@ -1,5 +1,6 @@
-// The rules that commands have set, one for each backend. Books converge whatever the order in which they hear of
-// rules: the highest version wins, and of equal versions the greater text. A cleared rule stays as an empty text.
+// RuleBook stores the traffic-splitting rules that commands have set, one per backend. The members' books converge in
+// whatever order they receive the rules: the highest version wins, and a tie goes to the text that sorts last. A
+// cleared rule is kept as a tombstone with empty text.
 #pragma once
 
 #include <cstddef>
@@ -14,16 +15,19 @@
 
 namespace shoal::share {
 
-/// Backends with a rule. Commands refuse one more; the book has room for cleared ones beside them.
+/// Commands refuse to set rules for more than this many backends. The book has extra room for cleared rules.
 inline constexpr std::size_t kRulesMax = 64;
-/// Exact as a JSON number.
+/// Versions up to this limit can be represented exactly as JSON numbers (doubles).
 inline constexpr std::uint64_t kVersionMax = (std::uint64_t{1} << 53) - 1;
 
 struct VersionedRule {
   FixedString<64> backend;
-  std::uint64_t version = 0;           // Unix milliseconds of the command, but above every version that it has seen.
-  RuleText text;                       // Empty: cleared.
-  std::optional<RuleMemory> memory{};  // Older members drop this, so neither the order nor the digest depends on it.
+  // This is the command's Unix time in ms, raised if necessary to exceed all versions known to the command.
+  std::uint64_t version = 0;
+  RuleText text;  // The text is empty if the rule was cleared.
+  // Records which releases of the service were running when the rule was set. Older shoal members drop this field, so
+  // it affects neither is_newer_than() nor the digest.
+  std::optional<RuleMemory> memory{};
 
   [[nodiscard]] bool is_newer_than(const VersionedRule& other) const {
     return version != other.version ? version > other.version : text.view() > other.text.view();
@@ -34,19 +38,20 @@ class RuleBook {
  public:
   static constexpr std::size_t kCapacity = 4 * kRulesMax;
 
-  /// True if the book has changed. Takes no text that is not a rule. A full book gives up its oldest cleared rule, or
-  /// else its oldest. Two copies of one rule merge their memories.
+  /// Stores `rule` if it is valid and newer than the backend's current rule. If the two are the same rule, merges their
+  /// `memory` fields. A full book evicts its oldest cleared rule or, if none is cleared, its oldest rule. Returns true
+  /// if the book changed.
   bool merge(const VersionedRule& rule);
 
-  /// Null: none, not even a cleared one.
+  /// Returns the backend's rule, even if it was cleared, or null if there is no entry.
   [[nodiscard]] const VersionedRule* find(std::string_view backend) const;
-  /// Sorted by backend.
+  /// Returns the rules, sorted by backend.
   [[nodiscard]] std::span<const VersionedRule> all() const { return rules_.view(); }
-  /// Those that are not cleared.
+  /// Returns the number of rules that are not cleared.
   [[nodiscard]] std::size_t in_force() const;
-  /// Equal for equal books; 0 only for an empty one.
+  /// Returns a hash of the book's rules, which is 0 only for an empty book.
   [[nodiscard]] std::uint64_t digest() const { return digest_; }
-  /// Counts the merges that have changed the book, also those that have changed only a memory.
+  /// Counts the calls to merge() that changed the book, including those that changed only a `memory` field.
   [[nodiscard]] std::uint64_t changes() const { return changes_; }
 
  private:

@@ -5,7 +5,8 @@
 namespace shoal::share {
 namespace {
 
-/// Makes the previous share of 100% take the place of the present one, if `change` lowers that.
+/// If `change` lowers the version that has 100%, gives the 100% share back to `previous`, the version that had it
+/// before. Returns true if `rule` was changed.
 bool restore_previous(Rule& rule, const Rule& change, const Share& previous) {
   const Share* const whole = rule.whole();
   if (whole == nullptr || change.find(*whole) == nullptr || change.wanted(kOthers) == 0) return false;
@@ -35,7 +36,8 @@ std::string change_with_room(Rule& rule, const Rule& change, const std::vector<S
 }  // namespace
 
 std::string apply_change(Rule& rule, const Rule& change, const RuleFacts& facts) {
-  // A rollback must not fail for want of room for the previous share.
+  // Try restoring the previous version on a copy. If the result exceeds a rule's size limits, apply the change without
+  // the previous version, because a rollback must not fail.
   if (Rule restored = rule; facts.previous && restore_previous(restored, change, *facts.previous) &&
                             change_with_room(restored, change, facts.without_tasks).empty()) {
     rule = restored;

@@ -1,4 +1,4 @@
-// What a command makes of the rule in force, given what the sidecars know of its tasks.
+// Applies a command's change to a backend's traffic-splitting rule, using what the sidecars know about the tasks.
 #pragma once
 
 #include <optional>
@@ -11,11 +11,12 @@ namespace shoal::share {
 
 struct RuleFacts {
   std::vector<Share> without_tasks;
-  std::optional<Share> previous;  // Had 100% before the present share of 100%.
+  std::optional<Share> previous;  // This version had 100% before the version that currently has 100%.
 };
 
-/// As change_rule. What the share of 100% gives up returns to the previous one. Where the rule is full, its oldest
-/// shares of 0% without tasks make room.
+/// Sets the shares that `change` names in `rule`. If that lowers the 100% share, the freed requests go back to
+/// `facts.previous`. If the rule is full, its oldest 0% shares that have no tasks are dropped to make room. Returns an
+/// error message, or an empty string on success.
 [[nodiscard]] std::string apply_change(Rule& rule, const Rule& change, const RuleFacts& facts);
 
 }  // namespace shoal::share

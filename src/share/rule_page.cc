@@ -7,7 +7,8 @@ namespace shoal::share {
 RulePage page_of(const RuleBook& book, std::size_t position) {
   std::array<const VersionedRule*, RuleBook::kCapacity> order{};
   std::size_t size = 0;
-  for (const VersionedRule& rule : book.all()) {  // An insertion sort: small, and stable.
+  // Sort newest first. An insertion sort is stable and needs little code.
+  for (const VersionedRule& rule : book.all()) {
     std::size_t at = size++;
     for (; at > 0 && order[at - 1]->version < rule.version; --at) order[at] = order[at - 1];
     order[at] = &rule;

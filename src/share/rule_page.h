@@ -1,5 +1,5 @@
-// A book travels in pages that each fit into one gossip query. The newest rules come first, so that two books that
-// differ by the last command are equal after one page.
+// Splits a RuleBook (a member's traffic-splitting rules) into pages that each fit into one gossip query. The newest
+// rules come first, so one page is enough to sync two books that differ only in the latest change.
 #pragma once
 
 #include <cstddef>
@@ -13,20 +13,25 @@ namespace shoal::share {
 
 struct RulePage {
   static constexpr std::size_t kRulesMost = 16;
-  /// Of all rules on the wire, each counted as its backend, its text, its memory and kRuleOverhead. Any one rule fits.
+  /// Limits the encoded size of a page's rules. A rule takes kRuleOverhead plus the sizes of its `backend`, `text` and
+  /// `memory` fields. Even the largest rule fits.
   static constexpr std::size_t kBytesMost = 440;
   static constexpr std::size_t kRuleOverhead = 17;
-  static constexpr std::size_t kMemoryOverhead = 14;  // A memory takes this much beside its list of versions.
+  // A rule's `memory` field takes this many bytes, plus its list of versions.
+  static constexpr std::size_t kMemoryOverhead = 14;
 
-  std::uint64_t digest = 0;  // Of the sender's whole book.
+  std::uint64_t digest = 0;  // This is the hash of the sender's whole book.
   InlineVector<VersionedRule, kRulesMost> rules;
-  /// A position in the book of the member that is asked: where the answer is to begin, and in it, where it has ended.
+  /// This is an index into the responder's book. In a request it says where the response should begin, and in a
+  /// response it says where the next page begins.
   std::uint32_t position = 0;
 };
 
-/// The rules from that position on. A rule that the book takes meanwhile moves others back, so none is skipped.
+/// Returns the page that begins at `position`. A rule that is added between two calls shifts older rules to higher
+/// positions, so they may be repeated but are never skipped.
 [[nodiscard]] RulePage page_of(const RuleBook& book, std::size_t position);
-/// What a task's announcement carries: that backend's rule, or the first page if the task does not know its backend.
+/// Returns the page that a task sends when it announces itself to a sidecar. It holds the rule of `backend`, or is the
+/// book's first page if `backend` is empty.
 [[nodiscard]] RulePage page_for(const RuleBook& book, std::string_view backend);
 
 }  // namespace shoal::share

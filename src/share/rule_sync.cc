@@ -6,7 +6,8 @@
 namespace shoal::share {
 namespace {
 
-/// One rule on each page, and each page repeated once because the book has grown.
+/// Limits the requests in one exchange. In the worst case each page holds a single rule, and is sent twice because
+/// newly added rules have shifted the positions.
 constexpr std::uint32_t kRequestsMax = 2 * RuleBook::kCapacity + 1;
 
 }  // namespace
@@ -119,7 +120,8 @@ void RuleSync::end_exchange(Instant now, std::size_t index, bool is_equal) {
     return;
   }
   if (is_equal && !peer.digest.empty()) awaits_until_ = kNever;
-  // Also after a success: the tag is to follow, and if it does not, the sidecar may have lost its book again.
+  // Schedule a retry even after a successful exchange. The retry is cancelled when the sidecar publishes a matching
+  // digest. If it never does, it may have lost its rules again.
   const Duration wait = peer.retry.take();
   peer.due = peer.digest == digest_ ? kNever : now + rng_.jittered(wait) + rng_.below(pace());
 }
@@ -128,7 +130,8 @@ void RuleSync::follow_book(Instant now) {
   const DigestText digest = digest_text(book_.digest());
   if (digest == digest_) return;
   digest_ = digest;
-  // Most likely the sidecars have the news already, and their tags are on the way.
+  // Our rules have changed. Wait before contacting the sidecars, because they probably have the change already, and
+  // their new digests just have not reached us yet.
   for (Peer& peer : peers_) {
     peer.retry.reset();
     const Instant due = now + rng_.jittered(kRetryFirst) + rng_.below(pace());
@@ -138,7 +141,7 @@ void RuleSync::follow_book(Instant now) {
   if (!is_sidecar_) tasks_due_ = earlier(tasks_due_, now);
 }
 
-/// The one that is due first, and with which no exchange is under way.
+/// Returns the index of the peer that is due first and has no exchange in progress, or peers_.size() if there is none.
 std::size_t RuleSync::next_peer() const {
   std::size_t best = peers_.size();
   for (std::size_t i = 0; i < peers_.size(); ++i) {
@@ -160,7 +163,7 @@ void RuleSync::begin_exchange(Instant now) {
   exchange.is_with_any_task = peers_.empty();
   exchange.node = peers_.empty() ? host_.pick_task(rng_) : peers_[next_peer()].node;
   if (exchange.node.empty()) {
-    tasks_due_ = kNever;  // Until a member comes.
+    tasks_due_ = kNever;  // There is no task to contact. on_other() restarts the timer when a member appears.
     return;
   }
   paced_until_ = now + rng_.jittered(pace());

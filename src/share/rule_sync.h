@@ -1,6 +1,7 @@
-// Anti-entropy for rule books. Each sidecar publishes its book's digest as a tag, and a member that sees another digest
-// than its own exchanges books with that sidecar, until they are equal. Tasks publish nothing, so a command costs the
-// cluster one tag change for each sidecar. While no sidecar lives, tasks exchange with a few other tasks.
+// RuleSync keeps the members' rule books (their copies of the traffic-splitting rules) in sync. Each sidecar publishes
+// a digest of its book as a gossip tag. A member whose own digest differs exchanges rules with that sidecar until the
+// books match. Tasks publish no digest, so a new rule causes only one tag change per sidecar. While no sidecar is
+// alive, each task exchanges rules with a few other tasks.
 #pragma once
 
 #include <cstddef>
@@ -17,73 +18,77 @@
 
 namespace shoal::share {
 
-/// No tag of an operator has "=" in its name. With its value it takes the 14 bytes that a sidecar's tags always leave.
+/// The "=" in this name prevents a clash with user-defined tags, whose names cannot contain it. The encoded tag takes
+/// 14 bytes, which a sidecar's other tags always leave free.
 inline constexpr std::string_view kDigestTag = "rules=";
-/// The value of a sidecar that takes no rules.
+/// A sidecar that does not accept rules publishes this value instead of a digest.
 inline constexpr std::string_view kTakesNoRules = "off";
 
 using DigestText = FixedString<6>;
-/// The tag's value. Empty for an empty book: then there is no tag.
+/// Encodes a digest as the value of kDigestTag. The result is empty for an empty book, and the tag is then omitted.
 [[nodiscard]] DigestText digest_text(std::uint64_t digest);
 
-/// The version of a command's rule. `after` is the highest that the caller has seen. May exceed kVersionMax.
+/// Returns the version number for a new rule. `after` is the highest version that the caller has seen. The result may
+/// exceed kVersionMax.
 [[nodiscard]] std::uint64_t next_version(const RuleBook& book, std::string_view backend, std::int64_t unix_ms,
                                          std::uint64_t after);
 
 class RuleSync {
  public:
   static constexpr std::size_t kExchangesMax = 4;
-  /// For so long after it has met the cluster a sidecar may wait for rules.
+  /// After it first sees another member, a sidecar waits at most this long for the cluster's rules.
   static constexpr Duration kAwaitMost = 2s;
-  /// All tasks together begin about one exchange in this time, however many they are.
+  /// A task pauses between exchanges for this time multiplied by the number of members. All tasks together therefore
+  /// start about 500 exchanges a second at most, whatever the cluster's size.
   static constexpr Duration kPacePerMember = 2ms;
-  static constexpr Duration kRetryFirst = 1s;  // About what a tag needs to reach everybody.
+  static constexpr Duration kRetryFirst = 1s;  // A tag change takes about this long to reach all members.
   static constexpr Duration kRetryMost = 30s;
 
-  /// Calls nothing of RuleSync.
+  /// Host's methods must not call back into RuleSync.
   class Host {
    public:
-    /// Into the book.
+    /// Merges a rule received from the member `from` into the local book.
     virtual void merge(const VersionedRule& rule, std::string_view from) = 0;
     [[nodiscard]] virtual std::size_t members() const = 0;
-    /// Any other living task that knows rules; empty: there is none.
+    /// Returns the name of a random other live task that supports rules, or an empty string if there is none.
     [[nodiscard]] virtual std::string pick_task(Rng& rng) const = 0;
 
    protected:
     ~Host() = default;
   };
 
-  /// To be ended by `on_answer`.
+  /// The caller sends each Request to `node`, and must then call on_answer(), even if no response arrives.
   struct Request {
     std::string node;
     RulePage page;
   };
 
-  /// `book` and `host` outlive this.
+  /// `book` and `host` must outlive this object.
   RuleSync(const RuleBook& book, Host& host, bool is_sidecar, Rng rng)
       : book_(book), host_(host), is_sidecar_(is_sidecar), rng_(rng) {}
 
-  /// Another sidecar that lives and takes rules, with the value of its kDigestTag.
+  /// Reports another live sidecar that accepts rules. `digest` is the value of its kDigestTag.
   void on_sidecar(Instant now, std::string_view node, std::string_view digest);
-  /// Any other member, and any that has gone.
+  /// Reports a member that has left or failed, or that is not a sidecar that accepts rules.
   void on_other(Instant now, std::string_view node);
-  /// What a task's announcement has carried.
+  /// Processes the rules that a task sent when it announced itself to this sidecar.
   void on_announced(Instant now, std::string_view node, const RulePage& page);
   [[nodiscard]] RulePage answer(std::string_view node, const RulePage& request);
-  /// `page` is null if no answer has come.
+  /// Completes a request. `page` is null if the member did not respond.
   void on_answer(Instant now, std::string_view node, const RulePage* page);
 
-  /// After each input, each change of the book and at the deadline, until it gives nothing.
+  /// Returns the next request to send. Call this until it returns nullopt, after every input, after every change to the
+  /// book, and at next_deadline().
   [[nodiscard]] std::optional<Request> poll(Instant now);
   [[nodiscard]] Instant next_deadline() const;
-  /// This sidecar has just met others whose rules it does not know yet.
+  /// Returns true if this sidecar has just joined the cluster and is still fetching the other members' rules.
   [[nodiscard]] bool awaits_rules() const;
 
  private:
   struct Peer {
     std::string node;
     DigestText digest;
-    bool is_task = false;  // Asked once, for its announcement.
+    bool is_task = false;  // The peer is a task that announced a different digest. It is dropped after one exchange.
     Instant due = kNever;
     DoublingWait retry{kRetryFirst, kRetryMost};
   };
@@ -96,7 +101,8 @@ class RuleSync {
     std::uint32_t its_position = 0;
     std::uint32_t requests = 0;
   };
-  /// An exchange with a task costs two, a failed one costs one.
+  /// Limits the task-to-task exchanges after each change to the book. A successful exchange uses up 2 of this budget,
+  /// and a failed exchange uses up 1.
   static constexpr int kTaskBudget = 6;
 
   void meet(Instant now);
@@ -113,14 +119,14 @@ class RuleSync {
   Host& host_;
   const bool is_sidecar_;
   Rng rng_;
-  DigestText digest_;  // Of the book, when it was last looked at.
+  DigestText digest_;  // This was the local book's digest at the last call to follow_book().
   std::vector<Peer> peers_;
   std::vector<Exchange> exchanges_;
   Instant paced_until_{};
   int task_budget_ = kTaskBudget;
   Instant tasks_due_ = kNever;
   bool has_met_ = false;
-  Instant awaits_until_ = kNever;  // Never: it does not wait, or not any more.
+  Instant awaits_until_ = kNever;  // This is kNever unless the sidecar is in its initial wait for rules.
 };
 
 }  // namespace shoal::share

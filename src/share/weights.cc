@@ -6,11 +6,11 @@ namespace shoal::share {
 namespace {
 
 constexpr std::uint64_t kMillion = 1000000;
-constexpr std::uint64_t kOne = 1 << 16;  // Of a factor.
+constexpr std::uint64_t kOne = 1 << 16;  // This is 1.0 in the fixed-point format of the weight factors.
 constexpr std::uint64_t kOverloadPercent = 140;
-// Below this the error of rounding only grows.
+// The search for the largest server weight stops here, because smaller weights only increase the rounding error.
 constexpr std::uint64_t kHeaviestMin = kWeightMax / 2;
-// A share is good enough within a tenth of a point, and within a hundredth of itself and of the rest.
+// A share may be off by at most 0.1 percentage points, and by at most 1% of min(share, 100% - share).
 constexpr std::uint64_t kToleranceMax = kMillion / 1000;
 constexpr std::uint64_t kGoodEnough = 1000;
 
@@ -55,7 +55,7 @@ void WeightPlan::solve(const Rule& rule, bool may_use_standby) {
     search_scale();
   }
   set_idle_weights(rule);
-  // Whoever is healthy first is to serve.
+  // If no server is healthy, all keep their tasks' own weights, so that the first to recover gets requests.
   keeps_own_weights_ = parts == 0 && may_use_standby;
 }
 
@@ -113,7 +113,8 @@ std::uint64_t WeightPlan::scale(std::uint64_t heaviest, std::uint64_t peak) {
       side.remote.factor = side.local.factor = side.local.count > 0 ? side.local.factor : side.remote.factor;
       continue;
     }
-    // The share counts before the zone: what the remote servers get by being rounded up, the local ones give.
+    // Rounding up may have given the remote servers extra weight. Take that weight from the local servers, because an
+    // exact share matters more than the preference for the local zone.
     const std::uint64_t target = side.remote.factor * side.remote.own_sum + side.local.factor * side.local.own_sum;
     const std::uint64_t left = target - std::min(target, side.remote.sum * kOne);
     side.local.factor =
@@ -143,7 +144,8 @@ void WeightPlan::sum_up(bool is_local) {
   }
 }
 
-/// The first server of a side that HAProxy's check brings up by itself is to get about the side's share.
+/// Sets the weight for a side (the tasks with one share) that has no healthy server. If HAProxy's health check brings
+/// one of its servers up before the sidecar reacts, that server should get roughly the side's share.
 void WeightPlan::set_idle_weights(const Rule& rule) {
   std::uint64_t all = 0;
   for (const SidePlan& side : sides_) all += side.sum();

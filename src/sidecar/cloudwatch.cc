@@ -8,7 +8,7 @@
 namespace shoal::sidecar {
 namespace {
 
-/// Returns a number that is not negative with at most three decimals.
+/// Formats a non-negative number with at most three decimals.
 std::string decimal_text(double value) {
   const std::int64_t thousandths = std::llround(value * 1000);
   std::string text = std::to_string(thousandths / 1000) + "." + std::to_string(1000 + thousandths % 1000).substr(1);
@@ -59,7 +59,8 @@ PublishSchedule::PublishSchedule(Duration interval, Instant now, std::int64_t wa
       opened_at_(now - std::chrono::milliseconds(wall_ms - open_ms_)) {}
 
 Duration PublishSchedule::time_left(std::int64_t wall_ms) const {
-  // After a small step back the interval lasts longer, so that it gets no second line. A large step ends it.
+  // If the wall clock jumps back a little, extend the current interval so that it is not reported twice. A large jump
+  // ends the interval at once.
   const std::int64_t left = open_ms_ + interval_ms_ - wall_ms;
   return std::chrono::milliseconds(left < 0 || left > 2 * interval_ms_ ? 0 : left);
 }

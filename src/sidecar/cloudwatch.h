@@ -1,8 +1,8 @@
-// When a sidecar publishes its backends' traffic to CloudWatch, and the lines that it writes for that.
+// Schedules and formats the log lines with which a sidecar publishes its backends' traffic to CloudWatch.
 //
-// The lines are in CloudWatch's embedded metric format: each is one JSON object, from which CloudWatch Logs extracts
-// the metrics that its member `_aws` names. An autoscaler sums them over all proxies by the minute. So the intervals
-// begin at multiples of their length on the wall clock, and a line has the time at which its interval began.
+// The lines are in CloudWatch's embedded metric format: each is a JSON object whose `_aws` field names the metrics to
+// extract. An autoscaler sums the metrics of all proxies per minute, so the proxies' reporting intervals must line up.
+// Each interval therefore begins at a multiple of its length on the wall clock, and its line carries that start time.
 #pragma once
 
 #include <cstdint>
@@ -18,13 +18,13 @@ namespace shoal::sidecar {
 [[nodiscard]] std::string cloudwatch_line(std::string_view name_space, std::int64_t timestamp_ms,
                                           std::string_view backend, const BackendTraffic& traffic);
 
-/// Returns part number `index` of `parts` equal parts of the traffic. The parts add up to the whole.
+/// Splits the traffic evenly into `parts` parts, and returns the part at `index`. The parts add up to the whole.
 [[nodiscard]] BackendTraffic part_of(const BackendTraffic& traffic, std::int64_t index, std::int64_t parts);
 
-/// Divides the wall clock into intervals. All of its times named `_ms` are Unix milliseconds.
+/// Divides wall-clock time into reporting intervals. Timestamps whose names end in `_ms` are Unix milliseconds.
 class PublishSchedule {
  public:
-  /// Consecutive intervals that have ended.
+  /// Describes `count` consecutive finished intervals, the first of which began at `first_ms`.
   struct Intervals {
     std::int64_t first_ms = 0;
     std::int64_t count = 0;
@@ -32,17 +32,17 @@ class PublishSchedule {
 
   PublishSchedule(Duration interval, Instant now, std::int64_t wall_ms);
 
-  /// Returns the time until the open interval ends. It is zero if `close` is due.
+  /// Returns the time until the current interval ends. Zero means that close() should be called.
   [[nodiscard]] Duration time_left(std::int64_t wall_ms) const;
-  /// Ends the open interval, and returns it. If the sidecar was held up for longer than an interval, it returns those
-  /// that have passed meanwhile too. A step of the wall clock adds none. REQUIRES: `time_left` was zero.
+  /// Ends the current interval and returns it, along with any further intervals that elapsed while the sidecar was
+  /// stalled. Intervals skipped by a jump of the wall clock are not included. REQUIRES: time_left() returned zero.
   [[nodiscard]] Intervals close(Instant now, std::int64_t wall_ms);
   [[nodiscard]] std::int64_t open_ms() const { return open_ms_; }
 
  private:
   std::int64_t interval_ms_;
-  std::int64_t open_ms_;  // When the open interval began.
-  Instant opened_at_;     // The same moment on the monotonic clock.
+  std::int64_t open_ms_;  // The current interval began at this time.
+  Instant opened_at_;     // This is `open_ms_` on the monotonic clock.
 };
 
 }  // namespace shoal::sidecar

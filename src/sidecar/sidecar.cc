@@ -49,7 +49,8 @@ std::uint64_t Sidecar::on_lifeline(Instant now, std::uint32_t owner, std::uint64
 }
 
 void Sidecar::on_lifeline_end(Instant now, std::uint32_t owner, std::uint64_t id, SidecarOutbox& out) {
-  if (core_.registry()[owner].lifeline != id) return;  // The place in the table is another task's by now.
+  // The registry entry may have been reused for another task since this connection was opened.
+  if (core_.registry()[owner].lifeline != id) return;
   core_.registry()[owner].lifeline = 0;
   if (!core_.registry().cut(now, owner)) return;
   solicits_.want(owner, true);
@@ -74,7 +75,7 @@ Instant Sidecar::next_deadline() const {
       {core_.next_deadline(), queries_.next_deadline(), solicits_.next_deadline(), failures_.next_deadline()});
 }
 
-/// The core does what is due, by the time or by what the registry has just been told.
+/// Runs the core if its deadline has passed or the registry has changed.
 void Sidecar::act(Instant now, SidecarOutbox& out) {
   if (core_.registry().has_changed() || now >= core_.next_deadline()) {
     core_.on_deadline(now, out.haproxy);
@@ -105,14 +106,15 @@ void Sidecar::tell_standings(SidecarOutbox& out) {
   }
 }
 
-/// What the task is told is for the log too, once for each node and reason: in place of the event that is used up.
+/// Logs why a task's server is not in rotation, once per node and reason. The caller has finished with `changed`, so
+/// that event is overwritten with the log event.
 void Sidecar::note_refusal(const TaskRecord& record, const announce::Standing& standing, Event& changed) {
-  // A member that has not announced yet, or has gone, is nobody's trouble.
+  // There is nothing to log for a member that has not announced itself yet, or has left.
   if (standing.reason == announce::Reason::kNone || !record.announcement.exists() ||
       record.announcement.has_departed() || !record.is_present())
     return;
   if (record.by_key && core_.registry().claim_of(record).is_taken())
-    return;  // Served all the same, under another name.
+    return;  // Another entry has this etcd key's address, so the address is still served, under another server name.
   const std::uint64_t of =
       hash64(record.node.bytes(), record.is_further() ? hash64(record.announcement->pool.bytes()) : 0);
   const std::uint64_t mark = hash64(standing.reason_text.bytes(), of);

@@ -1,10 +1,11 @@
-// A whole sidecar but for its sockets: what tasks say is judged (Queries) and confirmed (Solicits), acted upon (Core),
-// and the tasks are told what has come of it. All of them work on one table of tasks, the registry.
+// Sidecar combines all of a sidecar's logic, without any I/O. Queries validates the tasks' announcements, Solicits asks
+// the tasks to confirm them, and Core applies them to HAProxy. Each task is then sent the status of its server (a
+// Standing). All three share one table of tasks, the Registry.
 //
-//   members, queries, answers ---> Queries, Solicits ---> Registry ---> Core <---> HAProxy
-//                                         ^------------standings---------'
+//   members, queries, responses -> Queries, Solicits ---> Registry ---> Core <---> HAProxy
+//                                         ^----------server status-------'
 //
-// Each call is one input and takes an empty outbox.
+// Each call handles one input, and writes the resulting actions to an outbox, which must be empty beforehand.
 #pragma once
 
 #include <cstdint>
@@ -42,17 +43,20 @@ class Sidecar final : private Standings {
   void on_member(Instant now, const Member& member, SidecarOutbox& out);
   void on_query(Instant now, const Query& query, SidecarOutbox& out);
   void on_solicit_answer(Instant now, std::uint64_t token, std::string_view from, Bytes payload, SidecarOutbox& out);
-  /// Who may have sent the query `lifeline`: the task's first record. kNone: nobody whose connection is to be kept.
+  /// Identifies the task that has opened a lifeline, which is an idle TCP connection whose closing reveals that the
+  /// task has died. Returns the index of the task's first Registry record, or Registry::kNone if the connection should
+  /// be dropped.
   [[nodiscard]] std::uint32_t lifeline_owner(std::string_view node, const Endpoint& source) const;
-  /// The connection that brought it is kept, and called `id`. Gives that of the one that it replaces; 0 = none.
+  /// Records connection `id` as the lifeline of `owner`. Returns the id of the connection that it replaces, or 0.
   std::uint64_t on_lifeline(Instant now, std::uint32_t owner, std::uint64_t id, SidecarOutbox& out);
   void on_lifeline_end(Instant now, std::uint32_t owner, std::uint64_t id, SidecarOutbox& out);
-  /// After inputs to `silent_hosts()`, which has its own deadline and effects.
+  /// Call this after passing input to silent_hosts(), which the caller drives separately, with its own deadline.
   void on_silent_hosts_changed(Instant now, SidecarOutbox& out);
   void on_deadline(Instant now, SidecarOutbox& out);
   [[nodiscard]] Instant next_deadline() const;
 
-  /// Anything that the core alone is told: `input(core, out.haproxy)`.
+  /// Passes an input directly to Core by calling `input(core, out.haproxy)`, and then sends any resulting messages to
+  /// the tasks.
   template <typename Input>
   void tell_core(SidecarOutbox& out, Input&& input) {
     input(core_, out.haproxy);
