@@ -1,5 +1,5 @@
-// The routes that tasks have announced, or that their keys in etcd hold. They are kept beside the sidecar's records,
-// which are of a fixed size and which most sidecars have without routes.
+// DeclaredRoutes stores the routes that tasks declare in their announcements or etcd keys. The routes are kept outside
+// the sidecar's task records, because those records have a fixed size and most sidecars use no routes.
 #pragma once
 
 #include <cstdint>
@@ -18,15 +18,18 @@ class DeclaredRoutes {
   struct Key {
     std::string node;
     std::string backend;
-    std::uint64_t start_id = 0;  // 0 for a key of etcd, whose routes may change. A task's stay as they first came.
+    // Identifies one run of a gossip task, whose routes are fixed by its first declaration. The id is 0 for an etcd
+    // key, whose routes may change.
+    std::uint64_t start_id = 0;
     friend auto operator<=>(const Key&, const Key&) = default;
   };
 
-  /// True if that is news.
+  /// Returns true if the call added or changed an entry.
   bool put(Instant now, Key key, const route::Declaration& declaration);
-  /// Null if there was no room for them.
+  /// Returns the task's routes, or null if they are not stored, as happens when the table was full.
   [[nodiscard]] const route::Declaration* find(const sidecar::TaskRecord& record) const;
-  /// Forgets those that no record has, and that none is about to get.
+  /// Removes the entries that match no task in `registry`. Recent entries are kept, because their tasks may be about to
+  /// be registered.
   void sweep(Instant now, const sidecar::Registry& registry);
   [[nodiscard]] bool is_full() const { return entries_.size() >= capacity_; }
 

@@ -1,4 +1,4 @@
-# status: what a sidecar or a task reports about itself, worked out from its cores without I/O.
+# The status library computes what a sidecar or a task reports about itself. It does no I/O.
 status_sources = files(
   'declared_routes.cc',
   'route_admission.cc',

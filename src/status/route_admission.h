@@ -1,4 +1,5 @@
-// Passes the routes that tasks declare to route::Router, and says whether its verdict lets a task into its backend.
+// RouteAdmission passes the routes that a task declares to route::Router, and uses the router's verdict to decide
+// whether the task may join its backend.
 #pragma once
 
 #include <cstdint>
@@ -13,19 +14,20 @@ namespace shoal::status {
 
 class RouteAdmission {
  public:
-  /// All arguments outlive this object.
+  /// All arguments must outlive this object.
   RouteAdmission(const sidecar::Core& core, const DeclaredRoutes& declared, route::Router& router)
       : core_(core), declared_(declared), router_(router) {}
 
-  /// Answers sidecar::RouteJudge::admits. `published` are the routes in HAProxy's map.
+  /// Implements sidecar::RouteJudge::admits. `published` holds the routes that are in HAProxy's map.
   [[nodiscard]] bool admits(std::int64_t unix_ms, const route::Routes& published, const sidecar::TaskRecord& record,
                             bool is_allowed, bool is_ready);
-  /// Returns the records whose routes were not in the map. Those that still wait are noted again by `admits`.
+  /// Returns and clears the set of task records whose routes were missing from HAProxy's map. The next call of `admits`
+  /// for a record adds it again if its routes are still missing.
   [[nodiscard]] std::set<std::uint32_t> take_unpublished() { return std::exchange(unpublished_, {}); }
 
   /// A task that gossip reports as failed keeps its routes for as long as HAProxy may send it requests.
   [[nodiscard]] bool has_failed_tasks() const { return !failed_.empty(); }
-  /// Forgets the failed tasks that get no more requests. Returns true if there was one.
+  /// Forgets the failed tasks that get no more requests. Returns true if any task was forgotten.
   [[nodiscard]] bool release_failed_tasks();
 
  private:

@@ -11,7 +11,8 @@
 namespace shoal::status {
 namespace {
 
-/// Returns 0 if the route serves other paths of the host, and more the less alike the two hosts are.
+/// Returns 0 if the route is for `host`, whatever its path. Otherwise the result grows with the difference between
+/// `host` and the route's host.
 std::size_t distance_to_route(const std::string& host, std::string_view route) {
   constexpr std::size_t kComparedMax = 32;  // This bounds the work for 10,000 routes with long hosts.
   const std::string other(route::host_of(route));
@@ -34,6 +35,7 @@ std::vector<std::string> nearest_routes(const std::string& host, const admin::Ro
   return out;
 }
 
+/// Adds to `out.claims` the live tasks that declare a matching route, but whose backend does not get the request.
 /// `candidates` are the routes that match the request at least as well as `out.route`.
 void add_open_claims(const std::vector<std::string>& candidates, const RouteReport& report,
                      const DeclaredRoutes& declared, admin::RouteLookup& out) {

@@ -1,4 +1,4 @@
-// Gathers what a proxy knows about one host and path. cli/url_verdict draws the conclusions.
+// Gathers what a proxy knows about one host and path. cli/url_verdict uses the result to explain how a URL is routed.
 #pragma once
 
 #include <string_view>
@@ -10,7 +10,8 @@
 
 namespace shoal::status {
 
-/// `all` is the report's list of routes. The caller adds what concerns certificates and the user's own lines.
+/// `all` must be the list of routes that `report` produced. The result omits information about certificates and about
+/// the user's custom HAProxy configuration lines, which the caller adds.
 [[nodiscard]] admin::RouteLookup look_up_route(std::string_view host_and_path, const admin::RouteList& all,
                                                const RouteReport& report, const DeclaredRoutes& declared,
                                                const config::Proxy& settings);

@@ -15,7 +15,7 @@ bool has_backend(const sidecar::Core& core, std::string_view backend) {
   return core.instance(0).backends().may_exist(backend);
 }
 
-/// Returns for each backend the number of tasks whose verdict `counts`.
+/// Returns, for each backend, the number of tasks for which `counts(verdict)` is true.
 std::map<std::string_view, std::uint32_t> count_routed_tasks(const sidecar::Core& core, const route::Router& router,
                                                              bool (*counts)(const route::Router::Grant&)) {
   std::map<std::string_view, std::uint32_t> out;
@@ -30,8 +30,9 @@ std::map<std::string_view, std::uint32_t> count_routed_tasks(const sidecar::Core
   return out;
 }
 
-/// Returns kActive or kHeld for each backend in which a server of shoal's gets requests. While the sidecar cannot read
-/// HAProxy's table, as during a reload, a server counts as it was last seen.
+/// Returns a state for each backend in which a server managed by shoal gets requests. The state is kHeld if all such
+/// servers stay in rotation only because too few would remain, and kActive otherwise. While the sidecar cannot query
+/// HAProxy, as during a reload, each server's last known state is used.
 std::map<std::string_view, admin::RouteState> backends_in_rotation(const sidecar::Core& core) {
   std::map<std::string_view, admin::RouteState> out;
   core.each_server([&](const sidecar::ServerView& server) {
@@ -103,7 +104,8 @@ admin::RouteList RouteReport::list(const route::Routes& fixed,
     const auto served = in_rotation.find(target.backend);
     auto state = served == in_rotation.end() ? admin::RouteState::kUnavailable : served->second;
     if (tasks == 0) state = admin::RouteState::kEmpty;
-    // The user's own backend can do without tasks. If it has some, only a static server can stand in for them.
+    // A backend defined in the settings is assumed to work if it has no tasks at all, or if it has a static server.
+    // Otherwise its state depends on its tasks.
     if (own_backends.contains(target.backend) &&
         (tasks == 0 || core.instance(0).reader().foreign_servers(target.backend) > 0)) {
       state = admin::RouteState::kActive;

@@ -1,4 +1,4 @@
-// Whether a task's routes work, and the state of each route, as tasks and people are told.
+// Reports to a task whether its routes work, and reports the state of each route to operators.
 #pragma once
 
 #include <cstddef>
@@ -15,28 +15,30 @@
 
 namespace shoal::status {
 
-/// How far `shoal proxy` has got with giving one backend to HAProxy.
+/// Describes the progress of the reload with which `shoal proxy` adds a backend to HAProxy.
 struct BackendReload {
   bool is_loading = false;
   bool is_wanted = false;  // The generated haproxy.cfg has the backend, or is about to get it.
   std::string_view fault{};
 };
 
-/// Returns true if HAProxy's map leads every granted route to `backend`.
+/// Returns true if HAProxy's route map sends every granted route to `backend`.
 [[nodiscard]] bool are_published(const route::Routes& published, const route::Router::Grant& verdict,
                                  std::string_view backend);
 
-/// A report borrows everything, and is made again for each question.
+/// RouteReport holds only references, so callers create a new report for each query.
 struct RouteReport {
   const sidecar::Core& core;
   const route::Router& router;
   const route::Routes& published;  // HAProxy's map has these routes.
   std::string_view publish_fault{};
 
-  /// Corrects the answer to a task whose routes do not work yet. A plain sidecar has no `reload`.
+  /// Adjusts `standing`, the status that is sent to a task, if the task's routes do not work yet. `reload` is nullopt
+  /// unless the sidecar runs as `shoal proxy`.
   void amend(const sidecar::TaskRecord& record, const std::optional<BackendReload>& reload,
              announce::Standing& standing) const;
-  /// `fixed` are the routes from the settings. `own_backends` are defined there too, and need no task.
+  /// Lists all routes with their states. `fixed` and `own_backends` are the routes and backends that the user has
+  /// defined in the settings. Such a backend can work without any task.
   [[nodiscard]] admin::RouteList list(const route::Routes& fixed,
                                       const std::set<std::string, std::less<>>& own_backends) const;
   [[nodiscard]] std::size_t refused_tasks() const;

@@ -12,15 +12,16 @@
 namespace shoal::status {
 namespace {
 
-constexpr Duration kCountsFor = 3s;  // Older ones are not told.
+constexpr Duration kCountsFor = 3s;  // Request counts older than this are too stale to show as current.
 
-/// What the HAProxies show of one server, together.
+/// Accumulates the state of one server across all HAProxies.
 struct Shown : ProxyTally {
   bool is_there = false;
   bool by_hand = false;
-  bool is_uncountable = false;  // An old process may have requests for it, and cannot be asked.
+  // True if a HAProxy process from before a reload may have requests for the server, but cannot be queried.
+  bool is_uncountable = false;
   bool has_old_requests = false;
-  bool is_former = false;  // Its task has moved to another port.
+  bool is_former = false;  // True if the server's task has moved to another port.
   std::uint32_t backup_number = 0;
   std::uint64_t requests = 0;
   TrafficReport report;
@@ -32,7 +33,8 @@ struct Shown : ProxyTally {
     is_there = is_there || is_in_old_process;
     is_former = is_former || server.row->decision().cause == sidecar::Cause::kMoved;
     backup_number = std::max<std::uint32_t>(backup_number, server.row->decision().backup_number);
-    if (!core.proxy_up(server.proxy)) {  // Of one that is away only the old processes are known.
+    // While a HAProxy is disconnected, only the requests in its processes from before a reload are known.
+    if (!core.proxy_up(server.proxy)) {
       requests_now += server.row->old.in_flight();
       return;
     }
@@ -76,7 +78,8 @@ ReasonDetails reason_details(const sidecar::Core& core, const sidecar::TaskRecor
   return details;
 }
 
-/// What holds for every task: an old process whose table was never read may have requests for any.
+/// Returns the initial value for every task. If the sidecar never read the server list of a HAProxy process from before
+/// a reload, that process may have requests for any task.
 Shown shown_of_any_task(const sidecar::Core& core) {
   Shown shown;
   for (std::size_t i = 0; i < core.proxies(); ++i) {
@@ -120,7 +123,8 @@ bool is_live_task(const sidecar::Core& core, std::uint32_t index) {
   if (!record.used || !record.announcement.exists() || !record.is_present()) return false;
   if (!record.by_key) return !record.announcement.has_departed();
   if (!record.departs()) return !core.registry().claim_of(record).is_taken();
-  // A key that says "draining" may say "ready" again.
+  // An etcd key that is set to "draining" may return to "ready", so it counts as live unless another task has its
+  // address.
   const std::uint32_t owner = core.registry().find_place(record.announcement->pool, record.endpoint());
   return owner == index || owner == sidecar::Registry::kNone || !core.registry()[owner].is_present();
 }
@@ -137,7 +141,8 @@ ServerCondition condition_of(const sidecar::Core& core, const sidecar::ServerVie
   out.by_hand = server.observed.is_operators() || (!serves && has_task && is_task_out_by_hand(core, server.fact));
   out.missing = sidecar::wants_rotation(server.row->decision().goal) && !server.row->decision().is_kept() && !serves &&
                 !out.by_hand && !server.is_ejected && !server.is_standby;
-  // Only a server in maintenance is polled: one in HAProxy's drain is not, and one that is back keeps its last count.
+  // Use the drain poller's count only while the server is draining in maintenance. A server in HAProxy's DRAIN state is
+  // not polled, and a server that is back in rotation still has its last, stale count.
   const std::uint64_t polled = server.observed.is_draining() ? server.row->drain.in_flight() : 0;
   const std::uint64_t counted = has_counts && server.observed.present ? server.row->traffic().in_flight() : 0;
   out.requests = std::max(polled, counted) + server.row->old.in_flight();
@@ -162,7 +167,7 @@ std::string_view doubt_about_list(const sidecar::Core& core, Instant now) {
   for (std::size_t i = 0; i < core.proxies(); ++i) {
     const sidecar::Visibility visibility = core.instance(i).status().visibility();
     is_any_read = is_any_read || visibility == sidecar::Visibility::kRead;
-    // One that is not running has no servers.
+    // A HAProxy that is not running (kGone) has no servers, so it cannot make the list wrong.
     const bool is_unseen = visibility != sidecar::Visibility::kRead && visibility != sidecar::Visibility::kGone;
     if (is_unseen) return "a HAProxy does not answer";
   }

@@ -1,4 +1,4 @@
-// The servers that a sidecar knows of, as people see them: `shoal servers`, the page and the metrics.
+// Lists the servers that a sidecar knows, for `shoal servers`, the status page and the metrics.
 #pragma once
 
 #include <functional>
@@ -15,43 +15,47 @@ namespace shoal::status {
 /// Returns how the sidecar has learned of this task.
 [[nodiscard]] admin::ServerSource source_of(const sidecar::Core& core, const sidecar::TaskRecord& record);
 
-/// It has announced itself and has not ended, though it may be out of rotation. A key of etcd that repeats a member's
-/// announcement is no second task.
+/// Returns true if the task has announced itself and has not ended, even if it is out of rotation. Returns false for an
+/// etcd key that duplicates a task known from gossip.
 [[nodiscard]] bool is_live_task(const sidecar::Core& core, std::uint32_t record);
 
-/// A live task that is out of every HAProxy on purpose: by `shoal drain` or `maint`, or by its key in etcd.
+/// Returns true if a live task was deliberately taken out of rotation in every HAProxy, by `shoal drain`, by `shoal
+/// maint`, or by setting its etcd key to draining.
 [[nodiscard]] bool is_task_out_by_hand(const sidecar::Core& core, std::uint32_t record);
 
-/// How one HAProxy has one server. Status, metrics and the list below all count by this.
+/// Describes one server in one HAProxy. The status, the metrics and `list_servers` all derive their counts from it.
 struct ServerCondition {
-  bool by_hand = false;        // Out of rotation on purpose, by its task or on this HAProxy's socket.
-  bool missing = false;        // Should be in rotation, and is not.
-  std::uint64_t requests = 0;  // In flight or queued, as far as is known.
+  // True if the server was deliberately taken out of rotation, through its task or through this HAProxy's runtime
+  // socket.
+  bool by_hand = false;
+  bool missing = false;        // True if the server should be in rotation but is not.
+  std::uint64_t requests = 0;  // Counts the requests known to be in flight or queued.
   admin::ServerState state = admin::ServerState::kOut;
 };
-/// `has_counts`: see below.
+/// Pass true for `has_counts` if the request counters are fresh enough to use (see has_request_counts).
 [[nodiscard]] ServerCondition condition_of(const sidecar::Core& core, const sidecar::ServerView& server,
                                            bool has_counts);
 
-/// Every HAProxy that answers has just counted its servers' requests.
+/// Returns true if the sidecar has recently read the request counters of every connected HAProxy.
 [[nodiscard]] bool has_request_counts(const sidecar::Core& core, Instant now);
 
-/// Why the list below may not be what the HAProxies have; empty: it is.
+/// Returns the reason why the result of `list_servers` may be out of date, or an empty string if it is reliable.
 [[nodiscard]] std::string_view doubt_about_list(const sidecar::Core& core, Instant now);
 
 struct ListedServer : admin::Server {
-  ServerStatus status;                        // The row's `state` and `reason` are made from this.
+  ServerStatus status;                        // The inherited fields `state` and `reason` are derived from this status.
   const sidecar::TaskRecord* task = nullptr;  // This is null if no task claims the server.
-  bool is_slow = false;                       // Its traffic is bad because it answers more slowly than its peers.
+  bool is_slow = false;                       // True if the server responds more slowly than its peers.
 };
 
-/// Returns the key in etcd for the name that a record has. The function may be null.
+/// Maps the node name in a task record to the task's etcd key. The function may be null.
 using KeyLookup = std::function<std::string(std::string_view)>;
 
-/// One row for each task and backend, and for each server of shoal's in HAProxy that no task claims.
+/// Returns one row for each pair of task and backend, plus one row for each shoal-managed server that has no task.
 [[nodiscard]] std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now, const KeyLookup& key_of);
 
-/// What task.backup, health.any_of or task.warm_up means for a healthy server now; empty if none does.
+/// Describes how the setting task.backup, health.any_of or task.warm_up currently affects a healthy server. Returns an
+/// empty string if none of these settings applies.
 [[nodiscard]] std::string role_text(const sidecar::Core& core, const sidecar::TaskRecord& record);
 
 }  // namespace shoal::status

@@ -18,7 +18,7 @@ ServerState state_over_proxies(const ProxyTally& proxies, ServerState if_idle) {
                   if_idle);
 }
 
-/// The rules for a server that has a task.
+/// Computes the status of a server that belongs to a known task.
 class OwnedServer {
  public:
   OwnedServer(const ServerFacts& facts, const OwnerFacts& task)
@@ -35,7 +35,8 @@ class OwnedServer {
   [[nodiscard]] bool is_intended() const { return task_.standing.by_operator || is_key_draining(); }
   [[nodiscard]] bool needs_a_fix() const { return announce::needs_a_fix(task_.standing.reason, is_intended()); }
   [[nodiscard]] bool is_leaving() const { return task_.has_ended || task_.departs; }
-  /// Returns true while the worker is stopped, restarted or renewed.
+  /// Returns true if a running task has withdrawn its server while the worker is suspended, restarting or being
+  /// replaced.
   [[nodiscard]] bool is_withdrawn() const { return !task_.has_ended && task_.departs && !task_.is_etcd_key; }
 
   [[nodiscard]] ServerState state_if_idle() const {
@@ -52,7 +53,7 @@ class OwnedServer {
     return state_over_proxies(proxies_, state_if_idle());
   }
 
-  /// Every server that does not serve in all HAProxies gets a reason.
+  /// Returns ReasonCode::kNone only if the server is in rotation in all HAProxies.
   [[nodiscard]] ReasonCode choose_reason(ServerState state) const {
     if (proxies_.is_held) {
       return proxies_.in_rotation + proxies_.standby == 0 ? ReasonCode::kHeldButDown : ReasonCode::kHeld;
@@ -72,10 +73,11 @@ class OwnedServer {
   [[nodiscard]] std::optional<Severity> choose_severity(ServerState state) const {
     if (is_intended()) return Severity::kInfo;
     if (state == ServerState::kRefused) return Severity::kError;
-    // A HAProxy that does not answer has a finding of its own, so it does not count against each server.
+    // An unreachable HAProxy is reported separately, so it does not cause a warning for each server.
     const bool is_stuck = task_.standing.proxies_up > 0 && !is_leaving() &&
                           (task_.standing.reason == announce::Reason::kRetry || !task_.is_ready);
-    // A renewal withdraws the server on purpose, but only until its requests are done.
+    // Replacing a worker withdraws its server on purpose while the requests drain. So warn only if the server is still
+    // withdrawn after it has drained.
     const bool stays_withdrawn = is_withdrawn() && state == ServerState::kOut;
     if (proxies_.is_held || needs_a_fix() || is_stuck || stays_withdrawn) return Severity::kWarning;
     return std::nullopt;

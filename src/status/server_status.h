@@ -1,6 +1,6 @@
-// The status of a server: its state, the reason for it, and how serious that is. `shoal servers`, `shoal doctor` and
-// the page are made from `status_of`. Metrics see one HAProxy at a time, and a task sees only a sidecar's answers, so
-// those two have fewer facts; they share the choice of the state, `state_of`.
+// Computes a server's status: its state, the reason for that state, and a severity. `shoal servers`, `shoal doctor` and
+// the status page use `status_of`. The metrics see one HAProxy at a time, and a task sees only the sidecars' responses,
+// so they lack the inputs for `status_of` and use only `state_of`.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@
 
 namespace shoal::status {
 
-/// What HAProxy does with a server. Several of these can be true at once, and the first one decides.
+/// Describes what HAProxy is doing with a server. If several fields are true, the first of them determines the state.
 struct ServerActivity {
   bool is_ejected = false;
   bool is_held = false;
@@ -24,22 +24,24 @@ struct ServerActivity {
 /// Returns `if_idle` for a server without any activity.
 [[nodiscard]] admin::ServerState state_of(const ServerActivity& activity, admin::ServerState if_idle);
 
-/// What all of a sidecar's HAProxies show of one server.
+/// Summarizes one server across all of a sidecar's HAProxies.
 struct ProxyTally {
-  // These three count HAProxies.
+  // Each of the next three fields counts the HAProxies in which the server has that state.
   std::uint32_t in_rotation = 0;
   std::uint32_t standby = 0;
-  std::uint32_t excused = 0;  // Its check fails there, but health.any_of admits its task to another backend.
+  // A server is excused if it fails its check, but its task passes in another backend and health.any_of allows that.
+  std::uint32_t excused = 0;
   std::uint64_t requests_now = 0;
   bool is_held = false;
   bool is_ejected = false;
-  bool is_in_old_process = false;                     // A process from before a reload may still have requests for it.
-  std::optional<admin::Severity> traffic_severity{};  // This is set if it fails requests or is slow.
+  // True if a HAProxy process from before a reload may still have requests for the server.
+  bool is_in_old_process = false;
+  std::optional<admin::Severity> traffic_severity{};  // This is set if the server fails requests or is slow.
 };
 
-/// What a sidecar knows of the task that owns a server.
+/// Holds what a sidecar knows about the task that owns a server.
 struct OwnerFacts {
-  announce::Standing standing{};  // The sidecar gives this answer to the task.
+  announce::Standing standing{};  // This is the status that the sidecar reports to the task.
   bool is_ready = false;
   bool departs = false;  // The task has asked to leave rotation, perhaps only for a while.
   bool has_ended = false;
@@ -48,18 +50,19 @@ struct OwnerFacts {
   bool is_host_silent = false;
   bool is_being_probed = false;
   bool has_role = false;     // task.backup, task.warm_up or health.any_of applies to the server now.
-  bool awaits_tags = false;  // A share rule names tags that the task has yet to get from ECS.
+  bool awaits_tags = false;  // A traffic-splitting rule uses tags that the task has yet to fetch from Amazon ECS.
 };
 
 struct ServerFacts {
   std::optional<OwnerFacts> owner{};  // This is empty if no known task claims the server.
   ProxyTally proxies{};
-  bool by_hand = false;  // Somebody has taken it out with a command, on HAProxy's socket, or in etcd.
+  // True if an operator took the server out of rotation, whether with a shoal command, on HAProxy's socket or in etcd.
+  bool by_hand = false;
 };
 
 enum class ReasonCode : std::uint8_t {
   kNone,
-  kToldToTask,  // The core has given the reason in its answer to the task.
+  kToldToTask,  // The reason is the text that the sidecar has sent to the task.
   kKeyDraining,
   kRole,
   kTagsMissing,
@@ -78,12 +81,12 @@ struct ServerStatus {
   admin::ServerState state = admin::ServerState::kUnknown;
   ReasonCode reason = ReasonCode::kNone;
   std::optional<admin::Severity> severity{};  // This is empty if `shoal doctor` has nothing to report.
-  bool is_unready = false;                    // Its task is alive, and says that its worker is not ready.
+  bool is_unready = false;                    // True if the task is alive and reports that its worker is not ready.
 };
 
 [[nodiscard]] ServerStatus status_of(const ServerFacts& facts);
 
-/// The parts of a reason that differ from server to server. Each may be empty.
+/// Holds the server-specific parts of the reason text. Any of them may be empty.
 struct ReasonDetails {
   std::string told_to_task{};
   std::string why_out{};

@@ -14,7 +14,7 @@
 namespace shoal::status {
 namespace {
 
-/// Of each side.
+/// Holds one sum per side. A side is a group of tasks to which a traffic-splitting rule gives a share of the requests.
 using SideSums = std::array<std::uint64_t, share::kSidesMax>;
 
 std::uint32_t part_of(const SideSums& sums, share::Side side) {
@@ -59,7 +59,8 @@ class ShareReport {
       const sidecar::HaproxyInstance& proxy = core_.instance(i);
       const std::string at = "HAProxy at " + std::string(options.sockets[i].view());
       if (proxy.status().visibility() != sidecar::Visibility::kRead) {
-        // One that is not running gets the weights when it starts, and one without a socket from its file.
+        // Do not wait for a HAProxy that is not running, because it gets the weights when it starts. Do not wait for a
+        // HAProxy without a runtime socket either, because it gets the weights from its configuration file.
         const bool is_in_doubt = proxy.status().visibility() != sidecar::Visibility::kGone;
         if (is_in_doubt && (proxy.session().was_up() || !options.reads_only)) out_.waits_for = at + " does not answer";
         continue;
@@ -69,7 +70,8 @@ class ShareReport {
       foreign_ = std::max(foreign_, proxy.reader().foreign_servers(backend_));
       if (const sidecar::PoolFact* const fact = proxy.backends().find(backend_)) {
         out_.algorithm = fact->algorithm.view();
-        if (out_.algorithm == "unknown") out_.algorithm = "random";  // `show stat` has no name for the default of 3.3.
+        // `show stat` reports HAProxy 3.3's default algorithm, `random`, as "unknown".
+        if (out_.algorithm == "unknown") out_.algorithm = "random";
         out_.has_cookie = out_.has_cookie || fact->has_cookie;
       }
       const sidecar::Server* const open = options.reads_only ? nullptr : proxy.shares().find_unsettled(backend_);
@@ -131,7 +133,8 @@ class ShareReport {
       is_held = is_held || (server != nullptr && server->rotation.is_held());
       has_slots_ = has_slots_ || (server != nullptr && server->slot.exists());
       if (worker == sidecar::WorkerState::kReady && server != nullptr && server->has_failed_check()) is_failing = true;
-      // After an ejection it waits for its task's response.
+      // When an ejection (a temporary removal for errors) expires, the server stays out of rotation until its task
+      // responds to the sidecar. Count the server as ejected during that wait too.
       is_ejected = is_ejected || (server != nullptr && !serves && server->ejection.level(now_) > 0 &&
                                   task.is_present() && !task.departs());
       if (server != nullptr && server->traffic().is_read() && out_.protocol.empty())
@@ -184,7 +187,7 @@ class ShareReport {
 
   void add_notes() {
     std::vector<std::string> serving = out_.serving;
-    std::sort(serving.begin(), serving.end());  // All sidecars must word the note alike.
+    std::sort(serving.begin(), serving.end());  // Sort the tags so that all sidecars produce the same text.
     std::string receivers;
     for (const std::string& tag : serving) {
       receivers.append(receivers.empty() ? ", so that share goes to " : " and ");
@@ -245,7 +248,8 @@ class ShareReport {
     }
   }
 
-  /// Of the side that is furthest above its share.
+  /// Adds a note if the weights give a group of tasks more than its share. The note names the group with the largest
+  /// excess.
   void note_weights() {
     const admin::ShareSide* worst = nullptr;
     for (const admin::ShareSide& side : out_.sides) {
@@ -284,7 +288,8 @@ class ShareReport {
   const sidecar::BackendRule* const found_;
   share::Rule rule_;
   admin::BackendShares out_;
-  InlineVector<const sidecar::HaproxyInstance*, sidecar::Options::kProxiesMax> proxies_;  // That have the backend.
+  // Lists the HAProxies that have the backend.
+  InlineVector<const sidecar::HaproxyInstance*, sidecar::Options::kProxiesMax> proxies_;
   SideSums tasks_{}, healthy_{}, serving_{}, weights_{}, unanswered_{}, ejected_{}, failing_{}, held_{};
   SideSums serving_backups_{};
   std::uint32_t foreign_ = 0;

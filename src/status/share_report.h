@@ -1,4 +1,5 @@
-// What a sidecar says of a backend's shares: what is wanted, what HAProxy's weights give, and what was counted.
+// Reports how a backend's requests are split between groups of tasks: the shares that the traffic-splitting rule asks
+// for, the shares that HAProxy's weights produce, and the measured request counts.
 #pragma once
 
 #include <span>
@@ -11,14 +12,16 @@
 
 namespace shoal::status {
 
-/// What the haproxy.cfg that shoal writes says about a backend. The defaults suit a sidecar that writes no file.
+/// Describes a backend in the haproxy.cfg that shoal writes. The defaults suit a sidecar that writes no file.
 struct WrittenBackend {
   std::span<const haproxy::FileServer> servers{};  // This may include the servers of other backends.
   bool may_exist = true;
-  std::string why_without_shares{};  // This is empty if HAProxy has loaded the present rule's weights.
+  // Explains why HAProxy has not loaded the current rule's weights, or is empty if it has loaded them.
+  std::string why_without_shares{};
 };
 
-/// Without `version` and `is_from_settings`. `start_id` tells this start of the sidecar from others.
+/// Builds the report, except for the fields `version` and `is_from_settings`. `start_id` identifies this run of the
+/// sidecar.
 [[nodiscard]] admin::BackendShares report_shares(Instant now, const sidecar::Core& core, const WrittenBackend& file,
                                                  std::string_view backend, std::uint64_t start_id);
 

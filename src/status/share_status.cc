@@ -8,7 +8,8 @@
 namespace shoal::status {
 namespace {
 
-/// HAProxy's weights, and its algorithm, give each side about its share.
+/// Returns true if HAProxy's weights and balancing algorithm give each group of tasks roughly the share of requests
+/// that the rule asks for.
 bool is_rule_met(const admin::BackendShares& shares) {
   const auto is_met = [](const admin::ShareSide& side) {
     const bool is_empty = side.wanted > 0 && side.possible == 0;
@@ -24,7 +25,7 @@ void measure_shares(admin::Exposition& out, std::span<const admin::BackendShares
   using Labels = admin::Exposition::Labels;
   const auto each_side = [backends](const auto& visit) {
     for (const admin::BackendShares& backend : backends) {
-      if (!backend.exists) continue;  // Every sidecar hears of every rule.
+      if (!backend.exists) continue;  // A sidecar also receives rules for backends that it does not have.
       for (Side side : backend.sides) {
         visit(Labels{{"backend", backend.backend}, {"tag", side.tag.empty() ? std::string_view("others") : side.tag}},
               side);
@@ -51,7 +52,8 @@ void add_share_findings(const admin::BackendShares& shares, std::vector<admin::F
   };
   const std::string rule = "`" + shares.rule + "`";
   if (!shares.exists) {
-    // That of a command may be meant for other sidecars.
+    // Warn only about a rule from this sidecar's own settings. A rule set by a command reaches all sidecars, and may be
+    // meant for a different sidecar.
     if (shares.is_from_settings) {
       add("no task can join this backend here", rule + " has no effect", "correct the backend's name in the settings");
     }

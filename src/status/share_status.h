@@ -1,4 +1,4 @@
-// The rules in force, as metrics and as findings of `shoal doctor`.
+// Reports the active traffic-splitting rules (`shoal share`) as metrics and as findings of `shoal doctor`.
 #pragma once
 
 #include <span>

@@ -82,7 +82,7 @@ std::string why_not_in_backend(const announce::AnnouncerSet& sidecars, const Ann
     if (urgency == Urgency::kAccepted && !is_late) return;
     worst = urgency;
     why = "sidecar " + std::string(sidecar.name) + ": ";
-    // A refusal that has not been repeated may be over.
+    // Quote a refusal only if it is recent, because the cause of an older refusal may have been fixed.
     if ((urgency == Urgency::kRefused && !is_late) || (urgency == Urgency::kPending && !sidecar.reason_text.empty())) {
       why += sidecar.reason_text;
     } else if (is_late) {

@@ -1,4 +1,4 @@
-// What the sidecars have answered to a task, as people see it.
+// Turns the sidecars' responses to a task's announcements into status output for operators.
 #pragma once
 
 #include <cstdint>
@@ -14,32 +14,32 @@ namespace shoal::status {
 
 using SidecarAnswer = announce::Announcer::SidecarView;
 
-/// How urgently people should look at a sidecar's answer. The most urgent comes first.
+/// Ranks a sidecar's response by how urgently it needs an operator's attention. The most urgent value comes first.
 enum class Urgency : std::uint8_t {
   kRefused,
   kSilent,
-  kPending,  // The sidecar is still working on it, or an operator has taken the server out.
+  kPending,  // The sidecar is still adding the server, or an operator has taken the server out of rotation.
   kAccepted,
   kSidecarGone,
 };
 [[nodiscard]] Urgency urgency_of(const SidecarAnswer& sidecar);
 
-/// Returns why the first backend that lacks the task does so, or an empty text. An answer from before `since` counts as
-/// missing.
+/// Finds the first backend in which the task is not accepted, and returns the reason. Returns an empty string if there
+/// is no such backend. Responses received before `since` count as missing.
 [[nodiscard]] std::string why_not_served(const announce::AnnouncerSet& sidecars, Instant since);
 
-/// Returns "on standby" or "ejected" if the task is accepted, but no HAProxy sends it requests. Otherwise returns an
-/// empty text. This allocates nothing.
+/// Returns "on standby" or "ejected" if the sidecars have accepted the task but no HAProxy sends it requests, and an
+/// empty string otherwise. Does not allocate memory.
 [[nodiscard]] std::string_view why_idle(const announce::AnnouncerSet& sidecars);
 
-/// Returns true if the sidecars say that an operator has taken the task out, and nothing else keeps it out.
+/// Returns true if the sidecars report that an operator's action is the only reason why the task is out of rotation.
 [[nodiscard]] bool is_out_only_by_operator(const announce::AnnouncerSet& sidecars);
 
 /// Returns the row of `shoal servers` for one service at one sidecar.
 [[nodiscard]] admin::Server server_row(const SidecarAnswer& sidecar, const admin::ServiceRow& service,
                                        const TaskCondition& own);
 
-/// Adds the answers to a status that already lists its services.
+/// Adds the sidecars' responses to `task`. `task.services` must already be filled in.
 void fill_answers(const announce::AnnouncerSet& sidecars, Instant now, admin::TaskStatus& task);
 
 }  // namespace shoal::status

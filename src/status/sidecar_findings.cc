@@ -13,7 +13,7 @@ namespace {
 constexpr std::size_t kServersMost = 32;
 constexpr std::int64_t kClockMost = 60'000;
 
-/// In mode "render" there need not be a socket.
+/// In the mode "render", shoal manages servers by writing haproxy.cfg, so the runtime socket is optional.
 bool works_without_socket(const haproxy::RuntimeSession& session, const config::Haproxy& haproxy) {
   return haproxy.mode == config::Mode::kRender && !session.was_up();
 }
@@ -72,9 +72,10 @@ void find_wrongly_failed(const sidecar::Registry& registry, Instant now, std::ve
                  std::string(kOpenGossipPorts)});
 }
 
-/// Returns how many tasks there are whose messages arrive, and who get none.
+/// Reports the tasks that can reach this sidecar but that the sidecar cannot reach, and returns their number.
 std::size_t find_unreachable(const sidecar::Registry& registry, Instant now, std::vector<admin::Finding>& out) {
-  constexpr Duration kShownFor = 1min;  // Such a task announces itself at least twice as often.
+  // An unreachable task announces itself at least twice in this time, so its finding stays visible.
+  constexpr Duration kShownFor = 1min;
   std::size_t count = 0;
   for (std::uint32_t i = 0; i < registry.size(); ++i) {
     const sidecar::GossipPeer& peer = registry[i].peer;
@@ -105,7 +106,8 @@ void find_unpublished(const sidecar::HaproxyInstance& proxy, const std::string& 
   }
 }
 
-/// Explains why HAProxy has no server. A task that has joined the cluster may not have offered one yet.
+/// Explains why HAProxy has no server: either no task has joined the cluster, or a task has joined but has no server
+/// yet.
 admin::Finding no_server_finding(const sidecar::Core& core) {
   admin::Finding out{"tasks", std::string(admin::kNoTaskKnown), "HAProxy has no server to send requests to", "",
                      admin::kError};

@@ -1,4 +1,4 @@
-// What a sidecar finds wrong with its HAProxies, with the tasks that it is to serve, and with their clocks.
+// Diagnoses problems with a sidecar's HAProxies, its tasks and the tasks' clocks, for `shoal doctor`.
 #pragma once
 
 #include <vector>
@@ -10,13 +10,14 @@
 
 namespace shoal::status {
 
-/// A HAProxy that does not answer, or takes no servers.
+/// Adds a blocker (a problem that stops the sidecar from working) for each HAProxy that is unreachable or cannot accept
+/// servers.
 void add_haproxy_blockers(const sidecar::Core& core, const config::Haproxy& haproxy, admin::Blockers& out);
 
-/// What is no blocker. `unix_ms`: of `now`.
+/// Appends the problems that `add_haproxy_blockers` does not cover. `unix_ms` is `now` as Unix time in milliseconds.
 void find_in_sidecar(const sidecar::Core& core, const config::Haproxy& haproxy, Instant now, std::int64_t unix_ms,
                      std::vector<admin::Finding>& out);
-/// The tasks that still wait for their tags from ECS.
+/// Reports the tasks that are still waiting for their tags from Amazon ECS.
 void find_pending_tags(const sidecar::Core& core, const sidecar::TagSource& tags, std::vector<admin::Finding>& out);
 
 }  // namespace shoal::status

@@ -56,7 +56,7 @@ void log_event(Log& log, const sidecar::Event& e, std::string_view socket, std::
       return log.warn("too few tasks after a rollback",
                       {{"backend", e.pool.view()}, at, reason, {"fix", "start more tasks of the good version"}});
     case Kind::kCensusTaken:
-    case Kind::kShareLapsed: return;  // SidecarShares says what comes of it.
+    case Kind::kShareLapsed: return;  // The class SidecarShares logs the outcome of these events.
     case Kind::kServerOut: return log.info("server out of rotation", {node, server, pool, addr, at, reason});
     case Kind::kServerDrained: return say_server("server drained");
     case Kind::kServerDeleted: return say_server("server deleted");
@@ -69,7 +69,8 @@ void log_event(Log& log, const sidecar::Event& e, std::string_view socket, std::
     case Kind::kServerEjected:
       return log.warn("server ejected", {node, server, pool, addr, at, reason, {"pause_ms", e.pause}});
     case Kind::kEjectionEnded: return log.info("server no longer ejected", {node, server, pool, addr, at, reason});
-    // These two also change the standing, and what the task is told has the words for people.
+    // The next two events are logged at debug level, because they also change the task's status, and that change is
+    // reported with a clearer explanation.
     case Kind::kServerRefused: return log.debug("server refused", {node, server, reason});
     case Kind::kServerUnreachable: return log.debug("connect failed", {node, addr, reason});
 
@@ -91,7 +92,8 @@ void log_event(Log& log, const sidecar::Event& e, std::string_view socket, std::
     case Kind::kHaproxyReplaced:
       return log.warn("HAProxy was replaced; building the pool anew",
                       {at, {"version", e.text}, {"reason", "HAProxy restarted or reloaded; restoring its servers"}});
-    case Kind::kHaproxyDown: return;  // Comes with every try; the caller says it once.
+    // This event recurs with every connection attempt, so the caller logs it once per outage.
+    case Kind::kHaproxyDown: return;
     case Kind::kHaproxyFault:
       return log.warn("known faults of this HAProxy", {at, {"version", version}, {"fault", e.text}});
     case Kind::kSocketLevel: return log.error(kSocketLevel, {at, {"socket_level", e.text}});

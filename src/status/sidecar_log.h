@@ -1,4 +1,4 @@
-// What becomes of servers, pools and HAProxies, as lines of the log.
+// Writes log lines for a sidecar's events about servers, backends and HAProxies.
 #pragma once
 
 #include <string_view>
@@ -11,7 +11,8 @@ namespace shoal::status {
 inline constexpr std::string_view kOpenGossipPorts =
     "open the gossip ports, TCP and UDP, between all members in the firewall or security group";
 
-/// `socket` and `version`: of the HAProxy that the event is about. Events that say nothing to people give no line.
+/// Logs `event`, unless it is only of internal interest. `socket` and `version` describe the HAProxy that the event is
+/// about.
 void log_event(Log& log, const sidecar::Event& event, std::string_view socket, std::string_view version);
 
 }  // namespace shoal::status

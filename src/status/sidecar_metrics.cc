@@ -14,11 +14,13 @@
 namespace shoal::status {
 namespace {
 
-constexpr std::size_t kBackendsMax = 64;  // With a label of their own, for each HAProxy; the rest are `other`.
+// To bound the number of time series, only this many backends per HAProxy get their own label value. The rest are
+// summed under `other`.
+constexpr std::size_t kBackendsMax = 64;
 constexpr std::string_view kOther = "other";
 
-/// One value of the label `state` of shoal_servers. The metric splits the state "out" by whether an operator asked for
-/// it.
+/// Represents one value of the `state` label of the metric shoal_servers. A server that is out of rotation is labelled
+/// "by_hand" if an operator took it out, and "out" otherwise.
 struct StateSeries {
   admin::ServerState state;
   bool by_hand = false;
@@ -49,7 +51,7 @@ struct Backend {
   std::uint64_t failing = 0;
   std::array<std::uint64_t, kTrafficCounts> counts{};
   std::uint64_t recent_requests = 0;
-  std::uint64_t response_ms = 0;  // Summed over those.
+  std::uint64_t response_ms = 0;  // This is the total response time of the requests in `recent_requests`.
 };
 using Backends = std::map<std::string, Backend, std::less<>>;
 
@@ -83,7 +85,8 @@ void add_totals(const sidecar::HaproxyInstance& instance, std::uint32_t backend_
   out.counts[kEjections] += instance.ejector().ejections(backend_number);
 }
 
-/// For each HAProxy. Of one that is away nothing is known now.
+/// Returns the per-backend counts of each HAProxy. A disconnected HAProxy gets an empty map, because its state is
+/// unknown.
 std::vector<Backends> count_backends(const sidecar::Core& core, Instant now) {
   std::vector<Backends> backends(core.proxies());
   std::array<std::bitset<sidecar::ServerTable::kBackendsMax + 1>, sidecar::Options::kProxiesMax> has_totals;

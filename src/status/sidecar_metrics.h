@@ -1,4 +1,4 @@
-// What a sidecar measures: its HAProxies, the servers there, and how long changes take.
+// Exports a sidecar's metrics, which cover its HAProxies, their servers, and the latency of changes.
 #pragma once
 
 #include "admin/exposition.h"
@@ -7,7 +7,7 @@
 
 namespace shoal::status {
 
-/// `unix_time`: of `now`.
+/// `unix_time` is `now` expressed as time since the Unix epoch.
 void measure_sidecar(admin::Exposition& out, const sidecar::Core& core, const config::Haproxy& haproxy, Instant now,
                      Duration unix_time);
 

@@ -7,7 +7,8 @@
 namespace shoal::status {
 namespace {
 
-/// `row.by_hand` begins with all tasks that are out by hand, since HAProxy need not have a server for them.
+/// Adds one server to the counts in `row`. The caller has already counted in `row.by_hand` all tasks that an operator
+/// took out of rotation, because such a task may have no server in HAProxy. They are not counted again here.
 void count_server(const sidecar::Core& core, const sidecar::ServerView& server, admin::ProxyRow& row) {
   const ServerCondition condition = condition_of(core, server, false);
   if (server.row->gets_requests()) {
@@ -109,7 +110,7 @@ void fill_proxies(const sidecar::Core& core, const ProxyFactsList& proxies, admi
   }
   core.each_server([&](const sidecar::ServerView& server) {
     admin::ProxyRow& row = out.proxies[server.proxy];
-    if (row.connected) count_server(core, server, row);  // Of one that is away nothing is known now.
+    if (row.connected) count_server(core, server, row);  // The server states of a disconnected HAProxy are unknown.
     if (!server.slot.empty()) row.method = "slots, where a backend takes no servers at run time";
     if (!server.held || !row.connected) return;
     if (out.held.size() == admin::kRowsMax) {

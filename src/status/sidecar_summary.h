@@ -1,4 +1,4 @@
-// The parts of `shoal status` and `shoal health` that come from a sidecar's core.
+// Builds the parts of `shoal status` and `shoal health` that come from sidecar::Core.
 #pragma once
 
 #include "admin/health.h"
@@ -12,14 +12,16 @@ namespace shoal::status {
 
 using ProxyFactsList = InlineVector<admin::ProxyFacts, config::kSocketsMax>;
 
-/// The result borrows texts from `core` and `settings`.
+/// The result holds string views into `core` and `settings`.
 [[nodiscard]] ProxyFactsList proxy_facts(const sidecar::Core& core, const config::Haproxy& settings, Instant now);
 
-/// Counts the tasks, and lists as many as there is room for. Those that serve nowhere come first.
+/// Counts the tasks, and lists up to admin::kRowsMax of them. Tasks that are out of rotation in every HAProxy come
+/// first.
 void fill_backends(const sidecar::Core& core, const KeyLookup& key_of, admin::SidecarStatus& out);
-/// Lists the share rules. The caller sets `is_from_settings`, which the core does not know.
+/// Lists the traffic-splitting rules. The caller must set each rule's `is_from_settings`, which `core` does not know.
 void fill_rules(const sidecar::Core& core, admin::SidecarStatus& out);
-/// Lists the HAProxies, the servers that the removal floor holds in them, and unmanaged servers at a task's address.
+/// Lists the HAProxies and two kinds of servers in them: failing servers that stay in rotation because too few would
+/// remain (haproxy.removal_floor), and unmanaged servers that have a task's address.
 void fill_proxies(const sidecar::Core& core, const ProxyFactsList& proxies, admin::SidecarStatus& out);
 
 }  // namespace shoal::status

@@ -34,9 +34,10 @@ admin::WorkerPhase worker_phase_of(task::Supervisor::State state, bool runs) {
     case State::kSpawning:
     case State::kStarting: return Phase::kStarting;
     case State::kReady:
-    case State::kChanging: return Phase::kReady;  // A renewal's last moment: the new generation is ready.
+    // kChanging is the last step in replacing a worker, when the new worker is already ready.
+    case State::kChanging: return Phase::kReady;
     case State::kUnhealthy: return Phase::kUnhealthy;
-    // A worker that keeps crashing is in these states for nearly all of the time.
+    // A worker in a crash loop spends nearly all its time in the next two states.
     case State::kEnding:
     case State::kBackingOff: return Phase::kGone;
     case State::kDraining:

@@ -1,4 +1,4 @@
-// What a task knows of itself, without asking a sidecar.
+// TaskCondition holds what a task knows about its own state without querying a sidecar.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,8 @@
 
 namespace shoal::status {
 
-/// The task gathers this at every turn of the loop, so it allocates nothing. Its texts are valid until the next turn.
+/// The task rebuilds this struct in every iteration of the event loop, so building it must not allocate. The string
+/// views are valid until the next iteration.
 struct TaskCondition {
   admin::WorkerPhase worker = admin::WorkerPhase::kNone;
   bool stopping = false;  // Somebody has asked the task to stop.

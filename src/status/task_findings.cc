@@ -20,7 +20,7 @@ admin::Finding worker_finding(const TaskReport& report, const HostFacts& host, c
   } else if (report.own.worker == admin::WorkerPhase::kStarting && !host.start_trouble.empty()) {
     out.seen = host.start_trouble;
     if (!host.start_fix.empty()) out.fix = host.start_fix;
-  } else if (report.own.worker == admin::WorkerPhase::kStarting) {  // It has run for a moment only.
+  } else if (report.own.worker == admin::WorkerPhase::kStarting) {  // The worker started too recently for a diagnosis.
     out.fix += "; run this again in a few seconds for a diagnosis";
   }
   return out;
@@ -44,7 +44,8 @@ admin::Finding rotation_finding(const TaskReport& report, const HostFacts& host,
   if (report.own.registered != admin::Registered::kUnasked) return out;
   if (report.sidecars.sidecars_here() > 0) {
     if (!report.ready(Instant{}).healthy) return out;
-    // A sidecar that is silent changes nothing at HAProxy.
+    // The task counts as ready if older responses are included, so a sidecar has merely stopped responding. Its HAProxy
+    // keeps the servers that it has.
     out.seen = why_not_served(report.sidecars, since);
     out.matters = "HAProxy keeps its current servers; none is added or removed until the sidecar answers";
     out.fix = "check that the sidecar is running, and its log";
@@ -62,9 +63,11 @@ admin::Finding rotation_finding(const TaskReport& report, const HostFacts& host,
   return out;
 }
 
-/// The task has learned of such a sidecar from a seed, so the network path to it, or back from it, must be closed.
+/// Reports the sidecars that have never responded. The task learned of them through gossip, so they exist, and the
+/// network must be blocked in one direction or both.
 void find_silent_sidecars(const TaskReport& report, const HostFacts& host, std::vector<admin::Finding>& out) {
-  constexpr std::uint32_t kTriesUntilUnreachable = 4;  // Three over UDP, and TCP is being tried.
+  // By the fourth attempt, three UDP attempts have failed and the task has switched to TCP.
+  constexpr std::uint32_t kTriesUntilUnreachable = 4;
   const bool is_out = report.sidecars.proxies_in_rotation(Instant{}) == 0;
   report.sidecars.backends().front().announcer->each_sidecar([&](const SidecarAnswer& sidecar) {
     const bool is_silent = is_here(sidecar.status) ? sidecar.unanswered >= kTriesUntilUnreachable
@@ -79,19 +82,20 @@ void find_silent_sidecars(const TaskReport& report, const HostFacts& host, std::
   });
 }
 
-/// Reports a local task's server that listens on 0.0.0.0 or [::]. If the server opens its port itself, --local cannot
-/// prevent that.
+/// Reports a worker that listens on 0.0.0.0 or [::] although its task runs with --local. That flag cannot restrict a
+/// port that the worker opens itself.
 void find_open_ports(const TaskReport& report, const HostFacts& host, std::vector<admin::Finding>& out) {
   for (const std::string& places : host.open_listeners) {
     admin::Finding finding{std::string(report.own.name), "the task is local, but its server listens on " + places,
                            "unless a firewall closes that port, other machines can bypass the proxy and its passwords",
                            std::string(host.open_listener_fix)};
-    if (!admin::has_finding(out, finding)) out.push_back(std::move(finding));  // A service has a row for each backend.
+    // Skip duplicates, because a service is listed once for each of its backends.
+    if (!admin::has_finding(out, finding)) out.push_back(std::move(finding));
   }
 }
 
-/// Reports each sidecar that keeps the task out, unless `said`, the text of the first finding, already quotes its
-/// reason.
+/// Reports each sidecar that keeps the task out of rotation. `said` is the text of the task's main finding, and a
+/// reason that already appears there is normally not repeated.
 void find_refusals(const TaskReport& report, const admin::TaskStatus& task, Instant since, std::string_view said,
                    std::vector<admin::Finding>& out) {
   for (std::size_t i = 0; i < report.sidecars.backends().size() && i < task.services.size(); ++i) {
@@ -100,7 +104,8 @@ void find_refusals(const TaskReport& report, const admin::TaskStatus& task, Inst
       if (!is_here(sidecar.status) || may_be_over || sidecar.proxies_in_rotation > 0) return;
       const admin::Server row = server_row(sidecar, task.services[i], report.own);
       const bool is_said = said.find(row.reason) != std::string_view::npos;
-      // The first finding of a drained task is only a note, so a fault needs a finding of its own.
+      // If an operator has drained the task, the main finding is only informational. A real fault then needs its own
+      // finding, even if the main finding mentions it.
       if (row.reason.empty() || (is_said && (sidecar.by_operator || !report.is_out_by_hand()))) return;
       admin::Finding finding{"the sidecar " + std::string(sidecar.name), row.reason,
                              "its HAProxy sends this task no requests", ""};
@@ -126,7 +131,7 @@ void find_full_queues(const admin::TaskStatus& task, std::vector<admin::Finding>
 void find_in_task(const TaskReport& report, const admin::TaskStatus& task, const HostFacts& host, Instant since,
                   std::vector<admin::Finding>& out) {
   const admin::Health ready = report.ready(since);
-  // No sidecar can do anything for a worker that does not serve.
+  // Problems with sidecars are irrelevant while the worker itself cannot serve.
   const bool worker_serves = report.own.worker == admin::WorkerPhase::kReady && !report.own.stopping;
   if (!ready.healthy) {
     out.push_back(worker_serves ? rotation_finding(report, host, since, ready.reason)

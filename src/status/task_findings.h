@@ -1,4 +1,4 @@
-// What `shoal doctor` finds wrong with a running task.
+// Diagnoses problems with a running task for `shoal doctor`.
 #pragma once
 
 #include <string>
@@ -12,20 +12,22 @@
 
 namespace shoal::status {
 
-/// How the task was told to find a proxy or sidecar.
+/// Describes how the task is configured to find a proxy or sidecar.
 struct JoinSetup {
   bool is_local = false;
   bool has_seeds = true;
   bool has_routes = false;
 };
 
-/// What the task has found out on its host.
+/// Holds what the task has observed on its own host.
 struct HostFacts {
   Endpoint gossip_address{};
-  // These say why a starting worker is not ready, and what to change. They are empty during its first seconds.
+  // The next two fields explain why a starting worker is not ready, and how to fix that. They are empty for the first
+  // few seconds after the worker starts.
   std::string_view start_trouble{};
   std::string_view start_fix{};
-  // These list where a local task's server listens on all addresses, as in "0.0.0.0:3000", and say what to change.
+  // For a task run with --local, the next two fields list the wildcard addresses on which the worker listens, such as
+  // "0.0.0.0:3000", and explain how to avoid that exposure.
   std::vector<std::string> open_listeners{};
   std::string_view open_listener_fix{};
   JoinSetup join{};

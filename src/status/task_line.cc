@@ -32,7 +32,8 @@ std::string_view TaskLine::take(const TaskReport& report) {
   if (report.own.stopping) {
     size = std::snprintf(text, sizeof text, "stopping; %s", state);
   } else if (report.counts_proxies()) {
-    // Nobody tells a task when its standby ends, so the line must stay true after that.
+    // A task on standby (accepted, but given no requests) is not notified when it starts to get requests. The wording
+    // "accepted by" stays true in both cases.
     size = std::snprintf(text, sizeof text, "%s; %s %u %s%s", state, is_idle ? "accepted by" : "in rotation in",
                          proxies, proxies == 1 ? "HAProxy" : "HAProxies", etcd);
   } else {

@@ -1,4 +1,4 @@
-// The one line of status that a task gives to its service manager.
+// TaskLine builds the one-line status that a task reports to its service manager, such as systemd.
 #pragma once
 
 #include <cstdint>
@@ -11,11 +11,11 @@ namespace shoal::status {
 
 class TaskLine {
  public:
-  /// Returns the line if it has changed since the last call, and otherwise an empty text. This allocates nothing.
+  /// Returns the line if it has changed since the last call, and an empty string otherwise. Does not allocate memory.
   [[nodiscard]] std::string_view take(const TaskReport& report);
 
  private:
-  // The last line was made from these.
+  // The `shown_` fields hold the inputs from which the last line was built.
   TaskCondition shown_;
   std::uint32_t shown_proxies_ = 0;
   bool shown_idle_ = false;

@@ -34,7 +34,8 @@ void measure_task(admin::Exposition& out, const TaskReport& report, const admin:
   const auto each_queue = [&](auto&& number) {
     for (std::size_t i = 0; i < task.services.size(); ++i) {
       const admin::ServiceRow& service = task.services[i];
-      const bool is_first = i == 0 || task.services[i - 1].name != service.name;  // Its backends share one queue.
+      // A service has one row per backend but only one accept queue, so report only its first row.
+      const bool is_first = i == 0 || task.services[i - 1].name != service.name;
       if (is_first && service.accept_queue) out.value({{"service", service.name}}, number(*service.accept_queue));
     }
   };

@@ -1,4 +1,4 @@
-// A task's metrics: its worker, its place in HAProxy and etcd, and its accept queues.
+// Exports a task's metrics, which cover its worker, its state in HAProxy and etcd, and its accept queues.
 #pragma once
 
 #include "admin/exposition.h"

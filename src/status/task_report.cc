@@ -32,7 +32,7 @@ bool TaskReport::counts_proxies() const {
 
 bool TaskReport::is_out_by_hand() const { return own.has_wish || is_out_only_by_operator(sidecars); }
 
-/// EtcdRegistrar logs when these blockers begin and end.
+/// Returns the etcd problems that keep the task from registering. EtcdRegistrar logs when they begin and end.
 admin::Blockers TaskReport::blockers() const {
   const bool is_refused = own.registered == admin::Registered::kNo && !own.etcd_trouble.empty();
   admin::Blockers out;

@@ -1,4 +1,4 @@
-// A task's health, status and servers at one moment, made from its own condition and its sidecars' answers.
+// TaskReport computes a task's health, status and server list from the task's own state and the sidecars' responses.
 #pragma once
 
 #include <vector>
@@ -12,25 +12,28 @@
 
 namespace shoal::status {
 
-/// A report borrows everything, and is made again for each question. Answers from before `since` count as missing.
+/// A TaskReport refers to data that it does not own, so callers create a new report for each query. Methods with a
+/// `since` parameter ignore sidecar responses received before that time.
 struct TaskReport {
   const announce::AnnouncerSet& sidecars;
   const admin::TaskHealth& latch;
   TaskCondition own;
 
-  /// Returns false for a task that uses etcd and knows no sidecar, because nobody tells it about HAProxies.
+  /// Returns true if the task can know how many HAProxies have it in rotation. A task that uses etcd and knows no
+  /// sidecar cannot.
   [[nodiscard]] bool counts_proxies() const;
   [[nodiscard]] bool is_out_by_hand() const;
   [[nodiscard]] admin::Blockers blockers() const;
   [[nodiscard]] admin::Health health() const;
   [[nodiscard]] admin::Health ready(Instant since) const;
-  /// `task` describes the worker and the services. This adds the rest, and stores it in `out`.
+  /// Completes `task`, in which the caller has described the worker and the services, and stores it in `out` together
+  /// with the task's health.
   void fill(Instant now, Instant since, admin::TaskStatus task, admin::Status& out) const;
   /// Returns one row for each backend and sidecar.
   [[nodiscard]] std::vector<admin::Server> servers(const admin::TaskStatus& task) const;
 };
 
-/// Lets `latch` note whether the task is fully in rotation now. This allocates nothing.
+/// Updates `latch`, which remembers whether the task has been fully in rotation. Does not allocate memory.
 void observe_rotation(const announce::AnnouncerSet& sidecars, const TaskCondition& own, admin::TaskHealth& latch);
 
 }  // namespace shoal::status

@@ -25,7 +25,7 @@ void add_counts(Instant now, const sidecar::ServerTraffic& from, admin::Traffic&
     to.retries += recent.retries;
     if (from.answered_at() != kNever) to.response_ms = std::max(to.response_ms.value_or(0), from.response_ms());
   }
-  // Not the newest bucket, which is not full yet.
+  // Skip the newest bucket (age 0), because its time interval is not over yet.
   for (std::size_t age = 1; age < kBuckets; ++age) {
     const sidecar::ServerTraffic::Bucket bucket = from.bucket(now, age);
     if (bucket.requests == 0) continue;

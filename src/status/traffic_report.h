@@ -1,4 +1,5 @@
-// A server's traffic and ejection, as people see them.
+// Summarizes a server's traffic for operators, including whether the server is ejected (temporarily taken out of
+// rotation for errors or slowness).
 #pragma once
 
 #include <optional>
@@ -10,18 +11,19 @@
 
 namespace shoal::status {
 
-/// Over all HAProxies. Where they differ, the reason is the gravest.
+/// Accumulates one server's traffic across all HAProxies. If they show different problems, `reason` describes the most
+/// severe problem.
 struct TrafficReport {
   admin::Traffic traffic;
   bool is_ejected = false;
   bool is_slow = false;
-  std::string reason;                       // Empty if nothing is wrong.
+  std::string reason;                       // The reason is empty if nothing is wrong.
   std::optional<admin::Severity> severity;  // This is set together with `reason`.
 
   void add(Instant now, const sidecar::Server& server);
 };
 
-/// It is in rotation, and fails many of its requests or completes none.
+/// Returns true if the server is in rotation, and either fails many of its requests or completes none.
 [[nodiscard]] bool is_failing(Instant now, const sidecar::Server& server);
 
 }  // namespace shoal::status

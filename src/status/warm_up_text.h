@@ -1,4 +1,5 @@
-// What `shoal servers` and `shoal status` say about task.warm_up.
+// Builds the text that `shoal servers` and `shoal status` show for task.warm_up, the setting that raises a new server's
+// weight gradually.
 #pragma once
 
 #include <string>
@@ -7,7 +8,8 @@
 
 namespace shoal::status {
 
-/// Says that a serving task is warming up, or why its setting has no effect. Returns nothing for any other task.
+/// Returns a message that a serving task is warming up, or that explains why task.warm_up has no effect on it. Returns
+/// an empty string for any other task.
 [[nodiscard]] std::string warm_up_text(const sidecar::Core& core, const sidecar::TaskRecord& record);
 
 }  // namespace shoal::status

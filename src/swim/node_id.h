@@ -1,8 +1,9 @@
-// A random number that tells a node from any other that has had its address, or even its name.
+// NodeId is a random number that distinguishes a node from earlier nodes with the same address or even the same name.
 //
-// Addresses are reused, also by other clusters, and gossip goes on for a while to one whose member has died. So each
-// message names the id of the member that it is for, and whoever has another id drops it. The id travels as the last
-// bytes of a member's Meta, which serf passes on and does not read. docs/wire-protocol.md has the format.
+// Members keep gossiping to a dead member's address for a while, and a new node, possibly of another cluster, may have
+// that address by then. So each message carries the id of its intended recipient, and a node with a different id drops
+// the message. A member publishes its id in the last bytes of its metadata (memberlist's Meta field), which serf
+// forwards without reading them. docs/wire-protocol.md has the format.
 #pragma once
 
 #include <cstddef>
@@ -14,15 +15,18 @@
 namespace shoal::swim {
 
 using NodeId = std::uint32_t;
-inline constexpr NodeId kNoId = 0;                // Of a stock agent or an older shoal, which take whatever comes.
-inline constexpr NodeId kUnknownId = UINT32_MAX;  // In a ping for somebody whom the sender knows by name only.
+// Stock serf agents and older versions of shoal have no id, and accept every message.
+inline constexpr NodeId kNoId = 0;
+// A ping carries this id if the sender knows the recipient only by name.
+inline constexpr NodeId kUnknownId = UINT32_MAX;
 
-inline constexpr std::size_t kIdBytes = 5;       // In a Meta, with the marker.
-inline constexpr std::uint8_t kIdMarker = 0xc1;  // Occurs neither in UTF-8 nor as a msgpack type.
+inline constexpr std::size_t kIdBytes = 5;       // In the metadata, an id takes one marker byte plus four bytes.
+inline constexpr std::uint8_t kIdMarker = 0xc1;  // This byte is neither valid in UTF-8 nor a msgpack type.
 
-/// Where a message goes, and whom it is for.
+/// Holds the address and id of a message's recipient.
 struct Destination {
-  /// An address alone means whoever is there: a seed, or the sender of what is being answered.
+  /// Without an id, the message is for whichever node has the address. That suits replies, and messages to a seed (an
+  /// address configured for joining the cluster).
   Destination(const Endpoint& at = {}, NodeId of = kNoId) : address(at), id(of) {}  // NOLINT(*-explicit-*)
 
   Endpoint address;

@@ -1,12 +1,14 @@
-// Follows one port of a server that shoal has not started (task.attach). Nothing tells of that server's end or start,
-// so the kernel's list of listening sockets is read again and again. Each new listener has to pass the ready check.
+// Attachment monitors one port of a server that shoal did not start (task.attach). shoal is not notified when such a
+// server starts or exits, so it polls the kernel's list of listening sockets. Each new listener must pass the readiness
+// check.
 //
-//   state       means                                          in rotation
-//   Absent      nobody listens                                 no
-//   Checking    somebody does, and is not ready yet            no
-//   Serving     it is ready                                    yes
-//   Rechecking  a new listener has replaced the ready one      yes, for kRecheckWithin: a server that hands its port
-//               between two looks                              over without a gap must not get one from shoal
+//   state       meaning                                                     in rotation
+//   Absent      Nothing listens on the port.                                no
+//   Checking    A listener exists, but has not passed the check.            no
+//   Serving     The listener has passed the check.                          yes
+//   Rechecking  A new listener replaced a ready one between two polls.      yes, for kRecheckWithin
+//
+// Rechecking exists so that shoal does not cause an outage for a server that restarts without downtime.
 #pragma once
 
 #include <algorithm>
@@ -21,21 +23,22 @@ class Attachment final {
  public:
   static constexpr Duration kLookEvery = 200ms;
   static constexpr Duration kRecheckWithin = 300ms;
-  /// With SO_REUSEPORT a server has one for each of its processes. Any that stays shows that it is the same server.
+  /// With SO_REUSEPORT, a server has one listener per process. Tracking a subset is enough, because any listener that
+  /// survives between polls shows that the server is the same.
   static constexpr std::size_t kListenersMax = 64;
   using Listeners = InlineVector<std::uint64_t, kListenersMax>;
 
-  /// What to do with the ready check.
+  /// Tells the caller whether to leave the readiness check as it is, start it or stop it.
   enum class Check : std::uint8_t { kLeave, kStart, kStop };
 
-  /// `listeners`: the sockets that listen now, by their inodes.
+  /// Handles the result of a poll. `listeners` holds the inodes of the sockets that listen on the port.
   [[nodiscard]] Check on_look(Instant now, const Listeners& listeners);
-  /// The check that was started last has passed.
+  /// Records that the most recently started readiness check has passed.
   void on_ready();
 
   [[nodiscard]] bool listens() const { return state_ != State::kAbsent; }
   [[nodiscard]] bool serves() const { return state_ == State::kServing || state_ == State::kRechecking; }
-  /// At the last look.
+  /// Returns true if the last poll found this socket.
   [[nodiscard]] bool has_listener(std::uint64_t inode) const {
     return std::find(listeners_.begin(), listeners_.end(), inode) != listeners_.end();
   }
@@ -44,7 +47,7 @@ class Attachment final {
   enum class State : std::uint8_t { kAbsent, kChecking, kServing, kRechecking };
 
   State state_ = State::kAbsent;
-  Listeners listeners_;  // Of the last look.
+  Listeners listeners_;  // Holds the result of the last poll.
   Instant recheck_ends_ = kNever;
 };
 

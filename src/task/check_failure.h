@@ -1,4 +1,4 @@
-// This is the text that the log and the status show for a check command that has failed.
+// Formats the message that the log and the status show when a readiness or health check command fails.
 #pragma once
 
 #include <string>

@@ -1,5 +1,5 @@
-// Which servers of one HAProxy need their next step worked out, and when. With thousands of servers, a change of one
-// must not cost a pass over all.
+// PlanSchedule tracks which servers of one HAProxy need planning (working out the next commands to send), and when.
+// With thousands of servers, a change to one server must not cost a pass over all of them.
 #pragma once
 
 #include <cstdint>
@@ -17,14 +17,16 @@ class PlanSchedule {
   void plan_all() { plans_all_ = true; }
   void plan_all_at(Instant at) { all_at_ = earlier(all_at_, at); }
   void plan(std::uint32_t row) { changed_.insert(row); }
-  /// Its next step depends on other servers: it is planned along with any of them, until the next pass over all.
+  /// Marks a server whose next step depends on other servers. The server is included in every pass, until the next full
+  /// pass clears the mark.
   void plan_with_others(std::uint32_t row) { dependent_.insert(row); }
 
   [[nodiscard]] bool has_work() const { return plans_all_ || !changed_.empty(); }
   [[nodiscard]] bool is_due(Instant now) const { return has_work() || now >= all_at_; }
   [[nodiscard]] Instant next_deadline() const { return all_at_; }
 
-  /// Begins a pass. Returns the rows that are due, of `rows` in all; more may be added until `run`.
+  /// Begins a pass over a table of `rows` servers, and returns the rows that need planning. The caller may add more
+  /// rows before it calls `run`.
   const IndexSet& begin(Instant now, std::uint32_t rows) {
     if (std::exchange(plans_all_, false) || now >= all_at_) {
       all_at_ = kNever;
@@ -35,7 +37,8 @@ class PlanSchedule {
     for (std::size_t i = 0; i < dependent_.size(); ++i) changed_.insert(dependent_[i]);
     return changed_;
   }
-  /// Calls `plan_server(row)` for each. When that returns false the batch is full, and all are planned with the next.
+  /// Calls `plan_server(row)` for each row that needs planning. The callback returns false if the batch of commands is
+  /// full. In that case this pass stops, and the next pass covers all servers.
   template <typename PlanServer>
   void run(PlanServer&& plan_server) {
     bool has_room = true;

@@ -1,4 +1,5 @@
-// The output of one HAProxy's parts, other than commands: events for the log, and changes that the core acts on.
+// Reporter collects log events and change notifications from the classes that manage one HAProxy. The sidecar's Core
+// acts on the notifications. Commands for HAProxy do not pass through here.
 #pragma once
 
 #include <cstdint>
@@ -12,29 +13,29 @@
 
 namespace shoal::sidecar {
 
-/// Summed over all HAProxies.
+/// Accumulates the changes of all HAProxies that the sidecar manages.
 struct Changes {
   explicit Changes(std::size_t records_max) : statuses(records_max) {}
 
-  IndexSet statuses;       // Records whose server status has to be computed again.
-  bool backends = false;   // Some backend may have begun or ceased to take servers.
-  std::uint64_t file = 0;  // Grows with whatever may change HAProxy's configuration file.
+  IndexSet statuses;       // These task records need their server status recomputed.
+  bool backends = false;   // True if the set of backends that accept servers may have changed.
+  std::uint64_t file = 0;  // Counts the events that may change HAProxy's configuration file.
   Counts counts;
   Times times;
 };
 
-/// Lives for one input of the core.
+/// A Reporter lives only while Core handles a single input, such as a reply or a timer.
 class Reporter {
  public:
   Reporter(std::uint8_t instance, const Registry& registry, Changes& changes, Outbox& out)
       : instance_(instance), registry_(registry), changes_(changes), out_(out) {}
 
-  /// These return the event, for further fields; null if the outbox is full.
+  /// Each overload returns the new event so that the caller can set more fields, or null if the outbox is full.
   Event* log(EventKind kind, std::string_view text = {});
   Event* log(EventKind kind, const TaskRecord& task, std::string_view text = {});
   Event* log(EventKind kind, const Server& server, std::string_view text = {});
 
-  /// Its task, if it has one, may have to be given another answer.
+  /// Schedules a recomputation of the status that is reported to the server's task, if the server has a task.
   void status_changed(const Server& server);
   void status_changed(std::uint32_t record) { changes_.statuses.insert(record); }
   void all_statuses_changed();

@@ -1,4 +1,8 @@
-// One row of the server table. Each group of fields has one writer: the class itself, or the one that it befriends.
+// Server holds what the sidecar knows about one server in one HAProxy. Its fields are grouped into small classes, each
+// of which is modified only by its own methods or by its friend class.
+//
+// An "old process" is a HAProxy process that is still finishing its requests after a reload. "HAProxy's table" is the
+// output of `show servers state`.
 #pragma once
 
 #include <array>
@@ -18,20 +22,23 @@
 
 namespace shoal::sidecar {
 
-/// Which task claims the server. The record may have moved on since: ask `task_of` (server_task.h).
+/// Links a server to the record of the task that owns it. The link can be stale, so use `task_of` (server_task.h) to
+/// get the current owner.
 class TaskLink {
  public:
   void claim(std::uint32_t record);
-  /// No task claims it.
+  /// Removes the link, which leaves the server without an owner.
   void release(Instant now);
-  /// Its record does not claim it any more. `is_superseded`: that task has another server now.
+  /// Records that the linked task has stopped owning this server. `is_superseded` is true if the task has a different
+  /// server instead.
   void abandon(Instant now, bool is_superseded);
-  /// This record has moved from the server to another port (former_servers.h).
+  /// Records that the task of `record` has left this server for one on another port (see former_servers.h).
   void leave_behind(Instant now, std::uint32_t record) {
     record_ = record;
     abandon(now, true);
   }
-  /// True the first time for each moment at which its task became ready: for the time-to-rotation metric.
+  /// Returns true only on the first call with a given `ready_since`, so that the time-to-rotation metric gets one
+  /// sample each time the task becomes ready.
   bool count_once(Instant ready_since) {
     return std::exchange(counted_ready_since_, ready_since) != ready_since && ready_since != kNever;
   }
@@ -48,45 +55,52 @@ class TaskLink {
   Instant counted_ready_since_ = kNever;
 };
 
-/// The `server-template` slot that stands for the server, if any.
+/// Identifies the server's slot, if it has one. A slot is a placeholder server that `server-template` has created.
 class SlotBinding {
  public:
   [[nodiscard]] bool exists() const { return index_ != NameIndex::kNone; }
-  [[nodiscard]] std::uint32_t index() const { return index_; }    // In the SlotTable.
-  [[nodiscard]] std::uint32_t number() const { return number_; }  // In its name.
+  [[nodiscard]] std::uint32_t index() const { return index_; }    // Returns the index in the SlotTable.
+  [[nodiscard]] std::uint32_t number() const { return number_; }  // Returns the number in the slot's name.
 
  private:
   friend class SlotAllocator;
   std::uint32_t index_ = NameIndex::kNone;
   std::uint32_t number_ = 0;
-  bool may_inherit_mark_ = false;  // The slot has not been seen without an operator's mark since the server got it.
+  // True if a drain or maintenance that an operator set on the slot may be left over from the slot's previous user. The
+  // flag is cleared once the slot is seen in neither state.
+  bool may_inherit_mark_ = false;
 };
 
 class DrainState {
  public:
-  /// Queued requests and sessions at the last poll.
+  /// Returns the number of queued requests plus sessions at the last poll.
   [[nodiscard]] std::uint64_t in_flight() const { return in_flight_; }
 
  private:
   friend class DrainPoller;
   std::uint64_t in_flight_ = 0;
-  Instant out_since_ = kNever;  // Out of rotation, and not yet seen without requests.
+  // The server left rotation at this time. The value is reset to kNever once the server has drained.
+  Instant out_since_ = kNever;
 };
 
-/// The last decision about the server, and what has to be remembered for the next.
+/// Holds the last decision on whether the server should be in rotation, and the history that the next decision needs.
 class RotationState {
  public:
   [[nodiscard]] const Decision& decision() const { return decision_; }
-  /// The floor holds it, and this has been logged.
+  /// Returns true if this failing server is kept in rotation because its backend would otherwise have too few servers,
+  /// and the sidecar has logged that.
   [[nodiscard]] bool is_held() const { return is_held_; }
-  /// As decided, but it lasts until HAProxy shows the server with a weight again.
+  /// Returns whether and how the server is on standby (kept in reserve, without requests). Unlike the value in
+  /// `decision()`, this value lasts until HAProxy shows the server with a weight again.
   [[nodiscard]] Standby standby() const { return standby_; }
-  /// Where it last was, for when neither HAProxy nor a task has it.
+  /// Returns the server's last known address, for use when neither HAProxy nor a task can supply an address.
   [[nodiscard]] const Endpoint& address() const { return address_; }
-  /// Its maintenance by hand is really a drain by hand: see Mark::kClosedDrain.
+  /// Returns true if an operator set the server to drain, and shoal has temporarily turned that drain into maintenance
+  /// (see Mark::kClosedDrain).
   [[nodiscard]] bool has_closed_drain() const { return has_closed_drain_; }
   [[nodiscard]] bool was_open() const { return was_open_; }
-  /// It is lost, and a new server has joined its backend since.
+  /// Returns true if the sidecar has lost contact with the server's task, and a new server has since joined the
+  /// backend.
   [[nodiscard]] bool is_replaced() const { return is_replaced_; }
 
  private:
@@ -94,7 +108,8 @@ class RotationState {
   friend class Server;
   Decision decision_;
   Endpoint address_;
-  Instant expected_since_ = kNever;  // Backups have waited for it since then.
+  // Since this time, backup servers have been held back because this server is expected to enter rotation.
+  Instant expected_since_ = kNever;
   Standby standby_ = Standby::kNo;
   bool is_held_ = false;
   bool has_closed_drain_ = false;
@@ -102,62 +117,66 @@ class RotationState {
   bool was_open_ = false;
 };
 
-/// Requests that HAProxy processes from before a reload may still have for the server.
+/// Tracks the requests that old HAProxy processes may still have in flight for the server.
 class OldRequests {
  public:
   [[nodiscard]] bool may_exist() const;
-  /// In a process that cannot be asked any more.
+  /// Returns true if requests may remain in an old process that the sidecar cannot poll any more.
   [[nodiscard]] bool is_abandoned() const { return in_abandoned_process_; }
-  /// In all old processes that have been polled.
+  /// Returns the total number of requests in the old processes that are being polled.
   [[nodiscard]] std::uint32_t in_flight() const;
-  /// The server's address in the previous process.
+  /// Returns the server's address in the previous HAProxy process.
   [[nodiscard]] const Endpoint& address() const { return address_; }
 
  private:
   friend class OldProcesses;
   enum class State : std::uint8_t {
-    kNone,      // That process never had the server, or has ended.
-    kUnpolled,  // It is in rotation, or waits for its turn.
+    kNone,      // The old process never had the server, or has exited.
+    kUnpolled,  // Polling has not begun, because the server is in rotation or other servers are being polled first.
     kPolled,
-    kIdle,  // No request was left. A client's kept connection may bring another, so this holds only for `goal_`.
+    // The last poll found no requests. A client's keep-alive connection may bring another request, so this result is
+    // valid only while the server's goal equals `goal_`.
+    kIdle,
   };
   static constexpr std::uint32_t kNoSlot = 0xffffffff;
   struct InProcess {
     std::uint32_t id = 0;
     std::uint32_t backend_id = 0;
     std::uint32_t slot_number = kNoSlot;
-    std::uint16_t in_flight = 0;  // Saturates.
+    std::uint16_t in_flight = 0;  // The count saturates instead of overflowing.
     State state = State::kNone;
     bool was_idle = false;  // The last count was 0, and the server's goal has not changed since.
 
     [[nodiscard]] bool may_have_requests() const { return state == State::kUnpolled || state == State::kPolled; }
   };
   std::array<InProcess, haproxy::kOldMax> processes_;
-  bool in_abandoned_process_ = false;  // One that is not polled any more.
-  Goal goal_ = Goal::kNone;            // The server's at the last poll.
+  bool in_abandoned_process_ = false;
+  Goal goal_ = Goal::kNone;  // This was the server's goal (desired state) at the last poll.
   Endpoint address_;
 };
 
-/// HAProxy's own health check of the server.
+/// Tracks HAProxy's own health check of the server.
 class CheckState {
  public:
-  /// Why it fails, while it keeps the server out.
+  /// Returns the reason why the check fails, as long as the failure keeps the server out of rotation.
   [[nodiscard]] std::string_view result() const { return result_; }
-  /// Added with `init-state down`: after each maintenance one good check brings it up, not `rise` of them.
+  /// Returns true if the server was added with `init-state down`. Whenever such a server leaves maintenance, a single
+  /// successful check brings it up, regardless of `rise`.
   [[nodiscard]] bool has_init_state() const { return has_init_state_; }
-  /// It is down because shoal has said so, until its check passes.
+  /// Returns true if shoal itself has marked the server down, and is waiting for the check to pass.
   [[nodiscard]] bool is_awaited() const { return is_awaited_; }
   [[nodiscard]] bool is_withheld() const { return is_withheld_; }
 
  private:
   friend class HealthChecks;
-  bool is_withheld_ = false;  // It has a check that HAProxy was not told to start (crashes.h).
+  // True if the server has a check that shoal has not enabled, to avoid a crash of HAProxy (see crashes.h).
+  bool is_withheld_ = false;
   bool has_init_state_ = false;
   bool is_awaited_ = false;
   FixedString<79> result_;
 };
 
-/// The server as the previous HAProxy process had it, until the present one has it so too.
+/// Keeps the server's state from the previous HAProxy process until that state is restored in the current process.
 class SavedState {
  public:
   [[nodiscard]] bool exists() const { return observed_.present; }
@@ -167,56 +186,62 @@ class SavedState {
   friend class SavedStates;
   static constexpr std::uint8_t kNoProcess = 0xff;
   Observed observed_;
-  Instant valid_at_{};                     // That process was last known to serve then.
-  bool is_from_reload_ = false;            // It has served until the present one took over.
-  bool is_inherited_ = false;              // The state is that of the server at its task's previous port.
-  bool is_added_ = false;                  // To the present one, which did not have it.
-  std::uint8_t old_process_ = kNoProcess;  // The old process whose last table is still to come.
-  std::uint32_t mark_ = 0;                 // An operator's admin bits, as known without that table.
+  Instant valid_at_{};                     // The previous process was last known to serve at this time.
+  bool is_from_reload_ = false;            // True if the previous process served until the current one took over.
+  bool is_inherited_ = false;              // True if the state was copied from the server at the task's previous port.
+  bool is_added_ = false;                  // True if shoal had to add the server to the current process.
+  std::uint8_t old_process_ = kNoProcess;  // Identifies the old process whose final table has yet to be read.
+  // Holds the admin state bits that an operator had set, as known before the old process's final table is read.
+  std::uint32_t mark_ = 0;
 };
 
-/// Where the server is in its `slowstart`.
+/// Tracks the server's progress through the `slowstart` weight ramp.
 class RampState {
   friend class SlowStart;
-  Instant up_since_ = kNever;  // kNever = it is not up.
-  bool is_warm_ = false;       // It was up, and not ramping, when it was first seen.
-  bool is_shoals_ = false;     // It was added without `slowstart`, so shoal raises its weight.
-  // Of one that an earlier sidecar may have added without `slowstart`.
-  Instant down_at_ = kNever;                 // It was last known not to be up then.
-  Duration longest_ramp_ = Duration::max();  // HAProxy's own ramp takes no longer than this.
+  Instant up_since_ = kNever;  // The value is kNever while the server is not up.
+  bool is_warm_ = false;       // True if the server was up and past its ramp when first seen.
+  bool is_shoals_ = false;     // True if the server was added without `slowstart`, so shoal ramps its weight.
+  // The next two fields detect a server that an earlier sidecar added without `slowstart`.
+  Instant down_at_ = kNever;                 // The server was last known to be down at this time.
+  Duration longest_ramp_ = Duration::max();  // This is an observed upper bound on the length of HAProxy's own ramp.
 };
 
-/// What this HAProxy has shown of who listens at the server's endpoint.
+/// Tracks the outages of the server that this HAProxy has seen. During such a gap, another program may have taken over
+/// the server's address and port.
 class GapState {
  public:
   [[nodiscard]] const LocalEvidence& evidence() const { return evidence_; }
-  /// shoal has stopped its check, or has sent the command.
+  /// Returns true if shoal has disabled the server's health check, or has sent the command to do so.
   [[nodiscard]] bool is_check_stopped() const { return is_check_stopped_; }
 
  private:
   friend class CheckGaps;
   LocalEvidence evidence_;
-  bool was_inherited_ = false;  // HAProxy had it before this sidecar started, and not just from a file.
+  // True if HAProxy had the server before this sidecar started, unless HAProxy had only just loaded it from a file that
+  // shoal wrote.
+  bool was_inherited_ = false;
   bool is_check_stopped_ = false;
-  // As of the last table.
-  Instant up_seen_at_ = kNever;  // kNever = it was not up.
+  // The following fields reflect the last read of HAProxy's table.
+  Instant up_seen_at_ = kNever;  // The value is kNever if the server was not up.
   std::uint32_t up_for_sec_ = 0;
   bool is_unreachable_ = false;
   bool was_seen_ = false;
   bool is_history_known_ = false;
-  bool was_revived_ = false;  // By HAProxy's check, before this sidecar ran. Until that is judged.
+  // True if HAProxy's check marked the server down and up again before this sidecar started. CheckGaps clears the flag
+  // once it has evaluated that outage.
+  bool was_revived_ = false;
 };
 
 enum class Foreign : std::uint8_t {
   kNo,
-  kStands,  // Nothing replaces it yet: as it is.
-  kGoes,    // Out, then deleted.
-  kOut,     // HAProxy cannot delete it: kept in maintenance.
+  kStands,  // The server is left alone, because no server of shoal's replaces it yet.
+  kGoes,    // The server is taken out of rotation and then deleted.
+  kOut,     // The server is kept in maintenance, because HAProxy cannot delete it.
 };
 
 class AdoptionState {
  public:
-  /// It does not have shoal's prefix.
+  /// Returns true if the server's name lacks the prefix that marks shoal's own servers.
   [[nodiscard]] bool is_foreign() const { return stage_ != Foreign::kNo; }
   [[nodiscard]] Foreign stage() const { return stage_; }
 
@@ -225,20 +250,21 @@ class AdoptionState {
   Foreign stage_ = Foreign::kNo;
 };
 
-/// How far the server has followed the last change of rules.
+/// Tracks whether the last change of the traffic-splitting rules has taken effect for the server.
 class ShareState {
   friend class ShareProgress;
-  bool is_settled_ = true;           // HAProxy has shown what the last change of rules asks for.
-  bool has_older_requests_ = false;  // Its next counters include requests from before that change.
+  bool is_settled_ = true;           // True once HAProxy shows the server as the new rules require.
+  bool has_older_requests_ = false;  // True if the next counter sample includes requests from before the rules changed.
   bool was_ejected_ = false;
 };
 
-/// Half of what is known of a server, and needed for only as many as are counted. See ServerTable::stats_of.
+/// Holds a server's request statistics. They make up half of the memory per server, so they are stored separately, and
+/// only for servers whose requests are counted. See ServerTable::stats_of.
 struct RequestStats {
   ServerTraffic traffic;
   OutlierDetector outlier;
 
-  /// Nothing that it has done so far is held against it.
+  /// Forgets past errors and unanswered requests, so that they do not count against the server.
   void start_afresh() {
     outlier = {};
     traffic.forget_unanswered();
@@ -251,7 +277,8 @@ class Server {
  public:
   bool used = false;
   haproxy::BackendName backend;
-  haproxy::ServerName name;          // The task's server name, also when a slot stands for it.
+  // This is the name derived from the task, even if HAProxy knows the server by a slot's name.
+  haproxy::ServerName name;
   std::uint32_t backend_number = 0;  // See ServerTable::backend_number.
 
   TaskLink task;
@@ -259,7 +286,7 @@ class Server {
   AdoptionState adoption;
   ServerRetry retry;
   RotationState rotation;
-  ProbeHistory probe;  // Written by SuspectProbes.
+  ProbeHistory probe;  // SuspectProbes writes this field.
   MaintenanceProbe maintenance_probe;
   GapState gaps;
   DrainState drain;
@@ -268,51 +295,54 @@ class Server {
   SavedState saved;
   RampState ramp;
   WarmUpState warm_up;
-  RequestStats* stats = nullptr;  // The table's. Set once its counters have been read, if not before.
+  // ServerTable owns the statistics. The pointer may be null until the server's counters are first read.
+  RequestStats* stats = nullptr;
   EjectionState ejection;
   ShareState share;
-  std::uint64_t dry_run_hash = 0;  // Of the commands that a dry run logged last; 0 = none.
-  bool speaks_http2 = false;       // As its task has said.
+  std::uint64_t dry_run_hash = 0;  // This is a hash of the commands that a dry run logged last, or 0.
+  bool speaks_http2 = false;       // True if the task has announced that its worker speaks HTTP/2.
 
-  // What HAProxy shows.
+  // The following methods record what HAProxy reports about the server.
   void observe(Instant now, const haproxy::ServerRow& row);
-  /// The row of a slot that it has just been bound to.
+  /// Records the state of the slot that has just been assigned to this server.
   void observe_slot(Instant now, const haproxy::ServerRow& row);
   void observe_absence() { observed_ = Observed{}; }
   void observe_drained() { observed_.drained = true; }
   void count_delete_refusal() { ++observed_.delete_refusals; }
-  /// What was seen of `other` holds for this one: they are the same slot.
+  /// Copies the observed state from `other`, which refers to the same slot in HAProxy.
   void inherit_observation(const Server& other);
   void observe_line(std::uint32_t line) { observed_.line = line; }
   void set_id(std::uint32_t id) { id_ = id; }
-  /// Whether the table that is being read has it.
+  /// Records whether the server has appeared in the current read of HAProxy's table.
   void set_listed(bool is_listed) { is_listed_ = is_listed; }
 
   [[nodiscard]] const Decision& decision() const { return rotation.decision(); }
   [[nodiscard]] const ServerTraffic& traffic() const { return (stats != nullptr ? *stats : kNoRequestStats).traffic; }
   [[nodiscard]] const OutlierDetector& outlier() const { return (stats != nullptr ? *stats : kNoRequestStats).outlier; }
   [[nodiscard]] const Observed& observed() const { return observed_; }
-  /// The same, but what the previous process showed while that is being restored.
+  /// Returns the state saved from the previous HAProxy process while it is being restored, and `observed()` otherwise.
   [[nodiscard]] const Observed& last_known() const { return saved.exists() ? saved.observed() : observed_; }
-  /// HAProxy shows it, or a slot is reserved for it.
+  /// Returns true if HAProxy lists the server, or a slot is reserved for the server.
   [[nodiscard]] bool is_in_haproxy() const { return observed_.present || slot.exists(); }
   [[nodiscard]] bool is_backup() const { return haproxy::is_backup_name(name.view()); }
-  /// It is in rotation, and not as a backup that others precede.
+  /// Returns true if the server is in rotation and is not a backup that sits idle behind other servers.
   [[nodiscard]] bool gets_requests() const { return observed_.in_rotation() && !decision().is_idle_backup; }
-  /// It has no weight only because its share is 0%, or because it is not its turn (backups.h).
+  /// Returns true if the server gets no requests only because its share of the traffic is 0%, or because it is a backup
+  /// whose turn has not come (see backups.h).
   [[nodiscard]] bool is_on_standby() const;
-  /// HAProxy's check keeps it from rotation, or from standby.
+  /// Returns true if a failing HAProxy check keeps the server from being in rotation or on standby.
   [[nodiscard]] bool fails_check() const {
     return observed_.fails_check() || (rotation.standby() == Standby::kWithoutWeight && observed_.is_down());
   }
-  /// It was down, and no check has passed since: a new process takes servers as up until it has checked them.
+  /// Returns true if the server was down and no check has passed since. HAProxy's UP state does not show this, because
+  /// a new process treats servers as up until it has checked them.
   [[nodiscard]] bool has_failed_check() const { return has_failed_check_; }
   [[nodiscard]] bool is_listed() const { return is_listed_; }
-  /// HAProxy's id of it; 0 = not known.
+  /// Returns the server's numeric id in HAProxy, or 0 if the id is unknown.
   [[nodiscard]] std::uint32_t id() const { return id_; }
-  /// The id that shoal gives it: see haproxy::ServerId. 0 until it is added.
+  /// Returns the id that shoal requests in `add server` (see haproxy::ServerId), or 0 until shoal adds the server.
   [[nodiscard]] std::uint32_t preferred_id() const { return retry.id().value(); }
-  // When it was last seen, in this or an earlier process.
+  // These two methods return the state in which the server was last seen, even if that was in an earlier process.
   [[nodiscard]] bool was_in_rotation() const { return was_in_rotation_; }
   [[nodiscard]] bool was_enabled() const { return was_enabled_; }
 
@@ -327,7 +357,7 @@ class Server {
   bool has_failed_check_ = false;
 };
 
-/// What HAProxy calls the server: its own name, or its slot's.
+/// Returns the name of the server's slot if it has a slot, and the server's own name otherwise.
 [[nodiscard]] haproxy::ServerName name_in_haproxy(const Server& server, std::string_view prefix);
 
 }  // namespace shoal::sidecar

@@ -10,9 +10,11 @@ void ServerRetry::back_off(Instant now, Duration first, const RetryPolicy& polic
 
 void ServerRetry::on_step(Instant now, Step step, std::uint64_t batch, const RetryPolicy& policy) {
   retry_at_once();
-  // The same step again although the row has not changed: something undoes it, or HAProxy ignores it.
+  // If a step is repeated and the server's state has not changed, either HAProxy ignores the step or something undoes
+  // it. Back off to avoid a busy loop.
   if (step == last_step_) back_off(now, policy.repeat_min, policy);
-  last_step_ = step == Step::kPurgeIdle ? Step::kNone : step;  // A purge is followed by another delete.
+  // A purge of idle connections is followed by another delete, so it never counts as a repeated step.
+  last_step_ = step == Step::kPurgeIdle ? Step::kNone : step;
   last_batch_ = batch;
   in_doubt_ = in_doubt_ || brings_in(step);
 }
@@ -31,7 +33,8 @@ void ServerRetry::on_id_taken(bool by_same_endpoint) {
 
 bool ServerRetry::begin_refusal(std::uint64_t batch) {
   if (std::exchange(refused_in_batch_, batch) == batch) return false;
-  if (not_before_ != kNever && failures_ > 0) {  // The refusal's wait replaces the shorter one of a repeated step.
+  // Undo the short backoff for a repeated step, so that `refuse` can set the longer backoff for a refusal.
+  if (not_before_ != kNever && failures_ > 0) {
     --failures_;
     retry_at_once();
   }

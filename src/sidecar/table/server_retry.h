@@ -1,4 +1,5 @@
-// The last step that was sent for one server, what HAProxy replied, and when the next step may be tried.
+// ServerRetry holds the retry state of one HAProxy server: the last step that was sent, HAProxy's reply, and the time
+// at which the next step may be tried. A step is one change to the server, such as adding or enabling it.
 #pragma once
 
 #include <cstdint>
@@ -14,11 +15,11 @@
 
 namespace shoal::sidecar {
 
-/// Waits double with each failure in a row, and have jitter.
+/// Configures the backoff. Delays double with each consecutive failure, and have jitter.
 struct RetryPolicy {
   Rng& rng;
-  Duration repeat_min;   // Before the same step is sent again.
-  Duration refusal_min;  // After a refusal.
+  Duration repeat_min;   // This is the initial delay between repetitions of the same step.
+  Duration refusal_min;  // This is the initial delay after HAProxy has refused a command.
   Duration max;
 };
 
@@ -26,44 +27,46 @@ class ServerRetry {
  public:
   using Text = FixedString<200>;
 
-  /// `step` goes out with batch number `batch`.
+  /// Records that `step` is being sent in the command batch with the number `batch`.
   void on_step(Instant now, Step step, std::uint64_t batch, const RetryPolicy& policy);
-  /// HAProxy's row has changed, so the next step is not a repetition.
+  /// Records that the server's state in HAProxy has changed, so that the next step does not count as a repetition.
   void on_progress() { last_step_ = Step::kNone; }
-  /// HAProxy's table shows what the last step did. True if it was in doubt until now.
+  /// Records that the result of the last step has been read back from HAProxy. Returns the previous value of
+  /// `is_in_doubt()`.
   bool on_observed() { return std::exchange(in_doubt_, false); }
-  /// A new connection starts without waits and refusals.
+  /// Clears the backoff and any refusal, because the sidecar has a new connection to HAProxy.
   void on_reconnect();
 
   /// The server is about to be added with this id.
   void set_id(haproxy::ServerId id) { id_ = id; }
-  /// `add server` found the id taken: the next id is tried at once.
+  /// Handles an `add server` that failed because the id was in use. The next id is tried without delay.
   void on_id_taken(bool by_same_endpoint);
-  /// `del server` found connections attached.
+  /// Handles a `del server` that failed because the server still has connections.
   void on_still_in_use(Instant now, const RetryPolicy& policy) { back_off(now, policy.repeat_min, policy); }
-  /// HAProxy refused a command of batch `batch`. False if it had already refused one of that batch: the first reply
-  /// names the cause, and the others follow from it.
+  /// Records that HAProxy refused a command in `batch`. Returns true only for the batch's first refusal, because that
+  /// reply names the cause and later refusals are its consequences.
   [[nodiscard]] bool begin_refusal(std::uint64_t batch);
-  /// Records why the server cannot be changed, and backs off unless it waits already. True if the text is new.
+  /// Records why the server cannot be changed, and starts a backoff unless one is already set. Returns true if `text`
+  /// differs from the text of the previous refusal.
   bool refuse(Instant now, haproxy::Outcome why, std::string_view text, const RetryPolicy& policy);
   void clear_refusal();
 
   void retry_at_once() { not_before_ = kNever; }
   void wait_until(Instant until) { not_before_ = until; }
 
-  /// The next `show stat` row of this server is asked for in place of the whole table.
+  /// Records that the sidecar has requested only this server's `show stat` row, instead of the state of all servers.
   void expect_row() { expects_row_ = true; }
   [[nodiscard]] bool take_expected_row() { return std::exchange(expects_row_, false); }
   [[nodiscard]] bool expects_row() const { return expects_row_; }
 
   [[nodiscard]] bool must_wait(Instant now) const { return not_before_ != kNever && now < not_before_; }
-  [[nodiscard]] Instant not_before() const { return not_before_; }  // kNever = no wait.
+  [[nodiscard]] Instant not_before() const { return not_before_; }  // Returns kNever if no delay is set.
   [[nodiscard]] Step last_step() const { return last_step_; }
   [[nodiscard]] std::uint64_t last_batch() const { return last_batch_; }
   [[nodiscard]] bool is_taken_out_by(std::uint64_t batch) const {
     return last_step_ == Step::kTakeOut && last_batch_ == batch;
   }
-  /// A step that may bring it into rotation was sent, and its result has not been seen.
+  /// Returns true if a step that may put the server into rotation was sent, and its result has not been read back.
   [[nodiscard]] bool is_in_doubt() const { return in_doubt_; }
   [[nodiscard]] bool is_refused() const { return refusal_ != haproxy::Outcome::kDone; }
   [[nodiscard]] haproxy::Outcome refusal() const { return refusal_; }
@@ -76,9 +79,9 @@ class ServerRetry {
   Instant not_before_ = kNever;
   std::uint64_t last_batch_ = 0;
   std::uint64_t refused_in_batch_ = 0;
-  std::uint32_t failures_ = 0;  // In a row.
+  std::uint32_t failures_ = 0;  // Counts consecutive failures.
   haproxy::ServerId id_;
-  Step last_step_ = Step::kNone;  // Since HAProxy's row last changed.
+  Step last_step_ = Step::kNone;  // This is reset to kNone when the server's state in HAProxy changes.
   haproxy::Outcome refusal_ = haproxy::Outcome::kDone;
   bool in_doubt_ = false;
   bool expects_row_ = false;

@@ -5,7 +5,8 @@
 namespace shoal::sidecar {
 namespace {
 
-/// It is about to be restored, and may get requests then.
+/// Returns true if the server may soon get requests again, because the sidecar is about to restore its state from the
+/// previous HAProxy process.
 bool may_return(const Server& server) { return server.saved.exists() && !server.saved.observed().in_maintenance(); }
 
 bool is_in_reserve(const Server& server) {
@@ -47,7 +48,8 @@ bool is_excused(const Server& server, const ServerTable& table, const Registry& 
 
 void add_to_status(announce::Standing& status, const TaskRecord& task, const Server* server, bool is_current,
                    Visibility visibility, std::string_view server_prefix, bool has_excuse) {
-  if (server != nullptr && server->old.may_exist()) {  // Also while the new process does not answer yet.
+  // Requests in a HAProxy process from before a reload count even while the new process is not responding yet.
+  if (server != nullptr && server->old.may_exist()) {
     status.drained = false;
     status.in_flight += server->old.in_flight();
   }
@@ -60,9 +62,10 @@ void add_to_status(announce::Standing& status, const TaskRecord& task, const Ser
   const bool is_present = server != nullptr && server->observed().present;
   const bool serves =
       is_read && is_present && server->gets_requests() && same_place(server->observed().address, task.endpoint());
-  // An ejection is between the sidecar and HAProxy: the task's announcement stays accepted.
+  // A server that the sidecar has ejected (temporarily removed for its errors) is still reported to its task as in
+  // rotation, because an ejection concerns only the sidecar and HAProxy.
   const bool is_ejected = is_current && !serves && server != nullptr && server->ejection.is_active();
-  // So is standby.
+  // A server that is kept in reserve is also reported to its task as in rotation.
   const bool stands_by = is_current && is_read && !is_ejected && server != nullptr &&
                          (is_in_reserve(*server) || has_excuse) &&
                          (!is_present || same_place(server->observed().address, task.endpoint()));

@@ -1,4 +1,5 @@
-// What one HAProxy has of a server, for its task and for people, and what keeps it from its goal. Pure.
+// Describes a server's state in one HAProxy, and explains why the server gets no requests. The results go to the
+// server's task and to operators. These functions do no I/O and keep no state.
 #pragma once
 
 #include <cstdint>
@@ -11,19 +12,21 @@
 
 namespace shoal::sidecar {
 
-/// How much is known of a HAProxy.
+/// Describes how much the sidecar can currently see of a HAProxy.
 enum class Visibility : std::uint8_t {
-  kGone,       // Nobody listens on its socket, so no process sends requests.
-  kSilent,     // Not connected. It may still have servers, and send them requests.
-  kConnected,  // Its table has not been read yet.
+  kGone,       // Nothing listens on the runtime socket, so no HAProxy process is sending requests.
+  kSilent,     // The sidecar is not connected, but HAProxy may still be sending requests to its servers.
+  kConnected,  // The sidecar is connected, but has not read the list of servers yet.
   kRead,
 };
 
-/// Its check fails, as is to be expected: this HAProxy has admitted its task to another backend of health.any_of.
+/// Returns true if the server fails its health check but the failure is acceptable. With the setting health.any_of, a
+/// task needs to pass in only one of several backends, and this HAProxy has admitted it to another of them.
 [[nodiscard]] bool is_excused(const Server& server, const ServerTable& table, const Registry& registry);
 
-/// Adds one HAProxy to a status over all of them. `server` is null if its table has no row for the task's server.
-/// `is_current`: it is that of the task's present start.
+/// Merges the state in one HAProxy into `status`, which summarizes all HAProxies. `server` is null if the sidecar
+/// tracks no server for the task in this HAProxy. `is_current` is true if the server belongs to the task's current run
+/// rather than an earlier run.
 void add_to_status(announce::Standing& status, const TaskRecord& task, const Server* server, bool is_current,
                    Visibility visibility, std::string_view server_prefix, bool has_excuse = false);
 
@@ -31,21 +34,23 @@ void add_to_status(announce::Standing& status, const TaskRecord& task, const Ser
 void explain_server(announce::Standing& status, const TaskRecord& task, const Server* server, bool has_slots,
                     std::string_view socket, const Options& options);
 
-/// One server as the status page and tests want it.
+/// Describes one server for the status page and for tests.
 struct ServerView {
   std::uint8_t proxy = 0;
-  std::string_view node;  // Empty: no task claims it.
+  std::string_view node;  // The name is empty if no task owns the server.
   std::string_view pool;
   std::string_view server;
-  Endpoint place;            // The server's, or its task's.
-  std::uint32_t fact = 0;    // Its task's record; Registry::kNone without a task.
-  haproxy::ServerName slot;  // That stands for it in HAProxy; empty = none.
+  Endpoint place;            // This is the task's address, or the address in HAProxy if there is no task.
+  std::uint32_t fact = 0;    // This is the index of the task's record, or Registry::kNone.
+  haproxy::ServerName slot;  // Names the `server-template` entry that the server uses, or is empty.
   Observed observed;
-  const Server* row = nullptr;  // For the rest.
+  const Server* row = nullptr;  // Gives access to the details that are not copied here.
   bool is_ejected = false;
-  bool is_standby = false;  // By its share, as a backup, or because of the next.
+  // True if the server is in reserve: its share of the traffic is 0%, it is an idle backup, or `is_excused` is set.
+  bool is_standby = false;
   bool is_excused = false;
-  bool held = false;  // In rotation although its task is suspect, because of the floor.
+  // True if the task may have failed, but its server stays in rotation because too few servers would remain.
+  bool held = false;
 };
 
 [[nodiscard]] ServerView view_of(std::uint8_t instance, const Server& server, const ServerTable& table,

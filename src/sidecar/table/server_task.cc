@@ -5,7 +5,8 @@
 namespace shoal::sidecar {
 namespace {
 
-constexpr Duration kSolicitTimeout = 10s;  // Solicits, their repetitions, and the way back.
+// This allows time to ask all tasks to announce themselves, to retry those queries, and to receive the responses.
+constexpr Duration kSolicitTimeout = 10s;
 constexpr Duration kNextClaimWithin = 3s;
 
 }  // namespace
@@ -16,7 +17,8 @@ void Startup::on_claim(Instant now, bool was_awaited) {
 
 Instant Startup::members_known_at(const Options& options) const {
   if (cluster_ready_at == kNever) return kNever;
-  // Also after a long time alone: members that have just been found again need time to answer.
+  // The second term covers a sidecar that joins the cluster long after it started. The members still need time to
+  // respond after the join.
   return std::max(started + options.adoption_hold, cluster_ready_at + kSolicitTimeout);
 }
 

@@ -1,4 +1,5 @@
-// Which task a server belongs to, and from when on it is known that none does.
+// Finds the task that owns a HAProxy server, and determines when a new sidecar may conclude that a server has no owner.
+// A task "claims" its server by announcing itself to the sidecar.
 #pragma once
 
 #include "base/time.h"
@@ -12,36 +13,41 @@ namespace shoal::sidecar {
 /// A sidecar that has just started does not know all tasks yet, so it leaves unclaimed servers alone for a while.
 struct Startup {
   Instant started;
-  Instant cluster_ready_at = kNever;  // When the cluster was joined.
-  Instant keys_read_at = kNever;      // When all of etcd's keys had been read once.
-  Instant claims_end_at = kNever;  // Tasks have answered, and then for a while no more that HAProxy had a server for.
+  Instant cluster_ready_at = kNever;  // The sidecar joined the gossip cluster at this time.
+  Instant keys_read_at = kNever;      // The first full read of etcd's keys ended at this time.
+  // The initial burst of claims counts as over at this time. The first claim sets the deadline, and each claim of an
+  // existing server before the deadline extends it.
+  Instant claims_end_at = kNever;
 
-  /// A task has proved itself. `was_awaited`: its server was there before.
+  /// Records that a task has confirmed that it is alive. `was_awaited` is true if HAProxy already had the task's
+  /// server.
   void on_claim(Instant now, bool was_awaited);
-  /// From then on every member has had time to claim its server.
+  /// Returns the time by which every member has had a chance to claim its server.
   [[nodiscard]] Instant members_known_at(const Options& options) const;
 };
 
-/// What goals follow from. The same for all HAProxies.
+/// Holds the inputs from which each server's desired state is computed. All HAProxies share them.
 struct GoalInputs {
   const Options& options;
   const Registry& registry;
   const Startup& startup;
 };
 
-/// The task that claims the server; null if none does.
+/// Returns the task that claims the server, or null if there is none.
 [[nodiscard]] const TaskRecord* task_of(const Server& server, const Registry& registry);
 
-/// It was added for a key of etcd.
+/// Returns true if the server's name shows that it was added for an etcd key.
 [[nodiscard]] bool has_name_of_a_key(const Server& server, const Registry& registry);
 
-/// Where HAProxy sends the server's requests, or will once it has the server again. Its task may have moved since.
+/// Returns the address to which HAProxy sends the server's requests, or will send them once the server is restored. The
+/// task itself may have moved to another address.
 [[nodiscard]] Endpoint endpoint_of(const Server& server, const Registry& registry);
 
-/// Returns the address at which the server is wanted: its task's, unless the floor keeps the server where it is.
+/// Returns the address that the server should have, which is normally the task's address. A server keeps its current
+/// address if it stays in rotation only because its backend would otherwise have too few servers.
 [[nodiscard]] Endpoint wanted_endpoint(const Server& server, const Registry& registry);
 
-/// The server's task does not claim it any more: notes since when, and whether that task has another server now.
+/// Records when the server's task stopped claiming it, and whether that task has a different server instead.
 void abandon(Instant now, Server& server, const Registry& registry);
 
 }  // namespace shoal::sidecar

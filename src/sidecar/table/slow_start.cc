@@ -5,7 +5,7 @@
 namespace shoal::sidecar {
 
 void SlowStart::on_row(Instant now, Server& server, const haproxy::ServerRow& shown) {
-  if (server.saved.observed().is_up()) return;  // Its ramp goes on from where it was.
+  if (server.saved.observed().is_up()) return;  // A server that was up before a reload keeps its ramp's progress.
   RampState& ramp = server.ramp;
   const bool is_starting = shown.op_state == 1;
   if (!is_starting && shown.op_state != 2) {
@@ -16,7 +16,8 @@ void SlowStart::on_row(Instant now, Server& server, const haproxy::ServerRow& sh
     if (is_starting) {
       ramp.longest_ramp_ = Duration::max();
     } else if (is_taken_over(server) && ramp.down_at_ != kNever) {
-      ramp.longest_ramp_ = std::min<Duration>(ramp.longest_ramp_, now - ramp.down_at_ + 1s);  // It counts in seconds.
+      // The extra second allows for HAProxy counting time in whole seconds.
+      ramp.longest_ramp_ = std::min<Duration>(ramp.longest_ramp_, now - ramp.down_at_ + 1s);
     }
     ramp.is_warm_ = !is_starting && !server.observed().present && !server.retry.is_in_doubt();
     ramp.up_since_ = now - std::chrono::seconds(shown.unchanged_sec);
@@ -37,7 +38,7 @@ void SlowStart::on_process_replaced(Server& server) {
 }
 
 Instant SlowStart::apply(Instant now, const Server& server, Duration slowstart, std::uint16_t& weight) {
-  constexpr std::int64_t kSteps = 16;  // As in HAProxy.
+  constexpr std::int64_t kSteps = 16;  // HAProxy's own ramp also has 16 steps.
   const RampState& ramp = server.ramp;
   const bool will_be_shoals = !server.is_in_haproxy() && skips_haproxys_ramp(server);
   const bool is_shoals = ramp.is_shoals_ || will_be_shoals || ramp.longest_ramp_ < slowstart;

@@ -1,8 +1,13 @@
-// `slowstart` across a reload. HAProxy ramps every server that is added with that option, and no command shortens the
-// ramp. So a server that was up in the previous process is added without it. For as long as that process has it, shoal
-// does what the option would: it goes on with an unfinished ramp, and ramps after each time that the server was out,
-// by its weight and `maxconn`. HAProxy does not show the option, so a restarted sidecar recognises such a server by
-// its return: it is running at once, where one with the option is starting.
+// SlowStart preserves the progress of `slowstart` across a HAProxy reload.
+//
+// HAProxy ramps up every server that is added with `slowstart`, and no command shortens the ramp. So if a server was up
+// before the reload, shoal adds it to the new process without the option. shoal then emulates the option by adjusting
+// the server's weight and `maxconn`: it finishes an interrupted ramp, and starts a new ramp whenever the server returns
+// to rotation.
+//
+// HAProxy does not report whether a server has the option, so a restarted sidecar infers it the next time the server
+// comes up. A server with `slowstart` passes through the STARTING state, and a server without it goes straight to
+// RUNNING.
 #pragma once
 
 #include <cstdint>
@@ -15,19 +20,22 @@ namespace shoal::sidecar {
 
 class SlowStart {
  public:
-  /// HAProxy shows the server so now. REQUIRES: `server` is still as it was shown before.
+  /// Updates the ramp from `shown`, the state that HAProxy has just reported. REQUIRES: `server` still holds the
+  /// previously reported state.
   static void on_row(Instant now, Server& server, const haproxy::ServerRow& shown);
-  /// Whether `add server` leaves the option out.
+  /// Returns true if `add server` should omit `slowstart`.
   [[nodiscard]] static bool skips_haproxys_ramp(const Server& server) { return server.saved.observed().is_up(); }
-  /// A command of a step has joined the batch.
+  /// Records that `command` has been queued for sending to HAProxy.
   static void on_command(Instant now, Server& server, const haproxy::Command& command);
   static void on_process_replaced(Server& server);
-  /// This sidecar has not added it. Only the whole table shows whether it ramps: `show stat` calls both states UP.
+  /// Returns true if this sidecar found the server in HAProxy instead of adding it. Only `show servers state` reveals
+  /// whether such a server is ramping up, because `show stat` reports both STARTING and RUNNING as UP.
   [[nodiscard]] static bool is_taken_over(const Server& server) {
     return server.preferred_id() == 0 && !server.slot.exists();
   }
 
-  /// Lowers `weight` to what shoal's ramp has reached. Returns when to ask again; kNever = not by time alone.
+  /// Lowers `weight` to the level that the emulated ramp has reached. Returns the time of the next increase, or kNever
+  /// if none is scheduled.
   [[nodiscard]] static Instant apply(Instant now, const Server& server, Duration slowstart, std::uint16_t& weight);
 };
 

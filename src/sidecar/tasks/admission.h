@@ -1,7 +1,7 @@
-// Who may join which backend (haproxy.backend.NAME.members). Judged is what gossip says of a member, its address and
-// its tags, and never what its announcement claims.
+// Admission decides which members may join which backend (the setting haproxy.backend.NAME.members). It uses the
+// address and tags that gossip reports for a member, and never trusts the contents of a task's announcement.
 //
-// Tags are compared when gossip tells them; of each member only the outcome is kept (`TagMarks`).
+// A member's tags are matched against the rules when gossip delivers them, and only the result is stored (`TagMarks`).
 #pragma once
 
 #include <bitset>
@@ -16,9 +16,9 @@
 
 namespace shoal::sidecar {
 
-/// Different tags that the rules of all backends may name together.
+/// Limits the number of distinct tags in the rules of all backends together. Each tag costs one bit per task record.
 inline constexpr std::size_t kRuleTagsMax = 256;
-/// Which of those a member has.
+/// Has one bit for each tag that the rules mention. The bit is set if the member has that tag.
 using TagMarks = std::bitset<kRuleTagsMax>;
 
 struct RuleTag {
@@ -27,20 +27,22 @@ struct RuleTag {
   friend bool operator==(const RuleTag&, const RuleTag&) = default;
 };
 
-/// The rules of one backend. One that is met is enough; without any nobody may join.
+/// Holds the rules of one backend. A member may join if it matches any range or any tag. If both lists are empty, no
+/// member may join.
 struct MemberRules {
   haproxy::BackendName pool;
   std::vector<Cidr> ranges;
   std::vector<RuleTag> tags;
-  std::string text;  // As the operator has written them, for the words of a refusal.
+  std::string text;  // Holds the rules as the operator wrote them, for error messages.
 };
 
 class Admission {
  public:
-  /// REQUIRES: this backend has no rules yet, and `kRuleTagsMax` is kept.
+  /// REQUIRES: the backend has no rules yet, and the total number of distinct tags stays within `kRuleTagsMax`.
   void add(const MemberRules& rules);
 
-  /// `value_of(name)` gives a tag's value, empty where the member has no such tag.
+  /// Matches a member's tags against the rules. `value_of(name)` must return the value of the member's tag, or an empty
+  /// string if the member has no such tag.
   template <typename ValueOf>
   [[nodiscard]] TagMarks marks_of(ValueOf&& value_of) const {
     TagMarks marks;
@@ -49,9 +51,10 @@ class Admission {
     return marks;
   }
 
-  /// `marks` are missing while gossip has not told of the member: then a tag may still let it in, and does.
+  /// Returns true if the member may join the backend `pool`. `marks` is nullopt until gossip has delivered the member's
+  /// tags. Until then, any backend with a tag rule admits the member, because the rule may turn out to match.
   [[nodiscard]] bool admits(std::string_view pool, const IpAddress& addr, const std::optional<TagMarks>& marks) const;
-  /// Of a backend, as written; empty where it has none.
+  /// Returns the backend's rules as the operator wrote them, or an empty string if the backend has no rules.
   [[nodiscard]] std::string_view rules_text(std::string_view pool) const;
 
  private:
@@ -64,7 +67,7 @@ class Admission {
   [[nodiscard]] const Pool* find(std::string_view pool) const;
 
   std::vector<Pool> pools_;
-  std::vector<RuleTag> tags_;  // Each once.
+  std::vector<RuleTag> tags_;  // The list has no duplicates.
 };
 
 }  // namespace shoal::sidecar

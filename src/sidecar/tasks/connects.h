@@ -1,11 +1,13 @@
-// Connects to the places of tasks, before a server comes into rotation and before one leaves it. What an answer means
-// is for those to say who have asked.
+// Connects queues the test connections (probes) that the sidecar makes to a task's address before a server enters
+// rotation (kComing) or leaves it (kLeaving). The callers interpret the results.
 //
-//   ask -> the question waits for its turn -> next, begin -> the shell connects -> take, or the time is over
+//   1. `ask` queues a probe.
+//   2. `next` dequeues the probe, and `begin` passes it to the I/O layer, which connects.
+//   3. `take` ends the probe when its result arrives, or `take_overdue` ends it after a timeout.
 //
-// A place is connected to once for all who ask for the same reason before that begins: no answer is older than its
-// question. The servers that come and those that leave have half of the connects each, so that neither wait for the
-// others' silent places.
+// Requests of the same kind for the same address share one probe, but only if that probe has not begun. So a result is
+// never older than the request for it. Each kind may use half of the concurrent connections, so that unresponsive
+// addresses of one kind cannot delay the other kind.
 #pragma once
 
 #include <array>
@@ -22,8 +24,8 @@ namespace shoal::sidecar {
 
 enum class ConnectResult : std::uint8_t { kConnected, kRefused, kTimedOut, kUnreachable };
 
-/// Connect once to `place` and say within `kDeadline` what came of it: Core::on_connect_result with the same id. Close
-/// the connection at once; send nothing.
+/// Instructs the I/O layer to connect once to `place` and to close the connection without sending data. The I/O layer
+/// must pass the result and `id` to Core::on_connect_result within `kDeadline`.
 struct Connect {
   static constexpr Duration kDeadline = 1s;
   enum class Before : std::uint8_t { kComing, kLeaving };
@@ -31,40 +33,47 @@ struct Connect {
   std::uint64_t id = 0;
   Endpoint place;
   Before before = Before::kComing;
-  bool needs_reset = false;  // Only a TCP reset is a refusal, not a firewall's rejection by ICMP.
+  bool needs_reset = false;  // If true, only a TCP reset counts as a refusal, and a firewall's ICMP rejection does not.
 };
 
-/// What a server's endpoint has answered since its task came under suspicion.
+/// Holds the results of probing a server's address since its task was first suspected of having failed. A "silence" is
+/// a probe that timed out or found the address unreachable.
 struct ProbeHistory {
-  static constexpr Duration kSilenceMax = 5min;          // Then it counts as dead.
-  static constexpr std::uint32_t kSilencesForDoubt = 3;  // More than lost packets.
+  // An address that stays silent for this long counts as dead. The limit is long because silence may be only a network
+  // partition.
+  static constexpr Duration kSilenceMax = 5min;
+  // After this many consecutive silences, the task must prove that it still owns the address. Fewer silences could be
+  // mere packet loss.
+  static constexpr std::uint32_t kSilencesForDoubt = 3;
 
-  std::uint64_t connect = 0;  // The one under way; 0 = none.
-  bool answered = false;      // `result` and `at` hold something.
+  std::uint64_t connect = 0;  // This is the id of the pending probe, or 0 if there is none.
+  bool answered = false;      // True if `result` and `at` are valid.
   ConnectResult result = ConnectResult::kConnected;
   Instant at;
-  Instant silent_since = kNever;  // The first of the latest run of time-outs,
-  std::uint32_t silences = 0;     // and its length.
+  Instant silent_since = kNever;  // The current run of silences began at this time.
+  std::uint32_t silences = 0;     // Counts consecutive silences.
 
   void add(Instant now, ConnectResult latest);
   [[nodiscard]] bool connected() const { return answered && result == ConnectResult::kConnected; }
   [[nodiscard]] bool refused() const { return answered && result == ConnectResult::kRefused; }
 };
 
-/// The state of MaintenanceProbes for one server.
+/// Holds the per-server state of the class MaintenanceProbes.
 struct MaintenanceProbe {
-  std::uint64_t connect = 0;  // This is 0 while no connect is under way.
+  std::uint64_t connect = 0;  // This is the id of the pending probe, or 0 if there is none.
   Instant not_before{};
-  bool has_failed = false;  // The last connect has failed.
+  bool has_failed = false;  // True if the last probe failed.
 };
 
 class Connects {
  public:
   static constexpr std::size_t kOpenMax = 128;
-  static constexpr Duration kAnswerMargin = 1s;  // A result that is later than this after the deadline: timed out.
+  // The I/O layer gets this much time beyond Connect::kDeadline to report a result, before the probe counts as timed
+  // out.
+  static constexpr Duration kAnswerMargin = 1s;
 
-  /// Who waits for the answer: before a server comes a row of the registry, before one leaves a row of that HAProxy's
-  /// table.
+  /// Identifies who waits for a probe's result. For kComing, `row` is the index of a task's record in the registry. For
+  /// kLeaving, `row` is an index in the server table of the HAProxy with the number `proxy`.
   struct Asker {
     std::uint32_t row = 0;
     std::uint32_t proxy = 0;
@@ -75,19 +84,19 @@ class Connects {
     InlineVector<Asker, 8> askers;
   };
 
-  /// For at most so many places of each kind.
+  /// `places_max` limits the number of queued probes of each kind.
   explicit Connects(std::size_t places_max);
 
-  /// The id of the connect that will tell. Who forgets it takes the question back. 0 = no room: to be asked again
-  /// later.
+  /// Requests a probe of `place` and returns the probe's id. To cancel the request, the caller simply discards the id.
+  /// Returns 0 if there is no room, in which case the caller should retry later.
   [[nodiscard]] std::uint64_t ask(Connect::Before before, Asker asker, const Endpoint& place);
-  /// Takes the next question whose connect may begin out of the queue; `begin` it, unless nobody waits for it any more.
+  /// Dequeues the next probe that may start. The caller passes it to `begin`, unless all its askers have cancelled.
   [[nodiscard]] std::optional<Question> next();
   void begin(Instant now, const Question& question, FixedVector<Connect>& out);
 
-  /// Whose connect it was; nothing for one that is not open any more.
+  /// Removes and returns the running probe with this id. Returns nullopt if the probe has already ended.
   [[nodiscard]] std::optional<Question> take(std::uint64_t id);
-  /// One that was never answered: it has timed out.
+  /// Removes and returns a probe whose result has not arrived in time, if there is such a probe.
   [[nodiscard]] std::optional<Question> take_overdue(Instant now);
   [[nodiscard]] Instant next_deadline() const { return open_.empty() ? kNever : open_[0].until; }
 
@@ -98,9 +107,9 @@ class Connects {
   };
 
   Pool<Question> waiting_;
-  HashChains by_place_;  // Of those that wait.
+  HashChains by_place_;  // Indexes `waiting_` by address.
   std::array<Ring<std::uint32_t>, 2> queues_;
-  FixedVector<Open> open_{kOpenMax};  // In the order in which they began.
+  FixedVector<Open> open_{kOpenMax};  // Holds the running probes, oldest first.
   std::uint64_t last_id_ = 0;
 };
 

@@ -10,10 +10,13 @@ namespace {
 
 using ClaimStage = Claim::Stage;
 
-constexpr Duration kPutTogetherWithin = 500ms;  // Keys of one worker, whatever they are called.
-// A key outlasts its task until its lease ends. If it is still there after this, both keys are true.
+// Keys for one endpoint that are written within this time are assumed to belong to one worker, whatever their names.
+constexpr Duration kPutTogetherWithin = 500ms;
+// A dead task's key remains until its lease expires. If two rival keys both outlast this time, which is three times the
+// default etcd.ttl, both are accepted as valid.
 constexpr Duration kLeaseEndsWithin = 30s;
-// An excused claim that stays for so long after a doubt was alive: leases and gossip are quicker.
+// If a claim that cannot be asked for a proof outlasts a doubt by this long, its task was alive. Lease expiry or gossip
+// would have revealed a dead task sooner.
 constexpr Duration kOutlivesDoubtAfter = 60s;
 constexpr Duration kEtcdAwayAfter = 3s;
 constexpr Duration kSuccessorReadyWithin = 10s;
@@ -71,7 +74,8 @@ void Endpoints::update(Instant now, std::uint32_t index, const Claim& claim) {
   if (is_new) {
     state.arrived_at_ = state.queued_at_ = now;
     state.is_displaced_ = state.is_displaced_ && before.order == claim.order;
-    // A key that is put anew is another claim, which `prove` could not know.
+    // A key that is created again is a new claim, so treat it like a lease renewal. The earlier call of `prove` could
+    // not tell the new key from an update of the old key.
     if (claim.is_key && before.order != claim.order && state.is_live()) on_renewal(now, index);
     state.unexcused_until_ = state.barred_until_ = state.successor_due_ = {};
   }
@@ -92,21 +96,23 @@ void Endpoints::release(Instant now, std::uint32_t index) {
   asked_nodes_.erase(index);
 }
 
-/// Which of two present members is the later one, gossip does not say: that takes an answer.
+/// Handles a live member that has the gossip address of a member that has failed or left. Two live members with the
+/// same address are left to `on_gossip_answer`, because gossip does not reveal which of them is newer.
 void Endpoints::compare_gossip_addresses(Instant now, std::uint32_t index) {
   by_gossip_.each(states_[index].claim_.gossip, [&](std::uint32_t other) {
     const std::uint32_t gone = states_[index].is_live() ? other : index;
     const Claim& claim = states_[gone].claim_;
     const ClaimState& newcomer = states_[gone == index ? other : index];
     if (claim.stage > ClaimStage::kFailed || !newcomer.is_live() || newcomer.claim_.node == claim.node) return;
-    // The newcomer may be the next shoal beside the same server; its answer will tell.
+    // An attached worker (--attach) outlives its task, so the newcomer may be a restarted task for the same worker. The
+    // newcomer's response will settle that.
     if (claim.worker == announce::WorkerKind::kAttached) return doubt(now, gone, Doubt::kEverywhere);
     set_displaced(now, gone, true);
   });
 }
 
-/// The key adds nothing to the member's own claim. A live member speaks for all keys at its endpoint; another for those
-/// of its backend, if they were there before it failed.
+/// Returns true if the member's claim makes the key redundant. A live member covers all keys at its endpoint. A member
+/// that is not live covers only keys of its own backend and, if it has failed, only keys from before the failure.
 bool Endpoints::speaks_for(const ClaimState& member, const ClaimState& key) {
   if (member.claim_.is_key || !key.claim_.is_key || member.claim_.is_refused) return false;
   if (member.is_live()) return true;
@@ -119,14 +125,15 @@ bool Endpoints::outranks(const ClaimState& rival, const ClaimState& other) {
   if (rival.claim_.order == other.claim_.order) return false;
   if (other.stage() < ClaimStage::kRemembered) return true;
   const bool is_later = rival.claim_.order > other.claim_.order;
-  // Of the keys of one backend the first keeps the server, so that it does not go from one to the other.
+  // Among the keys of one backend, the earliest key keeps the server, so that the server does not flap between keys.
   if (rival.claim_.is_key) {
     const bool is_first = rival.queued_at_ == other.queued_at_ ? !is_later : rival.queued_at_ < other.queued_at_;
     return other.claim_.is_key && rival.claim_.backend == other.claim_.backend && is_first && rival.claim_.has_server &&
            !rival.claim_.is_refused;
   }
   if (other.claim_.is_key) return rival.is_live() && !other.is_live();
-  // Of members the later one, but one that serves gives way only to another that serves, or still drains.
+  // Between two members, the later claim wins. However, a member that is serving or draining loses only to a member
+  // that is also serving or draining.
   if (other.stage() >= ClaimStage::kDeparting) return is_later && rival.stage() >= ClaimStage::kDeparting;
   return is_later || rival.stage() == ClaimStage::kServing;
 }
@@ -136,7 +143,8 @@ std::uint32_t Endpoints::find_at(std::uint64_t service, Condition&& is_it) const
   return by_service_.find(service, [&](std::uint32_t i) { return is_it(states_[i]); });
 }
 
-/// Whether a member speaks for this key, and whether another claim has overtaken it by answering a doubt first.
+/// Marks the key as a duplicate if a member's claim covers it. Also moves a doubted key behind the other keys of its
+/// backend if another claim has given a proof since the doubt.
 void Endpoints::rank_key(Instant now, ClaimState& key) {
   const auto speaks_for_it = [&](const ClaimState& member) { return speaks_for(member, key); };
   const auto has_answered_first = [&](const ClaimState& next) {
@@ -149,7 +157,7 @@ void Endpoints::rank_key(Instant now, ClaimState& key) {
 }
 
 void Endpoints::rank_claims(Instant now, std::uint64_t service) {
-  // A task that crashes again and again leaves many claims, which need not be compared with each other.
+  // A task in a crash loop leaves many dead claims. These flags avoid comparing all of them with each other.
   bool has_keys = false, has_rivals = false;
   by_service_.each(service, [&](std::uint32_t i) {
     ClaimState& state = states_[i];
@@ -168,8 +176,9 @@ void Endpoints::rank_claims(Instant now, std::uint64_t service) {
     if (std::exchange(state.is_taken_, is_taken) != is_taken) {
       ++state.epoch_;
       changed_.insert(i);
-      // Whoever was there meanwhile has gone, which does not show that this one is back. But the next key of a backend
-      // only goes on with the last one's server, and with its doubts.
+      // When a rival goes away, the remaining claim needs a new proof, because its own task may be gone too. The
+      // exception is a key that was waiting behind another key of the same backend. Such a key takes over the same
+      // server, and needs a proof only if a doubt about the endpoint is unresolved.
       const auto leaves_doubt = [&](const ClaimState& s) {
         return s.has_doubt() && !state.is_proven_after_doubt_of(s);
       };
@@ -180,7 +189,8 @@ void Endpoints::rank_claims(Instant now, std::uint64_t service) {
   });
 }
 
-/// A member that gossip has lost is still there if its key is, and answers doubts by renewing that key's lease.
+/// Uses a member's etcd key as evidence for the member. If gossip has lost the member but its key exists, the member
+/// counts as present, and a renewal of the key's lease resolves the member's doubts.
 void Endpoints::consult_key(Instant now, std::uint32_t member) {
   ClaimState& state = states_[member];
   const auto is_its_key = [&](const ClaimState& key) {
@@ -199,7 +209,7 @@ void Endpoints::consult_key(Instant now, std::uint32_t member) {
   state.is_excused_by_key_ = is_excused;
 }
 
-/// Other tasks that keep their servers beside a newcomer have to show that they live.
+/// Handles a new claim to an endpoint. Other tasks that still have a server there must prove that they are alive.
 void Endpoints::on_arrival(Instant now, std::uint32_t index) {
   const Claim& newcomer = states_[index].claim_;
   by_service_.each(newcomer.service, [&](std::uint32_t i) {
@@ -208,7 +218,7 @@ void Endpoints::on_arrival(Instant now, std::uint32_t index) {
     if (other.node == newcomer.node || !(has_server || other.is_drained_key)) return;
     if (other.is_key && newcomer.is_key) return on_rival_key(now, i, index);
     if (!has_server || !states_[index].is_live()) return;
-    // A task's own key is no rival.
+    // A task that registers through both gossip and etcd does not compete with its own key.
     const Claim& key = other.is_key ? other : newcomer;
     const auto is_its_task = [&, node = other.is_key ? newcomer.node : other.node](const ClaimState& member) {
       return member.claim_.node == node && member.claim_.backend == key.backend;
@@ -218,7 +228,8 @@ void Endpoints::on_arrival(Instant now, std::uint32_t index) {
   });
 }
 
-/// Two tasks' leased keys name one endpoint for different backends, so one of them may be dead.
+/// Raises doubts if the leased keys of two tasks name the same endpoint for different backends, because one of the
+/// tasks may be dead.
 void Endpoints::on_rival_key(Instant now, std::uint32_t earlier_key, std::uint32_t later_key) {
   ClaimState& state = states_[earlier_key];
   const Claim& rival = states_[later_key].claim_;
@@ -231,7 +242,7 @@ void Endpoints::on_rival_key(Instant now, std::uint32_t earlier_key, std::uint32
     ++states_[index].epoch_;
     changed_.insert(index);
   };
-  // A reading of all keys, or of missed changes, does not say when they were put.
+  // While the sidecar reads all keys or catches up on missed changes, it cannot tell when each key was written.
   const bool is_reading = watched_since_ == kNever;
   if (is_reading) suspect(later_key, Doubt::kEverywhere);
   if (now - state.arrived_at_ >= kPutTogetherWithin) {
@@ -256,7 +267,8 @@ void Endpoints::doubt(Instant now, std::uint32_t index, Doubt doubt) {
 }
 
 void Endpoints::restore_doubt(Instant now, std::uint32_t index) {
-  if (!has_watched_) excuse_keys_at_ = earlier(excuse_keys_at_, now + kEtcdAwayAfter);  // Leases are about to be asked.
+  // At startup, lease queries are about to become possible, so wait briefly for them instead of waiving the proof.
+  if (!has_watched_) excuse_keys_at_ = earlier(excuse_keys_at_, now + kEtcdAwayAfter);
   add_doubt(now, index, Doubt::kLocal);
 }
 
@@ -276,7 +288,8 @@ void Endpoints::add_doubt(Instant now, std::uint32_t index, Doubt doubt) {
     if (states_[next].is_queued_) ask(now, next);
   });
   const Instant closes_at = doubt == Doubt::kLocal ? kNever : doubt == Doubt::kCertain ? now : answer_due(now);
-  // Only for news: a change starts a probe, whose result may lead here again.
+  // Report a change only if the doubt is new or its deadline is earlier. Each report starts a test connection, whose
+  // result may call this function again.
   if (state.needs_proof(now) && (!needed_proof || closes_at < state.closes_at_)) changed_.insert(index);
   state.closes_at_ = earlier(state.closes_at_, closes_at);
 }
@@ -284,7 +297,8 @@ void Endpoints::add_doubt(Instant now, std::uint32_t index, Doubt doubt) {
 void Endpoints::clear_doubt(Instant now, std::uint32_t index) {
   ClaimState& state = states_[index];
   if (!state.has_doubt()) return;
-  // Its server may be in maintenance by now, and HAProxy takes one that leaves it as up, whatever its check had said.
+  // Force a new test connection. The server may have been put into maintenance, and HAProxy treats a server that leaves
+  // maintenance as up, regardless of its last health check.
   if (state.is_asked() && (state.claim_.is_key || now >= answer_due(state.doubted_since_))) ++state.epoch_;
   state.doubted_since_ = state.closes_at_ = kNever;
   state.is_unproven_ = false;
@@ -293,7 +307,8 @@ void Endpoints::clear_doubt(Instant now, std::uint32_t index) {
 
 void Endpoints::prove(Instant now, std::uint32_t index, Instant asked_at) {
   ClaimState& state = states_[index];
-  if (now < state.unexcused_until_) return;  // The put may be a dead task's last.
+  // While a rival key exists, a write to this key is no proof, because the task may have died just after writing.
+  if (now < state.unexcused_until_) return;
   if (state.has_doubt() && asked_at < state.doubted_at_) return ask(now, index);
   clear_doubt(now, index);
   if (state.is_asked() || state.proved_at_ == kNever) changed_.insert(index);
@@ -355,7 +370,8 @@ void Endpoints::ask(Instant now, std::uint32_t index) {
   if (state.has_doubt()) changed_.insert(index);
 }
 
-/// The doubt is kept: if the key goes, the floor does not hold its server.
+/// Stops waiting for the key's lease renewal, but keeps the doubt. If the key later disappears, the doubt takes the
+/// server out of rotation even if the backend is short of servers.
 void Endpoints::excuse(Instant now, std::uint32_t index) {
   ClaimState& state = states_[index];
   if (!state.awaits_renewal()) return;
@@ -378,7 +394,7 @@ void Endpoints::set_can_ask_leases(Instant now, bool can_ask) {
     Instant& unexcused_until = states_[i].unexcused_until_;
     if (unexcused_until == kNever) unexcused_until = now + kLeaseEndsWithin;
     if (unexcused_until != Instant{}) add_doubt(now, i, Doubt::kEverywhere);
-    if (states_[i].awaits_renewal()) ++lease_questions_;  // It has to be asked again.
+    if (states_[i].awaits_renewal()) ++lease_questions_;  // The lease must be queried again.
     if (states_[i].is_unproven_) ask(now, i);
   }
 }

@@ -1,10 +1,25 @@
-// Who owns an address and port. That something accepts a connection there does not show who it is, so:
+// Endpoints decides which task owns an endpoint (an IP address and port). For example:
 //
-//   An endpoint is a task's while no other claim outranks its own, and its last proof is newer than its last doubt.
+//   1. Task A announces 10.0.3.7:8080 for the backend `web`. A has a "claim" to that endpoint, and the verdict on
+//      the claim is kOwned, so A's server may enter rotation.
+//   2. At 12:00:00 the sidecar sees that HAProxy's health check cannot connect to 10.0.3.7:8080. This is a "doubt":
+//      A may have died, and another program may get the port. The sidecar sends A a query. The verdict is kPending.
+//   3. If A responds, the response is a "proof", and the verdict is kOwned again. Suppose that A does not respond.
+//      At 12:00:01 the verdict becomes kDoubted. A's server is kept out of rotation in that HAProxy even if the port
+//      accepts connections again, because a successful connection does not show who is listening.
+//   4. At 12:00:03 task B announces that it is ready at 10.0.3.7:8080 for the backend `api`. B's claim is later, so
+//      it outranks A's. B's verdict is kOwned and A's is kTaken, which keeps requests for `web` away from B.
+//   5. B leaves the cluster. That does not show that A is back, so A's verdict is kDoubted until A responds.
 //
-// A proof is an answered nonce, a new announcement, or a renewed lease. A doubt is a gap in which the listener may have
-// changed, or a rival's arrival. Gossip, etcd, probes and files only supply this evidence. Claims that cannot be asked
-// (stock agents, keys without a lease, keys while etcd is away) are excused for as long as they are live.
+// In general, a task owns an endpoint while no other claim outranks its claim and its last proof is newer than its last
+// doubt. A claim comes either from a gossip member or from a "key", which is a task's registration in etcd. A proof is
+// a response to the sidecar's query, a new announcement, or a renewal of the key's lease. A doubt is an outage during
+// which the listener may have changed, or the arrival of a rival claim. The code for gossip, etcd, probes and files
+// only supplies this evidence, and all verdicts are made here.
+//
+// Some claims cannot be asked for a proof: those of stock serf agents, of keys without a lease, and of all keys while
+// etcd is unreachable. Such a claim is "excused", which means that it needs no proof as long as it is live (see
+// Claim::Stage).
 #pragma once
 
 #include <cstdint>
@@ -18,101 +33,111 @@
 
 namespace shoal::sidecar {
 
-/// How long a task has to answer a doubt before its server is closed.
+/// After a doubt, a task has this long to give a proof before its server leaves rotation. A longer time would tolerate
+/// slower tasks, but would let more requests reach the wrong program.
 inline constexpr Duration kConfirmWithin = 1s;
 
-/// From best to worst.
+/// The values are ordered from best to worst.
 enum class Ownership : std::uint8_t {
-  kOwned,    // Proven, or assumed because nobody can be asked.
-  kPending,  // A proof is awaited: an open server stays open, and a closed one closed.
+  kOwned,    // The claim is proven or excused.
+  kPending,  // The sidecar is waiting for a proof. Meanwhile it moves the server neither into nor out of rotation.
   kDoubted,  // The proof is overdue.
-  kTaken,    // Somebody else is there.
+  kTaken,    // Another claim has won the endpoint.
 };
 
-/// What a task's record says about an endpoint. A task has one claim for each of its backends.
+/// Describes a task's claim to an endpoint. A task has one claim for each of its backends.
 struct Claim {
   enum class Stage : std::uint8_t {
     kLeft,
     kFailed,
-    kRejoined,    // After a failure; it has not announced itself again.
-    kRemembered,  // Only the state file says that it is there.
-    kBound,       // Starting, unready or refused. This stage and the following are live.
+    kRejoined,    // The member is back after a failure, but has not announced itself again.
+    kRemembered,  // The task is known only from the state file that an earlier sidecar saved.
+    kBound,       // The task is starting, unready or refused. This stage and all later stages count as "live".
     kDeparting,
     kServing,
   };
   Stage stage = Stage::kLeft;
   bool is_key = false;
-  bool has_server = false;      // It has announced itself, and not departed for good.
-  bool is_drained_key = false;  // It has departed, but its key stands, so its task may still listen there.
-  bool is_refused = false;      // No HAProxy will take its server.
+  bool has_server = false;  // True if the task has announced itself and has not departed permanently.
+  // True if the task has departed but its key still exists, so the task may still be listening.
+  bool is_drained_key = false;
+  bool is_refused = false;  // True if no HAProxy will accept the task's server.
   bool answers_solicits = false;
   announce::WorkerKind worker = announce::WorkerKind::kUnknown;
   std::uint32_t node = 0;
-  std::uint64_t service = 0;  // These two are values of endpoint_hash.
+  // `service` and `gossip` are the endpoint_hash of the worker's endpoint and of the task's gossip endpoint.
+  std::uint64_t service = 0;
   std::uint64_t gossip = 0;
-  std::uint64_t backend = 0;      // A hash of its name.
-  std::uint64_t lease_owner = 0;  // See KeyValue::owner.
-  std::uint64_t order = 0;        // Higher for later arrivals; the same for all backends of one service.
+  std::uint64_t backend = 0;      // This is a hash of the backend's name.
+  std::uint64_t lease_owner = 0;  // Identifies the task that wrote a leased key, and is 0 otherwise.
+  // Later claims have higher numbers. The claims of one service in several backends share a number.
+  std::uint64_t order = 0;
   std::uint64_t order_when_gone = 0;
 
   friend bool operator==(const Claim&, const Claim&) = default;
 };
 
-/// 0 if it lacks an address or a port.
+/// Returns 0 if `endpoint` lacks an address or a port.
 [[nodiscard]] std::uint64_t endpoint_hash(const Endpoint& endpoint);
 
-/// What only one HAProxy's server shows. It does not close the task's servers in other HAProxies.
+/// Holds evidence that was seen in a single HAProxy. It does not affect the task's servers in other HAProxies.
 struct LocalEvidence {
   Instant doubted_at = kNever;
-  Instant taken_at = kNever;  // Only of a server that no task claims.
-  bool is_overdue = false;    // The doubt leaves no time to answer.
+  // From this time on, the verdict is kTaken. The field is used only for a server that no task claims.
+  Instant taken_at = kNever;
+  bool is_overdue = false;  // If true, the doubt takes effect at once instead of after kConfirmWithin.
 
-  /// kNever without a doubt. The time to answer does not run before `asked_at`.
+  /// Returns when the doubt takes the server out of rotation, or kNever if there is no doubt. The kConfirmWithin period
+  /// starts no earlier than `asked_at`.
   [[nodiscard]] Instant closes_at(Instant asked_at = {}) const;
 };
 
 struct OwnershipVerdict {
   Ownership ownership = Ownership::kOwned;
-  Instant changes_at = kNever;  // By time alone.
+  Instant changes_at = kNever;  // The verdict may change at this time even without new evidence.
 };
 
-/// A claim with the evidence for and against it.
+/// Holds a claim together with the evidence for and against it.
 class ClaimState {
  public:
   [[nodiscard]] OwnershipVerdict verdict(Instant now, const LocalEvidence& local = {}) const;
-  /// Of a server that no task claims.
+  /// Returns the verdict for a server that no task claims.
   [[nodiscard]] static OwnershipVerdict verdict_without_claim(Instant now, const LocalEvidence& local);
-  /// When a doubt closes that server; kNever = none does.
+  /// Returns when a doubt takes the server out of rotation in the HAProxy that `local` comes from, or kNever.
   [[nodiscard]] Instant closes_at(Instant now, const LocalEvidence& local) const;
 
   [[nodiscard]] bool is_live() const { return stage() >= Claim::Stage::kBound; }
   [[nodiscard]] bool is_serving() const { return stage() == Claim::Stage::kServing && !is_taken_; }
   [[nodiscard]] bool is_taken() const { return is_taken_; }
-  /// Another member, or another start of this one, has its gossip address.
+  /// Returns true if this member's gossip address is in use by another member, or by another run of the same member.
   [[nodiscard]] bool is_displaced() const { return is_displaced_; }
-  /// Of a member: etcd has a key for the same worker.
+  /// Returns true if this is a member's claim, and etcd also has a key for the same worker.
   [[nodiscard]] bool has_key() const { return has_key_; }
   [[nodiscard]] bool has_doubt() const { return doubted_since_ != kNever; }
-  /// It has a doubt, and is not excused.
+  /// Returns true if the claim has an unresolved doubt and is not excused.
   [[nodiscard]] bool needs_proof(Instant now) const;
-  /// Of a key: it has a doubt, and is excused only because etcd is away. It serves if its backend needs it.
+  /// Returns true if this key has a doubt and is excused only because etcd is unreachable. The key's server gets
+  /// requests only if the backend has too few other servers.
   [[nodiscard]] bool is_unproven() const { return is_unproven_; }
-  /// It is from the state file, and its first proof is still waited for.
+  /// Returns true if the claim was loaded from the state file and the sidecar is still waiting for its first proof.
   [[nodiscard]] bool is_withheld(Instant now) const { return now < withheld_until_; }
   [[nodiscard]] bool was_proven_since(Instant since) const { return proved_at_ != kNever && proved_at_ >= since; }
-  /// Of a leased key: its only proof is that a new sidecar has found it, as it would find a dead task's.
+  /// Returns true if the only proof for this leased key is that the key existed when the sidecar started. That is weak
+  /// evidence, because a dead task's key also exists until its lease expires.
   [[nodiscard]] bool is_only_found() const { return is_only_found_ && claim_.lease_owner != 0; }
   [[nodiscard]] bool is_endpoint_proven() const { return was_proven_since(arrived_at_); }
   [[nodiscard]] bool is_asked() const { return asked_since_ != kNever; }
   [[nodiscard]] Instant asked_since() const { return asked_since_; }
   [[nodiscard]] bool awaits_renewal() const { return claim_.is_key && is_asked() && is_live(); }
-  /// Of a key: an endpoint that accepts again now ends the same outage, and needs no second renewal.
+  /// Returns true if the wait for this key's lease renewal ended a moment ago. If the endpoint starts to accept
+  /// connections again at this point, that is the end of the same outage, so callers do not demand a second renewal.
   [[nodiscard]] bool has_just_waited(Instant now, Duration within = 2s) const {
     return wait_ended_at_ != kNever && now - wait_ended_at_ < within;
   }
-  /// Until then a new shoal beside the same attached server is about to announce it.
+  /// Returns the time by which a restarted task is expected to announce this endpoint again. This applies to `shoal
+  /// task --attach`, where the worker runs independently and outlives the task.
   [[nodiscard]] Instant successor_due() const { return successor_due_; }
-  /// Grows whenever earlier probes of the endpoint stop being valid.
+  /// Returns a counter that increases whenever earlier test connections to the endpoint become invalid.
   [[nodiscard]] std::uint32_t epoch() const { return epoch_; }
 
  private:
@@ -126,74 +151,80 @@ class ClaimState {
   Claim claim_;
   Instant arrived_at_{};
   Instant proved_at_ = kNever;
-  Instant doubted_at_{};            // The last doubt,
-  Instant doubted_since_ = kNever;  // and the first that is not answered.
-  Instant closes_at_ = kNever;      // In every HAProxy.
+  Instant doubted_at_{};            // This is the time of the latest doubt.
+  Instant doubted_since_ = kNever;  // This is the time of the oldest unresolved doubt.
+  Instant closes_at_ = kNever;      // Without a proof, the server leaves rotation in every HAProxy at this time.
   Instant asked_since_ = kNever;
   Instant wait_ended_at_ = kNever;
   Instant withheld_until_{};
   Instant successor_due_{};
-  Instant queued_at_{};  // Of a key: its arrival, or when another of its backend answered a doubt first.
-  // Of a key whose endpoint another task's key names for another backend.
+  // Keys with the same backend and endpoint form a queue, ordered by this time, and the first key gets the server. A
+  // key joins the queue on arrival, and moves to the back if another key gives a proof first after a doubt.
+  Instant queued_at_{};
+  // Until this time, the key cannot be excused, because another task's key names the same endpoint for a different
+  // backend.
   Instant unexcused_until_{};
-  Instant barred_until_{};  // The other one was put later, so even a renewal does not help.
+  // Until this time, the verdict is kTaken even if the lease is renewed, because a rival key was written later.
+  Instant barred_until_{};
   std::uint32_t epoch_ = 0;
   bool is_displaced_ = false;
   bool is_unproven_ = false;
   bool is_only_found_ = false;
-  // These follow from the other claims at the endpoint.
+  // The following flags are derived from the other claims to the same endpoint.
   bool is_taken_ = false;
-  bool is_duplicate_ = false;  // A key for which a member's claim speaks.
-  bool is_queued_ = false;     // A key that only waits behind another of its backend.
+  bool is_duplicate_ = false;  // True if this key is redundant because a member's claim covers it.
+  bool is_queued_ = false;     // True if this key is only waiting behind another key of its backend.
   bool has_key_ = false;
   bool is_excused_by_key_ = false;
 };
 
-/// Claims have the indices of their records in the registry.
+/// Stores all claims. A claim's index is the index of its task's record in the Registry.
 class Endpoints {
  public:
   static constexpr std::uint32_t kNone = NameIndex::kNone;
   enum class Doubt : std::uint8_t {
-    kLocal,       // Only servers with LocalEvidence are closed.
-    kEverywhere,  // All its servers are closed after kConfirmWithin.
-    kCertain,     // All are closed at once.
+    kLocal,       // Only servers whose LocalEvidence records a doubt leave rotation.
+    kEverywhere,  // The claim's server leaves rotation in every HAProxy after kConfirmWithin.
+    kCertain,     // The claim's server leaves rotation in every HAProxy at once.
   };
 
   explicit Endpoints(std::size_t capacity);
 
-  /// After each change of the record.
+  /// Must be called after each change to the task's record.
   void update(Instant now, std::uint32_t index, const Claim& claim);
   void release(Instant now, std::uint32_t index);
 
-  // Evidence.
   void doubt(Instant now, std::uint32_t index, Doubt doubt);
-  /// The task has answered what was asked at `asked_at`. A later doubt stays.
+  /// Records that the task has responded to a query sent at `asked_at`. A doubt raised after `asked_at` remains.
   void prove(Instant now, std::uint32_t index, Instant asked_at);
-  /// Of a key that is only found: there was a doubt before that.
+  /// Reinstates a doubt that arose before the sidecar first read this key (see ClaimState::is_only_found).
   void restore_doubt(Instant now, std::uint32_t index);
   void on_renewal(Instant now, std::uint32_t index);
-  /// It has answered at its gossip address, so other members that name that address are not there. False if one of
-  /// them has answered a later question: then this answer is out of date.
+  /// Records that the member has responded from its gossip address, and marks other members with that address as
+  /// displaced. Returns false and changes nothing if one of those members has responded to a more recent query.
   [[nodiscard]] bool on_gossip_answer(Instant now, std::uint32_t index, Instant asked_at);
   void set_displaced(Instant now, std::uint32_t index, bool is_displaced);
   void expect_successor(Instant now, std::uint32_t index);
-  /// Of a claim from the state file: no server is opened before its first proof, or before `until`.
+  /// Keeps the server of a claim from the state file from entering rotation until the first proof or `until`, whichever
+  /// comes first.
   void withhold(std::uint32_t index, Instant until);
 
-  // Asking for proof.
+  // Returns true if the claim can be asked for a proof.
   [[nodiscard]] bool can_ask(std::uint32_t index) const;
-  /// Without casting doubt. Does nothing if it cannot be asked.
+  /// Requests a proof without raising a doubt. Does nothing if `can_ask(index)` is false.
   void ask(Instant now, std::uint32_t index);
-  /// Nodes that are to get a solicit: call until false.
+  /// Pops the next node that must be sent a query for a proof. Returns false when none is left.
   [[nodiscard]] bool take_asked(std::uint32_t& node) { return asked_nodes_.take(node); }
-  /// Grows when a key begins to await a renewal.
+  /// Returns a counter that increases whenever the sidecar starts to wait for a key's lease renewal.
   [[nodiscard]] std::uint64_t lease_questions() const { return lease_questions_; }
-  /// The key's renewal is not waited for any longer.
+  /// Stops waiting for the renewal of the key's lease.
   void excuse(Instant now, std::uint32_t index);
   [[nodiscard]] bool can_ask_leases() const { return can_ask_leases_; }
-  /// Keys are excused only when that has been false for some seconds: one failed call or an election is no outage.
+  /// Records whether etcd responds to queries about leases. Keys are excused only after `can_ask` has been false for a
+  /// few seconds, because one failed call or a leader election is not an outage.
   void set_can_ask_leases(Instant now, bool can_ask);
-  /// Until leases can be asked again, the end of a key would not be seen.
+  /// Records that the etcd watch has broken. Until leases can be queried again, the sidecar assumes that it would miss
+  /// the deletion of a key.
   void on_watch_lost(Instant now);
   void on_deadline(Instant now);
   [[nodiscard]] Instant next_deadline() const { return excuse_keys_at_; }
@@ -204,12 +235,12 @@ class Endpoints {
   void each_at(const Endpoint& endpoint, Visit&& visit) const {
     by_service_.each(endpoint_hash(endpoint), visit);
   }
-  /// A live claim to the endpoint, a member's rather than a key's; kNone if there is none.
+  /// Returns a live claim to the endpoint, preferring a member's claim to a key's, or kNone if there is none.
   [[nodiscard]] std::uint32_t occupant(const Endpoint& endpoint) const;
-  /// When a member last failed, or a key disappeared.
+  /// Returns the last time that a member failed or a key disappeared.
   [[nodiscard]] Instant last_failure_at() const { return last_failure_at_; }
 
-  /// Claims whose verdict may have changed: call until false.
+  /// Pops the next claim whose verdict may have changed. Returns false when none is left.
   [[nodiscard]] bool take_changed(std::uint32_t& index) { return changed_.take(index); }
   [[nodiscard]] bool has_changed() const { return !changed_.empty(); }
 
@@ -236,7 +267,7 @@ class Endpoints {
   std::uint64_t lease_questions_ = 0;
   Instant last_failure_at_{};
   Instant excuse_keys_at_ = kNever;
-  Instant watched_since_ = kNever;  // etcd's keys, without a break.
+  Instant watched_since_ = kNever;  // The etcd watch has run without interruption since this time.
   bool has_watched_ = false;
   bool can_ask_leases_ = false;
 };

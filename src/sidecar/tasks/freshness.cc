@@ -7,12 +7,12 @@
 namespace shoal::sidecar {
 namespace {
 
-/// The same statement, its place in time aside.
+/// Compares two announcements, ignoring their start ids and sequence numbers.
 bool same_content(const announce::Announcement& a, const announce::Announcement& b) {
   return a.port == b.port && a.pool == b.pool && a.state == b.state && a.weight == b.weight && a.role == b.role;
 }
 
-/// Of this start, and for a further backend of that one alone.
+/// Returns the tombstone key for one run of a task. Each secondary backend of the task gets a separate key.
 std::uint64_t start_key(const TaskRecord& record, std::uint64_t start_id) {
   const std::uint64_t key = hash64(as_bytes(record.node), start_id);
   return record.is_further() ? hash64(as_bytes(record.announcement->pool), key) : key;
@@ -20,7 +20,7 @@ std::uint64_t start_key(const TaskRecord& record, std::uint64_t start_id) {
 
 }  // namespace
 
-/// Of a start that is not the last word's.
+/// Classifies a message that comes from a different run of the task than the stored announcement does.
 Freshness StartHistory::freshness_of_start(Instant now, const TaskRecord& record,
                                            const announce::Generation& generation) const {
   bool is_known = false;
@@ -32,7 +32,8 @@ Freshness StartHistory::freshness_of_start(Instant now, const TaskRecord& record
     if (generation.seq < tombstone.seq) return Freshness::kStale;
     is_known = is_known || generation.seq == tombstone.seq;
   }
-  // A clock that went back gives a smaller start: the newer one, once the old has left or failed.
+  // Start ids are timestamps, so a newer run has a lower id if the clock was set back. A lower id is therefore accepted
+  // as new once the known run has left or failed.
   if (record.announcement.exists() && generation.start_id < record.announcement->generation.start_id &&
       record.is_present() && !record.announcement.is_outdated()) {
     return Freshness::kEarlierStart;
@@ -49,13 +50,15 @@ Freshness StartHistory::freshness(Instant now, const TaskRecord& record, const a
   const announce::Announcement& known = is_claims ? record.confirmation.claim() : *record.announcement;
   const bool is_gone = !is_claims && record.announcement.is_outdated();
   const bool has_departed = !is_claims && record.announcement.has_departed();
-  if (said.start_id == 0) {  // A Go peer counts nothing: its last word is its word, after a depart too.
+  // A peer that runs the Go implementation sends no start id or sequence number. Its latest message always applies,
+  // even after a departure.
+  if (said.start_id == 0) {
     return !has_departed && !is_gone && same_content(filled_in(word), known) ? Freshness::kRepeat : Freshness::kNews;
   }
   if (has_departed) return Freshness::kDeparted;
   if (said.seq != known.generation.seq) return said.seq > known.generation.seq ? Freshness::kNews : Freshness::kStale;
   if (is_gone) return Freshness::kAgain;
-  // Departed for a while: only what is said after that brings it back.
+  // After a temporary departure, only an announcement with a higher sequence number brings the task back.
   return known.state == announce::TaskState::kDeparting ? Freshness::kStale : Freshness::kRepeat;
 }
 

@@ -1,5 +1,6 @@
-// Whether what a task says is news. Starts that have departed or were forgotten leave a tombstone, so that a late
-// message cannot revive them.
+// StartHistory decides whether a task's message (an announcement or a departure) is new, repeated or stale. A "start"
+// is one run of a task, identified by its start time. A start that has departed or been forgotten leaves a tombstone,
+// so that a delayed message cannot revive it.
 #pragma once
 
 #include <cstdint>
@@ -10,31 +11,35 @@
 
 namespace shoal::sidecar {
 
-/// What a word is beside those that are known of its node. There is no other rule of what is fresh.
+/// Classifies a message relative to earlier messages from the same node. All freshness checks use this classification.
 enum class Freshness : std::uint8_t {
   kNews,
-  kRepeat,        // The last word again.
-  kAgain,         // The last word of one that was gone since: news if it is said now, and no late copy.
-  kEarlierStart,  // Of another start, with a smaller number than the present one's: news if that is the one that lives.
+  kRepeat,  // The message repeats the last message.
+  // The message repeats the last message of a task that has since failed or left. It counts as new only if the task has
+  // just sent it, and not if it is a delayed copy.
+  kAgain,
+  // The message has a lower start id than the known start. It counts as new only if its start turns out to be the one
+  // that is running.
+  kEarlierStart,
   kStale,
-  kDeparted,  // Its start has departed for good.
+  kDeparted,  // The message comes from a start that has departed permanently.
 };
 
 class StartHistory {
  public:
-  /// When the tombstones are full, the oldest goes.
+  /// Beyond `tombstones_max` tombstones, the oldest is dropped.
   StartHistory(std::size_t tombstones_max, Duration tombstone_life, const announce::PoolName& default_backend)
       : tombstones_(tombstones_max), tombstone_life_(tombstone_life), default_backend_(default_backend) {}
 
   [[nodiscard]] Freshness freshness(Instant now, const TaskRecord& record, const announce::Announcement& word) const;
   [[nodiscard]] Freshness freshness(Instant now, const TaskRecord& record, const announce::Departure& word) const;
-  /// With the defaults for what it leaves out, as it is stored and compared.
+  /// Returns the announcement with defaults for its omitted fields. Announcements are stored and compared in this form.
   [[nodiscard]] announce::Announcement filled_in(announce::Announcement word) const;
   void bury(Instant now, const TaskRecord& record);
 
  private:
   struct Tombstone {
-    std::uint64_t start = 0;  // A hash.
+    std::uint64_t start = 0;  // This is a hash that identifies the node and its start.
     std::uint64_t seq = 0;
     bool departed = false;
     Instant until;

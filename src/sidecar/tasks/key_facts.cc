@@ -9,12 +9,13 @@
 namespace shoal::sidecar {
 namespace {
 
-constexpr std::size_t kPortSize = 6;  // "-65535" behind the node.
-constexpr std::size_t kHashSize = 9;  // ":1a2b3c4d" behind a key that had to be changed.
+constexpr std::size_t kPortSize = 6;  // A server's name has a suffix of up to "-65535" after the node name.
+constexpr std::size_t kHashSize = 9;  // A key that had to be shortened or sanitized gets a suffix like ":1a2b3c4d".
 constexpr std::size_t kKeySizeLeast = 4;
-constexpr std::size_t kNamesTried = 4;  // For one that stood for the same place before.
+// Bounds the search for a node name that the key had earlier at the same address.
+constexpr std::size_t kNamesTried = 4;
 
-/// What HAProxy takes in a name stays, anything else becomes '_'.
+/// Replaces each character that HAProxy does not allow in a name with '_'.
 std::string cleaned(std::string_view key) {
   std::string out(key);
   for (char& c : out) {
@@ -25,7 +26,7 @@ std::string cleaned(std::string_view key) {
 
 }  // namespace
 
-/// The same for every sidecar.
+/// Returns the node name for a key. The name is deterministic, so that all sidecars agree on it.
 std::string KeyFacts::name_of(std::string_view key, std::size_t number) const {
   const std::string suffix = number == 1 ? "" : ":" + std::to_string(number);
   const std::size_t taken = options_.prefix_size + kKeyNodePrefix.size() + suffix.size() + kPortSize;
@@ -37,10 +38,11 @@ std::string KeyFacts::name_of(std::string_view key, std::size_t number) const {
   return name.append(cleaned(key.substr(0, room - kHashSize))).append(hash).append(suffix);
 }
 
-/// One that stood for this place before is taken again, else the first that nobody has.
+/// Assigns a node to the key and returns the node's name. Reuses the node that the key had earlier at this address, or
+/// else takes the first free name.
 std::string KeyFacts::take_node(std::string_view key, const Endpoint& place) {
   const std::size_t limit = std::max(nodes_.size(), options_.nodes_max);
-  while (nodes_.size() == limit && !gone_.empty()) forget_front();  // One makes room.
+  while (nodes_.size() == limit && !gone_.empty()) forget_front();  // Evict one node to make room.
   std::string name;
   for (std::size_t number = 1; number <= kNamesTried; ++number) {
     std::string tried = name_of(key, number);
@@ -123,7 +125,7 @@ void KeyFacts::give_up(Instant now, const std::string& name) {
   tell(name, MemberStatus::kFailed, KeyValue{node.place, {}, 0, false});
 }
 
-/// Unless it was there again since, or is forgotten already.
+/// Pops the oldest entry of `gone_` and forgets its node, unless the node has since come back or is already forgotten.
 void KeyFacts::forget_front() {
   const Gone oldest = std::move(gone_.front());
   gone_.pop_front();
@@ -178,7 +180,8 @@ const KeyTags& KeyFacts::tags_of(std::string_view node) const {
 std::optional<std::string_view> KeyFacts::tag_of(std::string_view node, std::string_view name) const {
   const auto known = nodes_.find(node);
   if (known == nodes_.end()) return std::nullopt;
-  // A put and a removal each count in `lives`. A node that is only remembered has had no put, so its tags are unknown.
+  // `lives` counts both puts and removals. A node that is not live and has a count below 2 was only restored from the
+  // state file, so its tags are unknown.
   if (!known->second.is_live && known->second.lives < 2) return std::nullopt;
   for (const auto& [tag, value] : known->second.tags) {
     if (tag == name) return value;

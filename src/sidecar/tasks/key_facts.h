@@ -1,12 +1,13 @@
-// From the keys of a store (etcd) to facts for the core: each place that a key tells is a node of its own, there while
-// a key says so, called failed once none does. What becomes of its server then is the core's affair (decide.h).
+// KeyFacts translates changes to etcd keys into membership events (KeyFact) for the sidecar's Core. Each combination of
+// key and address becomes a node, similar to a gossip member. The node is alive while the key holds that address, and
+// is reported as failed afterwards. Core decides what happens to the node's server (see decide.h).
 //
-//   web-1 = 10.0.3.7:8080      node "etcd:web-1"
-//   web-1 = 10.0.3.9:8080      node "etcd:web-1:2" comes, and "etcd:web-1" is called failed; once the new one serves it
-//                              has left
+//   put web-1 = 10.0.3.7:8080    The node "etcd:web-1" is alive.
+//   put web-1 = 10.0.3.9:8080    The node "etcd:web-1:2" is alive, and "etcd:web-1" has failed. Once the new node's
+//                                server is in rotation, "etcd:web-1" is reported as having left.
 //
-// So a key that moves has its new server before the old one has to leave. The last pool's file brings the nodes
-// back as they were called.
+// So when a key changes its address, the new server exists before the old server has to leave. After a restart, the
+// sidecar's state file restores the nodes under the same names.
 #pragma once
 
 #include <cstddef>
@@ -25,46 +26,54 @@
 
 namespace shoal::sidecar {
 
-/// What stands under a key.
+/// Holds the parsed value of an etcd key.
 struct KeyValue {
   Endpoint place;
-  announce::PoolName pool;  // Empty: the sidecar's default pool.
+  announce::PoolName pool;  // Names the backend. An empty name means the sidecar's default backend.
   std::uint16_t weight = 100;
   bool draining = false;
-  std::uint64_t owner = 0;  // The same for all keys of one task (owner_of_key); 0 = the key has no lease.
+  std::uint64_t owner = 0;  // Identifies the key's task (see owner_of_key), or is 0 if the key has no lease.
   announce::BackendRole role{};
   friend bool operator==(const KeyValue&, const KeyValue&) = default;
 };
 
-/// Returns true if the same task has only taken another port, as it does when it renews its worker.
+/// Returns true if the same task has only moved to another port, as it does when it replaces its worker.
 [[nodiscard]] bool is_port_change(const KeyValue& before, const KeyValue& after);
 
-/// Names and values of a key's tags.
+/// Holds a key's tags as pairs of name and value.
 using KeyTags = std::vector<std::pair<std::string, std::string>>;
 
-/// A task's keys are NODE and NODE.BACKEND. Never 0.
+/// Returns a nonzero id for the task that owns `key`. The keys NODE and NODE.BACKEND belong to the same task, so they
+/// get the same id.
 [[nodiscard]] std::uint64_t owner_of_key(std::string_view key, std::string_view backend);
 
-/// One word for Core::on_key.
+/// Describes one membership event for Core::on_key.
 struct KeyFact {
   announce::NodeName node;
-  MemberStatus status = MemberStatus::kAlive;  // Or kFailed, kLeft, kReaped; then only the value's place counts.
+  // The status is kAlive, kFailed, kLeft or kReaped. Unless it is kAlive, `place` is the only meaningful field of
+  // `value`.
+  MemberStatus status = MemberStatus::kAlive;
   KeyValue value;
-  Instant doubted_until{};    // With kFailed: the store has just been away, and whoever lives may be on his way back.
-  bool is_withdrawn = false;  // With kFailed: its task has said that it deleted the key in order to leave.
-  bool is_unready = false;    // With kFailed: its task has said that it deleted the key because its worker is unready.
-  announce::NodeName moved_from{};  // With kAlive: this node stood for the same task at its previous port.
+  // Until this time, a kFailed status is unreliable, because etcd has just had an outage and live tasks may still be
+  // restoring their keys.
+  Instant doubted_until{};
+  bool is_withdrawn = false;  // True if the status is kFailed because the task deleted its key in order to leave.
+  // True if the status is kFailed because the task deleted its key when its worker became unready.
+  bool is_unready = false;
+  // If a kAlive event is a change of port, this names the task's node at the previous port.
+  announce::NodeName moved_from{};
 };
 
-/// For Core::on_lease. A key with a lease confirms its endpoint by a renewal (endpoints.h).
+/// Describes an event for Core::on_lease. By renewing its key's lease, a task proves that it still owns its address
+/// (see endpoints.h).
 struct LeaseFact {
   enum class Kind : std::uint8_t {
-    kCanAsk,     // Of all leases.
-    kCannotAsk,  // Likewise: etcd is away, or refuses.
-    kWatchLost,  // Likewise, and no key is seen to go until the next kCanAsk.
-    kRenewed,    // Since the record's lapse; or its key was put again.
-    kLongWait,   // Its next renewal may be far off.
-    kReturning,  // The task of the withdrawn key says that it is in a planned renewal.
+    kCanAsk,     // etcd responds to queries about leases.
+    kCannotAsk,  // No lease can be queried, because etcd is unreachable or refuses the queries.
+    kWatchLost,  // No lease can be queried, and deletions of keys go unnoticed until the next kCanAsk.
+    kRenewed,    // The lease was renewed, or the key rewritten, since the sidecar began to wait for a proof.
+    kLongWait,   // The lease's next renewal may be a long time away.
+    kReturning,  // The task has withdrawn its key only for a planned replacement of its worker.
     kNotReturning,
   };
   Kind kind = Kind::kCannotAsk;
@@ -74,28 +83,33 @@ struct LeaseFact {
 class KeyFacts {
  public:
   struct Options {
-    std::size_t prefix_size = 6;   // Of haproxy.server_prefix: the names are made to fit behind it.
-    std::size_t nodes_max = 7500;  // Above it those that are gone are forgotten early.
+    // This is the length of haproxy.server_prefix. Node names are shortened so that prefix and name fit in a server
+    // name.
+    std::size_t prefix_size = 6;
+    std::size_t nodes_max = 7500;  // At this many nodes, failed nodes are forgotten before `forget_after` has passed.
     Duration forget_after = 10min;
   };
   explicit KeyFacts(const Options& options) : options_(options) {}
 
-  /// The store was away until now: a key that is missing before `until` is not to be believed too soon.
+  /// Records that an etcd outage has just ended. Before `until`, a missing key does not show that its task is dead.
   void doubt(Instant until) { doubted_until_ = until; }
-  /// A node of the last pool, before the first reading.
+  /// Restores a node from the state file. Call this before the first read of etcd.
   void remember(std::string_view node, const Endpoint& place);
-  /// False: the key has this value and these tags already.
+  /// Returns false if the key already has this value and these tags.
   bool put(Instant now, std::string_view key, const KeyValue& value, const KeyTags& tags = {});
-  /// False: there was no such key, or never a good value under it.
+  /// Returns false if the key is unknown or never had a valid value.
   bool remove(Instant now, std::string_view key);
-  /// The task of a node whose key is gone has said that it deleted the key itself: to leave, or for being unready.
+  /// Records that the node's task has reported deleting its own key. The task is leaving if `is_leaving` is true, and
+  /// is unready otherwise.
   void on_deleted_on_purpose(std::string_view node, bool is_leaving);
-  /// The first whole reading has been put: what was remembered and is not there is gone.
+  /// Reports the nodes from the state file that have no key as failed. Call this after all keys of the first full read
+  /// have been passed to `put`.
   void settle(Instant now);
   void on_deadline(Instant now);
   [[nodiscard]] Instant next_deadline() const;
 
-  /// Of each key that has moved, and whose new server is in rotation as `serves(node)` says, the old one has left.
+  /// Completes address changes. Once `serves(node)` returns true for a key's new node, meaning that its server is in
+  /// rotation, the key's old node is reported as having left.
   template <typename Serves>
   void end_moves(Serves&& serves) {
     std::erase_if(moves_, [&](const Move& move) {
@@ -105,10 +119,10 @@ class KeyFacts {
       return true;
     });
   }
-  /// What the core is to be told, in this order; false when there is nothing more.
+  /// Pops the oldest event for Core. Returns false when none is left.
   [[nodiscard]] bool next(KeyFact& out);
-  /// The core had no room for them: calls `is_known(node)` for each key's node and tells those anew that it does not
-  /// know.
+  /// Repeats the kAlive event of each key for whose node `is_known(node)` returns false. This recovers the nodes that
+  /// Core dropped for lack of room.
   template <typename IsKnown>
   void tell_again(IsKnown&& is_known) {
     for (const auto& [key, entry] : keys_) {
@@ -116,15 +130,15 @@ class KeyFacts {
     }
   }
 
-  /// Null: no such key, or never a good value under it.
+  /// Returns null if the key is unknown or never had a valid value.
   [[nodiscard]] const KeyValue* find(std::string_view key) const;
-  /// Empty: no such key, or never a good value under it.
+  /// Returns an empty name if the key is unknown or never had a valid value.
   [[nodiscard]] std::string_view node_of(std::string_view key) const;
-  /// The key that speaks for this node; empty: none.
+  /// Returns the node's current key, or an empty string if it has none.
   [[nodiscard]] std::string_view key_of(std::string_view node) const;
-  /// The last that its key had, until the node is forgotten.
+  /// Returns the latest tags of the node's key. They outlast the key, until the node is forgotten.
   [[nodiscard]] const KeyTags& tags_of(std::string_view node) const;
-  /// Empty: it has no such tag. None: the node is forgotten.
+  /// Returns the tag's value, an empty string if the node has no such tag, or nullopt if the node's tags are unknown.
   [[nodiscard]] std::optional<std::string_view> tag_of(std::string_view node, std::string_view name) const;
   [[nodiscard]] std::size_t size() const { return keys_.size(); }
 
@@ -134,10 +148,11 @@ class KeyFacts {
     KeyValue value;
   };
   struct Node {
-    std::string key;  // Empty: gone, or remembered.
+    std::string key;  // The key is empty if the node has failed or is known only from the state file.
     Endpoint place;
     bool is_live = false;
-    std::uint32_t lives = 0;  // Tells a word about an earlier absence from one about this.
+    // Increases whenever the node becomes alive or fails, so that outdated entries in `gone_` can be recognized.
+    std::uint32_t lives = 0;
     KeyTags tags;
   };
   struct Gone {
@@ -160,7 +175,7 @@ class KeyFacts {
   Options options_;
   std::map<std::string, Entry, std::less<>> keys_;
   std::map<std::string, Node, std::less<>> nodes_;
-  std::deque<Gone> gone_;  // The oldest first.
+  std::deque<Gone> gone_;  // Lists the failed nodes, oldest first.
   Instant doubted_until_{};
   std::vector<Move> moves_;
   std::deque<KeyFact> words_;

@@ -5,7 +5,7 @@
 namespace shoal::sidecar {
 namespace {
 
-/// Returns true if gossip knows the task of this key too.
+/// Returns true if the task that registered this etcd key is also a gossip member.
 bool is_key_of_member(const Registry& registry, const TaskRecord& key) {
   bool is_found = false;
   registry.endpoints().each_at(key.endpoint(), [&](std::uint32_t index) {
@@ -19,7 +19,8 @@ bool are_peers(const TaskRecord& one, const TaskRecord& other) {
          one.announcement->role.is_backup == other.announcement->role.is_backup;
 }
 
-/// Appends the failing peers of `task`, and the task itself, if they are the majority.
+/// Appends the failing tasks among `task` and its peers to `out`, if there are at least two and they outnumber the
+/// ready tasks.
 void add_failing_majority(const Registry& registry, const TaskRecord& task, std::vector<std::uint32_t>& out) {
   const std::size_t before = out.size();
   std::size_t ready = 0;
@@ -37,7 +38,8 @@ void add_failing_majority(const Registry& registry, const TaskRecord& task, std:
 WorkerState worker_state_of(const Registry& registry, const TaskRecord& task) {
   if (!task.has_server() || task.announcement->port == 0) return WorkerState::kAbsent;
   if (task.by_key && is_key_of_member(registry, task)) return WorkerState::kAbsent;
-  // The sidecar sees a key return some seconds before it believes that the flag is down.
+  // Trust the failing flag only while the task's etcd key is missing or draining. After a recovery, the sidecar sees
+  // the key return a few seconds before it clears the flag.
   if (task.has_failing_flag && (!task.is_present() || task.departs())) return WorkerState::kFailing;
   if (!task.is_present() || task.announcement.has_departed() || task.wish != announce::Wish::kNone)
     return WorkerState::kAbsent;
@@ -46,7 +48,7 @@ WorkerState worker_state_of(const Registry& registry, const TaskRecord& task) {
 
 std::vector<std::uint32_t> find_shared_failures(const Registry& registry) {
   std::vector<std::uint32_t> shared;
-  std::vector<std::uint32_t> counted;  // This has one record of each backend that has been counted.
+  std::vector<std::uint32_t> counted;  // Holds one representative record for each group of peers already counted.
   for (std::uint32_t i = 0; i < registry.size(); ++i) {
     if (worker_state_of(registry, registry[i]) != WorkerState::kFailing) continue;
     const auto is_peer = [&](std::uint32_t other) { return are_peers(registry[i], registry[other]); };

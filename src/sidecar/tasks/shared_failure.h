@@ -1,5 +1,5 @@
-// Finds the tasks whose workers fail together with most others of their backend. A task cannot see that by itself, and
-// would take each outage of a shared database for a relapse of its own worker.
+// Finds the tasks whose workers fail at the same time as most other workers in their backend. A task cannot detect this
+// on its own, and would blame its own worker for each outage of a shared database.
 #pragma once
 
 #include <cstdint>
@@ -9,17 +9,18 @@
 
 namespace shoal::sidecar {
 
-/// What a task says of its worker.
+/// Describes the state of a worker, as its task reports it.
 enum class WorkerState : std::uint8_t {
-  kAbsent,  // The task is starting, stopping, gone or drained, or another record stands for it.
+  kAbsent,  // The record is not counted, because it is a duplicate or its task is starting, stopping, gone or drained.
   kReady,
   kFailing,  // The worker is unhealthy or restarting.
 };
 
 [[nodiscard]] WorkerState worker_state_of(const Registry& registry, const TaskRecord& task);
 
-/// Returns the failing records of each backend in which more than half of the workers fail, and at least two. A
-/// backend's backups are counted apart from its other tasks. This allocates only while a worker fails.
+/// Returns the record indices of the failing tasks in each backend where at least two workers, and more than half of
+/// all workers, are failing. A backend's backup servers are counted as a separate group. The function allocates memory
+/// only if some worker is failing.
 [[nodiscard]] std::vector<std::uint32_t> find_shared_failures(const Registry& registry);
 
 }  // namespace shoal::sidecar

@@ -1,4 +1,5 @@
-// Whether a task's host answers at all. Part of the task's record; silent_hosts.h decides.
+// Silence tracks whether a task's host has gone silent, meaning that it responds to no packets at all. The state is
+// part of the task's record, and SilentHosts (silent_hosts.h) updates it.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +11,7 @@ namespace shoal::sidecar {
 class Silence {
  public:
   [[nodiscard]] bool is_silent() const { return stage_ == Stage::kSilent; }
-  /// The task itself has been heard. True if it was silent.
+  /// Records that a message from the task has arrived. Returns true if the host counted as silent before this call.
   bool end() {
     const bool was_silent = is_silent();
     stage_ = Stage::kNone;
@@ -23,17 +24,22 @@ class Silence {
   enum class Lifeline : std::uint8_t {
     kAnswers,
     kQuiet,
-    kBlocked,  // It is quiet, but the service has answered since: gossip's port alone is cut.
+    // The lifeline (the task's idle TCP connection to the sidecar) is unresponsive, but the worker's port has responded
+    // since. So only the gossip port is blocked.
+    kBlocked,
   };
 
   Stage stage_ = Stage::kNone;
-  std::uint8_t probes_ = 0;                 // Sent while it was suspected.
-  std::uint8_t aborts_left_ = 0;            // Attempts to free the requests that wait for it.
-  Lifeline lifeline_ = Lifeline::kAnswers;  // In the node's first record.
-  Instant since_{};                         // The first packet without an answer was sent by then.
+  std::uint8_t probes_ = 0;  // Counts the probes sent during Stage::kSuspected.
+  // Counts the remaining attempts to abort requests that are stuck waiting for the host.
+  std::uint8_t aborts_left_ = 0;
+  // A task has one record per backend, and only the first record uses this field.
+  Lifeline lifeline_ = Lifeline::kAnswers;
+  Instant since_{};  // The first unanswered packet was sent no later than this time.
   Instant probed_at_{};
-  Instant next_at_{};       // With Stage::kNone: when the last suspicion ended.
-  Instant silent_until_{};  // Its last silence had ended by then.
+  // This is the time of the next probe or, in Stage::kNone, the time at which the last suspicion ended.
+  Instant next_at_{};
+  Instant silent_until_{};  // The host's last silence ended no later than this time.
 };
 
 }  // namespace shoal::sidecar

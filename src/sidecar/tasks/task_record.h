@@ -1,4 +1,7 @@
-// What the sidecar knows about one task in one backend. The registry (registry.h) holds these records.
+// TaskRecord holds what the sidecar knows about one task in one backend. The Registry (registry.h) owns the records.
+//
+// A "start" is one run of a task. A "solicit" is a query in which the sidecar asks a task to announce itself again. The
+// "state file" lists the servers that the sidecar knew before it restarted.
 #pragma once
 
 #include <cstdint>
@@ -19,23 +22,24 @@
 
 namespace shoal::sidecar {
 
-/// Whether the task's node is in the cluster, according to gossip, etcd or the state file. Written by the registry.
+/// Tracks whether the task's node is in the cluster, according to gossip, etcd or the state file. Only the registry
+/// modifies it.
 class Membership {
  public:
   enum class State : std::uint8_t { kUnknown, kPresent, kFailed, kLeft };
 
-  /// An empty `address` keeps the known one. `last_order` is the highest TaskRecord::order so far.
+  /// If `address` is empty, the stored address is kept. `last_order` is the highest TaskRecord::order so far.
   void update(Instant now, const IpAddress& address, MemberStatus status, std::uint64_t last_order);
 
   [[nodiscard]] bool is_known() const { return state_ != State::kUnknown; }
   [[nodiscard]] bool is_present() const { return state_ == State::kPresent; }
-  /// It failed rather than left. Stays true when the member is reaped.
+  /// Returns true if the member failed instead of leaving gracefully, even after gossip has reaped the member.
   [[nodiscard]] bool has_failed() const { return state_ == State::kFailed; }
   [[nodiscard]] MemberStatus status() const { return status_; }
   [[nodiscard]] const IpAddress& address() const { return address_; }
-  [[nodiscard]] Instant gone_since() const { return gone_since_; }  // kNever while it is present.
+  [[nodiscard]] Instant gone_since() const { return gone_since_; }  // Returns kNever while the member is present.
   [[nodiscard]] Instant back_since() const { return back_since_; }
-  /// `last_order` at the time when it failed or left.
+  /// Returns the value that `last_order` had when the member failed or left.
   [[nodiscard]] std::uint64_t order_when_gone() const { return order_when_gone_; }
 
  private:
@@ -47,37 +51,37 @@ class Membership {
   std::uint64_t order_when_gone_ = 0;
 };
 
-/// The task's last accepted announcement or departure; `->` reads it. Written by the registry.
+/// Holds the task's last accepted announcement or departure, which `operator->` exposes. Only the registry modifies it.
 class LastAnnouncement {
  public:
   LastAnnouncement() = default;
-  /// Nothing is announced yet, but the backend is known.
+  /// Creates the state for a task whose backend is known, but which has not announced itself yet.
   explicit LastAnnouncement(std::string_view backend) { value_.pool.assign_cut(backend); }
 
-  /// `is_same_start`: it comes from the same start of the task as the one before.
+  /// `is_same_start` is true if `value` comes from the same start of the task as the stored announcement.
   void replace(Instant now, const announce::Announcement& value, bool is_same_start);
   /// REQUIRES: nothing is announced yet.
   void set_bound_port(std::uint16_t port) { value_.port = port; }
-  /// A departure of the same start.
+  /// Records a departure message from the same start as the stored announcement.
   void set_departing(std::uint64_t seq);
-  /// Both do nothing while there is no announcement.
+  /// The next two setters do nothing while there is no announcement.
   void set_departed(bool departed) { has_departed_ = exists_ && departed; }
   void set_outdated(bool outdated) { is_outdated_ = exists_ && outdated; }
 
   [[nodiscard]] bool exists() const { return exists_; }
-  /// The member has failed or left since; only a new announcement counts.
+  /// Returns true if the member has failed or left since this announcement, and so must announce itself again.
   [[nodiscard]] bool is_outdated() const { return is_outdated_; }
-  /// Final for this start. A task that will return only has TaskState::kDeparting.
+  /// Returns true if this start has departed permanently. A temporary departure only sets TaskState::kDeparting.
   [[nodiscard]] bool has_departed() const { return has_departed_; }
   [[nodiscard]] bool is_of_start(std::uint64_t start_id) const {
     return exists() && value_.generation.start_id == start_id;
   }
-  /// Since when the task has been ready without a break; kNever if it is not.
+  /// Returns the time since which the task has been continuously ready, or kNever if the task is not ready.
   [[nodiscard]] Instant ready_since() const { return ready_since_; }
   const announce::Announcement& operator*() const { return value_; }
   const announce::Announcement* operator->() const { return &value_; }
 
-  /// True once each time that the task has become ready: for the log.
+  /// Returns true once after each transition to ready, so that the transition is logged once.
   [[nodiscard]] bool take_became_ready() { return ready_since_ != kNever && std::exchange(became_ready_, false); }
 
  private:
@@ -89,11 +93,12 @@ class LastAnnouncement {
   bool became_ready_ = false;
 };
 
-/// Whether the member has said itself, from its own address, that an announcement in its name is its own. Until then
-/// the announcement is a claim, and nothing is done for it. Written by the registry.
+/// Tracks whether the member has confirmed, from its own address, that it sent an announcement that bears its name. An
+/// unconfirmed announcement is called a claim, and the sidecar does not act on it. Only the registry modifies this
+/// state.
 class Confirmation {
  public:
-  /// Of the last announcement's start.
+  /// Marks the start that sent the last announcement as confirmed.
   void confirm() { is_confirmed_ = true; }
   void revoke() { is_confirmed_ = false; }
   void set_claim(Instant now, const announce::Announcement& claim);
@@ -108,7 +113,8 @@ class Confirmation {
   /// REQUIRES: has_claim().
   [[nodiscard]] const announce::Announcement& claim() const { return *claim_; }
   [[nodiscard]] Instant claimed_at() const { return claimed_at_; }
-  /// The start that has answered a solicit from this address, ready or not; 0 = none.
+  /// Returns the id of the start that has responded to a solicit from the member's address, whether or not the task was
+  /// ready. Returns 0 if no start has responded.
   [[nodiscard]] std::uint64_t answered_start() const { return answered_start_; }
 
  private:
@@ -118,26 +124,26 @@ class Confirmation {
   std::optional<announce::Announcement> claim_;
 };
 
-/// Whether the sidecar can connect to the task's endpoint. The core probes; the registry resets the result when
-/// somebody else may be listening there.
+/// Tracks whether the sidecar can connect to the task's endpoint. Core runs the probes. The registry resets the result
+/// when a different program may have begun to listen at the endpoint.
 class Reachability {
  public:
   enum class State : std::uint8_t { kUnknown, kProbing, kReached, kFailed };
 
   void reset() { state_ = State::kUnknown; }
-  /// Resets it if ClaimState::epoch has changed.
+  /// Discards the probe result if `epoch`, which is ClaimState::epoch(), has changed since the last call.
   void follow(std::uint32_t epoch) {
     if (std::exchange(epoch_, epoch) != epoch) reset();
   }
   void begin_probe(std::uint64_t connect_id);
   void end_wait(Instant now) { retry_at_ = earlier(retry_at_, now); }
-  /// After a failure the next probe waits, longer each time.
+  /// Records a probe's result. Failures delay the next probe with exponential backoff.
   void on_result(Instant now, ConnectResult result, Rng& rng);
 
   [[nodiscard]] State state() const { return state_; }
   [[nodiscard]] bool is_reached() const { return state_ == State::kReached; }
   [[nodiscard]] bool has_failed() const { return state_ == State::kFailed; }
-  /// Also while the next probe is under way.
+  /// Returns true if the last probe failed, even if a retry is already in progress.
   [[nodiscard]] bool was_unreachable() const { return has_failed() || (state_ == State::kProbing && is_retry_); }
   [[nodiscard]] bool is_probe_due(Instant now) const {
     return state_ == State::kUnknown || (has_failed() && now >= retry_at_);
@@ -146,7 +152,7 @@ class Reachability {
     return state_ == State::kProbing && connect_id_ == connect_id;
   }
   [[nodiscard]] ConnectResult result() const { return result_; }
-  [[nodiscard]] std::uint32_t failures() const { return failures_; }  // In a row.
+  [[nodiscard]] std::uint32_t failures() const { return failures_; }  // Counts consecutive failures.
   [[nodiscard]] Instant retry_at() const { return retry_at_; }
 
  private:
@@ -159,34 +165,40 @@ class Reachability {
   Instant retry_at_ = kNever;
 };
 
-/// How to talk to the member. Written by Queries, in the node's first record only.
+/// Holds what the sidecar needs in order to exchange messages with a member. The class Queries fills it in, and only in
+/// the first of a node's records.
 struct GossipPeer {
-  bool may_speak = false;      // Gossip knows it: it is not an etcd key, and not only from the state file.
-  bool is_shoal = false;       // Understands shoal's own fields.
-  bool is_task = false;        // Has the tag role=task, and gets solicits.
-  Endpoint endpoint;           // Its queries come from there, and solicits go there.
-  Instant alive_since{};       // Without a suspicion.
-  std::uint16_t backends = 0;  // How many the task joins; 0 = not known.
+  // True if the node is a gossip member, and not an etcd key or just an entry in the state file.
+  bool may_speak = false;
+  bool is_shoal = false;       // True if the member understands the message fields that shoal adds.
+  bool is_task = false;        // True if the member has the tag role=task, and so receives solicits.
+  Endpoint endpoint;           // The member sends queries from this address, and receives solicits at it.
+  Instant alive_since{};       // The member has been alive and not suspected since this time.
+  std::uint16_t backends = 0;  // This is the number of backends that the task joins, or 0 if unknown.
   announce::WorkerKind worker = announce::WorkerKind::kUnknown;
-  Instant wrongly_failed_at = kNever;     // When it last answered although gossip called it failed (failure_reports.h).
-  std::uint32_t unanswered_solicits = 0;  // Tries since its last answer.
-  Instant unreachable_at = kNever;        // When it last announced itself although it answers none of those.
+  // This is the last time that the member responded while gossip reported it as failed (see failure_reports.h).
+  Instant wrongly_failed_at = kNever;
+  std::uint32_t unanswered_solicits = 0;  // Counts the solicits sent since the member's last response.
+  // This is the last time that the member announced itself while solicits to it were going unanswered.
+  Instant unreachable_at = kNever;
 };
 
-/// What ShareRules has counted of a task.
+/// Records which of a task's crashes the class ShareRules has already counted.
 struct CrashCount {
-  std::optional<std::uint32_t> of_worker;  // By share::kCrashesTag.
+  std::optional<std::uint32_t> of_worker;  // This is the worker's crash count, from the tag share::kCrashesTag.
   bool has_died = false;                   // The task has ended without a drain.
   bool is_death_counted = false;
 };
 
 struct TaskRecord {
   bool used = false;
-  bool by_key = false;  // It stands for a key of etcd, not for a member (kKeyNodePrefix).
+  bool by_key = false;  // True if the record represents an etcd key instead of a gossip member (see kKeyNodePrefix).
   announce::NodeName node;
-  std::uint32_t index = 0;                 // Its own, in the registry.
-  std::uint32_t first = NameIndex::kNone;  // Of a further backend: the node's first record.
-  std::uint32_t next = NameIndex::kNone;   // The node's next further record.
+  std::uint32_t index = 0;  // This is the record's own index in the registry.
+  // A node with several backends has a linked list of records. This is the index of the first record, or kNone in the
+  // first record itself.
+  std::uint32_t first = NameIndex::kNone;
+  std::uint32_t next = NameIndex::kNone;  // This is the index of the node's next record, or kNone.
 
   Membership membership;
   LastAnnouncement announcement;
@@ -195,50 +207,62 @@ struct TaskRecord {
   GossipPeer peer;
   Silence silence;
 
-  std::optional<TagMarks> tags;  // From gossip; empty before they are known.
-  share::Group group;            // By its tags, while there are rules or zones.
-  std::uint32_t version = 0;     // Its share::VersionId, while its backend has a rule.
+  std::optional<TagMarks> tags;  // The value is nullopt until gossip has delivered the member's tags.
+  share::Group group;  // The group is derived from the task's tags while traffic-splitting rules or zones are in use.
+  std::uint32_t version = 0;  // This is the task's share::VersionId while its backend has a traffic-splitting rule.
   CrashCount crashes;
-  announce::Wish wish = announce::Wish::kNone;  // An operator's, by way of the task's tag.
-  bool is_withdrawn = false;    // Its key is gone because its task wants to leave: the floor does not hold it.
-  bool is_key_unready = false;  // Its task has deleted its key because the worker is unready.
-  Instant doubted_until{};  // Until then a missing key proves nothing: the server leaves only if its endpoint refuses.
-  std::uint64_t lifeline = 0;  // The connection that the task holds to us; 0 = none.
-  Instant cut_since = kNever;  // That connection has ended, and the task has not shown since that it is alive.
+  // This is the admin state (drain or maintenance) that an operator has set. The task publishes it in a tag.
+  announce::Wish wish = announce::Wish::kNone;
+  // True if the task deleted its etcd key in order to leave. Its server leaves rotation even if too few servers remain.
+  bool is_withdrawn = false;
+  bool is_key_unready = false;  // True if the task deleted its etcd key because the worker is unready.
+  // Until this time, a missing etcd key takes the server out of rotation only if the endpoint also refuses connections.
+  Instant doubted_until{};
+  // Identifies the lifeline, a connection that the task keeps open so that the sidecar notices its death. The value is
+  // 0 if there is none.
+  std::uint64_t lifeline = 0;
+  // The lifeline connection closed at this time. The value returns to kNever when the task proves to be alive.
+  Instant cut_since = kNever;
 
-  // Its server's name.
-  haproxy::ServerName server;   // Empty without an announcement.
-  bool name_taken = false;      // Another node holds it.
-  bool server_changed = false;  // The server under the previous name is nobody's now. The core clears this.
+  // The following fields concern the name of the task's server in HAProxy.
+  haproxy::ServerName server;  // The name is empty until the task has announced itself.
+  bool name_taken = false;     // True if another node already uses this server name.
+  // True if the name has changed, which leaves the previous server without an owner. Core clears the flag.
+  bool server_changed = false;
 
-  // For its Claim (endpoints.h).
-  std::uint64_t owner = 0;  // Of a key with a lease: see KeyValue.
-  std::uint64_t order = 0;  // Of the first announcements of endpoints: later ones have higher numbers.
-  bool servable = true;     // One that cannot be served takes nobody's endpoint.
+  // The next three fields help to decide which task owns an address that several tasks announce (see endpoints.h).
+  std::uint64_t owner = 0;  // Identifies the task that wrote a leased etcd key (see KeyValue).
+  std::uint64_t order = 0;  // The later a task first announced its endpoint, the higher this number is.
+  // False if no HAProxy will accept the server. Such a task cannot take an endpoint from a serving task.
+  bool servable = true;
 
-  bool is_refused = false;   // By haproxy.backend.NAME.members, and counted.
-  bool is_unrouted = false;  // Its routes are refused (RouteJudge).
+  // True if haproxy.backend.NAME.members rejects the task, and the metrics have counted the rejection.
+  bool is_refused = false;
+  bool is_unrouted = false;  // True if RouteJudge has rejected the task's routes.
 
-  bool has_failing_flag = false;  // The task of this key says that its worker is unhealthy or restarting.
-  bool is_returning = false;      // Its task has withdrawn it for a planned renewal, and asks that requests wait.
-  Instant stopped_at = kNever;    // Its task departed for good then, with a drain.
+  bool has_failing_flag = false;  // True if the task reports through etcd that its worker is unhealthy or restarting.
+  // True if the task has left rotation for a planned replacement of its worker, and wants HAProxy to make requests wait
+  // until it is back.
+  bool is_returning = false;
+  Instant stopped_at = kNever;  // At this time, the task departed permanently with a graceful drain.
 
-  bool has_changed_port = false;  // This start has had another port, and may be back at its first one.
-  // A key that changes its port gets a new record. These two link the records, and count only while they agree.
+  bool has_changed_port = false;  // True if this start has ever changed its port, even if it has changed back since.
+  // An etcd key that changes its port gets a new record. These fields link the old and the new record, and are valid
+  // only while the two records point to each other.
   std::uint32_t moved_to = NameIndex::kNone;
   std::uint32_t moved_from = NameIndex::kNone;
 
   [[nodiscard]] bool is_further() const { return first != NameIndex::kNone; }
   [[nodiscard]] bool is_present() const { return membership.is_present(); }
-  /// Only the state file says that it is there.
+  /// Returns true if the task is known only from the state file.
   [[nodiscard]] bool is_remembered() const { return membership.status() == MemberStatus::kRemembered; }
-  /// It has announced itself, and holds the name `server`.
+  /// Returns true if the task has announced itself and owns the name in `server`.
   [[nodiscard]] bool has_server() const { return used && announcement.exists() && !name_taken; }
   [[nodiscard]] Endpoint endpoint() const { return Endpoint{membership.address(), announcement->port}; }
   [[nodiscard]] bool is_unready() const {
     return is_key_unready || announcement->state == announce::TaskState::kUnready;
   }
-  /// For good or for a while.
+  /// Returns true if the task is departing or has departed, whether permanently or temporarily.
   [[nodiscard]] bool departs() const {
     return announcement.has_departed() || announcement->state == announce::TaskState::kDeparting;
   }
