@@ -75,7 +75,7 @@ void KeyTable::remove(Keys::iterator key, bool is_missing) {
   --size_;
   bytes_ -= key->name.size() + key->value.size();
   has_removed_ = true;
-  if (!key->was_told) {  // Nobody has to know that it was ever there.
+  if (!key->was_told) {  // The caller never saw this key, so its removal need not be reported.
     index_.erase(key->name);
     changed_.erase(key);
     return;
@@ -132,7 +132,7 @@ void KeyTable::end_reading(std::size_t total) {
   }
   news_ = {};
   has_removed_ = false;
-  // Those that are removed go to the end of `changed_`, which is looked through last.
+  // `remove` moves keys from `known_` to the end of `changed_`, so this loop can visit a removed key again.
   for (Keys* keys : {&known_, &changed_}) {
     for (auto key = keys->begin(); key != keys->end();) {
       const auto next = std::next(key);

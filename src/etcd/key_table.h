@@ -1,7 +1,8 @@
-// The keys that a watcher knows, and of which somebody has yet to be told.
+// KeyTable is a watcher's local copy of the keys in etcd, with a queue of the changes that the caller has not yet
+// taken.
 //
-// A change takes constant time, a whole reading linear time, whatever stands in the store. Memory is bounded by Limits:
-// who is known keeps its place, who is new and finds none is left out and counted.
+// A single change takes constant time and a full read takes linear time, whatever keys etcd contains. `Limits` bounds
+// the memory. When the table is full, existing keys stay, and new keys are left out and counted.
 #pragma once
 
 #include <cstddef>
@@ -22,49 +23,51 @@ class KeyTable {
  public:
   struct Limits {
     std::size_t keys_max = 0;
-    std::size_t value_bytes_max = 0;  // A longer value is kept as too long, without its text.
-    std::size_t bytes_max = 0;        // Of all names and values.
+    std::size_t value_bytes_max = 0;  // A longer value is dropped, and its key is marked `too_long`.
+    std::size_t bytes_max = 0;        // This limits the total size of all names and values.
   };
-  static constexpr std::size_t kNameBytesMax = 1024;  // A longer one is left out.
+  static constexpr std::size_t kNameBytesMax = 1024;  // A key with a longer name is left out.
 
   struct Key {
     std::string name;
     std::string value;
     bool too_long = false;
     bool removed = false;
-    bool is_missing = false;  // With `removed`: a reading did not meet it.
-    std::int64_t lease = 0;   // 0: none. Another lease alone is no change.
-    Revisions revisions{};    // Likewise.
-    // The table's own.
+    // True if the key was removed because a full read did not return it. Valid only if `removed` is set.
+    bool is_missing = false;
+    std::int64_t lease = 0;  // The lease is 0 if the key has none. A new lease alone does not count as a change.
+    Revisions revisions{};   // New revisions alone do not count as a change.
+    // The remaining fields are internal to KeyTable.
     bool is_queued = false;
     bool was_told = false;
-    std::uint32_t reading = 0;  // The last one that it was in.
+    std::uint32_t reading = 0;  // This is the number of the last full read that returned the key.
   };
 
   KeyTable(const Limits& limits, std::uint64_t seed) : limits_(limits), index_(0, Hash{seed}) {}
 
-  /// The store has this now. `created`: it had no such key before.
+  /// Records a write to a key. `created` is true if the key did not exist in etcd before the write.
   void put(std::string_view name, std::string_view value, bool created, std::int64_t lease = 0,
            Revisions revisions = {});
   void remove(std::string_view name);
 
-  // A whole reading: changes nothing until its end. No `put` and no `remove` between begin and end.
+  // Starts a full read. Call `read` for each key and then `end_reading`, which applies the changes. Do not call `put`
+  // or `remove` in between.
   void begin_reading();
   void read(std::string_view name, std::string_view value, std::int64_t lease = 0, Revisions revisions = {});
-  /// All that are known have been seen and no other one finds a place: the rest need not be read.
+  /// Returns true if the full read can stop early, because it has seen every known key and no more keys fit.
   [[nodiscard]] bool has_read_enough() const;
-  /// The store has `total` keys. Those that the reading did not meet are removed.
+  /// Applies the full read, and removes the keys that it did not return. `total` is the number of keys in etcd.
   void end_reading(std::size_t total);
 
-  /// The next key that has changed since it was last given, in the order of the changes; nullptr: none. Valid until the
-  /// next call of anything here.
+  /// Returns the key with the oldest queued change, or nullptr if there is none. The pointer is valid until the next
+  /// call of any method.
   [[nodiscard]] const Key* take_change();
 
-  /// 0: it has none, or there is no such key.
+  /// Returns 0 if the key has no lease or does not exist.
   [[nodiscard]] std::int64_t lease_of(std::string_view name);
   [[nodiscard]] std::size_t size() const { return size_; }
   [[nodiscard]] std::size_t left_out() const { return left_out_; }
-  /// Some are left out, and others have gone since: a reading would find some of them a place.
+  /// Returns true if keys were left out and other keys have since been removed, so a new full read could add some.
   [[nodiscard]] bool has_room_again() const { return left_out_ > 0 && has_removed_; }
 
  private:
@@ -73,7 +76,7 @@ class KeyTable {
     std::uint64_t seed;
     std::size_t operator()(std::string_view name) const { return hash64(as_bytes(name), seed); }
   };
-  struct News {  // What a reading found to differ.
+  struct News {  // Holds a new or changed key that a full read found.
     std::string name;
     std::string value;
     bool too_long = false;
@@ -89,20 +92,20 @@ class KeyTable {
   void queue(Keys::iterator key);
 
   Limits limits_;
-  Keys known_;    // Told as they are.
-  Keys changed_;  // To be told; the oldest change is first.
-  Keys given_;    // The removed one that was given last.
+  Keys known_;    // These keys have no queued change.
+  Keys changed_;  // These keys wait for `take_change`, oldest change first.
+  Keys given_;    // Keeps alive the removed key that `take_change` last returned.
   std::unordered_map<std::string_view, Keys::iterator, Hash> index_;
-  std::size_t size_ = 0;   // Without those that are removed and not yet told.
-  std::size_t bytes_ = 0;  // Theirs.
+  std::size_t size_ = 0;   // The count excludes removed keys that are still queued.
+  std::size_t bytes_ = 0;  // This is the total size of the keys and values that `size_` counts.
   std::size_t left_out_ = 0;
-  bool has_removed_ = false;  // By the last reading, or since.
+  bool has_removed_ = false;  // True if a key was removed during or after the last full read.
 
   std::uint32_t reading_ = 0;
   std::vector<News> news_;
-  std::size_t seen_ = 0;       // Of those that are known.
-  std::size_t new_keys_ = 0;   // In `news_`.
-  std::size_t new_bytes_ = 0;  // In `news_`.
+  std::size_t seen_ = 0;       // Counts the known keys that the current full read has returned.
+  std::size_t new_keys_ = 0;   // Counts the keys that `news_` will add.
+  std::size_t new_bytes_ = 0;  // Counts the bytes that `news_` will add.
 };
 
 }  // namespace shoal::etcd

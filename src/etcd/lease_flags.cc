@@ -12,7 +12,7 @@ namespace {
 constexpr Duration kFlagIsNewFor = 10s;
 constexpr Duration kOldWatchGap = 600ms;
 constexpr Duration kOldRaiseGap = 3s;
-constexpr Duration kGapPerFlag = 2ms;  // 500 calls a second, however many flags there are.
+constexpr Duration kGapPerFlag = 2ms;  // This limits polling to 500 calls a second, however many flags there are.
 constexpr Duration kFlagPauseMax = 4s;
 
 }  // namespace
@@ -92,12 +92,13 @@ void LeaseFlags::on_end(Instant now, CallId call, const CallEnd& end) {
   const auto [id, method, has_lease] = ended.mapped();
   Entry& entry = flags_[id];
   if (entry.want == Want::kLower) {
-    // One try: it expires anyway.
+    // A failed revocation is not retried, because the lease expires anyway.
     if (method == Method::kLeaseRevoke) return void(flags_.erase(id));
     return schedule(id, entry, now);
   }
   const bool is_grant = method == Method::kLeaseGrant;
-  const bool has_worked = end.code == Code::kOk || (is_grant && end.code == Code::kFailedPrecondition);  // It exists.
+  // A grant fails with kFailedPrecondition if the lease already exists, which means that the flag is raised.
+  const bool has_worked = end.code == Code::kOk || (is_grant && end.code == Code::kFailedPrecondition);
   entry.is_raised = has_worked && (is_grant || has_lease);
   results_.push_back({id, entry.is_raised, has_worked});
   const Duration old_gap = entry.want == Want::kWatch ? kOldWatchGap : kOldRaiseGap;

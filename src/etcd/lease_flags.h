@@ -1,15 +1,17 @@
-// Flags in etcd that no reader of keys sees: a flag is raised while a lease with its ID exists. Tasks and sidecars
-// signal a drain with them, because the keys and values belong to a format that other controllers read.
+// LeaseFlags sets and polls boolean flags in etcd. A flag is a lease without keys, and is "raised" while that lease
+// exists. Tasks and sidecars coordinate a drain with flags, because they cannot change the format of the keys and
+// values, which third-party controllers also read. Each flag refers to one task's key:
 //
-//   flag       raised by       says of the key that had the lease
-//   kLeaving   its task        it was deleted on purpose, and its server is to leave whatever the removal floor says
-//   kUnready   its task        it was deleted on purpose, and the floor applies
-//   kServing   any sidecar     a HAProxy still has its server in rotation, and is about to take it out
+//   flag       raised by     meaning
+//   kLeaving   the task      The key was deleted on purpose, and its server must leave rotation.
+//   kUnready   the task      The key was deleted on purpose, but its server may stay if too few others remain.
+//   kServing   any sidecar   A HAProxy still has the key's server in rotation, and is about to take it out.
 //
 // notices.h and renewal_flags.h describe the other flags.
 //
-// The IDs derive from the key's lease, so a flag says nothing of a later life of the key. A lease without keys needs no
-// permission. Whoever misses a flag acts as with a peer that raises none.
+// A flag's lease ID is the key's lease ID XOR the Flag value, so old flags do not apply once the key has a new lease. A
+// lease without keys needs no permission in etcd. A process that misses a flag behaves as if its peer did not support
+// flags.
 #pragma once
 
 #include <cstddef>
@@ -25,12 +27,13 @@
 
 namespace shoal::etcd {
 
-/// The values are fixed: other releases read them.
+/// These values must not change, because other releases of shoal use them.
 enum class Flag : std::int64_t {
   kLeaving = 0x5348'0000'0000'0001,
   kUnready = 0x5348'0000'0000'0002,
   kServing = 0x5348'0000'0000'0003,
-  // A key's successive leases differ in their lowest bits, so these flags use higher ones.
+  // A key's successive lease IDs differ in their lowest bits, so the following flags use higher bits to avoid
+  // collisions.
   kFailing = 0x5348'0000'0004'0000,
   kSharedFailure = 0x5348'0000'0005'0000,
   kReadmit = 0x5348'0000'0006'0000,
@@ -44,7 +47,8 @@ enum class Flag : std::int64_t {
 
 class LeaseFlags final : private CallHandler {
  public:
-  static constexpr Duration kTtl = 10s;  // A raised flag outlives its process by so long at most.
+  // A flag stays raised for at most this long after the process that raised it dies.
+  static constexpr Duration kTtl = 10s;
   static constexpr Duration kPollGap = 250ms;
 
   struct Id {
@@ -54,25 +58,27 @@ class LeaseFlags final : private CallHandler {
   };
   struct Result {
     Id id;
-    bool is_raised = false;  // False also if etcd has not answered.
+    bool is_raised = false;  // This is also false if etcd did not respond.
     bool is_answered = false;
   };
 
-  /// `calls` outlives this, and has room for `calls_max` calls. The caller limits the number of flags.
+  /// `calls` must outlive this object and allow it `calls_max` concurrent calls. The caller limits the number of flags.
   LeaseFlags(Calls& calls, std::size_t calls_max, Rng rng) : calls_(calls), calls_max_(calls_max), rng_(rng) {}
   ~LeaseFlags();
   LeaseFlags(const LeaseFlags&) = delete;
   LeaseFlags& operator=(const LeaseFlags&) = delete;
 
-  /// It is polled until `drop`.
+  /// Polls the flag until `drop` is called.
   void watch(Instant now, Id id) { add(now, id, Want::kWatch); }
-  /// Likewise, and raised again whenever it has expired or somebody else has lowered it.
+  /// Raises the flag and polls it until `drop` is called. The flag is raised again if it expires or another process
+  /// lowers it.
   void raise(Instant now, Id id) { add(now, id, Want::kRaise); }
-  /// Lowers it if it was raised here.
+  /// Stops polling the flag, and lowers it if this object raised it.
   void drop(Instant now, Id id);
-  /// One for each call about a flag that is watched or raised; false when there is no more.
+  /// Pops the next result, or returns false if there is none. Each etcd call that polls or raises a flag yields one
+  /// result.
   [[nodiscard]] bool take_result(Result& out);
-  /// No flag is watched or raised, or still to be lowered.
+  /// Returns true if no flag is being watched, raised or lowered.
   [[nodiscard]] bool is_idle() const { return flags_.empty(); }
 
   void on_deadline(Instant now);
@@ -83,9 +89,9 @@ class LeaseFlags final : private CallHandler {
   struct Entry {
     Want want = Want::kWatch;
     Instant since{};
-    Instant due = kNever;  // kNever while a call is open.
+    Instant due = kNever;  // The flag's next call is due at this time. It is kNever while a call is in flight.
     bool is_raised = false;
-    std::uint32_t failures = 0;  // In a row.
+    std::uint32_t failures = 0;  // Counts consecutive failed calls.
   };
   struct Call {
     Id id;

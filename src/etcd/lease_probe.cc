@@ -8,15 +8,17 @@
 namespace shoal::etcd {
 namespace {
 
-constexpr Duration kPollGapMin = 300ms;  // It grows to a tenth of the time waited.
+// The poll interval is a tenth of the time spent waiting for a renewal, clamped to kPollGapMin..kPollGapMax.
+constexpr Duration kPollGapMin = 300ms;
 constexpr Duration kPollGapMax = 2s;
-constexpr Duration kPollGapPerLease = 5ms;  // 200 calls a second, however many are polled.
+constexpr Duration kPollGapPerLease = 5ms;  // This limits polling to 200 calls a second, however many leases there are.
 constexpr Duration kClockSlack = 250ms;
-constexpr Duration kElectionTimeout = 1s;  // etcd's default.
+constexpr Duration kElectionTimeout = 1s;  // This is etcd's default.
 constexpr Duration kPauseAfterFailure = 2s;
 constexpr Duration kPauseAfterFailureMax = 30s;
-constexpr std::int64_t kRenewalsPerTtl = 3;          // As etcd's own client does it.
-constexpr std::int64_t kRemainingMax = 100'000'000;  // Seconds. A leader that has just stepped down says 292 years.
+constexpr std::int64_t kRenewalsPerTtl = 3;  // etcd's own client renews a lease this often.
+// A TTL above this many seconds is ignored, because a leader that has just stepped down reports 292 years.
+constexpr std::int64_t kRemainingMax = 100'000'000;
 
 }  // namespace
 
@@ -34,7 +36,8 @@ void LeaseProbe::remove(std::uint32_t id) {
   if (known->second.call != 0) {
     calls_.cancel(known->second.call);
     open_.erase(known->second.call);
-    next_at_ = earlier(next_at_, known->second.at);  // Another may wait for its turn.
+    // Another poll may be waiting for the number of calls to drop below kCallsMax.
+    next_at_ = earlier(next_at_, known->second.at);
   }
   polls_.erase(known);
 }
@@ -80,7 +83,8 @@ LeaseProbe::Poll* LeaseProbe::find(CallId call) {
 }
 
 LeaseProbe::Finding LeaseProbe::judge(Instant now, Poll& poll, const LeaseTimeToLiveResponse& answer) {
-  // A follower's term may lag behind the leader that it has asked, but only a new leader leaves the whole TTL.
+  // A new leader extends all leases, which must not count as a renewal. A follower may still report the old term, so we
+  // also treat a full remaining TTL as a sign of an election: only a new leader reports that much.
   const bool is_new_term = poll.term != answer.header.raft_term;
   const bool is_believed = std::exchange(poll.seems_renewed, false) || now - poll.answered_at < kElectionTimeout;
   poll.term = answer.header.raft_term;
@@ -89,7 +93,7 @@ LeaseProbe::Finding LeaseProbe::judge(Instant now, Poll& poll, const LeaseTimeTo
   if (is_new_term || answer.ttl >= answer.granted_ttl) poll.expires_by = kNever;
   if (!is_new_term && answer.ttl >= 0 && answer.ttl <= kRemainingMax) {
     const Duration remaining = std::chrono::seconds(answer.ttl);
-    // 0 is also said of a lease that has just expired.
+    // A TTL of 0 proves nothing, because etcd also reports 0 for a lease that has just expired.
     poll.seems_renewed = answer.ttl > 0 && poll.at + remaining - kClockSlack > poll.expires_by;
     if (poll.seems_renewed && is_believed) return Finding::kRenewed;
     poll.expires_by = earlier(poll.expires_by, now + remaining + 1s);
@@ -115,7 +119,7 @@ void LeaseProbe::on_end(Instant now, CallId call, const CallEnd&) {
   next_at_ = now;
   Duration gap = std::clamp((now - poll->subject.since) / 10, kPollGapMin, kPollGapMax);
   if (poll->seems_renewed) gap = kPollGapMin;
-  // A renewal before the next answer would go unseen.
+  // After a change of term, poll again at once. We cannot detect a renewal until we have a response to compare with.
   if (std::exchange(poll->is_term_new, false)) gap = {};
   poll->at = now + rng_.jittered(std::max(gap, kPollGapPerLease * static_cast<int>(polls_.size())));
   if (std::exchange(poll->is_answered, false)) {

@@ -1,10 +1,15 @@
-// Whether a lease has been renewed since a given time, which shows that its holder was alive after it.
+// LeaseProbe polls etcd to find out whether a lease has been renewed since a given time, which proves that the lease's
+// holder was still alive.
 //
-// LeaseTimeToLive gives the remaining time in whole seconds, so each answer brackets the moment when the lease expires.
-// A renewal moves that moment later. So does a new leader, which restarts all leases with their full TTL and its
-// election timeout: only answers of one raft term are compared. A member that has missed the election may give the new
-// leader's TTL under the old term, or the reverse. So a renewal that shows after a pause has to show twice, and the
-// answer that brings a new term is not used. Neither is a lease's first, unless its term was known before the call.
+// LeaseTimeToLive returns the remaining time in whole seconds, so each response gives bounds for the expiry time. If
+// the expiry time moves later, the lease was renewed. However, a new etcd leader also extends every lease, to its full
+// TTL plus the election timeout. We therefore compare only responses from the same raft term.
+//
+// An etcd member that missed the election may report the new leader's TTL with the old term, or the reverse. Three
+// rules guard against this:
+//   - After a gap between responses long enough for an election, two responses in a row must show the renewal.
+//   - The first response with a new term is ignored.
+//   - The first response about a lease is ignored, unless we knew its term before the call.
 #pragma once
 
 #include <cstddef>
@@ -25,33 +30,36 @@ class LeaseProbe final : private CallHandler {
   static constexpr Duration kLongWait = 10s;
 
   struct Subject {
-    std::uint32_t id = 0;  // The caller's; it limits their number.
+    std::uint32_t id = 0;  // The caller chooses the IDs, and limits the number of subjects.
     std::int64_t lease = 0;
-    Instant since{};  // Not in the future.
+    Instant since{};  // Only renewals after this time count. It must not be in the future.
   };
   enum class Finding : std::uint8_t {
     kNotRenewed,
     kRenewed,
-    kLongWait,  // Not renewed for kLongWait, and its TTL is so long that a living holder need not have done so.
+    // No renewal was seen for the duration LeaseProbe::kLongWait, but the TTL is so long that a live holder may not
+    // have had to renew yet.
+    kLongWait,
   };
   struct Result {
     Subject subject;
     Finding finding = Finding::kNotRenewed;
   };
 
-  /// `calls` outlives this.
+  /// `calls` must outlive this object.
   LeaseProbe(Calls& calls, Rng rng) : calls_(calls), rng_(rng) {}
   ~LeaseProbe() { clear(); }
   LeaseProbe(const LeaseProbe&) = delete;
   LeaseProbe& operator=(const LeaseProbe&) = delete;
 
-  /// It is polled until it is removed. Does nothing if its `id` is there with the same `since`.
+  /// Polls the subject's lease until `remove` is called. Does nothing if a subject with the same `id` and `since`
+  /// exists.
   void add(Instant now, const Subject& subject);
   void remove(std::uint32_t id);
   void clear();
-  /// One for each answer; false when there is no more.
+  /// Pops a result, or returns false if there is none. Each response from etcd yields one result.
   [[nodiscard]] bool take_result(Result& out);
-  /// False for a while after a call has failed.
+  /// Returns false during the backoff after a failed call.
   [[nodiscard]] bool is_available() const { return retry_at_ == kNever; }
 
   void on_deadline(Instant now);
@@ -60,14 +68,15 @@ class LeaseProbe final : private CallHandler {
  private:
   struct Poll {
     Subject subject;
-    Instant at{};                 // When the open call was sent, or the next one is due.
-    Instant expires_by = kNever;  // Unless it has been renewed since the first answer of `term`.
+    Instant at{};  // This is when the call in flight was sent, or else when the next call is due.
+    // The lease expires by this time, unless it was renewed after the first response in `term`.
+    Instant expires_by = kNever;
     Instant answered_at{};
     std::uint64_t term = 0;
     CallId call = 0;
     bool is_answered = false;
-    bool seems_renewed = false;  // By the last answer.
-    bool is_term_new = false;    // Likewise.
+    bool seems_renewed = false;  // True if the last response indicated a renewal.
+    bool is_term_new = false;    // True if the last response had a new raft term.
   };
 
   void on_message(Instant now, CallId call, Bytes message) override;
@@ -79,9 +88,9 @@ class LeaseProbe final : private CallHandler {
   Rng rng_;
   std::map<std::uint32_t, Poll> polls_;
   std::vector<Result> results_;
-  std::map<CallId, Poll*> open_;  // Those of `polls_` that wait for an answer.
-  std::uint32_t failures_ = 0;    // In a row.
-  std::uint64_t term_ = 0;        // Of the last answer about any lease.
+  std::map<CallId, Poll*> open_;  // Points to the entries of `polls_` that have a call in flight.
+  std::uint32_t failures_ = 0;    // Counts consecutive failed calls.
+  std::uint64_t term_ = 0;        // This is the raft term of the last response about any lease.
   Instant next_at_ = kNever;
   Instant retry_at_ = kNever;
 };

@@ -8,18 +8,20 @@
 namespace shoal::etcd {
 namespace {
 
-// After a rejection: a quarter of the time that it has lasted, between these.
+// The delay before a rejected password is retried is a quarter of the time since the first rejection, clamped to this
+// range. The delay is long because each login costs etcd 60 to 100 ms for bcrypt.
 constexpr Duration kLoginPause = 15s;
 constexpr Duration kLoginPauseMost = 60s;
-constexpr Duration kLoginPauseLeast = 500ms;  // However little is left of a lease.
-// Each change of any user or role makes all signed tokens old, and such changes come in series.
+constexpr Duration kLoginPauseLeast = 500ms;  // This minimum delay applies even if a lease is about to expire.
+// We back off only after more than this many fresh tokens in a row are refused. Any change to a user or role
+// invalidates all JWTs, and operators often make several such changes in a row.
 constexpr std::uint32_t kUselessLoginsFree = 2;
 
 }  // namespace
 
 bool Login::may_try(Instant now, std::string_view password, Instant lease_end) const {
   if (now >= retry_at_ || password != newest_) return true;
-  // Half of what was left of the lease has passed.
+  // Retry early to save the lease, once half of the time that it had left at the start of the backoff has passed.
   return lease_end != kNever && now < lease_end && now - paused_at_ >= std::max(lease_end - now, kLoginPauseLeast);
 }
 
@@ -43,7 +45,9 @@ bool Login::on_rejected(Instant now, std::string why, Rng& rng) {
   is_fallback_ = !was_fallback && !accepted_.empty() && accepted_ != newest_;
   if (is_fallback_) return true;
   accepted_.clear();
-  if (was_fallback) return true;  // etcd may have changed to the new password between the two calls.
+  // The old password was rejected too. Retry the new password, since etcd may have switched to it between the two
+  // calls.
+  if (was_fallback) return true;
   if (rejection_.empty()) rejected_since_ = now;
   rejection_ = std::move(why);
   pause(now, std::clamp((now - rejected_since_) / 4, kLoginPause, kLoginPauseMost), rng);
@@ -65,8 +69,9 @@ void Login::on_token_refused(Instant now, Rng& rng) {
 }
 
 void Login::on_connection_lost() {
-  // A JWT is good at every member, which spares them a login of each client of a member that is lost. A simple token
-  // is not worth trying: each member lets it expire by itself, and a restored one waits for its raft index for ever.
+  // Keep a JWT (it has two dots). It is valid on every etcd member, so the clients of a failed member need not all log
+  // in again. Discard etcd's "simple" kind of token: each member expires it independently, and a member restored from a
+  // backup would wait forever for the raft index in the token.
   if (std::count(token_.begin(), token_.end(), '.') != 2) token_.clear();
   is_unused_ = false;
 }

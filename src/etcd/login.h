@@ -1,5 +1,6 @@
-// A user's token: which password is sent for it, and when. Each Authenticate costs etcd up to 0.1 s of a processor, and
-// hundreds of tasks share a password, so one that was rejected is seldom sent again. One that has changed goes at once.
+// Login holds an etcd user's auth token, and decides when to authenticate and with which password. Each Authenticate
+// call costs etcd up to 0.1 s of CPU time, and hundreds of tasks share a password, so a rejected password is retried
+// only rarely. A changed password is tried at once.
 #pragma once
 
 #include <cstdint>
@@ -13,42 +14,44 @@ namespace shoal::etcd {
 
 class Login {
  public:
-  /// Whether Authenticate may be called with `password`. `lease_end`: of a lease that cannot be renewed without.
+  /// Returns true if Authenticate may be called with `password`. `lease_end` is the expiry time of a lease that needs
+  /// the login for its renewal, or kNever.
   [[nodiscard]] bool may_try(Instant now, std::string_view password, Instant lease_end) const;
-  /// Its outcome is one of the next two, or none if the connection is lost.
+  /// Starts a login. Unless the connection is lost, report its outcome with `on_accepted` or `on_rejected`.
   void begin(std::string_view password);
-  /// The password to send.
+  /// Returns the password to send.
   [[nodiscard]] std::string_view password() const { return is_fallback_ ? accepted_ : newest_; }
-  /// `token` is empty where etcd has authentication off.
+  /// `token` is empty if authentication is disabled in etcd.
   void on_accepted(std::string token);
-  /// True: call again at once, with the other password. The file may have been changed before etcd.
+  /// Returns true if the caller should retry at once with `password()`, which has switched between the newest and the
+  /// last accepted password. Both are tried because the password file may be updated before etcd is.
   [[nodiscard]] bool on_rejected(Instant now, std::string why, Rng& rng);
 
-  /// A call with the present token, or without one while there is none, was answered; or refused for its token.
-  /// `needs_user`: every version of etcd checks the token of such a call.
+  /// `on_answered` reports that a call with the current token (possibly empty) got a response, and `on_token_refused`
+  /// that etcd refused the token. `needs_user` is true if every version of etcd checks the token for that kind of call.
   void on_answered(bool needs_user);
   void on_token_refused(Instant now, Rng& rng);
   void on_connection_lost();
 
   [[nodiscard]] std::string_view token() const { return token_; }
-  /// Changes with each accepted login.
+  /// Returns the number of accepted logins.
   [[nodiscard]] std::uint32_t number() const { return number_; }
-  /// The last login was with the password from before.
+  /// Returns true if the last accepted login used the previous password instead of the newest.
   [[nodiscard]] bool has_fallen_back() const { return has_fallen_back_; }
-  /// Why the password was rejected, for as long as that matters.
+  /// Returns why etcd rejected the password. The text is empty once a login or an authenticated call has succeeded.
   [[nodiscard]] std::string_view rejection() const { return rejection_; }
 
  private:
   void pause(Instant now, Duration most, Rng& rng);
 
-  std::string newest_;        // The last one that was given.
-  std::string accepted_;      // Empty: none that may still be good.
-  bool is_fallback_ = false;  // Of the login that is under way.
+  std::string newest_;        // This is the password last passed to `begin`.
+  std::string accepted_;      // This is the last accepted password, or empty if there is none that may still work.
+  bool is_fallback_ = false;  // True if the login in progress uses `accepted_`.
   bool has_fallen_back_ = false;
   std::string token_;
   std::uint32_t number_ = 0;
-  bool is_unused_ = false;     // No call has been answered since the login.
-  std::uint32_t useless_ = 0;  // Logins in a row whose token was refused unused.
+  bool is_unused_ = false;     // True if no call has got a response since the login.
+  std::uint32_t useless_ = 0;  // Counts consecutive logins whose token was refused at its first use.
   std::string rejection_;
   Instant rejected_since_{};
   Instant paused_at_{};

@@ -5,7 +5,7 @@
 namespace shoal::etcd {
 namespace {
 
-// The numbers of the fields stand in etcd's rpc.proto and kv.proto.
+// All field numbers in this file come from etcd's rpc.proto and kv.proto.
 constexpr std::uint32_t kRangeKvs = 2, kWatchEvents = 11;
 
 bool read(Bytes message, ResponseHeader& out) {
@@ -40,7 +40,7 @@ bool read(Bytes message, Event& out) {
   return reader.ok();
 }
 
-/// Walks the fields of an answer. All of them have their header in field 1.
+/// Parses the header, which is field 1 of every response, and calls `on_field` for each field.
 template <typename T, typename F>
 bool read_answer(Bytes message, T& out, F&& on_field) {
   out = T{};
@@ -82,7 +82,8 @@ std::string encode(const PutRequest& request) {
 
 std::string encode(const SwapRequest& request) {
   constexpr std::int64_t kTargetValue = 3;
-  std::string compare;  // With nothing but the key: its version equals 0.
+  // A Compare message with only the key set tests for version 0, which means that the key does not exist.
+  std::string compare;
   FieldWriter writer(compare);
   writer.number(2, request.expected ? kTargetValue : 0);
   writer.text(3, request.key);
@@ -143,9 +144,11 @@ std::string encode(const AuthenticateRequest& request) {
 }
 
 PrefixRange::PrefixRange(std::string_view prefix) : key(prefix), range_end(prefix) {
-  // The first key behind all of them: the last byte that can be one more is.
+  // The exclusive end of the range is the prefix with its last byte incremented. Trailing 0xff bytes would overflow, so
+  // they are dropped first.
   while (!range_end.empty() && range_end.back() == '\xff') range_end.pop_back();
-  const std::string_view zero("\0", 1);  // As a key the first of all, as an end behind all.
+  // To etcd, "\0" means the lowest key in `key`, and no upper bound in `range_end`.
+  const std::string_view zero("\0", 1);
   if (range_end.empty()) {
     range_end = zero;
   } else {
@@ -191,7 +194,7 @@ bool decode(Bytes message, SwapResponse& out) {
 }
 
 bool decode(Bytes message, ResponseHeader& out) {
-  PutResponse any;  // It has nothing but the header.
+  PutResponse any;  // PutResponse has only a header, so any response can be decoded as this type.
   const bool ok = decode(message, any);
   out = any.header;
   return ok;

@@ -5,9 +5,10 @@
 namespace shoal::etcd {
 namespace {
 
-// Each sidecar polls a flag at least twice in this time.
+// The kReadmit flag stays raised long enough for each sidecar to poll it at least twice.
 constexpr Duration kReadmitRaisedFor = 2s;
-// A flag expires after LeaseFlags::kTtl, and its task may take 3 s to raise it again. An interest outlasts that gap.
+// A sidecar tracks a flag for this long after it last had a reason to. A flag expires after LeaseFlags::kTtl and the
+// task may take 3 s to raise it again, so this time must exceed that gap.
 constexpr Duration kInterestLasts = 5s;
 constexpr std::size_t kInterestsPerNode = 3;
 

@@ -1,11 +1,13 @@
-// What tasks and sidecars tell each other about failures through etcd, by the flags of lease_flags.h.
+// Lets tasks and sidecars notify each other of worker failures through etcd. They use flags, which are leases without
+// keys that one side creates ("raises") and the other side polls (lease_flags.h).
 //
-//   flag             raised by      means
-//   kFailing         a task         Its key is deleted or draining because its worker is unhealthy or restarting.
-//   kSharedFailure   any sidecar    Most other tasks of that task's backend fail too.
+//   flag             raised by      meaning
+//   kFailing         a task         The task's key is deleted or draining because its worker is unhealthy or
+//   restarting. kSharedFailure   any sidecar    Most other tasks in the failing task's backend are failing too.
 //   kReadmit         a task         An operator has just run `shoal ready`, which ends an ejection.
 //
-// Nobody polls a flag while all is well.
+// An ejection is a sidecar's removal of a server from rotation because its requests fail. No flag is polled while all
+// tasks are healthy.
 #pragma once
 
 #include <cstddef>
@@ -22,19 +24,19 @@
 
 namespace shoal::etcd {
 
-/// The task's side, for one of its keys.
+/// KeyNotices implements the task's side of the protocol for one etcd key.
 class KeyNotices {
  public:
   static constexpr std::size_t kCallsMax = 2;
 
-  /// `calls` outlives this object.
+  /// `calls` must outlive this object.
   KeyNotices(Calls& calls, Rng rng) : flags_(calls, kCallsMax, rng) {}
 
-  /// Follows the key's state. `lease` is the last one that the key had, or 0.
+  /// Updates the flags to match the key's state. `lease` is the key's most recent lease, or 0 if it never had a lease.
   void follow(Instant now, std::int64_t lease, bool is_failing);
   /// Asks the sidecars to end an ejection of the key's server.
   void readmit(Instant now);
-  /// Returns true if a sidecar has said since the last call that the failure is shared.
+  /// Returns true if kSharedFailure has been seen raised since the last call.
   [[nodiscard]] bool take_shared_failure();
 
   void on_deadline(Instant now);
@@ -47,7 +49,7 @@ class KeyNotices {
   Instant readmit_until_ = kNever;
 };
 
-/// The sidecar's side, for all keys.
+/// SidecarNotices implements the sidecar's side of the protocol for all keys.
 class SidecarNotices {
  public:
   static constexpr std::size_t kCallsMax = 4;
@@ -55,22 +57,23 @@ class SidecarNotices {
   enum class News : std::uint8_t { kFailing, kNotFailing, kReadmit };
   using OnNews = std::function<void(std::string_view node, News)>;
 
-  /// `calls` outlives this object. Keys beyond `nodes_max` are not followed.
+  /// `calls` must outlive this object. `nodes_max` limits the number of keys that are tracked.
   SidecarNotices(Calls& calls, std::size_t nodes_max, Rng rng) : flags_(calls, kCallsMax, rng), nodes_max_(nodes_max) {}
 
-  /// The key of `node`, which had `lease`, is deleted or draining. We find out whether its worker fails.
+  /// Starts to poll kFailing for a node whose key is deleted or draining. `lease` is the key's last lease.
   void on_withdrawn(Instant now, std::string_view node, std::int64_t lease);
-  // The effects of these two last for a few seconds, so the caller repeats them while they are true.
+  // `on_ejected` polls kReadmit, and `tell_shared_failure` raises kSharedFailure. Each lasts only a few seconds, so
+  // repeat the call while the ejection or the failure persists.
   void on_ejected(Instant now, std::string_view node, std::int64_t lease);
   void tell_shared_failure(Instant now, std::string_view node);
 
-  /// Passes what etcd has answered about the flags to `on_news`. Call this at the end of each turn of the loop.
+  /// Reports changes of the polled flags to `on_news`. Call this at the end of each event loop iteration.
   void on_answers(Instant now, const OnNews& on_news);
   void on_deadline(Instant now) { flags_.on_deadline(now); }
   [[nodiscard]] Instant next_deadline() const { return flags_.next_deadline(); }
 
  private:
-  /// A flag that we poll or raise.
+  /// Describes a flag that we poll or raise.
   struct Interest {
     std::string node;
     Instant until{};
@@ -82,7 +85,7 @@ class SidecarNotices {
   LeaseFlags flags_;
   std::size_t nodes_max_;
   std::map<LeaseFlags::Id, Interest> interests_;
-  std::map<std::string, std::int64_t, std::less<>> failing_;  // This has the lease of each node whose worker fails.
+  std::map<std::string, std::int64_t, std::less<>> failing_;  // Maps each node whose worker is failing to its lease.
 };
 
 }  // namespace shoal::etcd

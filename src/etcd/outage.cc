@@ -8,7 +8,8 @@
 namespace shoal::etcd {
 namespace {
 
-// A server's time is extended shortly before it ends, so once in several seconds of an outage.
+// A server whose etcd key is missing is kept for a grace period. We extend that period only this long before it ends,
+// so that a long outage updates each server only once every few seconds.
 constexpr Duration kExtendAhead = 2s;
 constexpr Duration kExtendInterval = 100ms;
 

@@ -1,11 +1,14 @@
-// When etcd was out of service, and how long a key that is missing afterwards is tolerated.
+// Outage tracks when etcd was unavailable, and decides how long the sidecar keeps a server whose key is missing
+// afterwards.
 //
-// Leases expire while their owners cannot reach etcd, and a restored store lacks the keys that are newer than its
-// snapshot. So a key from before the end of the last outage has kGrace from that end to come back. A key that was put
-// after it and is gone was deleted on purpose, or its owner is dead. If another outage begins before a key's time is
-// up, its owner cannot come back either, and the time counts from the end of that one.
+// An outage can remove the keys of healthy tasks: leases expire while their owners cannot reach etcd, and a store
+// restored from a snapshot lacks newer keys. So a key written before the last outage ended gets a grace period to
+// reappear, which lasts for kGrace from the end of the outage. A key written later gets no grace period, because it
+// disappears only if it is deleted on purpose or its owner dies. If a second outage begins during the grace period, the
+// period restarts when that outage ends.
 //
-// A time in which the sidecar did not run counts as an outage: etcd and the tasks may have been suspended with it.
+// A suspension of the sidecar's process also counts as an outage, because etcd and the tasks may have been suspended
+// too.
 #pragma once
 
 #include <cstdint>
@@ -26,40 +29,45 @@ class Outage {
  public:
   static constexpr Duration kGrace = 8s;
 
-  /// `prefix`: the one that is watched. `calls` outlives this.
+  /// `prefix` is the watched key prefix. `calls` must outlive this object.
   Outage(std::string_view prefix, Calls& calls, Instant now) : probe_(prefix, calls), away_since_(now) {}
 
   enum class Event : std::uint8_t { kNone, kWatchLost, kWatchResumed };
-  /// What the Watcher says of itself, after each input and before its changes are handled.
+  /// Records the Watcher's state. Call this after each input to the Watcher, before handling the key changes that it
+  /// reports.
   Event on_watcher(Instant now, bool is_current, bool has_old_copy);
   void on_deadline(Instant now);
   [[nodiscard]] Instant next_deadline() const { return earlier(probe_.next_deadline(), check_at_); }
 
   void on_put(Instant now, std::string_view key);
-  /// Returns until when the key's absence is tolerated; a time in the past if it is not.
+  /// Returns the end of the removed key's grace period, or a time in the past if the key gets none.
   [[nodiscard]] Instant on_removed(std::string_view key);
-  /// The same for the servers from the state file that the first complete read lacks.
+  /// Returns the end of the grace period for servers that are in the sidecar's state file but not in the first full
+  /// read of etcd.
   [[nodiscard]] static Instant on_first_read(Instant now) { return now + kGrace; }
 
   struct Tolerated {
     Endpoint address;
     Instant until;
   };
-  /// Each change of a server that was made of the keys. `until` is in the past unless its key's absence is tolerated.
+  /// Call this whenever a server that comes from an etcd key changes. `tolerated.until` is the end of the server's
+  /// grace period, or a time in the past if it has none.
   void on_server(Instant now, std::string_view server, const Tolerated& tolerated);
-  /// After `on_watcher`: calls `extended` for each server whose time would end too soon after an outage.
+  /// Extends the grace periods that would end less than kGrace after the last outage, and calls `extended` for each.
+  /// Call this after `on_watcher`.
   void extend(Instant now, const std::function<void(std::string_view server, const Tolerated&)>& extended);
 
-  /// Then the keys are to be read again when the watch resumes: on a restored store it can miss a key's return.
+  /// Returns true if any key is in its grace period. If so, reread all keys when the watch resumes, because a watch on
+  /// a restored store can miss a key that reappears.
   [[nodiscard]] bool awaits_keys() const { return !tolerated_.empty(); }
 
-  /// How long there has been no watch; zero while there is one.
+  /// Returns how long the watch has been down, or zero if it is running.
   [[nodiscard]] Duration away_for(Instant now) const { return state_ == State::kWatching ? 0s : now - away_since_; }
 
  private:
   enum class State : std::uint8_t {
-    kStarting,  // Not an outage: no key is known that could go missing.
-    kOldCopy,   // Keys were read from a member without a quorum.
+    kStarting,  // Startup is not an outage, because we know no key yet that could go missing.
+    kOldCopy,   // The keys were read from an etcd member without a quorum, and may be stale.
     kWatching,
     kAway,
   };
@@ -69,11 +77,12 @@ class Outage {
   QuorumProbe probe_;
   State state_ = State::kStarting;
   Instant away_since_;
-  Instant ended_at_{};                                 // Of the last outage; advances while one lasts.
-  std::unordered_map<std::uint64_t, Instant> put_at_;  // By the key's hash. The Watcher limits the number of keys.
+  Instant ended_at_{};  // This is when the last outage ended. During an outage it follows the current time.
+  // Maps a key's hash to the time of its last write. The Watcher limits the number of keys.
+  std::unordered_map<std::uint64_t, Instant> put_at_;
   std::map<std::string, Tolerated, std::less<>> tolerated_;
   Instant check_at_ = kNever;
-  Instant missed_probe_ = kNever;  // When the last probe was due that a suspension delayed.
+  Instant missed_probe_ = kNever;  // This is the deadline of the last probe that a suspension delayed.
 };
 
 }  // namespace shoal::etcd

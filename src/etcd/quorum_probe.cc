@@ -18,7 +18,8 @@ void QuorumProbe::on_deadline(Instant now) {
 Instant QuorumProbe::failed_at(Instant now) const { return call_ != 0 && now >= sent_at_ + kLate ? now : failed_at_; }
 
 void QuorumProbe::on_end(Instant now, CallId, const CallEnd& end) {
-  // etcd checks the permission of a linearizable read only after the quorum has confirmed it.
+  // "Permission denied" also proves that there is a quorum, because etcd checks permissions only after a quorum has
+  // confirmed the linearizable read.
   failed_at_ = end.code == Code::kOk || end.code == Code::kPermissionDenied ? failed_at(now) : now;
   call_ = 0;
 }

@@ -1,5 +1,5 @@
-// Whether the cluster has a quorum: a small linearizable read at a fixed interval. A watch cannot show this, because it
-// is silent both when nothing changes and when nothing can.
+// QuorumProbe checks that the etcd cluster has a quorum, by making a small linearizable read at a fixed interval. A
+// watch cannot detect a lost quorum, because it is equally silent when no key changes.
 #pragma once
 
 #include <string>
@@ -13,21 +13,21 @@ namespace shoal::etcd {
 class QuorumProbe final : private CallHandler {
  public:
   static constexpr Duration kInterval = 3s;
-  /// A read that takes this long counts as failed. An outage shorter than the sum of the two can go unnoticed, so the
-  /// sum has to be too short for a lease to expire.
+  /// A read that takes this long counts as failed. An outage shorter than kInterval + kLate can go unnoticed, so that
+  /// sum must be too short for a lease to expire.
   static constexpr Duration kLate = 1s;
 
-  /// `key`: one that the user may read. `calls` outlives this.
+  /// `key` is any key that the etcd user may read. `calls` must outlive this object.
   QuorumProbe(std::string_view key, Calls& calls);
   ~QuorumProbe() { calls_.cancel(call_); }
   QuorumProbe(const QuorumProbe&) = delete;
   QuorumProbe& operator=(const QuorumProbe&) = delete;
 
-  /// The first read is due at once.
+  /// Schedules the first read for `now`.
   void start(Instant now) { next_at_ = earlier(next_at_, now); }
   void on_deadline(Instant now);
   [[nodiscard]] Instant next_deadline() const { return next_at_; }
-  /// When a read last failed: `now` while one is overdue, Instant{} if none has failed.
+  /// Returns when a read last failed. The result is `now` while a read is overdue, and Instant{} if no read has failed.
   [[nodiscard]] Instant failed_at(Instant now) const;
 
  private:
@@ -37,7 +37,7 @@ class QuorumProbe final : private CallHandler {
   const std::string request_;
   Calls& calls_;
   Instant next_at_ = kNever;
-  CallId call_ = 0;  // 0: no read is open.
+  CallId call_ = 0;  // This is 0 if no read is in flight.
   Instant sent_at_{};
   Instant failed_at_{};
 };

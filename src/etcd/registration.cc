@@ -10,17 +10,20 @@
 namespace shoal::etcd {
 namespace {
 
-constexpr Duration kRemoveAgain = 500ms;  // At most: somebody waits for the end.
-constexpr std::uint32_t kLookEvery = 3;   // Keep-alives: about once in the time of the lease.
-constexpr Duration kHearEvery = 1s;       // Who fights for the key with somebody does it slowly.
+// This caps the delay before a failed removal is retried, because a drain or an exit is waiting for the removal.
+constexpr Duration kRemoveAgain = 500ms;
+// The key is read back after this many keep-alives, which is about once per TTL.
+constexpr std::uint32_t kLookEvery = 3;
+// We react to watch events at most this often, so that two clients which overwrite each other's key do not spin.
+constexpr Duration kHearEvery = 1s;
 constexpr std::int64_t kTtlMost = 86'400;
 
 std::int64_t whole_seconds(Duration d) { return std::chrono::ceil<std::chrono::seconds>(d).count(); }
 
 }  // namespace
 
-/// Holds what is wanted against what the store is known to have. `step` starts the call that brings them nearer; there
-/// is one at a time, and a keep-alive beside it.
+/// Impl reconciles the desired state of the key with its known state in etcd. `step` starts the next request that is
+/// needed. Only one such request is in flight at a time, apart from the keep-alive and the watch.
 struct Registration::Impl {
   enum class Ask : std::uint8_t { kNothing, kLease, kLook, kPut, kRevoke };
 
@@ -36,7 +39,8 @@ struct Registration::Impl {
   void step(Instant now);
   void start(Instant now, Ask what, Method method, const std::string& request);
   [[nodiscard]] bool take_answer(Bytes message);
-  /// One that we have now, or had: a restored store may have that again.
+  /// Returns true for our current lease and for our earlier leases, which can reappear if etcd is restored from a
+  /// backup.
   [[nodiscard]] bool is_own(std::int64_t id) const { return id >> 16 == lease_family >> 16; }
   void judge(const KeyValue* found);
   void give_way();
@@ -58,30 +62,34 @@ struct Registration::Impl {
   void on_event(Instant now, Bytes message);
 
   Options options;
-  std::string key;  // Another one than in `options` after somebody else has taken that.
-  std::string look_request = encode(RangeRequest{.key = key});  // Sent periodically, so made once.
+  std::string key;  // This differs from `options.key` if another task has taken that key.
+  // This request is sent periodically, so its encoding is cached.
+  std::string look_request = encode(RangeRequest{.key = key});
   Calls& calls;
   CallHandler& handler;
   Rng rng;
   Retry retry;
   Retry keep_retry;
-  std::string trouble;       // Why the last call failed.
-  std::string keep_trouble;  // And the last keep-alive.
-  std::string finding;       // A remark as soon as the key is there again.
-  std::string remark;        // What somebody did to the key.
+  std::string trouble;       // Explains why the last request failed.
+  std::string keep_trouble;  // Explains why the last keep-alive failed.
+  std::string finding;       // This text moves to `remark` once the key has been restored.
+  std::string remark;        // Tells the operator what another client did to the key.
 
   std::optional<std::string> wanted;
-  std::uint64_t version = 0;  // Of `wanted`.
+  std::uint64_t version = 0;  // This is incremented whenever `wanted` gets a new value.
 
-  // The store, as far as it has told.
-  std::uint64_t stored = 0;       // The version that is there; 0: none that we know of.
-  std::int64_t lease_family;      // The upper 47 bits of the IDs of all our leases: chance, so that we know our own.
-  std::uint16_t lease_count = 0;  // The others.
-  std::int64_t lease = 0;         // 0: none, and so no key of ours either.
-  Duration ttl{};                 // As granted.
-  Instant lease_end = kNever;     // By our own clock, counted from when we asked.
-  bool is_lapsed = false;  // That has come. The lease may live on: a new leader gives it its full time once more.
-  bool must_look = false;  // Whether the key is ours. Not before it was: what a dead task left there gives way.
+  // The following fields describe the state in etcd, as far as we know it.
+  std::uint64_t stored = 0;       // This is the `version` that etcd has, or 0 if we know of none.
+  std::int64_t lease_family;      // All our lease IDs share these random upper 47 bits, so that we can recognize them.
+  std::uint16_t lease_count = 0;  // This counter supplies the lower 16 bits of a lease ID.
+  std::int64_t lease = 0;         // 0 means that we have no lease, and therefore no key.
+  Duration ttl{};                 // This is the TTL that etcd granted.
+  Instant lease_end = kNever;  // This is the time when we sent the last successful grant or keep-alive, plus the TTL.
+  // True if `lease_end` has passed. The lease may still exist, because a new etcd leader resets it to its full TTL.
+  bool is_lapsed = false;
+  // True if we must read the key to check that it is still ours. We never check before our first write, so that we
+  // overwrite a key that a dead task left behind.
+  bool must_look = false;
   bool was_there = false;
   bool is_denied = false;
 
@@ -90,16 +98,17 @@ struct Registration::Impl {
   std::uint64_t asked_version = 0;
   bool has_answer = false;
   Instant asked_at{};
-  Instant retry_at{};  // No call before.
+  Instant retry_at{};  // `step` starts no request before this time.
 
-  CallId renewal = 0;       // The keep-alive that is open.
-  bool is_awaited = false;  // Its answer.
+  CallId renewal = 0;       // This is the keep-alive call in flight, or 0.
+  bool is_awaited = false;  // True until the keep-alive's response arrives.
   Instant sent_at{};
-  Instant keep_at{};  // The next one.
+  Instant keep_at{};  // The next keep-alive is due at this time.
   std::uint32_t answers = 0;
 
-  // A watch of the key. It only says when to look: a stale leader of etcd 3.4 ends leases that live, and until the next
-  // keep-alive nobody else would tell. Its end shows that the connection was lost.
+  // We watch our own key, and read it back when it changes unexpectedly. A stale leader in etcd 3.4 can revoke live
+  // leases, and without the watch we would not notice until the next keep-alive. The watch also reveals a lost
+  // connection, by ending.
   CallId watch = 0;
   Instant heard_at{};
 };
@@ -141,7 +150,7 @@ bool Registration::Impl::take_answer(Bytes message) {
     lease = granted.id;
     ttl = std::chrono::seconds(std::min(granted.ttl, kTtlMost));
     lease_end = asked_at + ttl;
-    keep_at = asked_at;  // At once: only then it is known that it works.
+    keep_at = asked_at;  // Send the first keep-alive at once, to find out early whether renewals work.
     answers = 0;
   } else if (ask == Ask::kLook) {
     RangeResponse range;
@@ -152,8 +161,9 @@ bool Registration::Impl::take_answer(Bytes message) {
   return true;
 }
 
-/// What stands under the key: ours; nothing, or what somebody wrote there by hand, and ours goes there again; or
-/// another task that lives. Two that write over each other would both be out of rotation half of the time.
+/// Handles the result of reading our key back. If the key is missing or was overwritten by hand, we write it again. If
+/// another live task has taken the key, we switch to a different key, because two tasks that overwrite each other would
+/// each be out of rotation half of the time.
 void Registration::Impl::judge(const KeyValue* found) {
   must_look = false;
   const bool is_settled = stored == version;
@@ -162,7 +172,8 @@ void Registration::Impl::judge(const KeyValue* found) {
     return;
   }
   const bool is_anothers = found != nullptr && found->lease != 0 && !is_own(found->lease);
-  if (is_anothers && is_settled && found->value == *wanted) return;  // Two registrars of one place: it is there.
+  // Another process has registered the same value, which serves just as well.
+  if (is_anothers && is_settled && found->value == *wanted) return;
   stored = 0;
   if (is_anothers && found->value != *wanted) return give_way();
   if (is_settled) {
@@ -203,7 +214,8 @@ void Registration::Impl::on_ask_end(Instant now, const CallEnd& end) {
 
 void Registration::Impl::on_refused(Instant now, Ask what, const CallEnd& end) {
   if (end.code == Code::kNotFound && (what == Ask::kPut || what == Ask::kRevoke)) return lose_lease();
-  if (end.code == Code::kPermissionDenied && what == Ask::kLook) return void(must_look = false);  // It may only write.
+  // The etcd user may have write-only access, so skip the check.
+  if (end.code == Code::kPermissionDenied && what == Ask::kLook) return void(must_look = false);
   is_denied = wanted && end.code == Code::kPermissionDenied;
   trouble = explain(wanted ? "registered" : "removed", end);
   const Duration wait = retry.after(end.code, rng);
@@ -227,7 +239,7 @@ void Registration::Impl::leave(Instant now, std::string_view why) {
   calls.leave_endpoint(now, why);
 }
 
-/// And the key with it.
+/// Records that the lease is gone, and with it the key.
 void Registration::Impl::lose_lease() {
   end_renewals();
   lease = 0;
@@ -235,8 +247,8 @@ void Registration::Impl::lose_lease() {
   is_lapsed = false;
   stored = 0;
   keep_trouble.clear();
-  finding.clear();        // It was not deleted but ended with its lease.
-  must_look = was_there;  // Another one may have come in the meantime.
+  finding.clear();        // The key expired with its lease, so do not report that another client deleted it.
+  must_look = was_there;  // Another task may have taken the key in the meantime.
 }
 
 void Registration::Impl::keep_alive(Instant now) {
@@ -261,9 +273,12 @@ void Registration::Impl::on_alive(Instant now, Bytes message) {
   if (stored == version && !must_look) trouble.clear();
   ttl = std::chrono::seconds(std::min(alive.ttl, kTtlMost));
   lease_end = sent_at + ttl;
-  is_lapsed = now >= lease_end;  // It waited long for a connection; the next one says more.
+  // The response can already be out of date if the call waited long for a connection. The next keep-alive will show
+  // whether the lease is alive.
+  is_lapsed = now >= lease_end;
   keep_at = sent_at + ttl / 3 - ttl / 30 + rng.below(ttl / 15);
-  // After a lost connection, too: the store may have been restored, to a time when the key was another one.
+  // Read the key back periodically, and also when the watch has to be restarted after a lost connection. etcd may have
+  // been restored from a backup in which the key was different.
   const bool is_new = watch == 0;
   if (is_new) watch = calls.start(now, Method::kWatch, as_bytes(encode(WatchCreateRequest{.key = key})), handler);
   must_look = must_look || (was_there && (is_new || answers % kLookEvery == 1));
@@ -327,7 +342,8 @@ void Registration::remove(Instant now) {
   self.wanted.reset();
   self.is_denied = false;
   self.end_renewals();
-  // A put on its way comes to nothing once its lease is revoked; an unused lease ends by itself.
+  // Cancelling the request in flight is safe. Revoking the lease undoes a late put, and a lease from a late grant
+  // expires by itself.
   self.calls.cancel(std::exchange(self.call, 0));
   self.ask = Impl::Ask::kNothing;
   self.retry_at = now;

@@ -1,4 +1,5 @@
-// One key under a lease that is kept alive: there while its owner is, gone soon after it.
+// Registration keeps one key in etcd under a lease that it renews. The key exists while this process lives, and expires
+// soon after the process dies.
 #pragma once
 
 #include <cstddef>
@@ -15,36 +16,37 @@ namespace shoal::etcd {
 
 class Registration final : private CallHandler {
  public:
-  static constexpr std::size_t kCallsMax = 3;  // Open at once: a keep-alive, a watch and one request.
+  static constexpr std::size_t kCallsMax = 3;  // A keep-alive, a watch and one other request can be in flight at once.
 
   struct Options {
-    std::string key;  // Whole, the prefix included.
-    Duration ttl{};   // Whole seconds; the cluster may grant more.
+    std::string key;  // The key includes the prefix.
+    Duration ttl{};   // The TTL is rounded up to whole seconds. etcd may grant a longer TTL.
   };
   Registration(Options options, Calls& calls, Rng rng, Instant now);
   ~Registration();
 
-  /// From now on the key is to have this value, whatever happens to connections, leases and the store.
+  /// Writes `value` to the key, and restores it whenever necessary, for example after the lease expires or etcd loses
+  /// data.
   void put(Instant now, std::string_view value);
-  /// It is to be gone, and its lease with it.
+  /// Starts to delete the key by revoking its lease.
   void remove(Instant now);
   void on_deadline(Instant now);
   [[nodiscard]] Instant next_deadline() const;
 
-  /// The store has the value that was last put, under a lease that is good for now.
+  /// Returns true if etcd has the value last passed to `put`, under a lease that has not expired.
   [[nodiscard]] bool is_there() const;
-  /// It was there, and the cluster has not answered for longer than the lease lasts: whether it still is nobody knows.
-  /// False as soon as somebody does.
+  /// Returns true while it is unknown whether the key still exists, because etcd has not confirmed a renewal for longer
+  /// than the TTL.
   [[nodiscard]] bool is_out_of_reach() const;
-  /// The store has confirmed that the key is gone, or it was never put.
+  /// Returns true if etcd has confirmed that the key is deleted, or if `put` was never called.
   [[nodiscard]] bool is_gone() const;
-  /// A call has ended with "permission denied", and none has gone well since. False after `remove`.
+  /// Returns true if a call failed with "permission denied" and no call has succeeded since. `remove` resets this.
   [[nodiscard]] bool is_denied() const;
-  /// 0: it has none.
+  /// Returns 0 if the key has no lease.
   [[nodiscard]] std::int64_t lease_id() const;
-  /// The one of the options, or another one after somebody else had that.
+  /// Returns the key in use. It is `Options::key`, with a random suffix if another process has taken that key.
   [[nodiscard]] std::string_view key() const;
-  /// Why it is not as wanted, for people; empty when nothing is known to be wrong.
+  /// Returns a human-readable description of what is wrong with the key, or an empty string if no problem is known.
   [[nodiscard]] std::string_view trouble() const;
 
  private:

@@ -11,7 +11,8 @@ constexpr Duration kRenewalFollowedFor = 10min;
 constexpr Duration kWithdrawalFollowedFor = 1min;
 constexpr Duration kRenewalLookGap = 100ms;
 constexpr Duration kRenewalLookGapPerKey = 1ms;
-// A controller that raises no flags has written its file and reloaded HAProxy within this time.
+// A sidecar that still uses a task's old port is expected to raise a flag within kObjectionWithin. Third-party
+// controllers raise no flags, so a port change that nobody confirms gives them kUnseenMoveTakes to reload HAProxy.
 constexpr Duration kObjectionWithin = 2s;
 constexpr Duration kUnseenMoveTakes = 10s;
 // A flag expires after LeaseFlags::kTtl, and its owner may take more than 3 s to raise it again.
@@ -27,7 +28,7 @@ void KeyRenewal::follow(Instant now, const Key& key) {
   }
   if (key.lease != key_.lease || !key.departs) flags_.drop(now, {key_.lease, Flag::kNeeded});
   if (key.lease != key_.lease || !key.returns) flags_.drop(now, {key_.lease, Flag::kReturning});
-  // Nobody has read the old port of a key that never had a lease.
+  // A key that never had a lease was never written to etcd, so no sidecar can be using its old port.
   if (key.port != key_.port && key_.lease != 0) {
     move_ = PortMove::kOldPortOpen;
     is_confirmed_ = has_objection_ = false;
@@ -106,7 +107,8 @@ bool SidecarRenewals::follow_move(Instant now, std::int64_t id, Followed& key, c
   const bool goes_on = now - key.active_at < kRaisedAgainWithin;
   for (std::size_t stage = 0; stage < std::size(kMoveFlags); ++stage) {
     const LeaseFlags::Id flag{id, kMoveFlags[stage]};
-    // A stage raises its own objection and those of the later stages.
+    // kMoveFlags is in the order of the PortMove stages. Apart from kPortMoved, we raise the flags of the current stage
+    // and of all later stages. For example, an old port that is still open also counts as busy.
     const bool applies = flag.flag == Flag::kPortMoved ? status.is_managed && status.move >= PortMove::kOldPortBusy
                                                        : static_cast<std::size_t>(status.move) <= stage;
     goes_on&& applies ? flags_.raise(now, flag) : flags_.drop(now, flag);

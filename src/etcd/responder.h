@@ -1,4 +1,5 @@
-// A sidecar's side of a survey (survey.h): a key that says that it lives, and an answer to each request.
+// Responder answers the questions that commands and tasks send to all sidecars through etcd (survey.h). It also keeps a
+// presence key in etcd, which tells them to wait for this sidecar's answer.
 #pragma once
 
 #include <cstddef>
@@ -19,18 +20,21 @@ namespace shoal::etcd {
 class Responder final : private CallHandler {
  public:
   static constexpr std::size_t kCallsMax = Registration::kCallsMax + 1;
-  static constexpr std::size_t kQuestionsMax = 64;  // That wait. One more is not answered, and asked again.
-  static constexpr std::size_t kAnswerBytesMax = std::size_t{1} << 20U;  // etcd takes 1.5 MiB. A longer one is empty.
+  // At most this many questions are queued. Further questions are dropped, and their senders retry.
+  static constexpr std::size_t kQuestionsMax = 64;
+  // A longer answer is replaced by an empty answer, because etcd limits a request to 1.5 MiB.
+  static constexpr std::size_t kAnswerBytesMax = std::size_t{1} << 20U;
   static constexpr Duration kTtl = 10s;
   static constexpr Duration kDeniedPause = 30s;
 
-  /// The text of the answer, as of now.
+  /// Returns the current answer to `question`.
   using Answer = std::function<std::string(std::string_view question)>;
-  /// `calls` outlives this.
+  /// `calls` must outlive this object.
   Responder(const ShareKeys& keys, std::string_view name, Calls& calls, Answer answer, Rng rng, Instant now);
   ~Responder() { calls_.cancel(call_); }
 
-  /// After `calls` may have delivered something. `is_present`: it hears requests, and is not about to exit.
+  /// Call this whenever `calls` may have delivered a response. `is_present` is true if the sidecar can receive
+  /// questions and is not about to exit.
   void update(Instant now, bool is_present);
   void on_request(std::string_view question, std::int64_t lease);
   void on_deadline(Instant now) { presence_.on_deadline(now); }
@@ -45,17 +49,20 @@ class Responder final : private CallHandler {
     std::int64_t lease = 0;
   };
   void on_message(Instant /*now*/, CallId /*call*/, Bytes /*message*/) override {}
-  /// An answer that failed is not sent again: whoever still waits asks again.
+  /// A failed write of an answer is not retried, because a sender that is still waiting repeats its question.
   void on_end(Instant /*now*/, CallId /*call*/, const CallEnd& /*end*/) override { call_ = 0; }
 
   ShareKeys keys_;
-  std::string instance_;  // The key's value. Random, so that of two sidecars with one name one takes another key.
+  // This is the value of the presence key. It is random, so that a sidecar notices another sidecar with the same name
+  // and switches to a different key.
+  std::string instance_;
   Calls& calls_;
   Answer answer_;
   Rng rng_;
   Registration presence_;
-  Instant denied_until_ = kNever;  // kNever: it is not denied.
-  std::vector<Request> requests_;  // The oldest first.
+  // The backoff after "permission denied" ends at this time. It is kNever if there is no backoff.
+  Instant denied_until_ = kNever;
+  std::vector<Request> requests_;  // The oldest request is first.
   CallId call_ = 0;
 };
 

@@ -1,4 +1,4 @@
-// How long to wait before a cluster is asked again.
+// Computes the retry delays and timeouts for calls to etcd.
 #pragma once
 
 #include <algorithm>
@@ -11,41 +11,46 @@
 
 namespace shoal::etcd {
 
-/// `pause`, but at most half of what is left of `lease`. Every pause of a lease's holder goes through here. A lease
-/// that is over by our clock counts as whole: a new leader, or a restarted cluster, gives it its full time again.
+/// Returns `pause`, capped at half of the lease's remaining time. A lease holder must pass every retry delay through
+/// this function. If the lease has expired by our clock, the cap is half of the full TTL, because a new leader or a
+/// restarted cluster resets leases to their full TTL.
 [[nodiscard]] inline Duration within_lease(Duration pause, const Lease& lease, Instant now, Rng& rng) {
   if (lease.end == kNever) return pause;
   const Duration most = std::max<Duration>((now < lease.end ? lease.end - now : lease.ttl) / 2, 50ms);
   return pause <= most ? pause : most - rng.below(most / 2);
 }
 
-/// How long a lease's holder waits for one member before it tries the next; at most `usual`.
+/// Returns how long a lease holder waits for one etcd member before it tries the next. The result is at most `usual`.
 [[nodiscard]] inline Duration timeout_within_lease(Duration usual, const Lease& lease, Instant now) {
-  constexpr Duration kLeast = 700ms;  // etcd's gRPC proxy passes keep-alives on every 500 ms.
+  // This must exceed 500 ms, the interval at which etcd's gRPC proxy forwards keep-alives.
+  constexpr Duration kLeast = 700ms;
   constexpr Duration kMost = 2s;
   if (lease.end == kNever || now >= lease.end) return usual;
   return std::min(usual, std::clamp((lease.end - now) / 2, kLeast, kMost));
 }
 
-/// Anything up to a limit that doubles with each failure: many who lost the same server do not come back together.
+/// Retry implements exponential backoff with full jitter, so that clients which lost the same server do not all retry
+/// at once.
 class Retry {
  public:
   static constexpr Duration kFirst = 250ms;
   static constexpr Duration kMost = 15s;
-  static constexpr Duration kMostDenied = 4s;  // Such a call is cheap: Client limits the logins by itself.
+  // Denied calls are cheap to retry often, because etcd::Client rate-limits the expensive logins separately.
+  static constexpr Duration kMostDenied = 4s;
 
   [[nodiscard]] Duration next(Rng& rng) { return rng.below(wait_after(failures_++, kFirst, kMost)); }
-  /// After a call that ended with `code`.
+  /// Returns the delay before retrying a call that failed with `code`.
   [[nodiscard]] Duration after(Code code, Rng& rng) {
     if (is_for_people(code)) {
       const Duration most = wait_after(failures_++, 2 * kFirst, kMostDenied);
       return most - rng.below(most / 2);
     }
     const Duration wait = next(rng);
-    // For connections Calls has a back-off of its own.
+    // Keep the delay short after a connection error, because the transport (Calls) has its own backoff for
+    // reconnecting.
     return code == Code::kUnavailable || code == Code::kDeadlineExceeded ? std::min(wait, rng.below(kFirst)) : wait;
   }
-  /// Only they can mend it.
+  /// Returns true for errors that only an operator can fix.
   [[nodiscard]] static bool is_for_people(Code code) {
     return code == Code::kInvalidArgument || code == Code::kPermissionDenied || code == Code::kUnauthenticated;
   }

@@ -1,11 +1,12 @@
-// When a key was written, in the store's own order. Unlike clocks, that is the same for all keys.
+// Revisions records when a key was created and last modified, as etcd revision numbers. Unlike timestamps from
+// different hosts, revisions put all writes in one order.
 #pragma once
 
 #include <cstdint>
 
 namespace shoal::etcd {
 
-/// 0: not known.
+/// A revision of 0 means that it is unknown.
 struct Revisions {
   std::int64_t created = 0;
   std::int64_t modified = 0;

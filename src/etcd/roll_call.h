@@ -1,6 +1,9 @@
-// Judges the surveys (survey.h) by which a task learns whether the readers of its keys can follow it to a new port.
-// The first comes before the renewal, and decides its way. Later ones come after the move, and show that each sidecar
-// of the first is still there, so that it could have objected (renewal_flags.h).
+// RollCall finds out whether all sidecars can follow a task to a new port when the task replaces its worker. It
+// evaluates surveys, which are questions sent to all sidecars through etcd (survey.h).
+//
+// The first survey runs before the replacement, and decides whether the port may change. Further surveys run after the
+// port has changed. They check that each sidecar from the first survey is still alive, and so had the chance to object
+// to the change (renewal_flags.h).
 #pragma once
 
 #include <cstdint>
@@ -14,28 +17,28 @@
 
 namespace shoal::etcd {
 
-/// A sidecar that can follow a move answers with the same word. Older ones give an empty answer.
+/// A sidecar that supports port changes echoes this question as its answer. Older sidecars send an empty answer.
 inline constexpr std::string_view kMovesQuestion = "moves";
 
 class RollCall {
  public:
   enum class Readers : std::uint8_t { kUnasked, kNone, kSomeCannotFollow, kAllFollow };
 
-  /// Returns true if the caller has to begin a survey, and to pass its sidecars to `on_answers`.
+  /// Returns true if the caller must start a survey and pass its result to `on_answers`.
   [[nodiscard]] bool begin_survey(Instant now);
-  /// A survey that has failed has no sidecars.
+  /// Pass an empty `sidecars` if the survey failed.
   void on_answers(Instant now, std::span<const Survey::Sidecar> sidecars);
   /// Forgets all answers, including those of a survey that is under way.
   void reset();
 
   [[nodiscard]] Readers readers() const { return readers_; }
-  /// Returns true if a sidecar that can follow has not answered a second time.
+  /// Returns true if a sidecar that reported support in the first survey has not yet answered a later survey.
   [[nodiscard]] bool misses_a_sidecar() const { return !awaited_.empty(); }
 
  private:
   Readers readers_ = Readers::kUnasked;
   std::vector<std::string> awaited_;
-  Instant ask_at_{};  // This is kNever during a survey.
+  Instant ask_at_{};  // The next survey may start at this time. It is kNever during a survey.
   bool is_survey_stale_ = false;
 };
 

@@ -66,7 +66,8 @@ void RouteMirror::write_next(Instant now) {
 void RouteMirror::on_end(Instant now, CallId /*call*/, const CallEnd& end) {
   call_ = 0;
   is_write_denied_ = end.code == Code::kPermissionDenied;
-  if (end.code == Code::kOk) return retry_.reset();  // If another was quicker, the watch brings its value.
+  // If the compare-and-swap lost to another proxy's write, the watch will deliver that proxy's value.
+  if (end.code == Code::kOk) return retry_.reset();
   unchecked_.insert(writing_);
   write_at_ = now + Retry::kFirst + retry_.next(rng_);
 }

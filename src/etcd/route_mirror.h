@@ -1,9 +1,10 @@
-// Keeps a proxy's route table and the routes in etcd equal, the newest entry winning:
+// RouteMirror synchronizes a proxy's route table with etcd in both directions. The newest entry for a route wins. A key
+// and its value look like this:
 //
 //   _shoal:/services/backend/:map/app.example.com/api     api 1767000000000 1767000000000
 //
-// Each write is conditional on the value that was seen, so it never undoes a newer one. A key that is deleted or
-// damaged is written again: a route is removed by an entry that says so.
+// Each write is a compare-and-swap against the last value seen, so it never overwrites a newer value. A deleted or
+// malformed key is written again, because a route is removed by writing a tombstone entry, not by deleting its key.
 #pragma once
 
 #include <cstddef>
@@ -26,23 +27,25 @@ class RouteMirror final : private CallHandler {
  public:
   static constexpr std::size_t kCallsMax = 2;
 
-  /// Starts to read. `calls` and `router` outlive this.
+  /// Starts to read the routes from etcd. `calls` and `router` must outlive this object.
   RouteMirror(const ShareKeys& keys, Calls& calls, route::Router& router, Rng rng, Instant now);
   ~RouteMirror() { calls_.cancel(call_); }
   RouteMirror(const RouteMirror&) = delete;
   RouteMirror& operator=(const RouteMirror&) = delete;
 
-  /// After `calls` may have delivered something, the table may have changed, and at the deadline.
+  /// Call this whenever `calls` may have delivered a response or the route table may have changed, and at
+  /// `next_deadline()`.
   void update(Instant now, std::int64_t unix_ms);
   [[nodiscard]] Instant next_deadline() const;
 
-  /// The routes have been read once, or this user may not read them.
+  /// Returns true once the routes have been read, or if etcd denies access to them.
   [[nodiscard]] bool is_settled() const { return watcher_.has_read() || watcher_.has_old_copy() || is_denied(); }
   [[nodiscard]] bool is_denied() const { return watcher_.is_denied() || is_write_denied_; }
 
  private:
   void write_next(Instant now);
-  void on_message(Instant /*now*/, CallId /*call*/, Bytes /*message*/) override {}  // The watch shows the outcome.
+  // The response to a write is ignored, because the watch delivers the resulting value.
+  void on_message(Instant /*now*/, CallId /*call*/, Bytes /*message*/) override {}
   void on_end(Instant now, CallId call, const CallEnd& end) override;
 
   const std::string prefix_;
@@ -50,8 +53,8 @@ class RouteMirror final : private CallHandler {
   route::Router& router_;
   Rng rng_;
   Watcher watcher_;
-  std::map<std::string, std::string> stored_;  // What etcd has, by route.
-  std::set<std::string> unchecked_;            // Routes of which etcd may have an older entry.
+  std::map<std::string, std::string> stored_;  // Maps each route to its value in etcd.
+  std::set<std::string> unchecked_;            // etcd's entries for these routes may be out of date.
   std::uint64_t seen_change_ = 0;
   std::string writing_;
   CallId call_ = 0;

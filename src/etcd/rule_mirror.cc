@@ -8,7 +8,8 @@
 namespace shoal::etcd {
 namespace {
 
-// A command's own write, or another sidecar's, usually comes first.
+// We wait for a short random time before writing a rule to etcd, because the command that set the rule, or another
+// sidecar, usually writes it first.
 constexpr Duration kWriteBackAfter = 100ms;
 constexpr Duration kWriteBackSpread = 400ms;
 
@@ -52,7 +53,8 @@ void RuleMirror::update(Instant now, std::uint64_t unix_ms) {
   }
   if (std::exchange(changes_, book_.changes()) != book_.changes()) has_news_ = true;
   if (call_ != 0 || !watcher_.is_current() || !std::exchange(has_news_, false) || changes_ == 0) return;
-  // No command writes a memory, and this sidecar may have the only copy, so that write does not wait.
+  // A rule's memory (the record of which application versions existed when the rule was set) is written without delay.
+  // No command writes the memory, and this sidecar may have the only copy.
   const bool lacks_memory =
       std::any_of(book_.all().begin(), book_.all().end(),
                   [this](const share::VersionedRule& rule) { return missing_memory(rule).has_value(); });
@@ -70,7 +72,8 @@ RuleMirror::Entry* RuleMirror::find(std::string_view backend) {
 void RuleMirror::on_rule(std::string_view backend, const Watcher::Change& change, std::uint64_t unix_ms) {
   const Entry* const before = find(backend);
   const bool had_rule = before != nullptr && !before->stored.text.empty();
-  // Deleted keys that could not be written again stay here, so the book bounds them.
+  // Drop this backend's old entry. Also drop the entries of deleted keys whose backend is not in `book_`, because they
+  // would pile up if we cannot write the keys again.
   std::erase_if(entries_, [&](const Entry& each) {
     return each.backend == backend || (!each.value && book_.find(each.backend) == nullptr);
   });
@@ -88,7 +91,8 @@ void RuleMirror::on_rule(std::string_view backend, const Watcher::Change& change
   if (!is_hand_written(entry.stored, book_)) return handlers_.merge(with_stored_memory(entry.stored));
   entry.hand_written = as_next_version(entry.stored, book_);
   handlers_.merge(entry.hand_written);
-  // The time counts only once etcd has confirmed that the value is still there: this sidecar may lag behind.
+  // Use the current time as the version only in the copy that we write back with compare-and-swap. This sidecar may be
+  // lagging, so merging that version into `book_` right away could override a newer rule.
   entry.hand_written.version = std::max(entry.hand_written.version, unix_ms);
 }
 

@@ -1,14 +1,19 @@
-// Keeps a sidecar's book of rules and the rules in etcd equal, the newest winning, and passes on the requests that come
-// with the same watch (share_keys.h).
+// RuleMirror synchronizes a sidecar's RuleBook with etcd in both directions. A rule splits a backend's traffic among
+// its tasks by their tags, and the newest version of a rule wins. The same etcd watch also delivers questions from
+// shoal's commands (share_keys.h), which go to `on_request`.
 //
-//   etcd has                              the book             and then etcd, if this user may write
-//   a newer rule                          takes it
-//   an older one, none, or a bad value    stays                gets the book's: after a restore, or from gossip
-//   a rule without a version              takes it as next     gets it with the time as its version
-//   a key deleted while it is watched     takes a clearing     likewise
+//   - If etcd has a newer rule, the book adopts it.
+//   - If etcd's rule is older, missing or invalid, the book's rule is written to etcd. This happens after etcd is
+//     restored from a backup, or when a rule arrives by gossip.
+//   - If etcd has a rule without a version, an operator wrote it by hand. The book adopts it as the next version,
+//     and it is written back with the current time as its version.
+//   - If the watch sees a rule's key deleted, this counts as an empty hand-written rule, which clears the rule.
 //
-// Each write is conditional on the value that was seen, so it never undoes a newer one. Once etcd has the book's
-// rule, the two merge their memories of it.
+// Writes happen only if the etcd user has the permission. Each is a compare-and-swap against the last value seen, so it
+// never overwrites a newer value.
+//
+// A rule also has a "memory", which records the application versions that existed when the rule was set. Once etcd
+// and the book have the same rule, their copies of the memory are merged.
 #pragma once
 
 #include <cstdint>
@@ -31,26 +36,28 @@ namespace shoal::etcd {
 class RuleMirror final : private CallHandler {
  public:
   static constexpr std::size_t kCallsMax = 2;
-  /// Between attempts without the permission, which is no fault: most users never have a rule.
+  /// This is the retry delay after "permission denied". A missing permission is not an error, because most
+  /// installations never use rules.
   static constexpr Duration kDeniedPause = 30s;
 
   struct Handlers {
-    std::function<void(const share::VersionedRule&)> merge;  // Into the book.
+    std::function<void(const share::VersionedRule&)> merge;  // Merges a rule into the book.
     std::function<void(std::string_view key, std::string_view value, std::string_view why)> on_bad_value;
     std::function<void(std::string_view question, std::int64_t lease)> on_request;
   };
-  /// Starts to read. `calls` and `book` outlive this.
+  /// Starts to read the rules from etcd. `calls` and `book` must outlive this object.
   RuleMirror(const ShareKeys& keys, Calls& calls, const share::RuleBook& book, Handlers handlers, Rng rng, Instant now);
   ~RuleMirror() { calls_.cancel(call_); }
 
-  /// haproxy.accept_shares. While false, nothing is written.
+  /// Applies the setting haproxy.accept_shares. While `relays` is false, nothing is written to etcd.
   void set_relays(bool relays);
-  /// After `calls` may have delivered something, or the book may have changed. Calls the handlers.
+  /// Processes changes and calls the handlers. Call this whenever `calls` may have delivered a response or the book may
+  /// have changed.
   void update(Instant now, std::uint64_t unix_ms);
   void on_deadline(Instant now);
   [[nodiscard]] Instant next_deadline() const { return earlier(watcher_.next_deadline(), write_at_); }
 
-  /// The rules have been read once, or this user may not read them.
+  /// Returns true once the rules have been read, or if etcd denies access to them.
   [[nodiscard]] bool is_settled() const { return watcher_.has_read() || watcher_.has_old_copy() || is_denied(); }
   [[nodiscard]] bool is_current() const { return watcher_.is_current(); }
   [[nodiscard]] bool is_denied() const { return watcher_.is_denied(); }
@@ -58,15 +65,16 @@ class RuleMirror final : private CallHandler {
  private:
   struct Entry {
     std::string backend;
-    std::optional<std::string> value;   // None: deleted by hand.
-    bool is_too_long = false;           // So the value is not known.
-    share::VersionedRule stored;        // Version 0: none, or a bad value.
-    share::VersionedRule hand_written;  // With the version that it is to get; 0: it is not.
+    std::optional<std::string> value;  // nullopt means that an operator deleted the key.
+    bool is_too_long = false;          // True if the value was too long to read.
+    share::VersionedRule stored;       // The version is 0 if the value has no version or is invalid.
+    // Holds a hand-written rule with the version to write back. The version is 0 if the rule is not hand-written.
+    share::VersionedRule hand_written;
   };
 
   struct StoredMemory {
     std::string backend;
-    std::optional<std::string> value;  // This is empty if the value was too long to read.
+    std::optional<std::string> value;  // nullopt means that the value was too long to read.
   };
   struct Write {
     std::string key;
@@ -83,7 +91,8 @@ class RuleMirror final : private CallHandler {
   [[nodiscard]] Entry* find(std::string_view backend);
   void write_next(Instant now);
   void end_pass(Instant next_at);
-  void on_message(Instant /*now*/, CallId /*call*/, Bytes /*message*/) override {}  // The watch shows the outcome.
+  // The response to a write is ignored, because the watch delivers the resulting value.
+  void on_message(Instant /*now*/, CallId /*call*/, Bytes /*message*/) override {}
   void on_end(Instant now, CallId call, const CallEnd& end) override;
 
   ShareKeys keys_;
@@ -96,12 +105,13 @@ class RuleMirror final : private CallHandler {
   std::vector<StoredMemory> memories_;
   bool relays_ = true;
 
-  // A pass writes each rule that etcd lacks, one after the other. Passes follow until one finds nothing to write.
-  std::uint64_t changes_ = 0;  // The book's, when last seen.
-  bool has_news_ = false;      // Since the last pass was planned.
+  // Rules are written in passes. A pass writes each rule that etcd lacks, one at a time, and passes repeat until
+  // nothing is left to write.
+  std::uint64_t changes_ = 0;  // This is the last seen value of `book_.changes()`.
+  bool has_news_ = false;      // True if anything has changed since the last pass was scheduled.
   Instant write_at_ = kNever;
   Instant denied_until_{};
-  std::string last_written_;  // The backend; empty at the start of a pass.
+  std::string last_written_;  // Names the backend that this pass wrote last. It is empty at the start of a pass.
   CallId call_ = 0;
   Retry retry_;
 };

@@ -6,14 +6,16 @@
 namespace shoal::etcd {
 namespace {
 
-constexpr Duration kLowerWithin = 300ms;  // A flag that is left behind does no harm, and expires.
+// An exiting task waits at most this long to remove its flag from etcd. A leftover flag is harmless, and expires.
+constexpr Duration kLowerWithin = 300ms;
 
 }  // namespace
 
 IpAddress Binding::address(const IpAddress& host) const {
   if (access == Access::kForwarded) return host;
   if (!bound.is_unspecified()) return bound;
-  return access == Access::kDirect && bound.is_v4() && !host.is_v4() ? IpAddress{} : host;  // [::] takes both families.
+  // A socket on 0.0.0.0 cannot be reached over IPv6, whereas a socket on [::] accepts both families.
+  return access == Access::kDirect && bound.is_v4() && !host.is_v4() ? IpAddress{} : host;
 }
 
 ServiceKey::ServiceKey(const Options& options, Calls& calls, Rng rng, Instant now)
@@ -79,7 +81,8 @@ void ServiceKey::leave(Instant now) {
   write(now);
 }
 
-/// Before the key changes, so that a sidecar which hears of that finds the flag.
+/// Updates the flag in etcd that tells sidecars why the key is deleted or draining. Call this before changing the key,
+/// so that a sidecar which sees the change also finds the flag.
 void ServiceKey::set_flag(Instant now) {
   std::optional<Flag> flag = is_leaving_ || is_held_out_ ? Flag::kLeaving : Flag::kUnready;
   const std::int64_t lease = last_lease();
@@ -89,7 +92,9 @@ void ServiceKey::set_flag(Instant now) {
   if (flag_) flags_.drop(now, {lease_, *flag_});
   flags_.drop(now, {lease_, Flag::kServing});
   if (flag) flags_.watch(now, {lease, Flag::kServing});
-  if (flag_ == Flag::kUnready && flag == Flag::kLeaving) served_at_ = now;  // The floor may have held it until now.
+  // Restart the wait for the sidecars. They may have kept the unready server in rotation because too few others
+  // remained.
+  if (flag_ == Flag::kUnready && flag == Flag::kLeaving) served_at_ = now;
   flag_ = flag;
   lease_ = lease;
   flagged_at_ = now;
@@ -125,7 +130,7 @@ void ServiceKey::on_deadline(Instant now) {
   on_answers(now);
   if (now < poll_at_) return;
   if (state_ == State::kDeparting && !text_.empty() && now >= draining_until_) write(now);
-  // The deadline also wakes whoever waits for `is_out_of_rotation` or `may_exit`.
+  // This timer also wakes the event loop for callers that poll `is_out_of_rotation` or `may_exit`.
   const bool is_awaited = !is_out_of_rotation(now) || (exits_at_ != kNever && !may_exit(now));
   poll_at_ = state_ != State::kReady && is_awaited ? now + kPollInterval : kNever;
 }

@@ -1,20 +1,25 @@
-// A task's key for one of its backends: whether it is ready, draining or deleted, and the address in it.
+// ServiceKey maintains the etcd key that registers a task in one backend. The key's content depends on the service's
+// state and on the setting etcd.value:
 //
-//   the service is           value = "address"    value = "json"
-//   ready                    IP:PORT              with backend, weight and tags
-//   unready (unhealthy, or   deleted              deleted: a sidecar applies haproxy.removal_floor
-//     about to be renewed)
-//   held out by an operator  deleted              state "draining"
-//   departing for a while    deleted              "draining", unless it was unready
-//   departing for good       deleted              "draining" for kDrainingFor, then deleted
+//   the service is           etcd.value = "address"   etcd.value = "json"
+//   ready                    IP:PORT                  address, backend, weight and tags
+//   unready (unhealthy, or   deleted                  deleted
+//     about to be replaced)
+//   drained by an operator   deleted                  state "draining"
+//   departing temporarily    deleted                  state "draining", or deleted if it was unready
+//   departing for good       deleted                  state "draining" for kDrainingFor, then deleted
 //
-// A flag tells sidecars why (lease_flags.h). In the last three cases they obey whatever the floor says, except where an
-// unready service departs for a while: the floor may be holding it for its next worker.
+// The task also raises a flag (a lease without keys, see lease_flags.h) that tells sidecars the reason. A sidecar may
+// keep an unready server in rotation if too few others remain (haproxy.removal_floor). In the last three states it must
+// take the server out. The exception is an unready service that departs temporarily, whose server may be kept for the
+// next worker.
 //
-// Other readers of etcd confirm nothing. A controller sees the change, writes its file, checks it and reloads in 0.1 to
-// 0.6 s; requests may come until then, and once more on each connection of its old HAProxy. So the service is out of
-// rotation when the key has been deleted or draining for kControllersAct and no sidecar has said for as long that it
-// still serves it, or etcd has not confirmed the change within kRemovalTimeout.
+// Third-party controllers that read etcd send no confirmation. Such a controller takes 0.1 to 0.6 s to see a change,
+// write and check haproxy.cfg, and reload. Requests can arrive during that time, and one more can follow on each
+// connection of the old HAProxy process. So the service counts as out of rotation in either of these cases:
+//   - The key has been deleted or draining for kControllersAct, and during that time no sidecar has reported that it
+//     still has the server in rotation.
+//   - etcd has not confirmed the change within kRemovalTimeout.
 #pragma once
 
 #include <cstddef>
@@ -33,17 +38,18 @@
 
 namespace shoal::etcd {
 
-/// How a service listens, and what the settings say about the way there.
+/// Binding describes the address that a service listens on, and how proxies reach it.
 struct Binding {
   enum class Access : std::uint8_t {
-    kDirect,     // Proxies connect to the socket as it is bound here.
-    kUnknown,    // The worker binds the port itself, or another port is advertised.
-    kForwarded,  // An advertised address was set that may lead here although it is not the bound one.
+    kDirect,     // Proxies connect directly to the socket that the task has bound.
+    kUnknown,    // The worker binds the port itself, or a different port is advertised.
+    kForwarded,  // The configured advertised address may be forwarded to the bound address, as with NAT.
   };
   IpAddress bound;
   Access access = Access::kDirect;
 
-  /// Where proxies reach the service while the task advertises `host`. Empty: nowhere.
+  /// Returns the address at which proxies reach the service if the task advertises `host`, or an empty address if they
+  /// cannot reach it.
   [[nodiscard]] IpAddress address(const IpAddress& host) const;
 };
 
@@ -58,53 +64,54 @@ class ServiceKey {
   static constexpr std::size_t kCallsMax = Registration::kCallsMax + kFlagCallsMax;
 
   struct Options {
-    std::string key;  // With the prefix.
+    std::string key;  // The key includes the prefix.
     Duration ttl{};
     bool is_json = false;
-    FixedString<64> backend{};  // Empty: the reader's default.
+    FixedString<64> backend{};  // If this is empty, each sidecar uses its default backend.
     Binding binding{};
     bool is_backup = false;
     bool is_alternative = false;
     route::Declaration routes{};
     bool speaks_http2 = false;
   };
-  /// `calls` outlives this.
+  /// `calls` must outlive this object.
   ServiceKey(const Options& options, Calls& calls, Rng rng, Instant now);
 
-  /// `host`: the address that the task advertises. The key has the one that Binding makes of it.
+  /// `host` is the address that the task advertises. The key gets `Binding::address(host)`.
   void set_ready(Instant now, const IpAddress& host, std::uint16_t port, std::uint16_t weight, WarmUp warm_up = {});
   void set_host(Instant now, const IpAddress& host);
   void set_tags(Instant now, const Tags& tags);
   void set_unready(Instant now);
-  /// An operator wants the task out of rotation, or no longer.
+  /// Sets whether an operator has taken the task out of rotation.
   void set_held_out(Instant now, bool is_held_out);
-  enum class Depart : std::uint8_t { kForAWhile, kForGood, kAtOnce };  // kAtOnce: for good, and nobody waits.
+  // kAtOnce is like kForGood, but does not wait for a drain.
+  enum class Depart : std::uint8_t { kForAWhile, kForGood, kAtOnce };
   void depart(Instant now, Depart how);
-  /// The program is about to exit: a key that is draining is deleted now.
+  /// Deletes a draining key immediately. Call this when the program is about to exit.
   void leave(Instant now);
 
-  /// After `calls` may have delivered something.
+  /// Call this whenever `calls` may have delivered a response.
   void on_answers(Instant now);
   void on_deadline(Instant now);
   [[nodiscard]] Instant next_deadline() const;
 
-  /// Readers of etcd have had time to send requests elsewhere.
+  /// Returns true once sidecars and other controllers have had time to send requests elsewhere.
   [[nodiscard]] bool is_out_of_rotation(Instant now) const;
-  /// The key is deleted and, after `leave`, its flag lowered; or that is no longer waited for.
+  /// Returns true once the key is deleted and, if `leave` was called, its flag is removed. Both waits have a timeout.
   [[nodiscard]] bool may_exit(Instant now) const;
-  /// The key is meant to say "ready".
+  /// Returns true if the key should advertise the service as ready.
   [[nodiscard]] bool wants_requests() const { return state_ == State::kReady && !is_held_out_; }
-  /// Returns true if the key is withdrawn only until its worker is healthy again, or has restarted.
+  /// Returns true if the key is deleted or draining only until the worker has recovered or restarted.
   [[nodiscard]] bool is_failing() const { return state_ != State::kReady && !is_held_out_ && !is_stopping_; }
   [[nodiscard]] bool departs() const { return state_ == State::kDeparting && exits_at_ == kNever; }
   [[nodiscard]] std::uint16_t port() const { return value_.place.port; }
-  /// Returns the key's lease, or the last one that it had, or 0.
+  /// Returns the key's current or most recent lease, or 0 if it never had a lease.
   [[nodiscard]] std::int64_t last_lease() const {
     return registration_.lease_id() != 0 ? registration_.lease_id() : lease_;
   }
-  /// Why it does not, for people; empty when nothing is known to be wrong.
+  /// Returns a human-readable description of what is wrong with the key, or an empty string if no problem is known.
   [[nodiscard]] std::string_view trouble() const;
-  /// What etcd should have; empty: no key.
+  /// Returns the value that etcd should have, or an empty string if the key should not exist.
   [[nodiscard]] std::string_view value() const { return text_; }
   [[nodiscard]] const Registration& registration() const { return registration_; }
 
@@ -122,18 +129,21 @@ class ServiceKey {
   State state_ = State::kUnready;
   bool is_held_out_ = false;
   bool is_stopping_ = false;
-  bool is_leaving_ = false;  // It departs, and the floor is not to hold it.
+  // True if the service is departing and its server must leave rotation regardless of haproxy.removal_floor.
+  bool is_leaving_ = false;
   BackendValue value_;
   std::string text_;
-  Instant draining_until_{};       // With kDeparting.
-  Instant withdrawn_at_ = kNever;  // Since when the key is meant to be deleted or draining.
-  Instant confirmed_at_{};         // Since when etcd has it so, as it has from the start; kNever: it has not.
+  Instant draining_until_{};       // In state kDeparting, the key is "draining" until this time.
+  Instant withdrawn_at_ = kNever;  // This is when we decided to delete or drain the key.
+  // This is when etcd confirmed that the key is deleted or draining, or kNever if it has not. A key that was never
+  // written counts as confirmed.
+  Instant confirmed_at_{};
   Instant poll_at_ = kNever;
-  std::int64_t lease_ = 0;  // The last one that the key had.
+  std::int64_t lease_ = 0;  // This is the key's most recent lease.
   std::optional<Flag> flag_;
   Instant flagged_at_{};
-  Instant served_at_{};        // When a sidecar last said that it still serves.
-  Instant exits_at_ = kNever;  // Since when no flag is needed, because nobody waits for the drain any more.
+  Instant served_at_{};        // This is when a sidecar last reported that the server is still in rotation.
+  Instant exits_at_ = kNever;  // This is when the task stopped waiting for the drain. No flag is needed afterwards.
 };
 
 }  // namespace shoal::etcd

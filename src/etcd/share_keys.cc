@@ -11,7 +11,8 @@
 namespace shoal::etcd {
 namespace {
 
-/// Names the rule that a memory belongs to. A person may edit a rule's text and leave its version.
+/// Returns a string that identifies a rule, so that a stored RuleMemory can be matched with its rule. The string
+/// includes a hash of the text, because an operator may edit the text without changing the version.
 std::string memory_owner(const share::VersionedRule& rule) {
   return std::to_string(rule.version).append("/").append(std::to_string(hash64(rule.text.bytes())));
 }
@@ -27,7 +28,8 @@ ShareKeys::ShareKeys(std::string_view prefix) : base_("_shoal:") {
     }
   }
   base_ += ':';
-  // For a prefix such as "_shoal/", which a reader may give without its slash.
+  // These keys must lie outside `prefix`, even for a reader that omits its trailing slash. If they would not, as with
+  // the prefix "_shoal/", drop our leading underscore.
   const std::string_view bare = prefix.substr(0, prefix.find_last_not_of('/') + 1);
   if (!bare.empty() && base_.starts_with(bare)) base_.erase(0, 1);
 }

@@ -1,10 +1,15 @@
-// The keys for shares. They are outside etcd.prefix, whose readers take every key for a backend:
+// ShareKeys builds the names of the etcd keys for shares, which are rules that give tagged tasks a percentage of a
+// backend's traffic. The keys lie outside etcd.prefix, because controllers treat every key under that prefix as a
+// server.
 //
-//   _shoal:/services/backend/:rule/web                    version=v2 5% @1766868000000
-//   _shoal:/services/backend/:remembered/web              the rule's version, a hash of its text, and its memory
-//   _shoal:/services/backend/:sidecar/proxy-1             there while that sidecar lives
-//   _shoal:/services/backend/:request/shares:web          a question to all sidecars, under a short lease
-//   _shoal:/services/backend/:answer/shares:web/proxy-1   under the request's lease
+//   _shoal:/services/backend/:rule/web                    holds the rule, such as "version=v2 5% @1766868000000"
+//   _shoal:/services/backend/:remembered/web              holds the rule's version, a hash of its text, and its memory
+//   _shoal:/services/backend/:sidecar/proxy-1             exists while the sidecar proxy-1 is running
+//   _shoal:/services/backend/:request/shares:web          asks all sidecars a question, under a short lease
+//   _shoal:/services/backend/:answer/shares:web/proxy-1   holds proxy-1's answer, under the request's lease
+//
+// A rule's version is the number after "@". Its "memory" records the application releases that existed when the rule
+// was set.
 #pragma once
 
 #include <cstdint>
@@ -20,9 +25,9 @@ class ShareKeys {
  public:
   explicit ShareKeys(std::string_view prefix);
 
-  /// All of them begin with this, and none of another etcd.prefix does.
+  /// Returns the common prefix of all these keys. It never matches the keys that belong to a different etcd.prefix.
   [[nodiscard]] const std::string& base() const { return base_; }
-  // With an empty name, the prefix of all such keys.
+  // If its last argument is empty, each of these methods returns the prefix of all keys of that kind.
   [[nodiscard]] std::string rule(std::string_view backend = {}) const { return key("rule/", backend); }
   [[nodiscard]] std::string memory(std::string_view backend = {}) const { return key("remembered/", backend); }
   [[nodiscard]] std::string request(std::string_view question = {}) const { return key("request/", question); }
@@ -30,11 +35,12 @@ class ShareKeys {
   [[nodiscard]] std::string answer(std::string_view question, std::string_view sidecar = {}) const {
     return key("answer/", question).append("/").append(sidecar);
   }
-  /// The prefix of a proxy's routes (route_mirror.h).
+  /// Returns the prefix of the keys that hold the proxies' routes (route_mirror.h).
   [[nodiscard]] std::string routes() const { return key("map/", {}); }
-  /// The prefix of rules, memories and requests, so that one watch has them and no sidecar hears the others' answers.
+  /// Returns the common prefix of "rule/", "remembered/" and "request/". One watch covers all three, without receiving
+  /// the answers of other sidecars.
   [[nodiscard]] std::string watched() const { return key("r", {}); }
-  /// What to do about "permission denied".
+  /// Returns advice for the operator on how to fix "permission denied".
   [[nodiscard]] std::string permission_fix() const;
 
  private:
@@ -45,19 +51,22 @@ class ShareKeys {
   std::string base_;
 };
 
-/// The rule's text, and "@VERSION".
+/// Returns the rule's text followed by "@VERSION".
 [[nodiscard]] std::string rule_value(const share::VersionedRule& rule);
-/// Returns what is wrong, or nothing. A value without "@VERSION" gives version 0.
+/// Parses a rule, and returns an error message or an empty string on success. A value without "@VERSION" gets version
+/// 0.
 [[nodiscard]] std::string read_rule_value(std::string_view backend, std::string_view value, share::VersionedRule& out);
-/// Returns the value of a memory's key. The memory has a key of its own, because older sidecars refuse a rule's value
-/// with anything more in it.
+/// Returns the value for a "remembered/" key. The memory has its own key because older sidecars reject a rule with
+/// extra fields.
 [[nodiscard]] std::string memory_value(const share::VersionedRule& rule, const share::RuleMemory& memory);
-/// Returns nothing if the value is damaged, or belongs to another rule.
+/// Returns nullopt if the value is malformed or belongs to another rule.
 [[nodiscard]] std::optional<share::RuleMemory> read_memory_value(const share::VersionedRule& rule,
                                                                  std::string_view value);
-/// A person wrote it: it has no version, or that of another text.
+/// Returns true if an operator wrote `stored` by hand. Such a rule has no version, or has the same version as the rule
+/// in `book` but a different text.
 [[nodiscard]] bool is_hand_written(const share::VersionedRule& stored, const share::RuleBook& book);
-/// A hand-written rule, with the lowest version that puts it in force. No clock has a say, so all readers agree.
+/// Returns a hand-written rule with the lowest version that makes it take effect. The version does not depend on a
+/// clock, so all sidecars agree on it.
 [[nodiscard]] share::VersionedRule as_next_version(share::VersionedRule stored, const share::RuleBook& book);
 
 }  // namespace shoal::etcd

@@ -1,4 +1,4 @@
-// The memory of small requests that have ended, kept for the next ones, so that periodic calls allocate nothing.
+// SpareStrings is a pool of buffers for small etcd requests, so that periodic calls do not allocate memory.
 #pragma once
 
 #include <cstddef>
@@ -11,10 +11,11 @@ namespace shoal::etcd {
 
 class SpareStrings {
  public:
-  static constexpr std::size_t kCapacity = 512;  // Of each, so that any of them fits any small request.
+  // Every pooled string has at least this capacity, so that it can hold any small request.
+  static constexpr std::size_t kCapacity = 512;
   static constexpr std::size_t kKeptMax = 8;
 
-  /// Starts with as many as an idle client needs at once.
+  /// Preallocates as many strings as an idle etcd client needs at once.
   SpareStrings() : kept_(kKeptMax) {
     for (std::string& text : kept_) text.reserve(kCapacity);
   }

@@ -9,7 +9,8 @@
 namespace shoal::etcd {
 namespace {
 
-constexpr std::int64_t kRequestSeconds = 5;  // Then the request and its answers are deleted.
+// etcd deletes the request key and its answer keys after this TTL, which outlasts Survey::kTimeout.
+constexpr std::int64_t kRequestSeconds = 5;
 constexpr std::int64_t kSurveyKeysMax = 1024;
 constexpr Duration kSurveyPauseFirst = 10ms;
 constexpr Duration kSurveyPauseMost = 250ms;
@@ -53,7 +54,8 @@ void Survey::start_call(Instant now) {
       method = Method::kLeaseGrant;
       request = encode(LeaseGrantRequest{.ttl = kRequestSeconds});
       break;
-    case Step::kRequest:  // The value only has to differ from the last one.
+    // Sidecars notice a request only if the key's value changes, so we use the new lease ID as the value.
+    case Step::kRequest:
       method = Method::kPut;
       request = encode(PutRequest{keys_.request(options_.question), std::to_string(lease_), lease_});
       break;
@@ -112,7 +114,8 @@ Survey::Step Survey::take_rules(RangeResponse& range) {
     const bool is_replaced = options_.rule && options_.rule->backend == backend;
     if (is_replaced) old_value_ = kv.value;
     share::VersionedRule stored;
-    if (!read_rule_value(backend, kv.value, stored).empty()) continue;  // Sidecars log it.
+    // Skip an invalid rule silently, because the sidecars log it.
+    if (!read_rule_value(backend, kv.value, stored).empty()) continue;
     if (is_replaced && options_.rule->is_newer_than(stored)) continue;
     if (is_replaced) must_store = false;
     merge_(is_hand_written(stored, book_) ? as_next_version(stored, book_) : stored);

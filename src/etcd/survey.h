@@ -1,8 +1,9 @@
-// One command's round through etcd (share_keys.h), for any process that has a connection:
+// Survey asks all sidecars a question through etcd, and can first store a rule for splitting a backend's traffic. Any
+// process with an etcd connection can run a survey. share_keys.h describes the keys. The steps are:
 //
-//   read the rules -> store one -> list the sidecars -> put a request -> read answers until all are there
+//   read the rules -> store the new rule -> list the sidecars -> write the question -> poll until all have answered
 //
-// An answer counts if it was written after the request, so several may ask at once.
+// Any answer written after our question counts, so several processes can ask the same question at once.
 #pragma once
 
 #include <cstdint>
@@ -24,32 +25,33 @@ namespace shoal::etcd {
 class Survey final : private CallHandler {
  public:
   static constexpr Duration kTimeout = 2500ms;
-  static constexpr Duration kAnswerTimeout = 1500ms;  // Within that.
+  // This limits the wait for answers. kTimeout still limits the whole survey.
+  static constexpr Duration kAnswerTimeout = 1500ms;
 
   struct Options {
     std::string question;
-    std::optional<share::VersionedRule> rule;  // Stored, unless etcd has a newer one.
-    std::vector<std::string> skipped{};        // Sidecars that are not waited for, and not in the result.
+    std::optional<share::VersionedRule> rule;  // This rule is stored, unless etcd has a newer rule for the backend.
+    std::vector<std::string> skipped{};        // These sidecars are neither waited for nor included in the result.
   };
   struct Sidecar {
     std::string name;
     std::optional<std::string> answer;
   };
   enum class Outcome : std::uint8_t {
-    kAsked,        // Whoever has no answer has given none in time.
-    kUnchanged,    // The rules could not be read, or the new one not stored.
-    kMaybeStored,  // etcd did not say what became of the new rule.
-    kNotAsked,     // The rules were read and stored; then something failed.
+    kAsked,        // The survey finished. A sidecar without an answer did not respond in time.
+    kUnchanged,    // Reading the rules or storing the new rule failed.
+    kMaybeStored,  // It is unknown whether etcd stored the new rule.
+    kNotAsked,     // Reading and storing succeeded, but a later step failed.
   };
   struct Result {
     Outcome outcome = Outcome::kUnchanged;
-    CallEnd failure;  // Unless kAsked.
+    CallEnd failure;  // This is meaningful only if the outcome is not kAsked.
     std::vector<Sidecar> sidecars;
   };
-  /// Gets each stored rule, and the new one once it is stored.
+  /// This callback receives each rule read from etcd, and the new rule once it is stored.
   using Merge = std::function<void(const share::VersionedRule&)>;
 
-  /// Starts at once. `calls` and `book` outlive this.
+  /// Starts the survey. `calls` and `book` must outlive this object.
   Survey(const ShareKeys& keys, Options options, Calls& calls, const share::RuleBook& book, Merge merge, Rng rng,
          Instant now);
   ~Survey() { calls_.cancel(call_); }
@@ -63,7 +65,7 @@ class Survey final : private CallHandler {
   enum class Step : std::uint8_t { kReadRules, kStore, kListSidecars, kGrant, kRequest, kReadAnswers, kDone };
 
   void start_call(Instant now);
-  /// The next step; none if the message is damaged.
+  /// Handles a response and returns the next step, or nullopt if the message is malformed.
   [[nodiscard]] std::optional<Step> take(Instant now, Bytes message);
   [[nodiscard]] Step take_rules(RangeResponse& range);
   [[nodiscard]] Step take_answers(RangeResponse& range);
@@ -79,12 +81,12 @@ class Survey final : private CallHandler {
   Merge merge_;
   Rng rng_;
   Step step_ = Step::kReadRules;
-  std::optional<Step> next_step_;  // By the open call's answer.
+  std::optional<Step> next_step_;  // The current call's response sets this, and it takes effect when the call ends.
   CallId call_ = 0;
   Instant start_at_ = kNever;
   Instant deadline_;
   std::uint32_t pauses_ = 0;
-  std::optional<std::string> old_value_;  // Of the rule's key.
+  std::optional<std::string> old_value_;  // The compare-and-swap expects this value in the rule's key.
   std::int64_t lease_ = 0;
   std::int64_t request_revision_ = 0;
   Result result_;

@@ -11,12 +11,13 @@
 namespace shoal::etcd {
 namespace {
 
-// A member that has just answered a reading confirms a watch at once.
+// This is the timeout for creating a watch after a read. An etcd member that has just served the read should confirm
+// the watch at once.
 constexpr Duration kConfirmedWithin = 5s;
-// What goes well for so long counts as mended.
+// The backoff is reset once a watch has worked for this long.
 constexpr Duration kSteadyAfter = 10s;
-// A store that was restored from a snapshot and written to since can look like the one that we knew. That takes a
-// restart: after a lost connection all is read anew soon, though not by everybody at the same time.
+// After a lost connection we reread all keys, with a random delay so that clients do not all read at once. etcd may
+// have been restarted from a snapshot, and after enough new writes its revision would not reveal that.
 constexpr Duration kReadAfterLoss = 5s;
 constexpr Duration kReadAfterLossSpread = 25s;
 constexpr Duration kReadForRoom = 10s;
@@ -26,9 +27,9 @@ constexpr Duration kReadForRoom = 10s;
 struct Watcher::Impl {
   enum class State : std::uint8_t {
     kOff,
-    kPausing,    // Until `next_at`.
-    kReading,    // Page by page.
-    kFollowing,  // A watch is open, or waits for a connection.
+    kPausing,    // We wait until `next_at` before retrying.
+    kReading,    // We are reading all keys, page by page.
+    kFollowing,  // A watch is open, or is waiting for a connection.
   };
 
   Impl(const Options& given, Calls& to, CallHandler& us, Rng chance)
@@ -44,7 +45,7 @@ struct Watcher::Impl {
   void pause(Instant now, Duration wait);
   [[nodiscard]] Duration back_off(Instant now, Code code);
   void start_call(Instant now, State next, Method method, const std::string& request);
-  /// This member's answers make no sense: another one is asked, for everything.
+  /// Abandons an etcd member that misbehaves, and schedules a full read from another member.
   void leave(Instant now, std::string_view why);
   void tell(std::string_view what, std::string_view why);
   [[nodiscard]] std::string_view name_of(std::string_view key) const { return key.substr(options.prefix.size()); }
@@ -77,8 +78,8 @@ struct Watcher::Impl {
 
   State state = State::kOff;
   CallId call = 0;
-  Instant next_at = kNever;        // The end of a pause, or of the patience with a watch that is not confirmed.
-  Instant read_again_at = kNever;  // Never: decided when a watch is confirmed.
+  Instant next_at = kNever;        // This is when the pause ends, or when an unconfirmed watch times out.
+  Instant read_again_at = kNever;  // If this is kNever, the next full read is scheduled when a watch is confirmed.
   Instant good_since = kNever;
   std::string trouble;
   bool has_old_copy = false;
@@ -86,23 +87,24 @@ struct Watcher::Impl {
   bool is_current = false;
   bool is_denied = false;
 
-  // The store, as far as the table has it.
-  bool must_read = true;           // Nothing leads on from what the table has.
-  std::int64_t next_revision = 0;  // The first one to follow.
+  // These fields record which state of etcd `table` reflects.
+  bool must_read = true;           // True if a full read is needed before a watch can start.
+  std::int64_t next_revision = 0;  // The next watch starts at this revision.
   std::uint64_t cluster_id = 0;
   std::uint64_t raft_term = 0;
 
-  // The reading.
+  // These fields describe the full read in progress.
   std::uint32_t page_keys;
   std::string next_key;
-  ResponseHeader first;  // Of the first page; all pages are of its revision.
+  ResponseHeader first;  // This is the first page's header. All later pages are read at its revision.
   std::size_t total = 0;
   bool has_failed = false;
-  bool is_old = false;  // For who knows nothing: what one member has, quorum or not.
+  // True if this read accepts one member's possibly stale copy, because a normal read failed and we have no data yet.
+  bool is_old = false;
   bool has_page = false;
   bool has_more = false;
 
-  // The watch.
+  // These fields describe the current watch.
   bool is_confirmed = false;
   std::int64_t watch_id = 0;
 };
@@ -113,7 +115,8 @@ void Watcher::Impl::pause(Instant now, Duration wait) {
   next_at = now + wait;
 }
 
-/// The first time after all went well nobody has to wait.
+/// Returns the delay before a retry. The first failure after a stable period is retried at once, unless only an
+/// operator can fix it.
 Duration Watcher::Impl::back_off(Instant now, Code code) {
   if (good_since != kNever && now - good_since >= kSteadyAfter) retry.reset();
   good_since = kNever;
@@ -179,7 +182,7 @@ bool Watcher::Impl::take_page(RangeResponse& page) {
     if (!is_ours(kv.key) || kv.key < next_key) return false;
     table.read(name_of(kv.key), kv.value, kv.lease, {kv.create_revision, kv.mod_revision});
     next_key = kv.key;
-    next_key += '\0';  // The first one behind it.
+    next_key += '\0';  // Appending NUL gives the smallest key that sorts after this key.
   }
   return !is_empty || !has_more;
 }
@@ -200,11 +203,12 @@ void Watcher::Impl::on_page_refused(Instant now, const CallEnd& end) {
     is_current = false;
     if (options.denied_pause > Duration{}) return pause(now, rng.jittered(options.denied_pause));
   }
-  if (end.code != Code::kOutOfRange) has_failed = true;  // That one is no want of an answer, see below.
+  // kOutOfRange only means that our revision was compacted between two pages, so it is no reason to fall back to a
+  // stale read. The next read uses a new revision.
+  if (end.code != Code::kOutOfRange) has_failed = true;
   if (end.code == Code::kResourceExhausted || end.code == Code::kDeadlineExceeded) {
-    page_keys = std::max(page_keys / 2, 1U);  // Large values, or a slow line.
+    page_keys = std::max(page_keys / 2, 1U);  // The values may be large or the network slow, so request smaller pages.
   }
-  // kOutOfRange: the revision was compacted away between two pages. The next reading takes a new one.
   is_current = false;
   pause(now, back_off(now, end.code));
 }
@@ -248,10 +252,11 @@ void Watcher::Impl::on_answer(Instant now, Bytes message) {
 }
 
 void Watcher::Impl::on_created(Instant now, const WatchResponse& answer) {
-  // The header has the member's own revision. One that is behind us may lag; or the store was restored, and a watch
-  // from the future is silent. A reading, which all members answer alike, tells.
+  // The header carries the etcd member's own revision. If that is behind ours, either the member lags or etcd was
+  // restored from a snapshot. After a restore, our watch would silently wait for a future revision. A full read handles
+  // both cases, because every member gives the same result.
   const ResponseHeader& header = answer.header;
-  // etcd's gRPC proxy confirms a watch that it shares by itself, and leaves the cluster and the term out.
+  // etcd's gRPC proxy omits the cluster ID and the raft term when it confirms a watch that it shares among clients.
   const bool is_other = header.cluster_id != 0 && (header.cluster_id != cluster_id || header.raft_term < raft_term);
   if (header.revision < next_revision - 1 || is_other) {
     must_read = true;
@@ -267,7 +272,8 @@ void Watcher::Impl::on_created(Instant now, const WatchResponse& answer) {
 }
 
 void Watcher::Impl::on_canceled(Instant now, const WatchResponse& answer) {
-  // Compacted, or not allowed (any more), which nothing but a free text tells here: a reading says more.
+  // etcd cancels a watch if the history was compacted or permission is denied. A denial is reported only as free text
+  // here, so we do a full read, which returns a proper error code.
   const std::string_view why = answer.compact_revision > 0 ? "the history was compacted" : answer.cancel_reason;
   tell("cannot be watched", call_end(Code::kUnknown, why).text);
   must_read = true;
@@ -285,8 +291,8 @@ bool Watcher::Impl::take_events(WatchResponse& answer) {
                   : table.put(name_of(kv.key), kv.value, kv.create_revision == kv.mod_revision, kv.lease,
                               {kv.create_revision, kv.mod_revision});
   }
-  // With events the header's revision is the store's, which may be far ahead of what we have been told. A fragment may
-  // end within a revision, which is asked for once more then.
+  // Use the header's revision only if there are no events, because it may be far ahead of the events delivered so far.
+  // A fragment may end in the middle of a revision, so a new watch must request that revision again.
   if (last == 0) last = answer.header.revision;
   next_revision = std::max(next_revision, answer.fragment ? last : last + 1);
   return true;
@@ -295,7 +301,8 @@ bool Watcher::Impl::take_events(WatchResponse& answer) {
 void Watcher::Impl::on_watch_end(Instant now, const CallEnd& end) {
   call = 0;
   tell("cannot be watched", end.text);
-  if (end.code != Code::kUnavailable) must_read = true;  // Not the connection: a reading says more.
+  // Unless the connection failed, do a full read, which gives a more precise error.
+  if (end.code != Code::kUnavailable) must_read = true;
   is_current = false;
   read_again_at = kNever;
   pause(now, back_off(now, end.code));
@@ -319,7 +326,7 @@ void Watcher::on_deadline(Instant now) {
   if (self.is_confirmed && now >= self.read_again_at) {
     self.calls.cancel(self.call);
     self.read_again_at = kNever;
-    self.read(now);  // Should that fail, `next_revision` still leads on.
+    self.read(now);  // If this read fails, the watch can still resume from `next_revision`.
   }
 }
 

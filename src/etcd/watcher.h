@@ -1,9 +1,8 @@
-// The keys below a prefix, as the cluster has them: read whole, then followed.
+// Watcher keeps a local copy of the etcd keys under a prefix, and reports their changes. It reads all keys in pages at
+// a single revision, and then watches from the next revision. If it may have missed events, it reads all keys again.
 //
-//   read (pages of one revision) -> follow (watch from the next revision) -> read anew where the history has a gap
-//
-// Whoever uses it sees a key only as the store had it. While nothing can be read the last good state stands, and
-// `is_current` says so.
+// The caller only ever sees values that etcd really had. While etcd cannot be read, the Watcher keeps the last known
+// state and `is_current` returns false.
 #pragma once
 
 #include <cstdint>
@@ -23,49 +22,53 @@ class Watcher final : private CallHandler {
  public:
   struct Options {
     std::string prefix;
-    std::size_t keys_max = 20'000;       // More are left out, counted and said.
-    std::size_t value_bytes_max = 4096;  // A longer value is told as too long, without its text.
-    std::size_t bytes_max = 16u << 20;   // Of all keys and values; the same.
+    std::size_t keys_max = 20'000;       // Further keys are ignored, and counted in `left_out()`.
+    std::size_t value_bytes_max = 4096;  // A longer value is dropped, and reported as `too_long`.
+    // This limits the total size of keys and values. Keys that do not fit are counted in `left_out()`.
+    std::size_t bytes_max = 16u << 20;
     std::uint32_t page_keys = 1000;
-    Duration read_again_every = 5min;  // Servers have lost events around a compaction.
-    Duration denied_pause{};           // After "permission denied". Zero: as after any error that people must mend.
+    // All keys are reread periodically, because etcd is known to lose watch events around a compaction.
+    Duration read_again_every = 5min;
+    Duration denied_pause{};  // This is the retry delay after "permission denied". Zero selects the default backoff.
   };
   Watcher(const Options& options, Calls& calls, Rng rng, Instant now);
   ~Watcher();
 
   void start(Instant now);
-  /// Makes the next complete read due now.
+  /// Schedules a full read for `now`.
   void read_again(Instant now);
   void on_deadline(Instant now);
   [[nodiscard]] Instant next_deadline() const;
 
   struct Change {
-    std::string_view key;  // Behind the prefix. Borrowed until the next call of anything here.
+    // The key excludes the prefix. `key` and `value` are valid until the next call of any Watcher method.
+    std::string_view key;
     std::string_view value;
-    bool removed = false;     // `value` is empty then.
-    bool too_long = false;    // And here.
-    std::int64_t lease = 0;   // 0: none. With `removed`, the one that it had.
-    bool is_missing = false;  // With `removed`: no deletion was seen. The store may have lost it.
+    bool removed = false;     // If this is true, `value` is empty.
+    bool too_long = false;    // If this is true, `value` is empty.
+    std::int64_t lease = 0;   // This is 0 if the key has no lease. A removed key reports its last lease.
+    bool is_missing = false;  // True if a removed key vanished without a delete event, so etcd may have lost it.
   };
-  /// What has changed since it was last asked, each key once and as it is now; false when there is nothing more. After
-  /// a gap in the history too: only what differs. Nothing before `has_read` or `has_old_copy`.
+  /// Pops the next changed key with its latest value, or returns false if there is none. Several changes of one key are
+  /// merged, and a reread reports only the keys that differ. Nothing is reported until `has_read` or `has_old_copy` is
+  /// true.
   [[nodiscard]] bool take_change(Change& change);
-  /// The lease that the key has now; 0: none. The same value under another lease is not given as a change.
+  /// Returns the key's current lease, or 0 if it has none. `take_change` does not report a change of the lease alone.
   [[nodiscard]] std::int64_t lease_of(std::string_view key) const;
 
-  /// Nothing has been read yet, but a member that has lost the others gave what it last knew: that is told meanwhile,
-  /// since old backends are better than none. What is not among it may be there all the same.
+  /// Returns true if the only data so far is one etcd member's local copy, read without a quorum. Its keys are reported
+  /// because a stale server list is better than none. A key that is absent from this copy may still exist.
   [[nodiscard]] bool has_old_copy() const;
-  /// The prefix has been read whole at least once.
+  /// Returns true if all keys have been read with a quorum at least once.
   [[nodiscard]] bool has_read() const;
-  /// It is being followed now; else what is known may be old.
+  /// Returns true while the watch is running. Otherwise the local copy may be stale.
   [[nodiscard]] bool is_current() const;
-  /// The last reading ended with "permission denied".
+  /// Returns true if a read failed with "permission denied" and no read has succeeded since.
   [[nodiscard]] bool is_denied() const;
   [[nodiscard]] std::size_t keys() const;
-  /// So many more stand in the store, for which there was no room.
+  /// Returns the number of keys in etcd that did not fit within the limits.
   [[nodiscard]] std::size_t left_out() const;
-  /// What keeps it from being current, for people; empty when nothing is known to be wrong.
+  /// Returns a human-readable reason why the copy may be stale, or an empty string if no problem is known.
   [[nodiscard]] std::string_view trouble() const;
 
  private:

@@ -1,4 +1,5 @@
-// Summarizes the living members, which decides how urgently this node tries its seeds.
+// Summarizes which gossip members are alive. The summary determines how often this node tries to join its seeds (the
+// addresses in gossip.join).
 #pragma once
 
 #include <cstddef>
@@ -8,9 +9,10 @@
 namespace shoal::gossip {
 
 struct Contact {
-  std::size_t members_alive = 1;    // This node counts too.
-  bool has_peer = false;            // A sidecar knows any other member, or a task knows a sidecar.
-  bool has_settled_member = false;  // Some other member is not waiting at its own JoinGate.
+  std::size_t members_alive = 1;  // The count includes this node.
+  bool has_peer = false;  // True if this node is a sidecar that knows any other member, or a task that knows a sidecar.
+  // True if we know another member, not counting new sidecars that are still looking for the cluster (see JoinGate).
+  bool has_settled_member = false;
 };
 
 [[nodiscard]] Contact contact_of(const serf::Node& node, bool is_sidecar);

@@ -12,12 +12,14 @@ constexpr const char* kCloseGossip =
     "on one machine, start the proxy and every task with --local; on several, set SHOAL_GOSSIP_KEY everywhere to one "
     "key from `shoal keygen`";
 
-/// Returns the address that strangers are most likely to reach, or an empty one if gossip listens on loopback alone.
+/// Returns the listening address that outsiders are most likely to reach, or an empty address if gossip listens only on
+/// loopback.
 IpAddress widest_listener(const IpAddress& bound, std::span<const IpAddress> host_addresses) {
   if (!bound.is_unspecified()) return bound.is_loopback() ? IpAddress() : bound;
   IpAddress found;
   for (const IpAddress& address : host_addresses) {
-    if (address.is_loopback() || (bound.is_v4() && !address.is_v4())) continue;  // Only [::] accepts both families.
+    // 0.0.0.0 accepts only IPv4, whereas [::] accepts both families.
+    if (address.is_loopback() || (bound.is_v4() && !address.is_v4())) continue;
     if (config::is_public(address)) return address;
     if (found.empty() || found.is_link_local()) found = address;
   }
@@ -62,7 +64,8 @@ std::optional<admin::Finding> judge_exposure(const config::Gossip& gossip, const
   admin::Finding finding =
       exposure_finding("listens on the private address ", listener,
                        "anyone in that network, or behind a port that is forwarded to it, can join", admin::kInfo);
-  finding.intended = true;  // Many clusters trust their network, and nothing was left unchecked.
+  // Mark the finding as probably intentional, because many clusters trust their private network.
+  finding.intended = true;
   return finding;
 }
 

@@ -1,4 +1,5 @@
-// Whether strangers can join the cluster. The log, `shoal doctor`, `shoal status` and the page all show this verdict.
+// Assesses whether outsiders can join the gossip cluster. The log, `shoal doctor`, `shoal status` and the status page
+// all show the result.
 #pragma once
 
 #include <optional>
@@ -10,19 +11,23 @@
 
 namespace shoal::gossip {
 
-/// The `about` of the verdict's finding.
+/// judge_exposure puts this value in `Finding::about`.
 inline constexpr std::string_view kAboutExposure = "gossip.key";
 
-/// What the settings alone do not tell.
+/// Surroundings holds the facts about the network that cannot be derived from the settings.
 struct Surroundings {
   std::span<const IpAddress> host_addresses{};
-  IpAddress advertised{};     // Empty if it is not known yet.
-  IpAddress public_member{};  // The address of a living member, if there is one with a public address.
+  IpAddress advertised{};  // This is empty until the advertised address is known.
+  // This is the public address of any live member, or empty if no member has a public address.
+  IpAddress public_member{};
 };
 
-/// Returns an error if gossip has no key and is open on a public address or has a member there, an info if it is open
-/// on a private address, and nothing if it has a key or stays on loopback. A wildcard stands for the host's addresses
-/// in the families that it accepts. gossip.allow softens only the words, because a source address can be forged.
+/// Returns a finding if gossip has no encryption key. The finding is an error if this node or another member uses a
+/// public address, and informational if this node listens on a private address. Gossip on loopback alone gives no
+/// finding.
+///
+/// A wildcard bind address counts as all of the host's addresses that it accepts connections on. A restrictive
+/// gossip.allow changes the finding's text but not its severity, because source addresses can be forged.
 [[nodiscard]] std::optional<admin::Finding> judge_exposure(const config::Gossip& gossip, const Surroundings& around);
 
 }  // namespace shoal::gossip

@@ -1,4 +1,5 @@
-// What gossip has complained of lately, for `shoal doctor`. The log says each once or rarely; this is what holds now.
+// GossipTroubles keeps the list of current gossip problems for `shoal doctor`. The log reports each problem only once
+// or rarely, so it does not show which problems persist.
 #pragma once
 
 #include <string>
@@ -13,30 +14,31 @@ namespace shoal::gossip {
 
 class GossipTroubles {
  public:
-  static constexpr Duration kRecent = 2min;  // Longer than a trouble that goes on is silent.
+  // A problem that persists is noted again within this time, so a longer silence means that it has ended.
+  static constexpr Duration kRecent = 2min;
   static constexpr std::size_t kMost = 32;
 
-  /// What is noted of a seed begins so.
+  /// For a problem with a seed (an address in gossip.join), the `what` argument of `note` begins with this prefix.
   static constexpr const char* kSeed = "seed ";
   static constexpr const char* kAlone = "this node is isolated until it reaches a seed, or another member joins it";
 
-  /// What shows that a trouble is over.
+  /// Cure lists the events that resolve a problem. Any one of them is enough.
   struct Cure {
-    IpAddress allowed{};   // gossip.allow has this address.
-    IpAddress joined{};    // A member joins from this host.
-    Endpoint renamed{};    // One joins here, and has another name than the next.
-    std::string member{};  // This one is gone.
+    IpAddress allowed{};   // gossip.allow is changed to admit this address.
+    IpAddress joined{};    // A member joins from this address.
+    Endpoint renamed{};    // A member joins from this endpoint with a name other than `member`.
+    std::string member{};  // The member with this name goes away.
   };
 
-  /// `what` tells one trouble from another: the same again takes the place of the last.
+  /// Records a problem. `what` identifies the problem, and an earlier entry with the same `what` is replaced.
   void note(Instant now, std::string_view what, const admin::Finding& finding, const Cure& cure);
   void note(Instant now, std::string_view what, const admin::Finding& finding) { note(now, what, finding, {}); }
   void forget_seed(std::string_view seed);
   void on_member_joined(std::string_view name, const Endpoint& at);
   void on_member_gone(std::string_view name);
-  /// An empty list allows all.
+  /// Forgets the problems that a new value of gossip.allow resolves. An empty list allows all addresses.
   void on_allowed(const std::vector<Cidr>& ranges);
-  /// This node is not alone any more, or has other seeds.
+  /// Forgets all problems with seeds. Call this when the node has found another member or its seeds have changed.
   void forget_seeds();
   void tell(Instant now, std::vector<admin::Finding>& out) const;
 

@@ -71,7 +71,7 @@ void JoinGate::add_blockers(admin::Blockers& out) const {
       if (address.refusal.empty()) continue;
       const std::string place(to_text(address.place).view());
       const auto is_same = [&](const admin::Blocker& b) { return b.cause == admin::kCauseJoin && b.about == place; };
-      if (std::any_of(out.begin(), out.end(), is_same)) continue;  // Two seeds lead there.
+      if (std::any_of(out.begin(), out.end(), is_same)) continue;  // Two seeds can resolve to the same address.
       admin::add_blocker(
           out, admin::kCauseJoin, place, "the seed " + place + " is reachable but cannot be joined: " + address.refusal,
           "this sidecar sees none of that cluster's tasks, and is not ready", hint_at_seed(address.refusal), true)

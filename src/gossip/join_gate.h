@@ -1,11 +1,13 @@
-// Whether a new sidecar has found its cluster. One that a seed refuses (another key, another label) gets no tasks, and
-// a deployment must not put it in the place of the proxies that serve.
+// JoinGate keeps a new sidecar unready until it has found its cluster. If a seed (an address or host name in
+// gossip.join) rejects the sidecar, for example over a wrong key or label, the sidecar learns of no tasks. A deployment
+// must not replace working proxies with such a sidecar.
 //
-// The gate opens, for good, as soon as
-//   - a living member is known that is not itself waiting at its gate, or
-//   - every address of every seed has been tried, and none refuses: this is the first proxy, or one of the first.
-//     If it is a seed itself it waits a little longer, since a cluster that runs would find it by that address.
-// So a join alone does not open it: two sidecars with the same wrong key join each other.
+// The gate opens permanently as soon as either condition holds:
+//   - The sidecar knows a live member that is not itself waiting for its gate to open.
+//   - Every address of every seed has been tried, and none rejected the sidecar. It is then among the cluster's first
+//     proxies. If it is itself a seed, it also waits kFoundWithin, so that an existing cluster can contact it.
+//
+// A successful join is not enough, because two new sidecars with the same wrong key can join each other.
 #pragma once
 
 #include <cstddef>
@@ -20,41 +22,44 @@
 
 namespace shoal::gossip {
 
-/// The tag `state` of a sidecar whose gate is closed.
+/// A sidecar's gossip tag `state` has this value while its gate is closed.
 inline constexpr std::string_view kStateJoining = "starting";
 
 class JoinGate {
  public:
-  /// A seed that has refused and then is silent counts for so long still: its sidecar may be restarting.
+  /// If a seed rejects us and then becomes unreachable, its rejection still counts for this long, because it may be
+  /// restarting.
   static constexpr Duration kRestartTakes = 10s;
-  /// Ten times as long as it takes, on average, until some member looks at its seeds again (serf/seeds.h).
+  /// This is ten times the average wait until some member of a running cluster contacts its seeds again (serf/seeds.h).
   static constexpr Duration kFoundWithin = 5s;
 
-  /// Open when there are no seeds. The caller knows them by index.
+  /// `seeds` is the number of seeds, which the other methods identify by index. Without seeds, the gate starts open.
   explicit JoinGate(std::size_t seeds = 0) : seeds_(seeds), is_open_(seeds == 0) {}
 
-  /// What a seed stands for now, without this node and living members, which are not joined.
+  /// Sets the addresses that a seed resolves to. The caller omits this node and known live members, since they need no
+  /// join.
   void on_resolved(std::size_t seed, std::span<const Endpoint> addresses);
-  /// A seed stands for this node. Before on_resolved.
+  /// Records that a seed resolves to this node. Call this before `on_resolved`.
   void on_own_address(Instant now);
-  /// DNS has failed, which does not say that the seed's addresses are gone.
+  /// Records a failed DNS lookup. The seed keeps its previous addresses.
   void on_lookup_failed(std::size_t seed);
-  /// `error`: empty for a join that has succeeded.
+  /// `error` is empty if the join succeeded.
   void on_join(Instant now, const Endpoint& to, std::string_view error);
-  /// A living member is known that is not waiting at its own gate.
+  /// Call this on learning of a live member that is not waiting for its own gate to open.
   void on_settled_member() { open(); }
   void on_deadline(Instant now);
 
   [[nodiscard]] Instant next_deadline() const { return is_open_ ? kNever : wait_until_; }
   [[nodiscard]] bool is_open() const { return is_open_; }
-  /// One for each address that refuses. None while the gate only waits for the first attempts to end.
+  /// Adds a blocker (a reason for being unready) for each address that rejects this sidecar. Addresses that have not
+  /// been tried yet add none.
   void add_blockers(admin::Blockers& out) const;
 
  private:
   struct Address {
     Endpoint place;
     bool is_tried = false;
-    std::string refusal{};  // Empty: it was joined, or nobody is there.
+    std::string refusal{};  // This is empty if the join succeeded or the address is unreachable.
     Instant refused_at{};
   };
   struct Seed {
@@ -68,7 +73,8 @@ class JoinGate {
   std::vector<Seed> seeds_;
   bool is_open_;
   bool is_a_seed_ = false;
-  Instant wait_until_ = kNever;  // For members to find it; kNever: it does not wait.
+  // A sidecar that is itself a seed waits until this time to be contacted. kNever means that it is not waiting.
+  Instant wait_until_ = kNever;
 };
 
 }  // namespace shoal::gossip

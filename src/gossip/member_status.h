@@ -1,4 +1,4 @@
-// Serf's word of a member in everybody's.
+// Converts serf's status of a member to the MemberStatus that the rest of shoal uses.
 #pragma once
 
 #include "base/member_status.h"
@@ -6,7 +6,7 @@
 
 namespace shoal::gossip {
 
-/// `member` is null for a reaped one.
+/// `member` is null if serf has reaped the member, that is, removed it from its table.
 [[nodiscard]] MemberStatus member_status(serf::MemberEventKind kind, const serf::Member* member);
 
 }  // namespace shoal::gossip

@@ -1,4 +1,5 @@
-# gossip: the decisions around the serf node: its options, address, tags, questions and troubles.
+# Builds the gossip library, which chooses the serf node's options, address and tags, sends its queries, and reports its
+# problems.
 gossip_sources = files(
   'contact.cc',
   'exposure.cc',

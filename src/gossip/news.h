@@ -1,12 +1,12 @@
-// Collects the node's events over one turn of the loop.
+// Collects the serf node's events during one event loop iteration.
 #pragma once
 
 #include "serf/outbox.h"
 
 namespace shoal::gossip {
 
-/// Appends the events of `outbox` to `news`, without its packets and stream effects. Events that do not fit are
-/// dropped.
+/// Appends the events in `outbox` to `news`, and drops those that do not fit. Outgoing packets and TCP stream
+/// operations are not copied.
 void collect_news(const serf::Outbox& outbox, serf::Outbox& news);
 
 }  // namespace shoal::gossip

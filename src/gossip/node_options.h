@@ -1,4 +1,4 @@
-// Translates the settings into the options of the serf node and of its seeds.
+// Translates shoal's settings into options for the serf node and for joining its seeds (the addresses in gossip.join).
 #pragma once
 
 #include <cstddef>
@@ -16,9 +16,10 @@ inline constexpr std::size_t kOutboundStreams = 8;
 
 /// Returns the capacity of the member table. It is small if gossip is off, since this node is then the only member.
 [[nodiscard]] std::size_t members_max(const config::Gossip& gossip);
-/// Returns gossip.allow in the form that the node takes.
+/// Returns the setting gossip.allow as the fixed-capacity list that serf::Node needs.
 [[nodiscard]] InlineVector<Cidr, 32> allowed_ranges(const config::Gossip& gossip);
-/// Returns the options that follow from the settings. The caller adds keys, entropy, and what the snapshot holds.
+/// Returns the options that follow from the settings. The caller adds the encryption keys, the entropy, and the state
+/// saved in serf's snapshot file.
 [[nodiscard]] serf::NodeOptions node_options(const config::Config& config, const Endpoint& advertise);
 [[nodiscard]] serf::SeedOptions seed_options(const config::Config& config);
 

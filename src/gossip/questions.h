@@ -1,4 +1,4 @@
-// Sends this node's questions as serf queries, and matches each response with the token that the asker chose.
+// Questions sends serf queries, and matches each response with a token that the caller chose.
 #pragma once
 
 #include <cstddef>
@@ -13,7 +13,7 @@
 
 namespace shoal::gossip {
 
-/// A question is a query of which only the first response counts.
+/// A Question is a serf query for which only the first response is used.
 struct Question {
   std::uint64_t token = 0;
   announce::Route route = announce::Route::kDirectUdp;
@@ -26,25 +26,26 @@ struct Question {
 
 class Questions {
  public:
-  /// If more questions are open, the oldest is forgotten.
+  /// If more than this many questions await a response, the oldest is forgotten.
   static constexpr std::size_t kOpenMax = 512;
-  /// If more questions want a push/pull first, they are sent without one.
+  /// A question can be deferred until a push/pull (a full state exchange) with its recipient has ended. If this many
+  /// are already deferred, further questions are sent at once.
   static constexpr std::size_t kDeferredMax = 4;
 
   /// The text that `question.query` refers to must outlive this object.
   void ask(Instant now, const Question& question, serf::Node& node, serf::Outbox& out);
 
-  /// Returns true if a question waits for the end of a push/pull with this address.
+  /// Returns true if a question is waiting for a push/pull with `to` to end.
   [[nodiscard]] bool has_deferred(const Endpoint& to) const { return find_deferred(to) < deferred_.size(); }
-  /// Sends one such question. REQUIRES: has_deferred(to).
+  /// Sends one question that was deferred for `to`. REQUIRES: has_deferred(to).
   void send_deferred(Instant now, const Endpoint& to, serf::Node& node, serf::Outbox& out);
 
-  /// Closes the question that was sent as this query, and returns its token.
+  /// Forgets the question that was sent as `query` and returns its token, or nullopt if the query is unknown.
   [[nodiscard]] std::optional<std::uint64_t> take_answered(serf::QueryToken query);
 
   /// Returns true if a question could not be sent.
   [[nodiscard]] bool has_failed() const { return !failed_.empty(); }
-  /// Returns the token of the latest such question. REQUIRES: has_failed().
+  /// Pops the token of the latest question that could not be sent. REQUIRES: has_failed().
   [[nodiscard]] std::uint64_t take_failed();
 
  private:
@@ -52,7 +53,8 @@ class Questions {
     serf::QueryToken query = 0;
     std::uint64_t token = 0;
   };
-  /// A deferred question has copies of the name and the payload, which the asker only lends.
+  /// A deferred question owns copies of the node name and the payload, because the caller's buffers are valid only
+  /// during `ask`.
   struct Deferred {
     Question question;
     serf::NodeName node;

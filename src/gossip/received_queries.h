@@ -1,4 +1,5 @@
-// Numbers the queries that reach this node, and remembers where the answers to the latest ones have to go.
+// ReceivedQueries numbers the serf queries that this node receives, and remembers where to send the responses to the
+// most recent queries.
 #pragma once
 
 #include <cstddef>
@@ -11,7 +12,8 @@ namespace shoal::gossip {
 
 class ReceivedQueries {
  public:
-  /// This is more than a sidecar keeps waiting. The memory is touched only as queries arrive.
+  /// The capacity exceeds the number of queries that a sidecar leaves unanswered at once. The memory is touched only as
+  /// queries arrive.
   static constexpr std::size_t kCapacity = 8192;
 
   /// Returns the query's number, which is never 0.
@@ -24,7 +26,8 @@ class ReceivedQueries {
     return ++count_;
   }
 
-  /// Returns null for 0, and for a query that has been overwritten, which is long past its deadline.
+  /// Returns null if `number` is 0 or the query has been overwritten. An overwritten query is long past its deadline
+  /// anyway.
   [[nodiscard]] const serf::QueryRef* find(std::uint64_t number) const {
     if (number == 0 || number + kCapacity <= count_) return nullptr;
     return &ring_[(number - 1) % kCapacity];

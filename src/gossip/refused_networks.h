@@ -1,5 +1,6 @@
-// Which addresses outside gossip.allow are told of: one of each network an hour. A network full of tasks is one
-// mistake, and whoever makes addresses up shall not fill the log.
+// RefusedNetworks rate-limits the log messages about addresses that gossip.allow rejects, to one per network per hour.
+// Many rejected tasks in one network come from a single configuration mistake, and an attacker who forges addresses
+// must not be able to flood the log.
 #pragma once
 
 #include <cstdint>
@@ -14,15 +15,15 @@ namespace shoal::gossip {
 class RefusedNetworks {
  public:
   static constexpr Duration kPause = 1h;
-  static constexpr std::size_t kNetworksMax = 32;  // Of further ones nothing is told until an hour is over.
+  static constexpr std::size_t kNetworksMax = 32;  // At most this many networks are logged in any hour.
 
-  /// Tells the networks apart: /24 of IPv4, /64 of IPv6.
+  /// Returns a hash of the address's network, which is its /24 for IPv4 and its /64 for IPv6.
   [[nodiscard]] static std::uint64_t network_of(const IpAddress& address) {
     const IpAddress host = address.unmapped();
     return hash64(host.raw().first(host.is_v4() ? 3 : 8));
   }
 
-  /// Whether to tell it.
+  /// Returns true if the address should be logged, and if so records that its network has been logged.
   [[nodiscard]] bool is_news(Instant now, const IpAddress& address) {
     const std::uint64_t network = network_of(address);
     Told* place = nullptr;

@@ -1,11 +1,13 @@
-// What to look at when a seed cannot be joined: each reason leaves other causes.
+// Chooses the troubleshooting hint for a failed attempt to join a seed (an address in gossip.join), based on the error
+// text.
 #pragma once
 
 #include <string_view>
 
 namespace shoal::gossip {
 
-/// The reasons that this program finds by itself; the others are the peer's words, or say what is wrong with them.
+/// shoal itself produces these texts for connection errors. Any other reason is an error message from the peer, or
+/// describes an invalid response.
 namespace seed_reason {
 inline constexpr std::string_view kHungUp = "the peer closed the connection without a response";
 inline constexpr std::string_view kRefused = "connection refused";
@@ -14,11 +16,11 @@ inline constexpr std::string_view kNoWay = "no route to host, or rejected by a f
 inline constexpr std::string_view kFailed = "the connection failed";
 }  // namespace seed_reason
 
-/// This is the hint for a node with --local, where no firewall is in the way.
+/// This hint is for a node started with --local, which gossips on loopback, where a firewall cannot be the cause.
 inline constexpr std::string_view kNobodyOnLoopback =
     "check that a proxy or sidecar runs on this machine, or in this container, and has that gossip port";
 
-/// As opposed to somebody who is there and does not let this node in.
+/// Returns true if the seed could not be reached at all, and false if it was reached but rejected the join.
 [[nodiscard]] inline bool is_nobody_there(std::string_view reason) {
   using namespace seed_reason;
   return reason == kRefused || reason == kTimedOut || reason == kNoWay || reason == kFailed;
@@ -30,7 +32,8 @@ inline constexpr std::string_view kNobodyOnLoopback =
   if (is_nobody_there(reason))
     return "check that a member runs on that address and port, and that the firewall allows TCP; a member with "
            "--local can be joined only on loopback";
-  // Who has another label says nothing; who has another key says so.
+  // A peer with a different gossip.label closes the connection silently, whereas a peer with a different key sends an
+  // error.
   if (reason == kHungUp || says("label")) {
     return "check that gossip.label is the same on both sides, that this is a member's gossip port, and that its "
            "gossip.public_needs_key does not shut this host out";

@@ -1,5 +1,6 @@
-// What is wrong with a seed is said once, and again when it is something else: a firewall was opened, and now nobody
-// listens.
+// SeedTrouble suppresses repeated log messages about a seed (an address in gossip.join) that cannot be joined. A
+// failure is logged once, and again when its reason changes, for example from "timed out" to "connection refused" after
+// a firewall is opened.
 #pragma once
 
 #include <cstdint>
@@ -13,11 +14,12 @@ namespace shoal::gossip {
 
 class SeedTrouble {
  public:
-  /// Two reasons that take turns, as at a name with two addresses, are no news each time.
+  /// This is the minimum time between messages about one seed. Reasons can alternate, for example if a host name has
+  /// two addresses.
   static constexpr Duration kPause = 5s;
   static constexpr std::size_t kSeedsMax = 64;
 
-  /// Whether to tell it. `seed` as it is told.
+  /// Returns true if the failure should be logged. `seed` is the seed's name as it appears in the log.
   [[nodiscard]] bool is_news(Instant now, std::string_view seed, std::string_view reason) {
     const std::uint64_t who = hash64(as_bytes(seed));
     const std::uint64_t why = hash64(as_bytes(reason));

@@ -1,8 +1,8 @@
-// Allows one push/pull at a time with strangers, which are nodes whose ping shows that they know other members than we
-// do.
+// StrangerPacer allows only one push/pull (a full exchange of member lists over TCP) with a stranger at a time. A
+// stranger is a node whose ping shows that its member list differs from ours.
 //
-// A ping can name any address, and whoever is there may accept the connection and stay silent. One exchange a second
-// would then occupy every stream that joins and our own push/pulls need.
+// A ping can name any address, and the host there may accept the connection and never respond. Even at one new exchange
+// per second, such connections would use up the streams that we need for joins and regular push/pulls.
 #pragma once
 
 #include "base/endpoint.h"
@@ -15,7 +15,8 @@ class StrangerPacer {
   /// The next exchange waits this long after the last one has ended.
   static constexpr Duration kPause = 1s;
 
-  /// Returns true if an exchange with `stranger` may begin. It counts as running until on_join, or for `timeout`.
+  /// Returns true if an exchange with `stranger` may begin. The exchange counts as running until `on_join` is called or
+  /// `timeout` passes.
   [[nodiscard]] bool try_begin(Instant now, const Endpoint& stranger, Duration timeout) {
     if (now < not_before_) return false;
     current_ = stranger;
@@ -23,7 +24,7 @@ class StrangerPacer {
     return true;
   }
 
-  /// Notes the end of a push/pull with any node.
+  /// Call this when any push/pull ends, whether or not it was with a stranger.
   void on_join(Instant now, const Endpoint& to) {
     if (current_.port == 0 || !same_place(current_, to)) return;
     current_ = {};

@@ -1,4 +1,5 @@
-// The tags that this node publishes: shoal's own, followed by the operator's.
+// Builds the gossip tags that this node publishes. shoal's built-in tags come first, followed by the tags that the
+// operator configured (`operators` below).
 #pragma once
 
 #include <cstdint>
@@ -16,18 +17,19 @@ namespace shoal::gossip {
 
 using Tags = std::vector<std::pair<std::string, std::string>>;
 
-/// This tag tells shoal from a Go prototype or a stock agent with the same role. Its value is the version of our
-/// queries.
+/// This tag distinguishes shoal from other serf members with the same role tag, such as a stock serf agent or a Go
+/// prototype. Its value is the version of shoal's query protocol.
 inline constexpr std::string_view kShoalTag = "shoal";
-/// From version 2 on, a sidecar supports several backends for one task. From 3 on, a member supports rules for shares.
+/// Version 2 adds support for several backends per task. Version 3 adds rules that split traffic by tag.
 inline constexpr std::string_view kShoalTagValue = "3";
 
-/// Returns the version in a value of kShoalTag: 0 if the member is not shoal, and 1 if the value is not a number.
+/// Parses a value of kShoalTag. Returns 0 if the member is not shoal, and 1 if the value is not a number.
 [[nodiscard]] std::uint32_t shoal_version(std::string_view tag);
 
 /// Returns all tags of a node with this role and state.
 [[nodiscard]] Tags tags_of(std::span<const config::Tag> operators, std::string_view role, std::string_view state);
-/// Fails unless these tags and shoal's own fit into a member's 512 bytes in every role and state.
+/// Fails unless the operator's tags and the built-in tags together fit into serf's 512 bytes of metadata, in every role
+/// and state.
 [[nodiscard]] Result<void> check_tags(std::span<const config::Tag> operators);
 /// Encodes the tags as a member's metadata. The result is empty if they do not fit into `memory`.
 [[nodiscard]] Bytes encode_meta(const Tags& tags, MutableBytes memory);

@@ -33,7 +33,8 @@ void TroubleLog::on_conflict(Instant now, const serf::ConflictEvent& conflict) {
            std::string(to_text(conflict.other).view()),
        "one of them is not seen by the others", "give each its own node.name, or leave it unset", admin::kError},
       {.renamed = conflict.other, .member = std::string(conflict.name.view())});
-  if (now < conflict_after_) return;  // The event recurs with every alive message of the other node.
+  // Rate-limit the warning, because every "alive" message from the conflicting node triggers this event.
+  if (now < conflict_after_) return;
   conflict_after_ = now + kConflictPause;
   log_.warn("name conflict: another node uses a member's name; give each node its own node.name",
             {{"node", conflict.name}, {"member", to_text(conflict.existing)}, {"other", to_text(conflict.other)}});
@@ -166,12 +167,13 @@ void TroubleLog::on_joined() {
 }
 
 void TroubleLog::on_member_alive(const serf::MemberEvent& event, const Endpoint& at) {
-  troubles_.forget_seeds();  // This node is not isolated, whatever is wrong with its seeds.
+  // Another member is alive, so a failing seed (an address in gossip.join) does not isolate this node.
+  troubles_.forget_seeds();
   if (event.kind == serf::MemberEventKind::kJoin) troubles_.on_member_joined(event.name.view(), at);
 }
 
 void TroubleLog::on_settings_changed() {
-  troubles_.forget_seeds();  // The seeds that remain are tried again.
+  troubles_.forget_seeds();  // Seeds that are still configured will be retried, and reported again if they fail.
   troubles_.on_allowed(config_.gossip.allow);
 }
 

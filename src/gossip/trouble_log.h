@@ -1,5 +1,5 @@
-// Reports what goes wrong in gossip. Each trouble becomes a finding for `shoal doctor`, which lasts until its cause is
-// gone, and a line in the log, which is repeated only after a pause.
+// TroubleLog reports gossip problems in two ways. It keeps a finding for `shoal doctor` until the cause is gone, and it
+// writes a rate-limited log message.
 #pragma once
 
 #include <array>
@@ -22,21 +22,22 @@ class TroubleLog {
  public:
   TroubleLog(const config::Config& config, Log& log) : config_(config), log_(log) {}
 
-  // These report the node's events. `own` is the address that this node advertises.
+  // These four methods report events from the serf node. `own` is the address that this node advertises.
   void on_conflict(Instant now, const serf::ConflictEvent& conflict);
   void on_rename(const serf::RenameEvent& rename, const Endpoint& own);
   void on_blocked(Instant now, const serf::BlockedEvent& blocked, const Endpoint& own);
   void on_foreign(Instant now, const serf::ForeignEvent& foreign);
-  /// Returns true, and reports it, if gossip.public_needs_key forbids reading anything from this address.
+  /// Returns true, and reports the refusal, if the setting gossip.public_needs_key forbids reading messages from
+  /// `source`.
   [[nodiscard]] bool shuts_out(Instant now, const IpAddress& source);
 
-  /// Reports a seed whose name has no address. `seed` is written as in gossip.join.
+  /// Reports that a seed's host name could not be resolved. `seed` is an entry of the setting gossip.join.
   void on_seed_unresolved(Instant now, const std::string& seed, std::string_view reason);
-  /// Reports a failed push/pull. It is a warning only if it was with a seed and this node has never joined, and a
-  /// finding only if this node also knows no living member.
+  /// Reports a failed push/pull (a full state exchange). A warning is logged only if the peer is a seed and this node
+  /// has never joined the cluster. A finding is added only if, in addition, this node knows no live member.
   void on_join_failed(Instant now, const serf::JoinEvent& join, bool has_joined, bool is_alone);
 
-  // These end the findings whose cause is gone.
+  // These five methods remove the findings that the event resolves.
   void on_seed_looked_up(std::string_view seed) { troubles_.forget_seed(seed); }
   void on_joined();
   void on_member_alive(const serf::MemberEvent& event, const Endpoint& at);
@@ -53,7 +54,7 @@ class TroubleLog {
   GossipTroubles troubles_;
   SeedTrouble seed_trouble_;
   RefusedNetworks refused_networks_;
-  // Each kind of warning may be logged again from this time on.
+  // These are the earliest times at which each kind of warning may be logged again.
   Instant conflict_after_{};
   Instant blocked_after_{};
   std::array<Instant, static_cast<std::size_t>(swim::Refusal::kCount)> foreign_after_{};

@@ -1,5 +1,6 @@
-// A backup's name says that it is one. `show servers state` does not, and no command changes it; so whoever finds such
-// a server, in HAProxy or in a written file, can restore it without its task.
+// Marks backup servers with a suffix in their name, because `show servers state` does not show the `backup` flag. No
+// runtime command changes that flag, so the name stays accurate. A sidecar that finds the server in HAProxy or in a
+// generated haproxy.cfg can thus restore it as a backup without asking its task.
 #pragma once
 
 #include <string_view>
@@ -11,8 +12,9 @@ inline constexpr std::string_view kBackupSuffix = ".backup";
 
 [[nodiscard]] constexpr bool is_backup_name(std::string_view server) { return server.ends_with(kBackupSuffix); }
 
-/// For sorting. Backups go by their node or key, without what differs between starts and between sidecars: "-START",
-/// and the ":2" of a key that has moved.
+/// Returns a sort key for a server name. Backups sort by their node name or etcd key, so that the order is the same
+/// across restarts and on all sidecars. The key therefore ignores the trailing "-START" (the task's start time), and
+/// the counter such as ":2" that is added when an etcd key changes its address.
 [[nodiscard]] constexpr std::pair<std::string_view, std::string_view> order_of_server(std::string_view server) {
   if (!is_backup_name(server)) return {server, server};
   const std::string_view node = server.substr(0, server.rfind('-'));

@@ -14,7 +14,7 @@ using Release = std::array<std::uint16_t, 3>;
 struct Fault {
   std::string_view algorithm;
   Release from;
-  Release fixed;  // The first without it.
+  Release fixed;  // This is the first release without the bug.
   std::string_view text;
 };
 
@@ -24,16 +24,18 @@ constexpr std::string_view kAborts =
     "with `balance leastconn` HAProxy 3.2.6 to 3.2.18 and 3.3.0 to 3.3.9 crashes when servers return; write "
     "`balance roundrobin`, or update it";
 
-// From HAProxy's changelogs; the last commit that mends each is named by its subject.
+// The version ranges come from HAProxy's changelogs. The quotations in this file are the subjects of the HAProxy
+// commits that complete each fix.
 constexpr std::array kFaults = {
-    // "BUG/MAJOR: fwlc: Count an avoided server as unusable."
+    // The fix is "BUG/MAJOR: fwlc: Count an avoided server as unusable."
     Fault{"leastconn", {3, 2, 0}, {3, 2, 2}, kLoops},
-    // "BUG/MEDIUM: servers: Only requeue servers if they are up"
+    // The fix is "BUG/MEDIUM: servers: Only requeue servers if they are up".
     Fault{"leastconn", {3, 2, 6}, {3, 2, 19}, kAborts},
     Fault{"leastconn", {3, 3, 0}, {3, 3, 10}, kAborts},
 };
 
-/// "3.2.26-1" is 3.2.26; a development version is no release.
+/// Parses MAJOR.MINOR.PATCH and ignores any suffix, as in "3.2.26-1". Returns nullopt for a development version such as
+/// "3.3-dev4".
 std::optional<Release> parse_release(std::string_view text) {
   Release out{};
   for (std::size_t i = 0; i < out.size(); ++i) {
@@ -57,13 +59,14 @@ std::string_view fault_of_balance(std::string_view version, std::string_view alg
   return found == kFaults.end() ? std::string_view() : found->text;
 }
 
-// "BUG/MAJOR: lb-chash: fix key calculation when using default hash-key id". Late releases of 3.0 and 3.1 have it too.
+// The fix is "BUG/MAJOR: lb-chash: fix key calculation when using default hash-key id". Late releases of 3.0 and 3.1
+// also have the fix, but this check does not exempt them.
 bool hashes_ids_twice(std::string_view version) {
   const auto release = parse_release(version);
   return release && *release >= Release{3, 0, 0} && *release < Release{3, 2, 7};
 }
 
-// "BUG/MINOR: backend: make be_usable_srv() consistent when stopping", of April 2023.
+// The fix is "BUG/MINOR: backend: make be_usable_srv() consistent when stopping", from April 2023.
 bool counts_no_servers_while_stopping(std::string_view version) {
   const std::optional<Release> release = parse_release(version);
   return release && (*release <= Release{2, 6, 12} || (*release >= Release{2, 7, 0} && *release <= Release{2, 7, 6}));

@@ -1,16 +1,17 @@
-// Releases of HAProxy whose load balancing breaks when servers come and go at run time.
+// Identifies HAProxy releases with bugs that affect servers added and removed at run time.
 #pragma once
 
 #include <string_view>
 
 namespace shoal::haproxy {
 
-/// What is wrong with `balance ALGORITHM` in the release of this `Version:`, and what to do. Empty: nothing known.
+/// Returns a description of a known bug in `balance ALGORITHM`, with a workaround, or an empty string if none is known.
+/// `version` is the `Version:` field of `show info`.
 [[nodiscard]] std::string_view fault_of_balance(std::string_view version, std::string_view algorithm);
-/// This release may place servers on the ring of a consistent hash otherwise than ServerId expects, so that a restarted
-/// task gets other keys. `hash-key addr-port` avoids that.
+/// Returns true if this release may map server IDs to the consistent-hash ring differently than ServerId expects. A
+/// restarted task then gets a different part of the ring. `hash-key addr-port` avoids the problem.
 [[nodiscard]] bool hashes_ids_twice(std::string_view version);
-/// `nbsrv` is 0 for every backend once a process of this release has been told to stop.
+/// Returns true if this release reports `nbsrv` as 0 for every backend once the process is stopping.
 [[nodiscard]] bool counts_no_servers_while_stopping(std::string_view version);
 
 }  // namespace shoal::haproxy

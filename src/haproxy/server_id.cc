@@ -5,7 +5,9 @@
 namespace shoal::haproxy {
 namespace {
 
-constexpr std::uint32_t kRingPositions = 1U << 20U;  // HAProxy multiplies the id by 4,096 in 32 bits.
+// To place a server on the consistent-hash ring, HAProxy multiplies its ID by 4,096 in 32-bit arithmetic, so only the
+// low 20 bits matter.
+constexpr std::uint32_t kRingPositions = 1U << 20U;
 constexpr std::uint32_t kIdMax = 0x7fffffff;
 
 }  // namespace

@@ -1,6 +1,7 @@
-// The ids that shoal gives its servers. HAProxy derives a server's points on the ring of a consistent hash from the low
-// 20 bits of its id. Those come from the server's address and port, so every HAProxy agrees on the ring, and a task
-// that is restarted there gets its keys back. The high bits tell it from its predecessor, which may still have the id.
+// ServerId chooses the numeric `id` of a server that shoal adds to HAProxy. With consistent hashing, the low 20 bits of
+// the ID determine the server's points on the hash ring. We derive those bits from the server's address and port, so
+// that all HAProxies build the same ring, and a task that restarts on the same endpoint gets the same requests as
+// before. The high bits keep the new server's ID distinct from that of the old server, which may still exist.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +10,7 @@
 
 namespace shoal::haproxy {
 
-/// Servers whose ids have the same position get the same points on the ring.
+/// Returns the low 20 bits of `id`. Servers with the same position get the same points on the ring.
 [[nodiscard]] std::uint32_t ring_position(std::uint32_t id);
 
 class ServerId {
@@ -17,17 +18,19 @@ class ServerId {
   ServerId() = default;
   explicit ServerId(const Endpoint& endpoint);
 
-  /// 1 to 2^31-1; 0 without an endpoint.
+  /// Returns an ID from 1 to 2^31-1, or 0 if no endpoint is set.
   [[nodiscard]] std::uint32_t value() const { return value_; }
-  /// Its first id was taken by a server at the same endpoint.
+  /// Returns true if the high bits were changed because another server with the same endpoint had the ID.
   [[nodiscard]] bool had_predecessor() const;
   [[nodiscard]] bool is_for(const Endpoint& endpoint) const;
-  /// Starts afresh if the endpoint is another one.
+  /// Resets the ID if `endpoint` differs from the current endpoint.
   void set_endpoint(const Endpoint& endpoint);
-  /// Another server of the backend has the id. If that has the same endpoint, the next id has the same points on the
-  /// ring; otherwise other points, or one of the two would get no requests.
+  /// Picks a new ID because another server in the backend has the current ID. If that server has the same endpoint, the
+  /// new ID keeps the ring position. Otherwise the position changes, because only one of two servers at a position gets
+  /// requests.
   void on_taken(bool by_same_endpoint);
-  /// A server at the same endpoint has the id `predecessor`: this one gets its position, and other high bits.
+  /// Takes the ring position of `predecessor`, with different high bits. `predecessor` is the ID of a server with the
+  /// same endpoint.
   void follow(std::uint32_t predecessor);
 
  private:

@@ -14,11 +14,11 @@ using Use = ServerKeyword::Use;
 struct KeywordGroup {
   Use use;
   Version since;
-  std::string_view flags;  // Names with a space between them.
+  std::string_view flags;  // `flags` and `with_value` are space-separated lists of keywords.
   std::string_view with_value;
 };
 
-// From `haproxy -dKcfg`, and from what `add server` answers to each.
+// This table comes from the output of `haproxy -dKcfg`, and from trying each keyword with `add server`.
 constexpr std::array kKeywordGroups = {
     KeywordGroup{Use::kAccepted,
                  {},
@@ -52,7 +52,7 @@ constexpr std::array kKeywordGroups = {
     KeywordGroup{Use::kReserved, {3, 1}, "", "init-state"},
 };
 
-/// The same for a keyword and its opposite.
+/// Maps a keyword and its opposite, such as `ssl` and `no-ssl`, to the same name.
 std::string_view setting_of(std::string_view keyword) {
   if (keyword == "enabled") return "disabled";
   if (keyword == "non-stick") return "stick";
@@ -62,7 +62,8 @@ std::string_view setting_of(std::string_view keyword) {
 }  // namespace
 
 std::optional<ServerKeyword> find_server_keyword(std::string_view word) {
-  constexpr std::string_view kTlv = "set-proxy-v2-tlv-fmt";  // Written with the TLV's type: `...-fmt(0x20)`.
+  // This keyword takes the TLV type in parentheses, as in `set-proxy-v2-tlv-fmt(0x20)`.
+  constexpr std::string_view kTlv = "set-proxy-v2-tlv-fmt";
   if (word.starts_with(kTlv) && word.substr(kTlv.size()).starts_with('(')) word = kTlv;
   for (const KeywordGroup& group : kKeywordGroups) {
     if (is_one_of(word, group.flags)) return ServerKeyword{group.use, false, group.since};
@@ -113,10 +114,11 @@ void ServerWords::append_defaults(std::span<const std::string> words) {
 }
 
 void ServerWords::set(ServerWord word) {
-  constexpr std::size_t kSettingsMax = 256;  // Twice as many as HAProxy has; the rest of a line of nonsense is dropped.
+  // This is twice the number of HAProxy's server options, so only an invalid line is truncated.
+  constexpr std::size_t kSettingsMax = 256;
   const std::string_view setting = setting_of(word.keyword);
   const ServerWord* const earlier = find_setting(word.keyword);
-  // These add up.
+  // Repeated `proxy-v2-options` accumulate instead of overriding each other.
   if (setting == "proxy-v2-options" && earlier != nullptr && earlier->value != word.value) {
     word.value = earlier->value + ',' + word.value;
   }

@@ -1,4 +1,5 @@
-// The keywords of a `server` line, from HAProxy 2.6 to 3.4, and how a later one overrides an earlier one.
+// Describes the keywords of a `server` line in HAProxy 2.6 to 3.4, and how later keywords on a line override earlier
+// keywords.
 #pragma once
 
 #include <cstdint>
@@ -13,54 +14,57 @@
 namespace shoal::haproxy {
 
 struct ServerKeyword {
-  /// What becomes of it on a server that shoal adds.
+  /// Says whether the keyword can be used on a server that shoal adds with `add server`.
   enum class Use : std::uint8_t {
     kAccepted,
-    kNotNeeded,  // `add server` refuses it, and behaves that way anyway: `no-ssl`, `resolvers`.
-    kFileOnly,   // `add server` refuses it.
-    kReserved,   // It would get in the way of what shoal does with its servers.
+    // `add server` rejects the keyword, but omitting it changes nothing. Examples are `no-ssl` and `resolvers`.
+    kNotNeeded,
+    kFileOnly,  // `add server` rejects the keyword, so it works only in haproxy.cfg.
+    kReserved,  // The keyword would interfere with how shoal manages its servers.
   };
   Use use = Use::kAccepted;
   bool has_value = false;
-  Version since;  // The first version that has it; 0.0 if 2.6 has.
+  Version since;  // This is the first HAProxy version with the keyword, or 0.0 if 2.6 already has it.
 };
 
-/// Nothing for a word that no HAProxy knows as a server keyword.
+/// Returns nullopt if `word` is not a server keyword in any supported HAProxy version.
 [[nodiscard]] std::optional<ServerKeyword> find_server_keyword(std::string_view word);
 [[nodiscard]] std::vector<std::string_view> server_keyword_names();
 
-/// A keyword with its value. The value of `source` includes its `usesrc` and `interface`.
+/// ServerWord is a keyword with its value. The value of `source` includes its `usesrc` and `interface` arguments.
 struct ServerWord {
   std::string keyword;
   std::string value;
 
   [[nodiscard]] std::string text() const { return value.empty() ? keyword : keyword + ' ' + value; }
-  /// Also for an unknown keyword, which is left to HAProxy.
+  /// Returns kAccepted for an unknown keyword, which leaves its validation to HAProxy.
   [[nodiscard]] ServerKeyword::Use use() const { return find_server_keyword(keyword).value_or(ServerKeyword{}).use; }
-  /// Whether HAProxy passes it on from `default-server`, and from `server-template` to the second and later servers.
+  /// Returns true if HAProxy copies the option from `default-server` to servers, and from `server-template` to the
+  /// template's second and later servers.
   [[nodiscard]] bool is_copied() const;
   friend bool operator==(const ServerWord&, const ServerWord&) = default;
 };
 
-/// The options that are in force after a run of keywords: each setting once.
+/// ServerWords holds the effective options of a `server` line. A repeated or negated keyword replaces the earlier
+/// occurrence.
 class ServerWords {
  public:
   ServerWords() = default;
-  /// Of words with spaces between them.
+  /// Parses space-separated keywords and values.
   explicit ServerWords(std::string_view text);
 
-  /// As if they followed on the same line.
+  /// Adds options as if they came later on the same `server` line.
   void append(std::span<const std::string> words);
   void append(const ServerWords& later);
-  /// The arguments of a `default-server` line, without those that HAProxy does not pass on to servers.
+  /// Adds the arguments of a `default-server` line, and drops the options that servers do not inherit.
   void append_defaults(std::span<const std::string> words);
   void set(ServerWord word);
   void remove(std::string_view keyword);
 
   [[nodiscard]] const std::vector<ServerWord>& all() const { return words_; }
-  /// That very keyword, or null.
+  /// Returns the option with exactly this keyword, or null.
   [[nodiscard]] const ServerWord* find(std::string_view keyword) const;
-  /// The keyword or its opposite (`ssl`, `no-ssl`), or null.
+  /// Returns the option with this keyword or its opposite (such as `ssl` and `no-ssl`), or null.
   [[nodiscard]] const ServerWord* find_setting(std::string_view keyword) const;
   [[nodiscard]] bool has(std::string_view keyword) const { return find(keyword) != nullptr; }
   [[nodiscard]] std::string text() const;

@@ -1,4 +1,4 @@
-// Words, lists and numbers in HAProxy's texts: its configuration, server options and replies.
+// Provides helpers for parsing words, lists and numbers in HAProxy's configuration and runtime API responses.
 #pragma once
 
 #include <charconv>
@@ -9,12 +9,12 @@
 
 namespace shoal::haproxy {
 
-/// Whether `word` is one of `list`, which has spaces between its words.
+/// Returns true if the space-separated `list` contains `word`.
 [[nodiscard]] bool is_one_of(std::string_view word, std::string_view list);
-/// Empty parts are left out.
+/// Splits `text` at each `separator`, and omits empty parts.
 [[nodiscard]] std::vector<std::string> split_list(std::string_view text, char separator);
 
-/// False unless all of `text` is a number that fits.
+/// Returns false unless all of `text` is a number that fits in `Int`.
 template <typename Int>
 [[nodiscard]] bool parse_number(std::string_view text, Int& value) {
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
@@ -24,7 +24,7 @@ template <typename Int>
   std::uint32_t value = 0;
   return parse_number(text, value) ? value : 0;
 }
-/// Of the digits that `text` begins with; 0 if there are none.
+/// Parses the digits at the start of `text`, or returns 0 if there are none.
 [[nodiscard]] std::uint32_t leading_number(std::string_view text);
 
 }  // namespace shoal::haproxy

@@ -1,4 +1,5 @@
-// The lines that fixes add to haproxy.cfg: which of them backends can share, and the comments that explain them.
+// Describes the lines that the fixes of `shoal doctor` add to haproxy.cfg. For each line, a table says whether it can
+// move into a shared `defaults` section, and which comment explains it to the operator.
 #pragma once
 
 #include <cstddef>
@@ -12,30 +13,32 @@
 
 namespace shoal::haproxy {
 
-/// Says whether a fix has added the line.
+/// Returns true if a fix added the line.
 using IsAdded = std::function<bool(const ConfigLine&)>;
 
 struct AddedLine {
-  /// Says whether the line can move into `defaults`, and what it then does to a backend that did not have it.
+  /// Says whether the line can move into `defaults`, and how it would affect other backends that inherit it from there.
   enum class Sharing : std::uint8_t {
     kNever,
-    kOption,    // It changes such a backend, unless that has a line of its own with the same keyword.
-    kWeight,    // It changes such a backend, unless all its servers have a `weight`.
-    kRule,      // It changes such a backend.
-    kHarmless,  // It is a rule that any backend may have.
-    kAllow,     // It makes the next process skip the backend's rules for requests.
+    kOption,    // The line affects other backends, unless they set the same keyword themselves.
+    kWeight,    // The line affects other backends, unless all their servers have a `weight`.
+    kRule,      // The line always affects other backends.
+    kHarmless,  // The line is a rule that is safe in any backend.
+    // The line skips a backend's `http-request` rules for requests that an old HAProxy process forwards after a reload.
+    kAllow,
   };
 
   std::string_view beginning;
   Sharing sharing = Sharing::kNever;
-  std::string_view comment;  // It is empty if the line belongs to the one before it.
-  std::string_view keyword;  // That of an option.
+  std::string_view comment;  // This is empty if the previous line's comment also covers this line.
+  std::string_view keyword;  // The keyword is set only for Sharing::kOption.
 };
 
-/// Returns the row for a line, or null. The rows lie in one array, in the order that a `defaults` section needs.
+/// Returns the table entry for a line, or null. All entries are in one array, so comparing the pointers gives the order
+/// that the lines must have in `defaults`.
 [[nodiscard]] const AddedLine* find_added_line(std::string_view text);
 
-/// Returns edits that put a comment behind each added line that has one, unless the line is in a `defaults` section.
+/// Returns edits that append the table's comment, if any, to each added line outside the `defaults` sections.
 [[nodiscard]] std::vector<ConfigEdit> explain_added_lines(const Configuration& config, const IsAdded& is_added);
 
 }  // namespace shoal::haproxy

@@ -11,7 +11,8 @@ namespace {
 constexpr AdviceText kTooManyDefaults = {Severity::kInfo, "too many sections inherit too many lines from `defaults`",
                                          "the configuration was not checked", "shorten the `defaults` sections"};
 
-/// Each section is read together with its defaults, which a file could use to make the work quadratic.
+/// Returns true if checking the file would be too expensive. Each section is read together with its `defaults`, so a
+/// crafted file could make the work quadratic.
 bool inherits_too_much(const Configuration& config) {
   constexpr std::size_t kInheritedWordsMax = 20'000'000;
   std::vector<std::size_t> words;
@@ -25,8 +26,8 @@ bool inherits_too_much(const Configuration& config) {
   return inherited > kInheritedWordsMax;
 }
 
-/// A task can take its place: it is no UNIX socket, no way into another frontend of this HAProxy, and no address that
-/// stands for the connection's destination.
+/// Returns true for a static server that a task could replace. That excludes UNIX sockets, other frontends of this
+/// HAProxy, and wildcard addresses, which forward to the connection's original destination.
 bool leads_to_a_worker(const ServerLine& server, const std::set<std::string>& binds) {
   const std::string_view address = server.address();
   const std::string key = socket_key(address);
@@ -34,7 +35,7 @@ bool leads_to_a_worker(const ServerLine& server, const std::set<std::string>& bi
          key.find_first_of("/@") == std::string::npos && !binds.contains(key);
 }
 
-/// No request gets past this rule to a server of the backend's.
+/// Returns true if the rule unconditionally answers or rejects requests, so that none reaches a server.
 bool ends_all_requests(const ConfigLine& line) {
   if (!word_after(line, "if").empty() || !word_after(line, "unless").empty()) return false;
   const Stage stage = stage_of(line);
@@ -43,7 +44,7 @@ bool ends_all_requests(const ConfigLine& line) {
                                                  "return deny redirect use-service tarpit silent-drop reject"));
 }
 
-/// It has a purpose only if requests go on to a server.
+/// Returns true if the line makes sense only when requests are forwarded to a server.
 bool prepares_for_a_server(const ConfigLine& line) {
   return line.starts_with("option forwardfor") || line.starts_with("timeout tunnel") ||
          is_one_of(line.word(0), "http-reuse retry-on") ||
@@ -51,7 +52,7 @@ bool prepares_for_a_server(const ConfigLine& line) {
           is_one_of(line.word(1), "set-header add-header del-header set-path replace-path set-uri replace-uri"));
 }
 
-/// It says how to choose, check or wait for servers.
+/// Returns true if the line configures how to choose, check or wait for servers.
 bool is_about_servers(const ConfigLine& line) {
   const bool is_own_hold = line.mentions("lua.shoal_hold") && !line.mentions("lua.shoal_hold_at_start");
   return is_one_of(line.word(0), "balance default-server cookie http-check tcp-check stick") ||
@@ -66,7 +67,7 @@ bool answers_all_requests(const ConfigSection& section) {
   return false;
 }
 
-/// What the other sections want of each backend.
+/// BackendReferences records which backends the configuration routes to, and which it uses for their stick tables.
 class BackendReferences {
  public:
   explicit BackendReferences(const Configuration& config) {
@@ -74,7 +75,8 @@ class BackendReferences {
       if (section.is_frontend()) routes_.insert(section.name);
       for (const ConfigLine& line : section.lines) {
         if (is_one_of(line.word(0), "use_backend default_backend")) routes_.insert(line.word(1));
-        // The hand-over adds no route.
+        // Ignore shoal's own `use_backend` rule. It only returns a request that an old HAProxy process has forwarded to
+        // the backend which that process had already chosen.
         if (line.word(0) == "use_backend" && !line.mentions("txn.shoal_backend"))
           computes_names_ |= line.word(1).find_first_of("%$") != std::string_view::npos;
         if (const std::string_view table = word_after(line, "table"); table != section.name) tables_.insert(table);
@@ -82,11 +84,12 @@ class BackendReferences {
     }
   }
 
-  /// A rule names its stick table, and no frontend names the backend.
+  /// Returns true if a rule uses the backend's stick table but nothing routes to the backend.
   [[nodiscard]] bool only_lends_table(std::string_view name) const {
     return tables_.contains(name) && !routes_.contains(name);
   }
-  /// As with one whose checks other rules read. A file without routes may have them elsewhere.
+  /// Returns true if nothing can route to the backend, for example because it exists only for its health checks.
+  /// Returns false if the file has no routes at all, since they may be in another file.
   [[nodiscard]] bool gets_no_requests(std::string_view name) const {
     return !computes_names_ && !routes_.empty() && !routes_.contains(name);
   }
@@ -97,7 +100,8 @@ class BackendReferences {
   bool computes_names_ = false;
 };
 
-/// Such a page often has a `balance` line that means nothing.
+/// Returns true if the section only serves statistics or another built-in service. `balance` is ignored, because such
+/// sections often have a `balance` line with no effect.
 bool is_statistics_page(const ConfigSection& section) {
   bool has_page = false;
   bool expects_servers = false;

@@ -1,5 +1,8 @@
-// Findings about haproxy.cfg: what it lacks for servers that come and go, and where a server that shoal adds behaves
-// differently from a `server` line. No I/O. Time and memory are linear in the size of the configuration.
+// Checks haproxy.cfg and returns findings with suggested fixes. The findings cover settings that are missing for
+// servers added and removed at run time, and cases where such a server behaves differently from a static `server` line.
+// The checks do no I/O, and take time and memory linear in the size of the configuration.
+//
+// The "hold script" is hold.lua, which shoal ships to make requests wait briefly while a backend has no servers.
 #pragma once
 
 #include <cstdint>
@@ -16,73 +19,84 @@ enum class Severity : std::uint8_t { kInfo, kWarning, kError };
 
 struct ConfigAdvice {
   Severity severity = Severity::kWarning;
-  std::string location;  // FILE:LINE
-  std::string backend;   // Empty if it is about no single backend.
+  std::string location;  // The format is FILE:LINE.
+  std::string backend;   // This is empty if the finding is not about a single backend.
   std::string seen;
   std::string_view matters;
-  std::string fix;                 // The edits in words, and then the note.
-  std::string note;                // What a person has to decide, or to know about the edits.
-  bool can_crash_haproxy = false;  // In the releases that have Traits::fault.
+  std::string fix;                 // Describes the edits in prose, followed by `note`.
+  std::string note;                // Explains what the operator must decide, or should know about the edits.
+  bool can_crash_haproxy = false;  // True if the problem can crash the HAProxy releases that have Traits::fault set.
   std::vector<ConfigEdit> edits;
   std::vector<SettingEdit> settings;
   bool creates_hold_script = false;
-  bool is_hint = false;  // The file may be right as it is, so the finding changes no exit code.
+  bool is_hint = false;  // True if the file may be correct as it is. Such a finding does not affect the exit code.
 
   [[nodiscard]] bool has_edits() const { return !edits.empty() || !settings.empty() || creates_hold_script; }
 };
 
-/// A backend that has tasks, or that the settings name.
+/// BackendUse describes a backend that has tasks or is named in shoal's settings.
 struct BackendUse {
   std::string name;
-  std::string server_options;  // In force for added servers, those inherited from `default-server` included.
+  // Holds the effective options of added servers, including those inherited from `default-server`.
+  std::string server_options;
   bool uses_slots = false;
   std::uint32_t tasks = 0;
-  std::uint16_t weight_min = 0;  // Of its tasks.
+  std::uint16_t weight_min = 0;  // `weight_min` and `weight_max` give the range of the tasks' weights.
   std::uint16_t weight_max = 0;
-  bool options_are_built_in = true;  // Nobody has set server_options, so they override nothing on purpose.
-  bool has_restarted_task = false;   // One has been added while the server of its last start had the same address.
-  bool replaces_servers = false;     // Tasks are yet to come, in place of its `server` lines.
-  bool may_use_slots = true;         // Its method is not "dynamic".
+  // True if the operator did not set server_options, so any conflict with haproxy.cfg is unintended.
+  bool options_are_built_in = true;
+  // True if a restarted task was added while its previous server still existed at the same address.
+  bool has_restarted_task = false;
+  // True if the backend has no tasks yet, and tasks are meant to replace its `server` lines.
+  bool replaces_servers = false;
+  // True if shoal may put tasks into `server-template` servers ("slots"). The method "dynamic" in the settings forbids
+  // that.
+  bool may_use_slots = true;
 };
 
 struct SidecarUse {
-  std::string version;  // Of HAProxy; empty = not known.
+  std::string version;  // This is HAProxy's version, or empty if it is unknown.
   std::string server_prefix = "shoal-";
-  bool check_first = false;  // verify = "check"
+  bool check_first = false;  // True if haproxy.verify is "check".
   bool inherits_default_server = false;
   bool writes_file = false;
-  bool reloads_for_changes = false;  // The mode is reload or render.
+  bool reloads_for_changes = false;  // True if haproxy.mode is "reload" or "render".
   std::vector<std::string> adopt;
   std::vector<BackendUse> backends;
-  bool reads_config = true;  // False: only `shoal doctor` can.
+  bool reads_config = true;  // False if only `shoal doctor` can read haproxy.cfg, and the sidecar cannot.
   bool wants_hints = false;  // Only `shoal doctor FILE` and `--diff` ask for findings with `is_hint`.
   bool has_lua = true;
-  std::string hold_script = "/usr/share/shoal/hold.lua";  // Where it is, or is to be.
+  // This is the path where the hold script is installed, or where a fix will create it.
+  std::string hold_script = "/usr/share/shoal/hold.lua";
   bool has_hold_script = true;
-  /// True if the loaded hold.lua is an older one, which keeps requests waiting even when HAProxy is near `maxconn`.
+  /// True if the loaded hold.lua is an old version that keeps requests waiting even when HAProxy is near `maxconn`.
   bool hold_ignores_maxconn = false;
-  std::string old_hold_script;   // One from an earlier release.
-  bool lacks_last_try = false;   // The script that the configuration loads has no action `shoal_last_try`.
-  std::string socket;            // haproxy.socket, if it is to be looked for in the configuration.
-  bool is_socket_given = false;  // It is not the default.
-  std::string default_backend;   // What the settings should name, and do not.
-  /// Why the settings would refuse a server option with its value; empty if they take it.
+  std::string old_hold_script;  // This is the path of a hold script from an earlier shoal release, if any.
+  bool lacks_last_try = false;  // True if the loaded hold script lacks the action `shoal_last_try`.
+  // This is the setting haproxy.socket, or empty to skip the check that haproxy.cfg declares that socket.
+  std::string socket;
+  bool is_socket_given = false;  // True if haproxy.socket is not the default.
+  std::string default_backend;   // If not empty, shoal's settings should name this backend as the default but do not.
+  /// Returns why shoal's settings would reject a server option (keyword and value), or an empty string if it is
+  /// allowed.
   std::string (*objection_to)(std::string_view option) = [](std::string_view) { return std::string(); };
 };
 
-/// The line that loads hold.lua, or null.
+/// Returns the line that loads hold.lua, or null.
 [[nodiscard]] const ConfigLine* hold_script_line(const Configuration& config);
 
-/// A backend that tasks could fill.
+/// CandidateBackend describes a backend that shoal could add tasks to.
 struct CandidateBackend {
   std::string name;
-  bool has_servers = false;  // Static ones, on the network.
-  bool is_prepared = false;  // It has none, but slots, a hold, or lines that say how to choose or check them.
+  bool has_servers = false;  // True if the backend has static servers with network addresses.
+  // True if the backend has no static servers but evidently expects servers, because it has a `server-template`, calls
+  // the hold script, or configures balancing or health checks.
+  bool is_prepared = false;
   bool gets_requests = true;
 };
 [[nodiscard]] std::vector<CandidateBackend> candidate_backends(const Configuration& config, const SidecarUse& sidecar);
 
-/// A backend of `sidecar` that the configuration lacks is skipped.
+/// Returns all findings. Entries of `sidecar.backends` that are not in `config` are skipped.
 [[nodiscard]] std::vector<ConfigAdvice> advise_on_config(const Configuration& config, const SidecarUse& sidecar);
 
 }  // namespace shoal::haproxy

@@ -1,5 +1,7 @@
-// Findings about a `maxconn` that the requests in the hold could use up, so that other backends' requests wait too.
-// hold.lua finds the limit of the process by itself, and is told that of a frontend or a `bind` by a variable.
+// Reports a `maxconn` that is low enough for held requests to exhaust. shoal's script hold.lua holds (delays) requests
+// while their backend has no servers, and if they take all connections, requests for other backends wait too. The
+// script detects the global `maxconn` by itself, but needs the variable proc.shoal_maxconn to know the limit of a
+// frontend or a `bind` line.
 #include <algorithm>
 
 #include "haproxy/advice/config_review.h"
@@ -45,7 +47,8 @@ ConnectionLimit lowest_frontend_limit(ConfigReview& review) {
 }  // namespace
 
 void review_connection_limits(ConfigReview& review) {
-  constexpr std::uint64_t kHeldPerBackend = 1000;  // See kHasRoom.
+  // The rule that calls hold.lua holds at most this many requests per backend (kHasRoom).
+  constexpr std::uint64_t kHeldPerBackend = 1000;
   const auto has_tasks = [](const ReviewedBackend& backend) { return backend.use != nullptr; };
   const std::uint64_t most_held =
       kHeldPerBackend * std::count_if(review.backends.begin(), review.backends.end(), has_tasks);
