@@ -10,7 +10,7 @@ from rig import PYTHON, ROOT, SHOAL, check, own_run_directory, test, toml_text, 
 
 PACKAGING = os.path.join(ROOT, "packaging")
 GENERATED = ("man/shoal.1", "man/shoal.toml.5", "completion/shoal.bash", "completion/shoal.zsh",
-             "completion/shoal.fish", "../docs/reference/settings.md")
+             "completion/shoal.fish", "../docs/reference/commands.md", "../docs/reference/settings.md")
 UNITS = ("shoal-proxy.service", "shoal-sidecar.service", "shoal-task@.service")
 
 
