@@ -6,7 +6,7 @@ import shlex
 import signal
 import subprocess
 
-from rig import PYTHON, SHOAL, WORKER, Log, check, documents, own_run_directory, test, wait_until
+from rig import PYTHON, ROOT, SHOAL, WORKER, Log, check, documents, own_run_directory, test, wait_until
 from rig.cli.doctor import doctor
 from rig.hosts import run
 from rig.proxy.client import Client
@@ -56,6 +56,7 @@ def first_steps():
 def test_the_readmes_first_steps_open_nothing_but_the_http_port(scene):
     host = RentedServer(scene)
     proxy, task = first_steps()
+    os.symlink(os.path.join(ROOT, "packaging"), scene.path("packaging"))  # The README runs an example from there.
     logs = [host.start("task", *task), host.start("proxy", *proxy)]
     host.start("passed", "task", "--", PYTHON, WORKER, "--name", "shop", SHOAL_LOCAL="true", SHOAL_ROUTE="shop.test")
     scene.run("server", [*ON_LOOPBACK, "9000"], folder=scene.dir)

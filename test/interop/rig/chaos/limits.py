@@ -42,8 +42,9 @@ DRAINS = "reference/stopping.md#what-a-drain-waits-for"
 @enum.unique
 class Limit(enum.Enum):
     """(section, words in it)"""
-    NO_SIDECAR = "concepts.md#failures", "HAProxy keeps its servers, and the next sidecar takes them over"
-    NO_GOSSIP = "concepts.md#failures", "servers that accept connections stay, as far as the removal floor requires"
+    NO_SIDECAR = "reference/promises.md", "HAProxy keeps its servers, and the next sidecar takes them over"
+    NO_GOSSIP = ("reference/promises.md#gossip-fails",
+                 "servers that accept connections stay, as far as the removal floor requires")
     NO_ETCD = "reference/etcd.md#when-something-fails", "leaderless or refuses the sidecar:** HAProxy keeps its servers"
     OLD_PROCESS = "reference/reloads.md#old-processes", "finishes its requests but accepts no changes"
     HELD_BY_FLOOR = "reference/removal-floor.md", "otherwise it is held in rotation"
