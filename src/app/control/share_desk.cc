@@ -78,7 +78,7 @@ ShareDesk::ShareDesk(reactor::Loop& loop, const config::Config& config, Log& log
 bool ShareDesk::merge(const share::VersionedRule& rule, std::string_view from) {
   const std::uint64_t digest = rules_.digest();
   if (!rules_.merge(rule) || !accepts_) return false;
-  // An unchanged digest means that only the rule's history was updated, which is not worth logging.
+  // An unchanged digest means that only the rule's metadata was updated, which is not worth logging.
   if (rules_.digest() != digest) log_received(rule, from);
   for (const auto& listener : listeners_) listener(rule);
   exchanges_.on_book_changed();

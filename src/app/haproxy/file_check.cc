@@ -18,12 +18,12 @@ std::string parent_directory(const std::string& path) {
   return slash == std::string::npos ? "." : path.substr(0, std::max<std::size_t>(slash, 1));
 }
 
-/// Also of a file that does not exist yet.
+/// Unlike realpath(), this also works for a file that does not exist yet.
 std::string absolute_path(const std::string& path) {
   return path.starts_with('/') ? path : reactor::real_path(".") + "/" + path;
 }
 
-/// Whether another set of files may get another answer.
+/// Returns true if `haproxy -c` ran to completion and rejected the files. Only then is it worth trying other files.
 bool is_refusal(const reactor::ProcessResult& answer) {
   return answer.status != 0 && !answer.timed_out && !answer.is_missing();
 }
@@ -62,7 +62,8 @@ FileCheck::FileSet FileCheck::own_command_files() const {
   return file_set_of({std::move(command.paths), "", std::move(command.directory)});
 }
 
-/// `haproxy -c` runs the Lua that a file names. What a running HAProxy tells must not make us run its code as our user.
+/// Returns true if the files and their working directory have trusted owners. `haproxy -c` executes Lua scripts, so
+/// without this check a compromised HAProxy could run code as our user by reporting files that it controls.
 bool FileCheck::is_trusted(const FileSet& files) const {
   const std::optional<uid_t> author = reactor::owner_of(settings_.template_file);
   const auto is_ours = [&](const std::string& path) {
@@ -81,7 +82,7 @@ FileCheck::FileSet FileCheck::known_files() const {
 }
 
 bool FileCheck::on_config_read(const LocatedConfig& config) {
-  // Files of another container may name certificates and scripts that are not here.
+  // Ignore files in another container, because they may refer to certificates and scripts that we cannot see.
   ConfigPaths here{config.paths.names, "", reactor::real_path(config.paths.directory)};
   const auto is_here = [&](const std::string& name) {
     return reactor::is_same_file(config.paths.path_of(name), here.path_of(name));
@@ -109,8 +110,9 @@ void FileCheck::start(const std::string& staged, reactor::Subprocess::Done done)
   files.paths.empty() ? check_alone() : check_together(files);
 }
 
-/// The other files may fail for the sidecar alone: it lacks the right to read a certificate, say. If they fail without
-/// the new file too, it is enough that the new file passes by itself.
+/// Checks the new file together with HAProxy's other files. That can fail for reasons unrelated to the new file, such
+/// as a certificate that the sidecar may not read. So if the existing configuration fails the check too, the new file
+/// only has to pass on its own.
 void FileCheck::check_together(const FileSet& files) {
   run(files, staged_, [this, files](const reactor::ProcessResult& refusal) {
     if (!is_refusal(refusal) || files.paths.size() == 1 || loads_template()) return finish(refusal);
@@ -122,7 +124,8 @@ void FileCheck::check_together(const FileSet& files) {
   });
 }
 
-/// Nothing says what HAProxy loads; it may not have started yet. A file that fails alone may be one of a directory.
+/// Checks the new file on its own, because HAProxy's file list is unknown (HAProxy may not have started yet). On
+/// failure, retries with the other files in the same directory, in case HAProxy loads the whole directory.
 void FileCheck::check_alone() {
   run({{""}, 0, ""}, staged_, [this](const reactor::ProcessResult& alone) {
     const FileSet files =
@@ -132,7 +135,8 @@ void FileCheck::check_alone() {
   });
 }
 
-/// `written` stands for haproxy.config_file; empty: that one is left out.
+/// Runs `haproxy -c` on `files`, with the path `written` in place of haproxy.config_file. If `written` is empty,
+/// haproxy.config_file is left out.
 void FileCheck::run(const FileSet& files, const std::string& written, reactor::Subprocess::Done done) {
   const std::span<const std::string> own = haproxy::haproxy_in_command(settings_.command);
   haproxy::ConfigCheck check{.program = own.empty() ? "haproxy" : own.front(), .directory = files.directory};

@@ -1,4 +1,5 @@
-// Runs `haproxy -c` on the staged file, together with the other files that HAProxy loads beside haproxy.config_file.
+// FileCheck validates a staged (not yet installed) version of haproxy.config_file with `haproxy -c`, together with any
+// other configuration files that HAProxy loads.
 #pragma once
 
 #include <string>
@@ -19,30 +20,32 @@ class FileCheck {
 
   FileCheck(reactor::Loop& loop, const config::Haproxy& settings) : settings_(settings), command_(loop) {}
 
-  /// What a running HAProxy loads. True if that includes haproxy.config_file and changes the check.
+  /// Records which files a running HAProxy loads. Returns true if they include haproxy.config_file and their paths
+  /// differ from the paths recorded before.
   [[nodiscard]] bool on_config_read(const LocatedConfig& config);
-  /// `done` is called once, never inside this call. REQUIRES: no check is under way.
+  /// Checks the file at the path `staged`, and calls `done` once, asynchronously.
+  /// REQUIRES: no check is running.
   void start(const std::string& staged, reactor::Subprocess::Done done);
   void stop() { command_.stop(); }
 
-  /// Why the check of `staged` has not passed, with the template's lines.
+  /// Returns why the check of `staged` failed, with line numbers translated to those of the template.
   [[nodiscard]] std::string reason_of(const reactor::ProcessResult& answer, const std::string& staged,
                                       const haproxy::RenderedConfig& rendered) const;
-  /// All of HAProxy's configuration, with `text` for haproxy.config_file.
+  /// Parses all of HAProxy's configuration files, using `text` as the content of haproxy.config_file.
   [[nodiscard]] haproxy::Configuration configuration_with(const std::string& text) const;
 
  private:
-  /// Files in HAProxy's order, by paths that are good here.
+  /// Lists configuration files in HAProxy's load order, with paths that this process can open.
   struct FileSet {
     std::vector<std::string> paths;
-    std::size_t written = 0;  // Which of them is haproxy.config_file.
-    std::string directory;    // HAProxy's working directory; empty: ours.
+    std::size_t written = 0;  // This is the index of haproxy.config_file in `paths`.
+    std::string directory;    // This is HAProxy's working directory. If it is empty, the check runs in ours.
   };
-  /// No paths if haproxy.config_file is not among them.
+  /// Expands `paths` into a list of files. The result is empty unless it includes haproxy.config_file.
   [[nodiscard]] FileSet file_set_of(const ConfigPaths& paths) const;
   [[nodiscard]] FileSet own_command_files() const;
   [[nodiscard]] FileSet known_files() const;
-  /// HAProxy would load haproxy.template beside the file that is made from it.
+  /// Returns true if HAProxy would mistakenly load haproxy.template as well as the file generated from it.
   [[nodiscard]] bool loads_template() const;
   [[nodiscard]] bool is_trusted(const FileSet& files) const;
   void run(const FileSet& files, const std::string& written, reactor::Subprocess::Done done);
@@ -52,8 +55,9 @@ class FileCheck {
 
   const config::Haproxy& settings_;
   reactor::Subprocess command_;
-  ConfigPaths running_;             // Of the HAProxy that was last seen to load the file.
-  bool is_known_unloaded_ = false;  // The last HAProxy whose files are known here does not load it.
+  ConfigPaths running_;  // These are the paths of the last HAProxy that was seen to load haproxy.config_file.
+  // This is true if the most recently inspected HAProxy does not load haproxy.config_file.
+  bool is_known_unloaded_ = false;
   haproxy::ConfigEnvironment environment_{.version = {}, .variables = {}, .is_known = false};
   std::string staged_;
   reactor::Subprocess::Done done_;

@@ -60,7 +60,8 @@ void check_written_file(config::Loaded& loaded) {
     add_problem(loaded, "haproxy.template", "is not checked, nor is the written file: " + answer.output,
                 loaded.warnings);
   } else if (!answer.succeeded()) {
-    // Without a frontend it is only a part, and a running sidecar would learn from HAProxy where the rest is.
+    // Only warn if the configuration has no frontend. It is then probably one of several files, and a running sidecar
+    // would get the names of the other files from HAProxy.
     const haproxy::Configuration config = check.configuration_with(rendered.text);
     const bool is_whole = std::any_of(config.sections().begin(), config.sections().end(),
                                       [](const haproxy::ConfigSection& section) { return section.is_frontend(); });

@@ -1,4 +1,4 @@
-// These functions find and run the HAProxy program on this host, and the tools around it.
+// Finds and runs this host's haproxy executable, and prepares the commands for other external tools.
 #pragma once
 
 #include <span>
@@ -13,10 +13,11 @@
 namespace shoal::app {
 
 struct HaproxyProgram {
-  /// That of haproxy.command, or one in PATH or an sbin. It blocks, so it is for commands and for the start.
+  /// Finds the executable named in haproxy.command, or else searches PATH and the sbin directories. This call blocks,
+  /// so use it only in CLI commands or during startup.
   [[nodiscard]] static HaproxyProgram find(const config::Haproxy& settings);
 
-  std::string path;  // Empty: there is none.
+  std::string path;  // The path is empty if no executable was found.
   std::string version;
   bool has_lua = true;
   bool has_tls = true;
@@ -25,18 +26,19 @@ struct HaproxyProgram {
 /// `haproxy -c` takes a second for 10,000 servers, and longer if it has names to resolve.
 inline constexpr Duration kToolTimeout = 30s;
 
-/// Returns how to run a tool such as haproxy or lego. It inherits the environment that a worker would, with `variables`
-/// (NAME=VALUE) on top.
+/// Returns the options for spawning a tool such as haproxy or the ACME client lego. The tool inherits the same
+/// environment as a worker would, overridden by `variables` (NAME=VALUE).
 [[nodiscard]] reactor::SpawnOptions tool_command(std::vector<std::string> argv,
                                                  std::span<const std::string> variables = {});
 
 /// Starts `haproxy -c` in `process`.
 void start_config_check(reactor::Subprocess& process, const haproxy::ConfigCheck& check,
                         reactor::Subprocess::Done done);
-/// Runs `haproxy -c`, and blocks until it has ended. REQUIRES: the process has no Reaper.
+/// Runs `haproxy -c`, and blocks until it exits.
+/// REQUIRES: no reactor::Reaper is collecting this process's children.
 [[nodiscard]] reactor::ProcessResult run_config_check(const haproxy::ConfigCheck& check);
 
-/// packaging/hold.lua
+/// Returns the contents of packaging/hold.lua, which the build embeds in the binary.
 [[nodiscard]] std::string_view hold_script_text();
 
 }  // namespace shoal::app

@@ -14,12 +14,13 @@ namespace shoal::app {
 namespace {
 
 constexpr Duration kCommandTimeout = 60s;
-// The request has no timeout, because the Reloader keeps the deadline.
+// The request has no timeout of its own, because haproxy::Reloader enforces the deadline.
 constexpr HaproxyRequest::Options kReloadRequest = {.line = "reload\n", .reply_bytes_max = 4096};
 
 haproxy::Reloader::Options reloader_options(const config::Haproxy& settings) {
   haproxy::Reloader::Options options{{}, !settings.reload_command.empty(), !settings.command.empty()};
-  options.is_prompt = settings.mode == config::Mode::kRuntime;  // `shoal proxy`, for a new backend.
+  // In runtime mode, the only reloads are those of `shoal proxy`, such as for a new backend, and they should not wait.
+  options.is_prompt = settings.mode == config::Mode::kRuntime;
   for (const config::RuntimeSocket& socket : settings.sockets) options.is_master.push_back(socket.is_master);
   return options;
 }
@@ -69,7 +70,7 @@ void HaproxyReload::carry_out(const haproxy::Reloader::Effect& effect) {
   const std::string& socket = settings_.sockets[effect.socket].text;
   const auto log = [&](LogLevel level, std::string_view event, const Field& field) {
     const Field fix("fix", haproxy::Reloader::kFix), at("socket", socket);
-    // The command is for all sockets.
+    // haproxy.reload_command reloads all HAProxies at once, so its log lines name no socket.
     if (effect.kind != Kind::kFailed)
       return has_command ? log_.write(level, event, {field}) : log_.write(level, event, {field, at});
     has_command ? log_.write(level, event, {field, fix}) : log_.write(level, event, {field, at, fix});
@@ -98,7 +99,8 @@ void HaproxyReload::carry_out(const haproxy::Reloader::Effect& effect) {
   }
 }
 
-/// A master answers with the result (3.x), or hangs up (2.6). Only a new process proves a success.
+/// Handles the reply to `reload`. HAProxy 3.x reports the result, whereas 2.6 just closes the connection. Only failures
+/// are taken from the reply. A reload counts as successful when a new process appears.
 void HaproxyReload::on_master_reply(std::size_t socket, std::string_view reply) {
   if (reply.starts_with("Success=0")) report(socket, Error{0, haproxy::reload_failure_in(reply)});
 }
@@ -121,14 +123,14 @@ haproxy::Reloader::Master HaproxyReload::master_state(std::size_t socket) const 
   const auto worker = static_cast<pid_t>(core_.session(socket).info().pid);
   const std::string name = reactor::text_of(worker, "comm");
   const bool is_supervised = socket == 0 && !settings_.command.empty();
-  // From another host or pid namespace, the number means nothing here.
+  // If the pid is not a local haproxy process, HAProxy runs on another host or in another pid namespace.
   if (!is_supervised && !name.starts_with("haproxy")) return Master::kUnknown;
   const pid_t parent = reactor::parent_of(worker);
   const bool is_master = reactor::same_program(parent, worker) || is_reexecuted_master(parent);
   return is_master && reactor::would_miss_signal(parent, SIGUSR2) ? Master::kLoading : Master::kReady;
 }
 
-/// The master is the parent of the worker that answers on the first socket.
+/// Sends SIGUSR2 to HAProxy's master, which is the parent of the process that serves the first runtime socket.
 void HaproxyReload::signal_master() {
   if (!core_.proxy_up(0)) return report(0, Error{0, "no HAProxy answers on its runtime socket"});
   const auto worker = static_cast<pid_t>(core_.session(0).info().pid);

@@ -1,4 +1,5 @@
-// Carries out what haproxy::Reloader decides: runs haproxy.reload_command, writes to master sockets, sends SIGUSR2.
+// HaproxyReload reloads HAProxy when haproxy::Reloader requests it: by running haproxy.reload_command, by sending
+// `reload` to a master socket, or by sending SIGUSR2.
 #pragma once
 
 #include <memory>
@@ -18,17 +19,18 @@ namespace shoal::app {
 
 class HaproxyReload {
  public:
-  /// `core` sees HAProxy's processes come and go, and outlives this object's use.
+  /// `core` reports when HAProxy processes start and exit. It must stay alive while this object is in use.
   HaproxyReload(reactor::Loop& loop, const config::Haproxy& settings, Log& log, const sidecar::Core& core);
   HaproxyReload(const HaproxyReload&) = delete;
   HaproxyReload& operator=(const HaproxyReload&) = delete;
 
-  /// For inputs; their effects are carried out by the next `poll`.
+  /// Callers report events directly to the Reloader. The next `poll` performs the resulting actions.
   [[nodiscard]] haproxy::Reloader& reloader() { return reloader_; }
   [[nodiscard]] const haproxy::Reloader& reloader() const { return reloader_; }
-  /// No reload waits for an old process of this age to make room.
+  /// A reload is postponed while too many old HAProxy processes are still draining. This call limits the delay: the
+  /// reload proceeds once one of those processes has been draining for `age`.
   void set_old_process_patience(Duration age) { patience_ = age; }
-  /// At the end of each turn of the loop.
+  /// Call this after each iteration of the event loop.
   void poll();
 
  private:
@@ -45,7 +47,8 @@ class HaproxyReload {
   const sidecar::Core& core_;
   haproxy::Reloader reloader_;
   reactor::Subprocess command_;
-  std::vector<std::unique_ptr<HaproxyRequest>> masters_;  // By socket; null for the others.
+  // Has one entry per configured socket, which is null unless the socket is a master socket.
+  std::vector<std::unique_ptr<HaproxyRequest>> masters_;
   reactor::Timer timer_;
   std::optional<Duration> patience_;
 };

@@ -1,4 +1,4 @@
-// Files that `haproxy -c` can open through /proc, so that a check leaves nothing on the disk.
+// MemoryFiles holds in-memory files that `haproxy -c` can open through /proc, so that a check writes nothing to disk.
 #pragma once
 
 #include <unistd.h>
@@ -23,7 +23,8 @@ class MemoryFiles {
   }
 
   [[nodiscard]] std::string with_real_names(std::string text) const {
-    for (auto one = names_.rbegin(); one != names_.rend(); ++one) {  // 10 before 1.
+    // Iterate in reverse, so that ".../fd/10" is replaced before its prefix ".../fd/1".
+    for (auto one = names_.rbegin(); one != names_.rend(); ++one) {
       for (std::size_t at = 0; (at = text.find(one->first, at)) != std::string::npos; at += one->second.size()) {
         text.replace(at, one->first.size(), one->second);
       }

@@ -1,4 +1,4 @@
-# HAProxy's runtime sockets, configuration file and reloads.
+# Builds the code that uses HAProxy's runtime sockets, writes its configuration file, and reloads it.
 hold_script_cc = custom_target('hold_script.cc', input: '../../../packaging/hold.lua', output: 'hold_script.cc',
   capture: true, command: ['sh', '-c', 'echo "$1" && printf %s "$2" && cat "$0" && echo "$3"', '@INPUT@',
     '#include "app/haproxy/haproxy_program.h"', 'std::string_view shoal::app::hold_script_text() { return R"lua(', ')lua"; }'])

@@ -7,7 +7,8 @@
 namespace shoal::app {
 namespace {
 
-constexpr Duration kRewatchInterval = 500ms;  // At the turns that come anyway.
+// The file watches are refreshed at most this often. There is no timer, so an idle process is not woken up.
+constexpr Duration kRewatchInterval = 500ms;
 
 }  // namespace
 

@@ -1,7 +1,8 @@
-// Whether a HAProxy is about to be reloaded: its next process begins with reading the configuration files. Where they
-// can be watched, HAProxy is not asked twenty times a second whether it is still the one it was.
+// ReloadHints gives early warning of an HAProxy reload by watching the configuration files, which a new process opens
+// first. While the files are watched, the sidecar need not poll HAProxy 20 times a second to detect a reload.
 //
-// Only of a HAProxy whose process we see: in another container the same path is another file.
+// Files are watched only if HAProxy's process is visible to us. Otherwise HAProxy may run in another container, where
+// the same path refers to a different file.
 #pragma once
 
 #include <functional>
@@ -16,18 +17,20 @@ namespace shoal::app {
 
 class ReloadHints {
  public:
-  /// One of its files was opened or replaced: a reload may follow.
+  /// Reports that a configuration file of the HAProxy with index `proxy` was opened or replaced, so a reload may
+  /// follow.
   using Touched = std::function<void(std::size_t proxy)>;
-  /// Whether `Touched` will be called for it from now on.
+  /// Reports whether the files of the HAProxy with index `proxy` are being watched.
   using Watched = std::function<void(std::size_t proxy, bool is_watched)>;
   ReloadHints(reactor::Loop& loop, std::size_t proxies, const Touched& touched, Watched watched);
 
-  /// At the end of each turn. `is_visible(proxy)`: we see its process.
+  /// Updates the watches. Call this after each iteration of the event loop. `is_visible(proxy)` must return true if
+  /// that HAProxy's process is visible to us.
   void follow(const sidecar::Core& core, const std::function<bool(std::size_t proxy)>& is_visible);
 
  private:
   struct Proxy {
-    std::string files;  // As HAProxy names them.
+    std::string files;  // This is the list of configuration files as HAProxy reports it.
     std::unique_ptr<reactor::FileWatch> watch;
     Instant looked_at{};
   };

@@ -74,7 +74,7 @@ std::vector<admin::Finding> check_config_on_disk(const LocatedConfig& config, co
   const Result<ConfigFiles> now = ConfigFiles::read(config.paths);
   if (!now.ok()) return loaded;
   haproxy::ConfigEnvironment environment = config.environment;
-  environment.is_known = false;  // The edit may name a variable that was not kept.
+  environment.is_known = false;  // The edited files may use environment variables whose values we did not record.
   const haproxy::Configuration edited = haproxy::Configuration::read(now.value().files, environment);
   const haproxy::Configuration running = haproxy::Configuration::read(config.loaded.files, environment);
   if (haproxy::has_same_settings(running, edited, setup.server_prefix)) return loaded;

@@ -1,4 +1,4 @@
-// Reads from disk what doctor/config_findings.h needs to review one HAProxy's configuration.
+// Reads one HAProxy's configuration files and scripts from disk, and runs the checks of doctor/config_findings.h.
 #pragma once
 
 #include <vector>
@@ -9,15 +9,16 @@
 
 namespace shoal::app {
 
-/// Looks for hold.lua in HAProxy's file system. REQUIRES: `located` is found.
+/// Looks for shoal's script hold.lua in HAProxy's file system. REQUIRES: located.is_found().
 [[nodiscard]] doctor::HoldScript find_hold_script(const LocatedConfig& located, const haproxy::Configuration& config);
 
-/// Returns the findings about the files as they were read. If none could be read, a finding says so and carries
-/// `setup`.
+/// Returns the problems found in the file contents that `config` holds. If no file could be read, returns a finding
+/// that reports this and includes `setup`, so that `shoal doctor` can run the check itself.
 [[nodiscard]] std::vector<admin::Finding> check_loaded_config(const LocatedConfig& config,
                                                               const admin::SidecarSetup& setup);
-/// `loaded` is the result of check_loaded_config. If the files have been edited since, the findings are about what the
-/// next reload will load, with the errors of what runs now and a finding that says so.
+/// Returns `loaded`, the result of check_loaded_config, unless the files have been edited since they were read. After
+/// an edit, returns the findings for the edited files, the errors in the running configuration, and a finding that
+/// reports the edit.
 [[nodiscard]] std::vector<admin::Finding> check_config_on_disk(const LocatedConfig& config,
                                                                const admin::SidecarSetup& setup,
                                                                std::vector<admin::Finding> loaded);

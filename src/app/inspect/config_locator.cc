@@ -19,7 +19,8 @@ constexpr int kMaxChrootDepth = 16;
 
 std::string proc_path(pid_t pid, const char* name) { return "/proc/" + std::to_string(pid) + "/" + name; }
 
-/// A process's number in each pid namespace from ours down to its own. Empty if it cannot be seen.
+/// Returns the process's pid in each pid namespace, from ours down to its own, or nothing if the process is not
+/// visible.
 std::vector<std::string> namespace_pids(pid_t pid) {
   constexpr std::string_view kKey = "\nNSpid:";
   const std::string status = reactor::text_of(pid, "status");
@@ -30,7 +31,7 @@ std::vector<std::string> namespace_pids(pid_t pid) {
   return haproxy::split_list(rest.substr(0, rest.find('\n')), '\t');
 }
 
-/// What a process was started with, if it may be a HAProxy that has loaded `files`; else no paths.
+/// Parses the process's command line. Returns an empty result if the process cannot be an HAProxy that loaded `files`.
 haproxy::CommandLine command_line_of(pid_t pid, std::span<const std::string> files) {
   const std::vector<std::string> words = haproxy::split_list(reactor::text_of(pid, "cmdline"), '\0');
   if (words.empty() || (files.empty() && haproxy::haproxy_in_command(words).empty())) return {};
@@ -40,13 +41,16 @@ haproxy::CommandLine command_line_of(pid_t pid, std::span<const std::string> fil
 }
 
 struct VisibleProcess {
-  pid_t pid = 0;  // 0: it cannot be seen from here.
+  pid_t pid = 0;  // The pid is 0 if the process is not visible to us.
   pid_t master = 0;
   haproxy::CommandLine command;
-  bool shares_our_pids = false;  // Known even where /proc hides it. Then it is hardly in another container.
+  // This is true if HAProxy is in our pid namespace, and so probably in our container. It can be true even if /proc
+  // hides the process.
+  bool shares_our_pids = false;
 };
 
-/// The pid of `show info` is that of HAProxy's own namespace: here it may be any other process.
+/// Finds HAProxy's process in our pid namespace. The pid from `show info` must be verified, because it belongs to
+/// HAProxy's namespace and may identify an unrelated process in ours.
 VisibleProcess find_process(const RunningHaproxy& running, std::span<const std::string> files) {
   VisibleProcess out;
   if (running.listener == 0) return out;
@@ -71,7 +75,7 @@ VisibleProcess find_process(const RunningHaproxy& running, std::span<const std::
   return out;
 }
 
-/// The top of the process's file system, above its own `chroot`. Empty if we may not go there.
+/// Returns a /proc path to the root directory that the process had before `chroot`, or "" if it is inaccessible.
 std::string root_of(const VisibleProcess& process) {
   if (process.pid == 0) return {};
   if (std::string root = proc_path(process.master, "root"); reactor::owner_of(root)) return root;
@@ -83,10 +87,12 @@ std::string root_of(const VisibleProcess& process) {
   return {};
 }
 
-/// Where HAProxy was when it read its files. Empty if that is not known.
+/// Returns the working directory that HAProxy had when it read its files, or an empty string if that is unknown.
 std::string directory_of(const VisibleProcess& process, const std::string& root, const haproxy::ProcessReport& report) {
   if (std::string cwd = proc_path(process.master, "cwd"); reactor::owner_of(cwd)) return cwd;
-  // `chroot` has moved the process. Of `chroot /`, which 3.4 recommends over none, only the missing files tell.
+  // `chroot` changes the working directory, so the current one is valid only if there was no chroot. `chroot /`, which
+  // HAProxy 3.4 recommends over no chroot, leaves the root unchanged. We detect that case by relative configuration
+  // paths that fail to resolve.
   std::string cwd = proc_path(process.pid, "cwd");
   const auto is_missing = [&](const std::string& path) {
     return path[0] != '/' && !reactor::owner_of(cwd + "/" + path);
@@ -100,7 +106,7 @@ std::string directory_of(const VisibleProcess& process, const std::string& root,
   return started_in.starts_with('/') ? root + started_in + "/" + change : "";
 }
 
-/// shoal starts HAProxy in its own working directory.
+/// Returns the paths in haproxy.command. They need no translation, because HAProxy inherits shoal's working directory.
 ConfigPaths paths_of_own_command(const config::Haproxy& settings) {
   const std::span<const std::string> command = haproxy::haproxy_in_command(settings.command);
   haproxy::CommandLine parsed = haproxy::parse_command_line(command);
@@ -124,9 +130,10 @@ class Locator {
       wrong_setting = "haproxy.config_paths: " + (named.is_found() ? tolerated_ : named.problem);
     }
     discover();
-    // The backends that it lacks were added at run time, unless HAProxy's own files have them.
+    // The files in haproxy.config_paths may lack some running backends. Assume that those backends were added at run
+    // time, unless the discovered files define more backends.
     if (named.is_found() && (!out_.is_found() || count_backends(out_) <= count_backends(named))) return named;
-    // With several HAProxies the setting may be meant for another one.
+    // With several HAProxies, a mismatch is no error, because haproxy.config_paths may describe a different HAProxy.
     if (out_.is_found()) out_.problem = settings_.sockets.size() > 1 ? "" : wrong_setting;
     if (!out_.is_found() && !wrong_setting.empty()) out_.problem = wrong_setting;
     return std::move(out_);
@@ -155,12 +162,13 @@ class Locator {
     const std::string problem = out_.problem;
     const ConfigPaths own = paths_of_own_command(settings_);
     if (!own.names.empty() && try_paths(own, false)) return;
-    // The written file, which HAProxy may know by another path.
+    // Finally try the file that shoal generates, which HAProxy may see under a different path.
     if (!settings_.config_file.empty() && files_.size() == 1 && try_paths({{settings_.config_file}}, false)) return;
     out_.problem = problem;
   }
 
-  /// `is_certain`: these are the very files that HAProxy has opened.
+  /// Reads the files into `out_`, and returns true on success. Their backends must match the running HAProxy's, unless
+  /// `is_certain` states that these are known to be the files that HAProxy opened.
   bool try_paths(const ConfigPaths& paths, bool is_certain) {
     Result<ConfigFiles> read = ConfigFiles::read(paths);
     if (!read.ok()) {
@@ -175,7 +183,9 @@ class Locator {
       const bool is_younger = report_.info.start_time_sec != 0 && changed_sec > report_.info.start_time_sec;
       if (is_younger && !reactor::is_same_file(paths.path_of(name), settings_.config_file)) found.edited_file = name;
     }
-    // In another container, a file of the same name with fewer backends is more likely this one's own.
+    // Some HAProxy versions can add backends at run time, so the right files may lack some backends. Do not assume this
+    // if HAProxy may be in another container, because we have then more likely read an unrelated local file of the same
+    // name.
     const bool may_be_added = haproxy::traits_of(report_.info.version).adds_backends &&
                               (process_.shares_our_pids || paths.names == settings_.config_paths);
     const std::string problem = is_certain ? "" : mismatch_of(found, false);
@@ -188,7 +198,7 @@ class Locator {
     return true;
   }
 
-  /// Empty if it has the backends that HAProxy runs.
+  /// Describes how the backends in `found` differ from the running HAProxy's. Returns an empty string if they match.
   [[nodiscard]] std::string mismatch_of(const LocatedConfig& found, bool may_be_added) const {
     const std::string mismatch =
         report_.backends ? haproxy::backend_mismatch(found.parse(), *report_.backends, may_be_added) : "";
@@ -212,7 +222,7 @@ class Locator {
       variables.insert(variables.begin(), "HAPROXY_LOCALPEER=" + std::string(peer));
     }
     const bool is_known = !variables.empty();
-    // The next template may name any of them.
+    // If shoal generates the file, keep all variables, because a later edit of the template may use any of them.
     if (settings_.config_file.empty()) variables = haproxy::variables_named_in(loaded.files, variables);
     return {std::string(report_.info.version.view()), std::move(variables), is_known, is_from_socket,
             process_.master != 0 || !report_.variable("HAPROXY_MWORKER").empty()};
@@ -220,10 +230,11 @@ class Locator {
 
   const haproxy::ProcessReport& report_;
   const config::Haproxy& settings_;
-  const std::vector<std::string> files_;  // Those that HAProxy has loaded; empty if it does not say.
+  const std::vector<std::string> files_;  // Lists the files that HAProxy reports having loaded, if it reports any.
   const VisibleProcess process_;
   LocatedConfig out_;
-  std::string tolerated_;  // What would be wrong with it, if HAProxy could not add backends.
+  // Describes a mismatch in `out_` that was tolerated because HAProxy can add backends at run time.
+  std::string tolerated_;
 };
 
 }  // namespace
@@ -239,7 +250,7 @@ Result<std::vector<std::string>> ConfigPaths::file_names() const {
     Result<std::vector<std::string>> entries = reactor::regular_files_in(path_of(name), kMaxDirectoryEntries);
     if (!entries.ok()) {
       if (entries.error().code != ENOTDIR && reactor::owner_of(path_of(name))) return entries.error();
-      out.push_back(name);  // Reading it tells what is wrong with one that is missing.
+      out.push_back(name);  // Keep a missing file too, because reading it later gives a precise error.
       continue;
     }
     std::sort(entries->begin(), entries->end());
@@ -259,7 +270,7 @@ Result<ConfigFiles> ConfigFiles::read(const ConfigPaths& paths) {
   ConfigFiles out;
   std::size_t bytes_left = kMaxConfigBytes;
   for (const std::string& name : names.value()) {
-    // They would be ours, not HAProxy's.
+    // These paths would refer to our own file descriptors, not to HAProxy's.
     if (name == "/dev/stdin" || name.starts_with("/dev/fd/") || name.starts_with("/proc/self/")) {
       return Error{EINVAL, "HAProxy has read its configuration from the descriptor " + name};
     }

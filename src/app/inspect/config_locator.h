@@ -1,8 +1,9 @@
-// Finds and reads the files that a running HAProxy has loaded.
+// Finds and reads the configuration files that a running HAProxy has loaded.
 //
-// Their names come from haproxy.config_paths, or else from the process: HAPROXY_CFGFILES and its command line. They
-// are read through /proc, as HAProxy saw them before its `chroot`. Where that is not allowed, or the process cannot be
-// seen, files of the same names here are used, but only if they have the backends that HAProxy has.
+// The file names come from haproxy.config_paths, or else from HAProxy's HAPROXY_CFGFILES variable and command line. The
+// files are read through /proc/PID, so that paths resolve as they did for HAProxy before its `chroot`. If access is
+// denied or the process is not visible, the same paths are tried in our own file system. Such files are accepted only
+// if their backends match the running HAProxy's.
 #pragma once
 
 #include <span>
@@ -17,44 +18,50 @@
 
 namespace shoal::app {
 
-/// Files and directories as HAProxy names them, and how they are reached from here.
+/// Holds file and directory names as HAProxy sees them, and the prefixes that this process needs to open them.
 struct ConfigPaths {
   std::vector<std::string> names;
-  std::string root{};                 // In front of an absolute name.
-  std::string directory{};            // Where a relative name starts; empty: our own working directory.
-  bool is_directory_certain = false;  // The kernel says so, not $PWD.
+  std::string root{};  // This prefix is prepended to absolute names.
+  // Relative names are resolved against this directory, or against our working directory if it is empty.
+  std::string directory{};
+  bool is_directory_certain = false;  // This is true if `directory` comes from /proc/PID/cwd rather than $PWD.
 
   [[nodiscard]] std::string path_of(const std::string& name) const;
-  /// With each directory replaced by the files that HAProxy loads from it.
+  /// Returns `names`, with each directory replaced by the files that HAProxy loads from it.
   [[nodiscard]] Result<std::vector<std::string>> file_names() const;
 };
 
 struct ConfigFiles {
   std::vector<haproxy::ConfigFile> files;
-  std::vector<reactor::FileMark> marks;  // Of each, from before it was read.
+  std::vector<reactor::FileMark> marks;  // Holds each file's metadata from just before the read, to detect later edits.
 
-  /// Only regular files, and no more than 32 MiB in all.
+  /// Reads only regular files, and fails if they exceed 32 MiB in total.
   [[nodiscard]] static Result<ConfigFiles> read(const ConfigPaths& paths);
-  /// "a.cfg", or "a.cfg and 2 more"
+  /// Returns a short description, such as "a.cfg" or "a.cfg and 2 more".
   [[nodiscard]] std::string summary() const;
 };
 
 struct LocatedConfig {
-  ConfigPaths paths;  // What the next reload will load, as far as that is known: with its directories.
+  ConfigPaths paths;  // The next reload is expected to load these paths. Directories are not expanded.
   ConfigFiles loaded;
-  haproxy::ConfigEnvironment environment;  // Of the variables only those that the files name, unless shoal writes one.
-  std::string edited_file;                 // One that is younger than the process: HAProxy may run something else.
-  bool is_guess = false;                   // HAProxy may be in another container, with other files of these names.
-  std::string problem;                     // Why nothing was found; or else why haproxy.config_paths was not used.
-  bool is_hidden_from_sidecar = false;     // Only `shoal doctor` has read it.
+  // Holds only the environment variables that the files use, or all variables if shoal generates one of the files.
+  haproxy::ConfigEnvironment environment;
+  // Names a file that was modified after HAProxy started, and so may differ from the running configuration.
+  std::string edited_file;
+  // This is true if HAProxy may be in another container, where the same paths hold different files.
+  bool is_guess = false;
+  // Explains why no files were found. If files were found, explains why haproxy.config_paths was ignored.
+  std::string problem;
+  // This is true if `shoal doctor` could read the files but the sidecar could not.
+  bool is_hidden_from_sidecar = false;
 
   [[nodiscard]] bool is_found() const { return !loaded.files.empty(); }
   [[nodiscard]] haproxy::Configuration parse() const { return haproxy::Configuration::read(loaded.files, environment); }
 };
 
 [[nodiscard]] LocatedConfig locate_config(const RunningHaproxy& running, const config::Haproxy& settings);
-/// For a HAProxy that does not answer: what haproxy.config_paths or haproxy.command name. Without either, nothing is
-/// found and there is no problem.
+/// Reads the files named by haproxy.config_paths or haproxy.command, for use when HAProxy does not respond. If neither
+/// is set, the result has no files and an empty `problem`.
 [[nodiscard]] LocatedConfig locate_config(const config::Haproxy& settings);
 
 }  // namespace shoal::app

@@ -24,7 +24,7 @@ ReportQuery::ReportQuery(reactor::Loop& loop, const config::RuntimeSocket& socke
 
 void ReportQuery::on_reply(HaproxyRequest::Reply& reply) {
   std::optional<haproxy::ProcessReport> report = haproxy::parse_report(reply.text);
-  std::string().swap(reply.text);  // A report is rare and can be large, so its memory is given back.
+  std::string().swap(reply.text);  // Free the buffer, because these replies are rare and can be large.
   if (!report) return done_(std::nullopt);
   done_(RunningHaproxy{std::move(*report), reply.listener});
 }

@@ -1,4 +1,5 @@
-// Asks a HAProxy about itself, on a connection of its own: its process, its environment and its backends.
+// ReportQuery opens a separate connection to HAProxy's socket, and fetches HAProxy's process information, environment
+// and backends.
 #pragma once
 
 #include <sys/types.h>
@@ -16,8 +17,8 @@ namespace shoal::app {
 
 struct RunningHaproxy {
   haproxy::ProcessReport report;
-  /// Who opened the socket, in our numbering: HAProxy, its master or a relay. 0: a process in a pid namespace that we
-  /// cannot see. Nothing: not known, as over TCP.
+  /// Holds the pid, in our pid namespace, of the process that listens on the socket: HAProxy, its master or a relay.
+  /// The pid is 0 if that process is in a namespace that we cannot see, and nullopt if it is unknown, as over TCP.
   std::optional<pid_t> listener;
 };
 
@@ -26,10 +27,10 @@ class ReportQuery {
   using Done = std::function<void(std::optional<RunningHaproxy> haproxy)>;
   static constexpr Duration kTimeout = 2s;
 
-  /// `socket` must outlive it.
+  /// `socket` must outlive this object.
   ReportQuery(reactor::Loop& loop, const config::RuntimeSocket& socket, Done done);
 
-  /// `done` is called once, never inside this call, within kTimeout. A query that is under way is dropped.
+  /// Starts a query, cancelling any query in progress. Calls `done` once, asynchronously, within kTimeout.
   void start() { request_.start(); }
 
  private:

@@ -10,8 +10,9 @@
 namespace shoal::app {
 namespace {
 
-constexpr Duration kReportTimeout = 5s;  // Each websocket adds 2 kB to the answer.
-// An idle client that has vanished never acknowledges HTTP/2's GOAWAY, which is smaller than this.
+constexpr Duration kReportTimeout = 5s;  // HAProxy's reply can be large, because each open WebSocket adds 2 kB.
+// Up to this many unacknowledged bytes do not count as an undelivered response. This allows for HTTP/2's GOAWAY frame,
+// which stays in the send queue if an idle client has vanished.
 constexpr std::uint32_t kFarewellBytesMax = 256;
 
 }  // namespace
@@ -50,8 +51,9 @@ void IdleWatch::on_closed(const Error& /*why*/) {
   on_idle_();
 }
 
-/// The kernel may hold megabytes of a download that HAProxy has finished. It drops them if the client sends anything
-/// after HAProxy's exit, as every HTTP/2 client does.
+/// Returns true if a client's socket still has response data in its send queue. The kernel may hold megabytes of a
+/// download that HAProxy considers finished. That data is lost if HAProxy exits and the client then sends anything, as
+/// every HTTP/2 client does.
 bool IdleWatch::has_undelivered_response() const {
   bool is_found = false;
   for (const std::optional<Endpoint>& listener : {config_.proxy.http, config_.proxy.https}) {

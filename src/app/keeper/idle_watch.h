@@ -1,5 +1,6 @@
-// Watches the stopping HAProxy of `shoal proxy`, and says when its last request has ended (keeper/stop_report.h).
-// Where it cannot tell, as with a HAProxy that an older shoal started without a master's socket, it says nothing.
+// IdleWatch polls HAProxy while `shoal proxy` shuts down, and calls `on_idle` when the last request has finished (see
+// keeper/stop_report.h). If HAProxy cannot be queried, for example because an older shoal started it without a master
+// socket, `on_idle` is never called.
 #pragma once
 
 #include <sys/types.h>
@@ -16,10 +17,10 @@ namespace shoal::app {
 
 class IdleWatch final : private reactor::ClientStreamHandler {
  public:
-  /// `config` must outlive it.
+  /// `config` must outlive this object.
   IdleWatch(reactor::Loop& loop, const config::Config& config, std::function<void()> on_idle);
 
-  /// Asks until `on_idle` has been called, or until `stop`.
+  /// Polls until HAProxy is idle or `stop` is called.
   void start(pid_t master);
   void stop();
 

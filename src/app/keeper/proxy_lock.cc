@@ -15,16 +15,19 @@ namespace shoal::app {
 namespace {
 
 constexpr Duration kLockPoll = 20ms;
-constexpr Duration kPlainStopTime = 200ms;  // Without requests in flight, HAProxy has ended by then.
+constexpr Duration kPlainStopTime = 200ms;  // An HAProxy with no requests in flight stops within this time.
+/// The wait for the lock is short unless its holder has been signalled to exit, so that starting a second proxy by
+/// mistake fails quickly.
 constexpr Duration kUnaskedExitWait = 2s;
 constexpr Duration kAskedExitWait = 10s;
 constexpr std::size_t kLockTableSizeMax = std::size_t{16} << 20;
 
-/// Returns the process of this user that has locked the file, or 0.
+/// Returns the pid of the process that has locked the file, or 0 if no process of the current user has.
 pid_t holder_of_lock(const std::string& path) {
   const Result<std::string> table = reactor::read_file("/proc/locks", kLockTableSizeMax);
   for (std::string_view rest = table.ok() ? std::string_view(table.value()) : ""; !rest.empty();) {
-    std::string_view line = take_until(rest, '\n');  // 1: FLOCK  ADVISORY  WRITE 4711 fe:01:1234 0 EOF
+    // A line looks like "1: FLOCK  ADVISORY  WRITE 4711 fe:01:1234 0 EOF".
+    std::string_view line = take_until(rest, '\n');
     take_word(line);
     if (take_word(line) != "FLOCK") continue;
     take_word(line);
@@ -33,7 +36,8 @@ pid_t holder_of_lock(const std::string& path) {
     pid_t pid = 0;
     std::from_chars(number.data(), number.data() + number.size(), pid);
     if (pid <= 0 || reactor::user_of(pid) != ::geteuid()) continue;
-    // The table's device numbers differ from those of stat on btrfs and overlayfs, so compare the open files.
+    // Check the process's open files, because on btrfs and overlayfs the device numbers in /proc/locks do not match
+    // stat().
     const std::string descriptors = "/proc/" + std::to_string(pid) + "/fd/";
     bool has_file = false;
     reactor::each_number_in(descriptors, [&](int fd) {
@@ -58,7 +62,7 @@ HaproxyLook::Answer who_answers_at(const std::string& path, bool is_master) {
   return found;
 }
 
-/// A stopping worker has closed its own socket, but still answers through its master.
+/// During a soft stop, HAProxy has closed its runtime socket but still responds through the master socket.
 bool is_haproxy_stopping(const config::Config& config) {
   return who_answers_at(master_socket_of(config), true) == HaproxyLook::Answer::kHaproxy &&
          who_answers_at(config.haproxy.sockets[0].name, false) == HaproxyLook::Answer::kNobody;

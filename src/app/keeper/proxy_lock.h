@@ -1,4 +1,4 @@
-// Only one `shoal proxy` uses a proxy.dir at a time. This is how the next one gets it from the last.
+// Locks proxy.dir so that only one `shoal proxy` uses it at a time, and lets a new proxy take over from the old proxy.
 #pragma once
 
 #include <csignal>
@@ -10,18 +10,18 @@
 
 namespace shoal::app {
 
-/// Tells a shoal that runs HAProxy to exit, and to leave HAProxy serving for the next shoal to adopt. Releases that do
-/// not handle this signal die of it, which has the same effect.
+/// This signal makes shoal exit but leave its HAProxy running, so that the next shoal can adopt that HAProxy. Older
+/// releases have no handler and are killed by the signal, which has the same effect.
 inline constexpr int kMakeWaySignal = SIGALRM;
 
-/// Returns the path at which the master process of the proxy's HAProxy listens.
+/// Returns the path of HAProxy's master socket.
 [[nodiscard]] inline std::string master_socket_of(const config::Config& config) {
   return config.proxy.dir + "/master.sock";
 }
 
-/// Opens and locks the file `path`. If another proxy holds it, this blocks for a few seconds, in case that one is about
-/// to exit. It is told to make way if `replaces` is set, or if it is stopping and only waits for its last requests.
-/// The error's code is EWOULDBLOCK if the other proxy stays.
+/// Opens and locks the file `path`. If another proxy holds the lock, blocks for a few seconds in case the holder exits.
+/// Sends kMakeWaySignal to the holder if `replaces` is true, or if the holder is already stopping and only waiting for
+/// its last requests. Fails with EWOULDBLOCK if the lock is not released in time.
 [[nodiscard]] Result<void> lock_proxy_directory(const config::Config& config, const std::string& path, bool replaces,
                                                 reactor::AppendFile& lock);
 

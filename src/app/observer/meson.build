@@ -1,4 +1,4 @@
-# What a command runs for itself where there is no shoal to ask.
+# Builds the observer, a helper process through which a CLI command queries the cluster when no local shoal is running.
 app_observer_sources = files('observer.cc', 'observer_app.cc', 'report_survey.cc')
 app_observer_deps = [app_common_dep, app_gossip_dep, app_control_dep, app_etcd_dep, admin_dep]
 app_observer_lib = static_library('app-observer', app_observer_sources, implicit_include_directories: false,

@@ -16,7 +16,9 @@
 namespace shoal::app {
 namespace {
 
-constexpr Duration kReportWait = 20s;  // Beyond all deadlines of the observer's own.
+// The command waits this long for its helper process, the observer, to reach the cluster. This exceeds the observer's
+// own timeouts.
+constexpr Duration kReportWait = 20s;
 constexpr Duration kPullInterval = 1s;
 
 bool is_flag(const config::Loaded& loaded, std::string_view key) {
@@ -25,15 +27,16 @@ bool is_flag(const config::Loaded& loaded, std::string_view key) {
   });
 }
 
-/// The settings may be a running shoal's: this takes from them the way to the cluster, and nothing that it owns.
+/// Returns the observer's settings. `loaded` may be the settings of a running shoal, so this keeps what is needed to
+/// reach the cluster, but not that process's name, ports, sockets or snapshot directory.
 config::Config observer_config(const config::Loaded& loaded, cli::Reach reach) {
   config::Config config = loaded.config;
   const std::string id = std::to_string(reactor::entropy_u64());
-  config.role = config::Role::kTask;  // Like a task it has no HAProxy, and asks the sidecars.
+  config.role = config::Role::kTask;  // Like a task, the observer has no HAProxy and must query the sidecars.
   config.node = {"command-" + reactor::hostname() + "-" + id.substr(0, 6), {}};
   config.task = {};
   config.http = {};
-  // Not under @shoal/, where other commands look for a shoal.
+  // Avoid the prefix @shoal/, under which other commands search for running shoal processes.
   config.control = {config::Control::Kind::kSocket, "@shoal-command/" + id};
   if (reach == cli::Reach::kMemberList || reach == cli::Reach::kMembers) config.etcd.endpoints.clear();
   config::Gossip& gossip = config.gossip;

@@ -1,6 +1,6 @@
-// Commands on a machine where no shoal runs. The command forks an observer: a process that reads the cluster's members
-// and asks them without becoming one, so that nobody sees it come, leave or fail. It has a control socket of its own,
-// which the command uses like that of any shoal.
+// Observer lets CLI commands run on a machine that has no shoal process. The command forks a helper, the observer,
+// which fetches the member list and queries members without joining the cluster. Members therefore never see it join,
+// leave or fail. The observer has its own control socket, which the command uses as it would a task's or sidecar's.
 #pragma once
 
 #include <string>
@@ -12,23 +12,24 @@
 
 namespace shoal::app {
 
-/// Whether the command line says where the cluster is, so that a shoal that runs here is not meant.
+/// Returns true if the command line specifies a cluster, in which case any local shoal process is ignored.
 [[nodiscard]] bool names_cluster(const config::Loaded& loaded);
 
-/// Whether the settings have seeds or etcd's endpoints.
+/// Returns true if the settings contain gossip.join addresses or etcd endpoints.
 [[nodiscard]] bool knows_cluster(const config::Config& config);
 
-/// Returns true if the settings have a role, or if their file says more than how to reach the cluster.
+/// Returns true if the settings specify a role, or if the settings file contains more than how to reach the cluster.
 [[nodiscard]] bool describes_local_shoal(const config::Loaded& loaded);
 
 class Observer {
  public:
   struct Failure {
-    int exit_code = 0;  // 0: none.
+    int exit_code = 0;  // The exit code is 0 if there was no failure.
     std::vector<std::string> errors;
   };
 
-  /// Returns once the cluster has answered, and then has `loaded` name the observer's control socket.
+  /// Starts the observer, and blocks until the cluster responds. On success, sets the control socket in `loaded` to the
+  /// observer's socket.
   [[nodiscard]] Failure start(config::Loaded& loaded, cli::Reach reach);
   [[nodiscard]] bool is_started() const { return is_started_; }
 

@@ -20,14 +20,18 @@ namespace shoal::app {
 namespace {
 
 constexpr Duration kSeedsWait = 5s;
-constexpr Duration kSeedsWaitIfRefused = 1500ms;  // Each seed has said no; a name may have further addresses.
-constexpr Duration kEtcdWait = 8s;                // Time to get past three silent endpoints.
+// This shorter timeout applies once every host in gossip.join has failed. It leaves time to try a host's other
+// addresses.
+constexpr Duration kSeedsWaitIfRefused = 1500ms;
+constexpr Duration kEtcdWait = 8s;  // This is long enough to skip three unresponsive endpoints.
 constexpr Duration kPingWait = 3s;
 constexpr Duration kLookEvery = 250ms;
+/// After the command has ended, this process stays at most this long to finish sending gossip messages.
 constexpr Duration kHandOverWait = 2s;
 constexpr std::size_t kPingsAtOnce = 8;
 
-/// An observer has no servers, and nobody asks for its health.
+/// Stubs out RoleView. This process only queries the cluster for a CLI command, so it has no servers or health to
+/// report.
 class NoRole final : public RoleView {
  public:
   void observe(Instant) override {}
@@ -82,7 +86,7 @@ class ObserverApp final : private GossipHandler, private GossipListener {
  private:
   enum class Phase : std::uint8_t { kReadingMembers, kPinging, kReported, kEnding };
 
-  /// stderr is the command's, unless somebody looks for a fault.
+  /// Discards log lines unless the level is debug, because stderr is shared with the CLI command.
   static void write_log(void* context, std::string_view line) {
     auto* const self = static_cast<ObserverApp*>(context);
     if (self->config_.log.level == LogLevel::kDebug) self->sink_.write(line);
@@ -112,7 +116,8 @@ class ObserverApp final : private GossipHandler, private GossipListener {
   void advance() {
     if (phase_ == Phase::kEnding && !(gossip_.started() && gossip_.node().swim().is_sending())) return loop_.stop();
     if (phase_ != Phase::kReadingMembers || !gossip_.joined()) return;
-    if (!gossip_.is_on() && !etcd_->is_up()) return;  // Beside gossip, etcd's absence is a note in the answers.
+    // Wait for etcd only if gossip is off. Otherwise an etcd outage merely adds a note to the command's output.
+    if (!gossip_.is_on() && !etcd_->is_up()) return;
     if (!asks_members_ || !gossip_.is_on()) return report(kObserverReady);
     enter(Phase::kPinging);
     ping();
@@ -138,7 +143,8 @@ class ObserverApp final : private GossipHandler, private GossipListener {
     report("no connection to etcd: " + (trouble.empty() ? "no answer" : plain_text(trouble)));
   }
 
-  /// Serf's own ping takes the way of every later question and its answer. Sidecars first, the others in turns.
+  /// Tests UDP connectivity with serf's built-in ping query, which takes the same network path as later queries. Each
+  /// call pings the next few members, starting with the sidecars.
   void ping() {
     const serf::Members& members = gossip_.node().members();
     std::vector<std::string_view> alive;
@@ -179,19 +185,19 @@ class ObserverApp final : private GossipHandler, private GossipListener {
            "Members older than shoal 0.2 do not answer through NAT";
   }
 
-  // GossipHandler
+  // These methods implement GossipHandler.
   void on_member(const serf::MemberEvent& event, const serf::Member* member) override {
     control_.shares().on_member(event.name, member);
   }
   void on_response(std::uint64_t token, std::string_view from, Bytes payload) override {
     static_cast<void>(reports_.on_response(token, from, payload) || control_.on_response(token, from, payload));
   }
-  void on_ask_failed(std::uint64_t) override {}  // The asker's deadline asks again.
+  void on_ask_failed(std::uint64_t) override {}  // The query is retried when it times out.
   void on_left() override {}
   void on_renamed() override {}
-  // Of both; an observer takes no queries.
+  // This method overrides both GossipHandler and GossipListener. This process ignores incoming queries.
   void on_query(std::uint64_t, const serf::QueryEvent&) override {}
-  // GossipListener
+  // These methods implement GossipListener.
   void on_member(serf::MemberEventKind, std::string_view, const serf::Member*) override {}
   void on_user_event(serf::LamportTime, std::string_view, Bytes, bool) override {}
   void on_join(const serf::JoinEvent&) override {}
@@ -209,14 +215,14 @@ class ObserverApp final : private GossipHandler, private GossipListener {
   GossipDriver gossip_;
   NoRole view_;
   GossipControl control_;
-  std::unique_ptr<EtcdLink> etcd_;  // None: etcd is not set.
+  std::unique_ptr<EtcdLink> etcd_;  // This is null unless etcd is configured.
   std::unique_ptr<EtcdRuleStore> store_;
   ReportSurvey reports_;
   reactor::Timer timer_;
   Phase phase_ = Phase::kReadingMembers;
   Instant since_{};
   std::size_t pinged_ = 0;
-  std::string example_;  // Of the addresses that were pinged.
+  std::string example_;  // Holds the first pinged address, for use in an error message.
 };
 
 }  // namespace

@@ -1,4 +1,5 @@
-// The observer's process: gossip that only reads and asks, a client of etcd, and a control socket.
+// Runs the observer, a helper process through which a CLI command queries the cluster without joining it. The observer
+// consists of a gossip client, an etcd client and a control socket.
 #pragma once
 
 #include <string_view>
@@ -10,8 +11,9 @@ namespace shoal::app {
 
 inline constexpr std::string_view kObserverReady = "ready";
 
-/// Sends the parent one message, kObserverReady or lines that say why not, and returns when the parent is done.
-/// `asks_members`: it is ready only once a member has answered over UDP.
+/// Sends the parent process one message over `link`: either kObserverReady or lines of error text. Returns after the
+/// parent has closed the link. If `asks_members` is true, the observer reports ready only once a member has responded
+/// over UDP.
 void run_observer(const config::Config& config, bool asks_members, reactor::OwnedFd link);
 
 }  // namespace shoal::app

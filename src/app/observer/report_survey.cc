@@ -12,14 +12,17 @@
 namespace shoal::app {
 namespace {
 
-// A sidecar needs up to 500 ms for its findings, and on a busy host it can need seconds for 10,000 routes.
+// These are the timeouts of a query's three attempts. A sidecar needs up to 500 ms for the checks of `shoal doctor`,
+// and on a busy host it can need seconds to list 10,000 routes.
 constexpr std::array<Duration, 3> kReportWaits = {700ms, 1300ms, 4s};
-// One more round through etcd may begin just before this, and the control socket allows 12 s in all.
+// The control socket times out after 12 s. This deadline leaves 3 s for an etcd request that starts at the last moment.
 constexpr Duration kReportsTimeout = 9s;
-// The answers to this many queries fit into a socket's buffer.
+// Concurrent queries are limited so that all their responses fit in the socket's receive buffer.
 constexpr std::size_t kReportQueriesMax = 64;
 constexpr std::size_t kReportQueriesEach = 16;
-constexpr int kEtcdMissesMax = 3;  // Each round waits 1.5 s, which a long report on a busy host can exceed.
+// A request through etcd gets several attempts, because each waits only 1.5 s, and a long report can take longer on a
+// busy host.
+constexpr int kEtcdMissesMax = 3;
 constexpr std::uint8_t kReportsLane = 3;
 
 constexpr const char* kTooOldForReports = "its version of shoal is too old to be asked from outside; upgrade it";
@@ -109,7 +112,8 @@ void ReportSurvey::on_etcd_answers(const EtcdRuleStore::Answers& answers) {
       fresh.etcd_offset = fresh.parts.take_offset();
     }
     const auto known = fetches_.find(name);
-    if (known == fetches_.end() || !known->second.etcd_offset) continue;  // It has started since the first round.
+    // Ignore a sidecar that started after the first round of requests.
+    if (known == fetches_.end() || !known->second.etcd_offset) continue;
     Fetch& fetch = known->second;
     if (answer) {
       take_part(fetch, *fetch.etcd_offset, announce::parse_report_part(*answer));
@@ -119,7 +123,8 @@ void ReportSurvey::on_etcd_answers(const EtcdRuleStore::Answers& answers) {
       fetch.etcd_offset.reset();
     }
   }
-  // All sidecars send parts of the same length, so one round serves all that are at the same offset.
+  // All sidecars use the same part size, so one request fetches the next part from every sidecar that is at this
+  // offset.
   std::optional<std::uint32_t> next;
   for (const auto& [name, fetch] : fetches_) {
     if (fetch.etcd_offset && (!next || fetch.etcd_offset < next)) next = fetch.etcd_offset;
@@ -142,7 +147,7 @@ void ReportSurvey::take_part(Fetch& fetch, std::uint32_t offset, const std::opti
 
 void ReportSurvey::finish_if_done() {
   if (pending_queries_ > 0 || awaits_etcd_) return;
-  // etcd comes second, so that it also serves for the sidecars that gossip has not reached.
+  // Query etcd after gossip has finished, so that it is also a fallback for the sidecars that gossip failed to reach.
   if (store_ != nullptr && etcd_rounds_ == 0) return ask_through_etcd(0);
   admin::ClusterReport report;
   report.etcd_error = std::exchange(etcd_error_, {});

@@ -1,5 +1,6 @@
-// Asks every sidecar of the cluster one question of `shoal routes` or `shoal doctor`, by gossip and through etcd, and
-// fetches the reports part by part. app/control/report_teller.h is the other side.
+// ReportSurvey collects a report from every sidecar in the cluster, for `shoal routes` or `shoal doctor`. It fetches
+// each report in parts, by gossip or through etcd. The sidecar's side of the protocol is in
+// app/control/report_teller.h.
 #pragma once
 
 #include <cstddef>
@@ -27,8 +28,9 @@ class ReportSurvey {
   ReportSurvey(reactor::Loop& loop, GossipDriver& gossip);
 
   [[nodiscard]] bool is_busy() const { return done_ != nullptr; }
-  /// Calls `done` once, with an entry for each sidecar, also for one that is silent or too old. `store` is null without
-  /// etcd. REQUIRES: it is not busy.
+  /// Calls `done` once, with an entry for every sidecar, including sidecars that time out or whose version is too old.
+  /// `store` is null if etcd is not configured.
+  /// REQUIRES: !is_busy().
   void begin(std::string_view question, EtcdRuleStore* store, Done done);
   [[nodiscard]] bool on_response(std::uint64_t token, std::string_view from, Bytes payload) {
     return queries_.on_response(token, from, payload);
@@ -36,11 +38,11 @@ class ReportSurvey {
 
  private:
   struct Fetch {
-    std::optional<Endpoint> address;           // It is empty for a sidecar that is asked through etcd.
-    std::optional<std::uint32_t> etcd_offset;  // This part is awaited through etcd.
+    std::optional<Endpoint> address;           // The address is empty if the sidecar is queried through etcd.
+    std::optional<std::uint32_t> etcd_offset;  // This is the offset of the next part to fetch through etcd.
     int etcd_misses = 0;
     announce::ReportAssembly parts;
-    std::optional<admin::SidecarReport> result;  // It is empty until the fetch has ended.
+    std::optional<admin::SidecarReport> result;  // The result is empty until the fetch ends.
   };
 
   void list_members();

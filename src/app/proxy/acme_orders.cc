@@ -59,8 +59,9 @@ void AcmeOrders::look() {
   job_.start_with_output([this, rng = rng_.fork()] { return look_in_directory(ends_waits_, rng); }, lock_.fds());
 }
 
-/// Runs as a job. If it returns a host, the attempt is recorded and `lock_` holds the lock: an order that is not
-/// recorded could be repeated without end.
+/// Picks the next host to order a certificate for. This runs in a background job. If the result names a host, `lock_`
+/// holds the directory's lock and the attempt is already saved in orders.json. Saving comes first because an unrecorded
+/// order could be repeated endlessly.
 Result<std::string> AcmeOrders::look_in_directory(bool ends_waits, Rng rng) const {
   proxy::OrderBook book = read_book();
   const auto outcome = [&book, ends_waits](Look look, std::string_view host) {
@@ -73,7 +74,7 @@ Result<std::string> AcmeOrders::look_in_directory(bool ends_waits, Rng rng) cons
   };
   if (!ends_waits && next_host(book).empty()) return outcome(Look::kNothingDue, "");
   reactor::AppendFile lock;
-  Result<void> done = make_directories(settings_);  // A start leaves them out while acme.dir hangs.
+  Result<void> done = make_directories(settings_);  // Startup skips creating the directories if acme.dir hangs.
   if (done.ok()) done = lock.open(settings_.dir + "/lock", kPrivateFile);
   if (!done.ok() && done.error().code == EWOULDBLOCK) return outcome(Look::kLocked, "");
   if (!done.ok()) return done.error();
@@ -92,7 +93,7 @@ Result<void> AcmeOrders::make_directories(const config::Acme& settings) {
   return made.ok() ? reactor::make_directories(webroot_of(settings), kPrivateDirectory) : made;
 }
 
-/// Of those that may be ordered, the one that has waited longest.
+/// Returns the host whose order has been due the longest, or an empty string if no order is due.
 std::string AcmeOrders::next_host(const proxy::OrderBook& book) const {
   const std::int64_t now_ms = reactor::wall_clock_ms();
   std::multimap<std::int64_t, std::string> due;
@@ -106,7 +107,8 @@ std::string AcmeOrders::next_host(const proxy::OrderBook& book) const {
   return {};
 }
 
-/// lego has left a good certificate that the store is still to load, perhaps without a trace in the book.
+/// Returns true if acme.dir already has a usable certificate for the host that is not due for renewal. The ACME client
+/// lego may have written a certificate that is neither loaded yet nor recorded in orders.json.
 bool AcmeOrders::has_fresh_file(const std::string& host, std::int64_t now_ms) const {
   const std::string stem = settings_.dir + "/certificates/" + host;
   const Result<proxy::Bundle> bundle = read_bundle_from(stem + ".crt", stem + ".key");
@@ -149,13 +151,14 @@ void AcmeOrders::run_lego() {
                                .dir = settings_.dir,
                                .webroot = webroot_of(settings_)};
   reactor::SpawnOptions command = tool_command(proxy::lego_argv(order, is_lego_5_), variables);
-  command.has_private_files = true;  // lego 4.9 would leave its account's key readable.
+  command.has_private_files = true;  // Otherwise lego 4.9 leaves the account key readable by other users.
   lego_.start(std::move(command), kOrderTimeout,
               [this](const reactor::ProcessResult& answer) { on_lego_exit(answer); });
 }
 
 void AcmeOrders::on_lego_exit(const reactor::ProcessResult& answer) {
-  // Since version 5 the flags follow the command. It has ordered nothing yet.
+  // lego 5 expects its flags after the subcommand. If lego rejected a flag, it has placed no order, so it is safe to
+  // retry with the version 5 syntax.
   const bool is_misread =
       answer.status != 0 && answer.output.find("flag provided but not defined") != std::string::npos;
   if (is_misread && !std::exchange(is_lego_5_, true)) return run_lego();

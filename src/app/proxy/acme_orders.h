@@ -1,9 +1,10 @@
-// Runs lego for each served host that needs a certificate, one at a time, when proxy::OrderBook allows it.
+// AcmeOrders runs the ACME client lego for each host that needs a certificate, one host at a time. proxy::OrderBook is
+// the history of attempts, which is stored in acme.dir and determines when a host may be tried again.
 //
-//   lock acme.dir -> read the book again -> record the attempt -> lego -> record the outcome -> unlock
+//   lock acme.dir -> read the history again -> record the attempt -> run lego -> record the outcome -> unlock
 //
-// So of the proxies that share the directory one orders, and the others find the attempt or the certificate there.
-// A shared directory can hang, so only jobs touch it.
+// If several proxies share acme.dir, only one places an order, and the rest see the recorded attempt or the
+// certificate. A shared directory can hang, so it is accessed only from background jobs.
 #pragma once
 
 #include <cstdint>
@@ -27,19 +28,20 @@ class AcmeOrders {
     proxy::OrderBook::Attempt attempt;
   };
 
-  /// `served_hosts`: those that are to have a certificate now. All outlive this.
+  /// `served_hosts` returns the hosts that should currently have a certificate. All references must outlive this
+  /// object.
   AcmeOrders(reactor::Loop& loop, const config::Acme& settings, Log& log, CertificateStore& store,
              std::function<std::vector<std::string>()> served_hosts);
 
-  /// The hosts or the certificates have changed.
+  /// Schedules a check for due orders. Call this when the hosts or the certificates change.
   void wake();
-  /// SIGHUP: failed orders are tried again at once.
+  /// Retries failed orders immediately. This is called on SIGHUP.
   void retry();
   void close();
 
-  /// Of served hosts that still need a certificate, whichever proxy has ordered.
+  /// Returns the last failed attempt, by any proxy, for each served host that still needs a certificate.
   [[nodiscard]] std::vector<Failure> failures() const;
-  /// Why nothing can be ordered; empty unless acme.dir cannot be used.
+  /// Returns the error that makes acme.dir unusable, or an empty string.
   [[nodiscard]] const std::string& fault() const { return fault_; }
   [[nodiscard]] std::uint64_t succeeded() const { return succeeded_; }
   [[nodiscard]] std::uint64_t failed() const { return failed_; }
@@ -49,7 +51,7 @@ class AcmeOrders {
 
  private:
   enum class Stage : std::uint8_t { kIdle, kLooking, kOrdering, kConcluding };
-  /// What a look at acme.dir has come to.
+  /// Describes the result of checking acme.dir for due orders.
   enum class Look : std::uint8_t { kNothingDue, kLocked, kRecorded };
 
   void look();
@@ -77,10 +79,10 @@ class AcmeOrders {
   reactor::Timer timer_;
   proxy::OrderBook book_;
   Stage stage_ = Stage::kIdle;
-  std::string host_;  // Being ordered.
+  std::string host_;  // A certificate for this host is being ordered.
   std::string fault_;
   bool ends_waits_ = false;
-  bool is_woken_ = false;  // The present look may have missed a change.
+  bool is_woken_ = false;  // Something changed during the running check, so the check must be repeated.
   bool is_lego_5_ = false;
   std::uint64_t succeeded_ = 0;
   std::uint64_t failed_ = 0;

@@ -1,10 +1,10 @@
-// Finds the certificates in a directory, as people, certbot, lego and Kubernetes lay them out:
+// CertificateFiles finds the certificates in a directory and up to two levels of subdirectories. It recognizes these
+// layouts, which cover certbot, lego, Kubernetes and common manual setups:
 //
-//   NAME.pem                                 key and chain in one file
-//   NAME.crt, .cer or .pem, with NAME.key, FILE.key or NAME-key.pem
-//   fullchain.pem or cert.pem, with privkey.pem or key.pem
-//
-// also in its subdirectories, two levels deep.
+//   certificate                    key
+//   NAME.pem                       in the same file
+//   NAME.crt, NAME.cer, NAME.pem   NAME.key, NAME-key.pem, or the certificate's full file name plus .key
+//   fullchain.pem, cert.pem        privkey.pem or key.pem
 #pragma once
 
 #include <map>
@@ -16,12 +16,12 @@ namespace shoal::app {
 struct CertificateFiles {
   static constexpr std::size_t kCertificatesMax = 10'000;
 
-  /// Adds what is in `directory`, but not what is in `skipped`.
+  /// Adds the certificates under `directory` to `found`, ignoring the subdirectory `skipped`.
   void search(const std::string& directory, const std::string& skipped, int depth = 2);
 
-  /// By the certificate's file: the key's, or nothing.
+  /// Maps each certificate's path to its key's path, which is empty if there is no separate key file.
   std::map<std::string, std::string> found;
-  /// Directories that cannot be listed, and why.
+  /// Maps each directory that cannot be listed to the error message.
   std::map<std::string, std::string> unreadable;
 };
 

@@ -8,7 +8,8 @@ namespace shoal::app {
 namespace {
 
 constexpr Duration kScanInterval = 1s;
-constexpr Duration kScanPausePerFile = 2ms;  // Keeps a large directory's share of the time small.
+// The pause between scans grows with the number of files, so that scanning a large directory uses little CPU.
+constexpr Duration kScanPausePerFile = 2ms;
 
 void pack_texts(const Result<std::vector<std::string>>& texts, Packer& out) {
   out.put_value<std::size_t>(texts.ok() ? texts.value().size() : 0);
@@ -76,7 +77,8 @@ std::string CertificateScan::scan(bool is_hurried, bool retries) const {
 }
 
 void CertificateScan::on_scanned(const Result<void>& scanned) {
-  if (!scanned.ok()) return timer_.at(loop_.now() + kScanInterval);  // Somebody has killed the job.
+  // A scan fails only if its background process was killed.
+  if (!scanned.ok()) return timer_.at(loop_.now() + kScanInterval);
   output_ = job_.take_output();
   on_news_();
 }

@@ -1,5 +1,8 @@
-// Searches one directory of certificates again and again, and reads the files that have changed. A job does that, so a
-// directory that hangs holds up nothing but its own news.
+// CertificateScan periodically scans one certificate directory, and reads the files that have changed. Scans run in a
+// background job, so a hanging directory does not block the event loop or the scans of other directories.
+//
+// A normal scan reads a changed file only once it has been stable since the previous scan, to avoid half-written files.
+// A "hurried" scan skips this precaution.
 #pragma once
 
 #include <functional>
@@ -16,13 +19,13 @@ namespace shoal::app {
 
 class CertificateScan {
  public:
-  /// The arguments of CertificateFiles::search.
+  /// Holds the arguments for CertificateFiles::search.
   struct Place {
     std::string directory;
     std::string skipped;
     int depth = 0;
   };
-  /// The marks of a certificate's file and of its key's.
+  /// Holds the metadata of a certificate file and its key file, to detect changes.
   struct Marks {
     reactor::FileMark file;
     reactor::FileMark key;
@@ -37,28 +40,30 @@ class CertificateScan {
     std::vector<Reading> readings;
     bool is_hurried = false;
   };
-  /// The job asks this about each file that has stopped changing.
+  /// Returns true if the scan should read `file`, which has stopped changing. `retries` is true if previously rejected
+  /// files should be read again. The callback runs in the background job.
   using MustRead = std::function<bool(const std::string& file, const Marks& marks, bool retries)>;
 
-  /// The first scan is hurried. `on_news` is called when there is something to `take`.
+  /// Schedules the first scan, which is hurried. `on_news` is called whenever a result is ready for take().
   CertificateScan(reactor::Loop& loop, Place place, MustRead must_read, std::function<void()> on_news);
   ~CertificateScan() { stop(); }
   CertificateScan(const CertificateScan&) = delete;
   CertificateScan& operator=(const CertificateScan&) = delete;
 
-  /// The files are known to be complete: the next scan begins at once, retries, and does not wait for them to be
-  /// steady.
+  /// Starts a hurried scan as soon as possible, which also rereads rejected files. Call this when the files are known
+  /// to be completely written.
   void hurry();
-  /// The next scan reads the refused files again.
+  /// Makes the next scan reread the files that were rejected as invalid.
   void retry() { retries_ = true; }
   void stop();
 
   [[nodiscard]] bool has_news() const { return output_.has_value(); }
-  /// Updates what the functions below return. No scan begins while there is news.
+  /// Returns the finished scan's result, if any, and updates has_answered(), found() and unreadable(). The next scan
+  /// does not start until the result has been taken.
   [[nodiscard]] std::optional<Outcome> take();
   [[nodiscard]] bool has_answered() const { return has_answered_; }
   [[nodiscard]] const std::map<std::string, Marks>& found() const { return found_; }
-  /// The directories that cannot be listed, and why.
+  /// Returns a map from each directory that cannot be listed to the error message.
   [[nodiscard]] const std::map<std::string, std::string>& unreadable() const { return unreadable_; }
 
  private:
@@ -80,7 +85,7 @@ class CertificateScan {
   bool has_answered_ = false;
 };
 
-/// Returns the text of `file`, and that of `key_file` unless that is empty.
+/// Returns the contents of `file`, followed by the contents of `key_file` if a key file is given.
 [[nodiscard]] Result<std::vector<std::string>> read_certificate_texts(const std::string& file,
                                                                       const std::string& key_file);
 

@@ -16,9 +16,14 @@ namespace shoal::app {
 namespace {
 
 constexpr Duration kSettleInterval = 1s;
+/// This bounds how long a hanging directory can delay the first list of certificates.
 constexpr Duration kFirstScanMost = 2s;
-constexpr Duration kCopySweepInterval = 30s;  // Longer than a HAProxy takes from reading the list to reading a copy.
-constexpr Duration kRefusedRetry = 30s;       // The repair, such as a chmod or a free disk, may leave no mark.
+// HAProxy loads copies of the certificates. An unused copy is kept for at least this long, which exceeds the time that
+// a starting HAProxy needs between reading the crt-list and opening the copy.
+constexpr Duration kCopySweepInterval = 30s;
+// Rejected files are retried periodically, because a fix such as chmod or freeing disk space may not register as a
+// change of the file.
+constexpr Duration kRefusedRetry = 30s;
 constexpr std::size_t kHashDigits = 16;
 
 std::string hash_text(std::string_view text) {
@@ -133,10 +138,12 @@ void CertificateStore::drop_missing(const CertificateScan& scan, bool at_once) {
     const auto hides_it = [&source](const auto& one) {
       return source.file.empty() || source.file.starts_with(one.first);
     };
-    // A copy from before the start may belong to a directory that has not answered yet.
+    // Keep a copy from an earlier run until every directory has been scanned, because its original could be in any of
+    // them.
     if (source.found_by == nullptr ? !has_scanned() : source.found_by != &scan) continue;
     if (scan.found().contains(source.file) || std::any_of(unreadable_.begin(), unreadable_.end(), hides_it)) continue;
-    if (!std::exchange(source.is_missing, true) && !at_once) continue;  // It may be being replaced.
+    // Wait for one more scan, because a file can be briefly missing while it is replaced.
+    if (!std::exchange(source.is_missing, true) && !at_once) continue;
     has_changed_ = accepted_.erase(source.copy) > 0 || has_changed_;
     std::erase_if(candidates_, [&entry](const auto& candidate) { return candidate.second.source == entry->first; });
     sources_.erase(entry);
@@ -165,7 +172,8 @@ void CertificateStore::on_copied(const Result<void>& copied) {
 
 void CertificateStore::check_candidates() {
   if (candidates_.empty()) return settle();
-  // Without the global line, HAProxy spends most of the check on reading the system's CAs, which delays the start.
+  // Without `httpclient.ssl.verify none`, HAProxy spends most of the check loading the system's CAs, which delays
+  // startup.
   std::string text = "global\n    httpclient.ssl.verify none\ndefaults\n    timeout client 1s\nfrontend check\n";
   for (const auto& [copy, candidate] : candidates_) text.append("    bind unix@check ssl crt ").append(copy) += '\n';
   check_file_ = {};

@@ -1,6 +1,6 @@
-// Follows the certificates in proxy.certificates and acme.dir. HAProxy never reads those files, since one bad file
-// would keep it from starting. It gets a copy, once the file has stopped changing and `haproxy -c` has accepted it. A
-// file that turns bad keeps its last good copy, also over a restart.
+// CertificateStore tracks the certificate files in proxy.certificates and acme.dir. HAProxy never reads the originals,
+// because one invalid file would prevent it from starting. Instead it loads copies of files that have stopped changing
+// and have passed `haproxy -c`. If an original becomes invalid, its last valid copy stays in use, even across restarts.
 #pragma once
 
 #include <cstdint>
@@ -27,31 +27,34 @@ namespace shoal::app {
 class CertificateStore {
  public:
   struct Source {
-    std::string file;   // Empty while only its copy from before the start is known.
-    std::string copy;   // The last good one; empty if there is none.
-    std::string fault;  // Of the file as it is now.
+    // This is the original's path. It is empty if only a copy from an earlier run has been found so far.
+    std::string file;
+    std::string copy;   // This is the path of the last valid copy, if any.
+    std::string fault;  // Explains why the current original was rejected, if it was.
 
     CertificateScan::Marks read{};
     const CertificateScan* found_by = nullptr;
     bool is_missing = false;
   };
 
-  /// `log` may be null. `on_settled` is called after each change of `list`, and once when the first is
-  /// complete, or has waited some seconds for a directory that hangs.
+  /// `log` may be null. `on_settled` is called whenever list() changes. The first call comes once all directories have
+  /// been scanned, or after a few seconds if a directory hangs.
   CertificateStore(reactor::Loop& loop, const config::Config& config, Log* log, std::function<void()> on_settled);
 
-  /// `checks_copies`: the copies from before may have been accepted by another HAProxy.
+  /// If `checks_copies` is true, copies from an earlier run are validated again, because HAProxy's version may have
+  /// changed.
   void start(bool checks_copies);
-  /// The files are known to be complete: takes them without waiting.
+  /// Rescans at once, without waiting for files to stop changing. Call this when they are known to be completely
+  /// written.
   void reread();
   void close();
 
-  /// Null before the first `on_settled`.
+  /// Returns null until the first call of `on_settled`.
   [[nodiscard]] const std::shared_ptr<const proxy::CertificateList>& list() const { return list_; }
   [[nodiscard]] bool is_checking() const { return !candidates_.empty(); }
   [[nodiscard]] const std::map<std::string, Source>& sources() const { return sources_; }
   [[nodiscard]] bool has_refused(const std::string& file) const;
-  /// Null unless HAProxy serves it for some name.
+  /// Returns the source's certificate, or null if HAProxy does not use it for any host name.
   [[nodiscard]] const proxy::Certificate* served(const Source& source) const;
   [[nodiscard]] const std::map<std::string, std::string>& unreadable_directories() const { return unreadable_; }
 
@@ -87,21 +90,24 @@ class CertificateStore {
   MemoryFiles check_file_;
   reactor::Subprocess check_;
   reactor::Timer timer_;
-  std::vector<std::unique_ptr<CertificateScan>> scans_;  // One for each directory, so that none waits for another.
+  // Each directory has its own scan, so that a hanging directory delays no other.
+  std::vector<std::unique_ptr<CertificateScan>> scans_;
 
-  std::map<std::string, Source> sources_;        // By the hash of the file's name, with which its copies' names begin.
-  proxy::CertificateList::ByFile accepted_;      // By copy.
-  std::map<std::string, Candidate> candidates_;  // Likewise.
+  // The key is a hash of the original's path. The file names of its copies begin with the same hash.
+  std::map<std::string, Source> sources_;
+  proxy::CertificateList::ByFile accepted_;  // Holds the validated certificates, keyed by the copy's path.
+  // Holds the certificates awaiting validation, keyed by the copy's path.
+  std::map<std::string, Candidate> candidates_;
   std::map<std::string, std::string> unreadable_;
   std::shared_ptr<const proxy::CertificateList> list_;
-  std::set<std::string> unused_copies_;  // At the last sweep.
+  std::set<std::string> unused_copies_;  // These copies were unused at the last sweep_copies().
   Instant sweep_at_{};
-  Instant retry_at_ = kNever;       // For the files that were refused.
-  Instant first_list_at_ = kNever;  // From then on, the list is made even if a directory has not answered.
+  Instant retry_at_ = kNever;       // Rejected files are read again at this time.
+  Instant first_list_at_ = kNever;  // After this time, the first list is built even if a scan has not finished.
   bool has_changed_ = true;
 };
 
-/// `key_file` may be empty.
+/// Reads a certificate chain and its key. `key_file` may be empty if `file` contains the key.
 [[nodiscard]] Result<proxy::Bundle> read_bundle_from(const std::string& file, const std::string& key_file);
 /// Writes the crt-list and the map of the hosts that have a certificate.
 [[nodiscard]] Result<void> save_certificate_list(const proxy::Files& files, const proxy::CertificateList& list);

@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::size_t kRequestLineMax = 512;
 constexpr std::size_t kAnswerSizeMax = 1024;
+/// Once a read has taken this long, the directory is assumed to hang, and new requests get a 503 instead of waiting.
 constexpr Duration kReadingMost = 3s;
 
 }  // namespace

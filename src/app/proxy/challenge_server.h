@@ -1,5 +1,6 @@
-// Answers ACME's HTTP challenges, which HAProxy passes on, with the files that lego writes into acme.dir. So every
-// proxy that shares the directory can answer for the one that orders.
+// ChallengeServer responds to the ACME HTTP-01 challenges that HAProxy forwards to it. It serves the files that the
+// ACME client lego writes into acme.dir, so any proxy that shares this directory can respond, whichever proxy placed
+// the order.
 #pragma once
 
 #include <array>
@@ -13,7 +14,7 @@ namespace shoal::app {
 
 class ChallengeServer final : private reactor::UnixListenerHandler {
  public:
-  /// `webroot`: as lego is given it.
+  /// `webroot` is the webroot directory that is passed to lego.
   ChallengeServer(reactor::Loop& loop, const std::string& webroot);
   ~ChallengeServer() { reading_.cancel(); }
 
@@ -24,7 +25,7 @@ class ChallengeServer final : private reactor::UnixListenerHandler {
   struct Request {
     enum class Stage : std::uint8_t { kArriving, kWaiting, kReading, kOver };
     Stage stage = Stage::kOver;
-    std::string line;  // The request's first line, as far as it has arrived.
+    std::string line;  // Holds the part of the HTTP request line received so far.
   };
 
   void on_accepted(reactor::UnixConnection& connection) override;
@@ -38,7 +39,8 @@ class ChallengeServer final : private reactor::UnixListenerHandler {
 
   const std::string directory_;
   reactor::UnixListener listener_;
-  reactor::BackgroundJob reading_;  // Strangers can ask, so one job serves all requests that wait.
+  // A single background job reads the files for all waiting requests, so that untrusted clients cannot start many jobs.
+  reactor::BackgroundJob reading_;
   std::array<Request, reactor::UnixListener::kConnectionsMax> requests_;
 };
 

@@ -10,7 +10,7 @@ namespace {
 constexpr Duration kReplyTimeout = 10s;
 constexpr std::size_t kCommandsInFlightMax = 64;
 constexpr std::size_t kReplyBytesMax = std::size_t{32} << 20;
-constexpr std::size_t kWriteBufferBytes = std::size_t{1} << 20;  // Takes the longest certificate.
+constexpr std::size_t kWriteBufferBytes = std::size_t{1} << 20;  // The buffer must fit the largest certificate.
 
 }  // namespace
 

@@ -1,5 +1,6 @@
-// A short connection to HAProxy's runtime socket, beside the core's: for maps and certificates, whose commands are long
-// and rare. All its commands reach the same process, except through a master's socket.
+// CliSession is a short-lived connection to HAProxy's runtime socket, for the rare but long commands that update maps
+// and certificates. It is separate from the connection on which the sidecar manages servers. All commands of a session
+// reach the same HAProxy process, unless the socket is a master socket.
 #pragma once
 
 #include <functional>
@@ -21,10 +22,11 @@ class CliSession final : private reactor::ClientStreamHandler {
 
   explicit CliSession(reactor::Loop& loop);
 
-  /// Connects unless it is connected. `done` is called once, never inside this call, and may call `run` or `close`.
-  /// After an error the connection is closed. REQUIRES: there are commands, and no others are under way.
+  /// Sends the commands, connecting first if necessary. `done` is called once, asynchronously, and may call `run` or
+  /// `close`. An error closes the connection.
+  /// REQUIRES: `commands` is not empty, and !is_busy().
   void run(const config::RuntimeSocket& socket, std::vector<std::string> commands, Done done);
-  /// `done` is not called any more.
+  /// Closes the connection, and discards any pending callback without calling it.
   void close();
   [[nodiscard]] bool is_busy() const { return done_ != nullptr; }
 
@@ -45,7 +47,7 @@ class CliSession final : private reactor::ClientStreamHandler {
   std::string input_;
   std::size_t scanned_ = 0;
   bool is_greeted_ = false;
-  Error failure_;  // What the timer reports.
+  Error failure_;  // This error is passed to `done_` if `timer_` fires.
   Done done_;
 };
 

@@ -25,7 +25,7 @@ class HttpsService::Snapshot final : public Publication {
   }
   [[nodiscard]] Result<std::vector<std::string>> commands(std::span<const std::string> replies) const override {
     Result<std::vector<std::string>> out = list->commands(files_.crt_list, replies[0], replies[1]);
-    // Without proxy.http nothing redirects, and HAProxy has no such map.
+    // Ignore errors about the map of HTTP-to-HTTPS redirects, because HAProxy has that map only if proxy.http is set.
     const auto redirects = route::map_commands(files_.https_map, replies[2], list->hosts());
     if (out.ok() && redirects.ok()) out->insert(out->end(), redirects.value().begin(), redirects.value().end());
     return out;
@@ -78,7 +78,7 @@ void HttpsService::close() {
   if (challenges_) challenges_->close();
 }
 
-/// A wildcard needs a challenge in DNS.
+/// Excludes wildcard hosts, because they require an ACME DNS challenge, which shoal does not support.
 std::vector<std::string> HttpsService::orderable_hosts() const {
   std::vector<std::string> hosts;
   for (const std::string& host : core_.session(0).was_up() ? served_hosts_() : std::set<std::string>()) {

@@ -1,4 +1,5 @@
-// A proxy's certificates: follows their files, orders those that are missing, publishes them, and reports on them.
+// HttpsService manages a proxy's TLS certificates. It watches their files, orders missing certificates through ACME,
+// loads them into HAProxy, and reports their status.
 #pragma once
 
 #include <functional>
@@ -21,22 +22,24 @@ namespace shoal::app {
 
 class HttpsService {
  public:
-  /// The hosts under proxy.domains that have a route with tasks, or one from the settings. Wildcards are among them.
+  /// Returns the host names under proxy.domains, including wildcards, whose route either has tasks or is defined in the
+  /// settings.
   using ServedHosts = std::function<std::set<std::string>()>;
 
-  /// All outlive this.
+  /// All references must outlive this object.
   HttpsService(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
                ProxyReloads& reloads, ServedHosts served_hosts);
 
-  /// At the end of each turn.
+  /// Call this after each iteration of the event loop.
   void poll();
   void on_hosts_changed();
   void on_hangup();
   void close();
 
-  /// Of the certificate that HAProxy serves for the host.
+  /// Returns when the certificate that HAProxy serves for `host` expires, in Unix milliseconds.
   [[nodiscard]] std::optional<std::int64_t> expiry_ms(std::string_view host) const;
-  /// Says whether clients can use HTTPS with the host. Any member may ask, so this names no file and no error of lego.
+  /// Records in `out` whether the host has a valid certificate. Any cluster member can request this result, so it omits
+  /// file paths and the ACME client's error messages.
   void describe_certificate(const std::string& host, admin::RouteLookup& out) const;
   void add_blockers(admin::Blockers& out) const;
   void find_trouble(std::vector<admin::Finding>& out) const;
@@ -47,7 +50,8 @@ class HttpsService {
 
   [[nodiscard]] const proxy::Certificate* served_for(std::string_view host) const;
   [[nodiscard]] std::vector<std::string> orderable_hosts() const;
-  /// It was ordered for a host that is no longer served, and is left to expire.
+  /// Returns true if the certificate was ordered through ACME for a host that the proxy has stopped serving. Such a
+  /// certificate is left to expire.
   [[nodiscard]] bool is_retired(const CertificateStore::Source& source, const std::set<std::string>& hosts) const;
   void find_in_orders(std::int64_t now_ms, std::vector<admin::Finding>& out) const;
 
@@ -58,7 +62,7 @@ class HttpsService {
   const proxy::Files files_;
   CertificateStore store_;
   Publisher publisher_;
-  std::optional<ChallengeServer> challenges_;  // Both only with ACME.
+  std::optional<ChallengeServer> challenges_;  // `challenges_` and `orders_` are set only if ACME is enabled.
   std::optional<AcmeOrders> orders_;
 };
 

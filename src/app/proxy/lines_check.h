@@ -1,4 +1,5 @@
-// Has `haproxy -c` judge the user's lines (proxy.lines) within the proxy's configuration. It needs no file on the disk.
+// LinesCheck validates the user's custom HAProxy lines (the setting proxy.lines). It generates the proxy's
+// configuration with those lines in memory, and runs `haproxy -c` on the result.
 #pragma once
 
 #include <functional>
@@ -14,12 +15,12 @@ namespace shoal::app {
 
 class LinesCheck {
  public:
-  /// What is wrong; empty if nothing is.
+  /// Receives an error message, or an empty string if the lines are valid.
   using Done = std::function<void(const std::string& fault)>;
 
   LinesCheck(reactor::Loop& loop, const config::Config& config) : config_(config), command_(loop) {}
 
-  /// `done` is called once, never inside this call. REQUIRES: no check is under way.
+  /// Calls `done` once, asynchronously. REQUIRES: no check is running.
   void start(const proxy::Lines& lines, const proxy::Backends& backends, Done done);
   void stop() { command_.stop(); }
 

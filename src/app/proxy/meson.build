@@ -1,4 +1,5 @@
-# What a sidecar does beside its servers in `shoal proxy`, or with haproxy.route_map.
+# Builds the handling of routes, certificates and reloads for `shoal proxy`. A sidecar with haproxy.route_map also uses
+# the routing code.
 app_proxy_sources = files('acme_orders.cc', 'certificate_files.cc', 'certificate_scan.cc', 'certificate_store.cc',
   'challenge_server.cc',
   'cli_session.cc', 'https_service.cc', 'lines_check.cc', 'proxy_files.cc', 'proxy_reloads.cc',

@@ -8,7 +8,8 @@
 namespace shoal::app {
 namespace {
 
-constexpr Duration kMixedLookDelay = 1s;  // One look then covers all tasks that start together.
+// The check is delayed so that it runs only once when many tasks start together.
+constexpr Duration kMixedLookDelay = 1s;
 constexpr std::size_t kMixedBackendsMax = 32;
 
 }  // namespace
@@ -25,9 +26,10 @@ void MixedBackendWatch::find_trouble(std::vector<admin::Finding>& out) const {
   std::vector<const route::Router::Task*> tasks;
   for (std::uint32_t id = 0; id < registry_.size(); ++id) {
     const route::Router::Task* const task = router_.admitted_task(id);
-    // A task may be known from gossip and from etcd, where a registrator's key lacks its routes.
+    // Skip a record whose address belongs to another record. The same task can appear through both gossip and etcd, and
+    // an etcd key written by a third-party tool lacks the task's routes.
     if (task == nullptr || registry_.claim_of(registry_[id]).is_taken()) continue;
-    // A backup without a route, such as a maintenance page, is meant to stand in for any route.
+    // Skip a backup server that declares no route, such as a maintenance page, because it is meant to serve any route.
     if (registry_[id].announcement->role.is_backup && task->declaration.routes.empty()) continue;
     tasks.push_back(task);
   }

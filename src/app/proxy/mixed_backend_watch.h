@@ -1,4 +1,5 @@
-// Tells the log and `shoal doctor` of backends whose tasks have no route in common; see route/mixed_backends.h.
+// MixedBackendWatch reports mixed backends to the log and to `shoal doctor`. A backend is mixed if its tasks have no
+// route in common, which suggests that different services share it by mistake. See route/mixed_backends.h.
 #pragma once
 
 #include <set>
@@ -18,7 +19,8 @@ class MixedBackendWatch {
   /// All arguments outlive this object.
   MixedBackendWatch(reactor::Loop& loop, Log& log, const sidecar::Registry& registry, const route::Router& router);
 
-  /// Call this when a task may have come, gone or changed. The log warns of each newly mixed backend a moment later.
+  /// Call this when a task may have been added, removed or changed. After a short delay, a warning is logged for each
+  /// newly mixed backend.
   void on_tasks_changed();
   void find_trouble(std::vector<admin::Finding>& out) const;
 
@@ -29,7 +31,7 @@ class MixedBackendWatch {
   Log& log_;
   const sidecar::Registry& registry_;
   const route::Router& router_;
-  std::set<std::string> logged_;  // These backends were mixed at the last look.
+  std::set<std::string> logged_;  // These backends were mixed at the last check.
   reactor::Timer timer_;
 };
 

@@ -1,4 +1,5 @@
-// The files in proxy.dir that both the parent, before HAProxy's start, and the sidecar read or write.
+// Reads and writes the files in proxy.dir. Both processes of `shoal proxy` use these functions: the parent before it
+// starts HAProxy, and the sidecar afterwards.
 #pragma once
 
 #include <sys/types.h>
@@ -19,22 +20,24 @@ inline constexpr mode_t kPrivateDirectory = 0700;
 inline constexpr mode_t kPublicFile = 0644;
 inline constexpr std::size_t kStateFileSizeMax = std::size_t{64} << 20;
 
-/// As reactor::replace_file, unless the file has that text already.
+/// Replaces the file with reactor::replace_file, unless its content already equals `text`.
 [[nodiscard]] Result<void> update_file(const std::string& path, std::string_view text, mode_t mode);
 
-/// Where HAProxy passes ACME's challenges on to the sidecar. It may make the socket's directory.
+/// Returns the path of the socket on which HAProxy forwards ACME challenges to the sidecar. May create the socket's
+/// directory.
 [[nodiscard]] std::string challenge_socket_of(const config::Config& config);
 [[nodiscard]] proxy::ConfigOptions config_options(const config::Config& config);
 [[nodiscard]] route::Router::Rules router_rules(const config::Config& config);
-/// Those of the routes and of the settings.
+/// Returns the backends that HAProxy needs, which are all that `config`, `lines` or `routes` refer to.
 [[nodiscard]] proxy::Backends wanted_backends(const config::Config& config, const proxy::Lines& lines,
                                               const route::Routes& routes);
 
-/// Gives the router the settings and the table in haproxy.route_map, if that exists. Returns how many of its lines
-/// are damaged.
+/// Configures `router`, and loads the saved routes from the file haproxy.route_map if it exists. Returns the number of
+/// damaged lines that were skipped.
 [[nodiscard]] Result<std::size_t> load_routes(const config::Config& config, route::Router& router);
 void warn_of_damaged_routes(Log& log, const config::Config& config, std::size_t count);
-/// None if HAProxy has not run here yet.
+/// Returns the last value of proxy.lines that HAProxy accepted, or nullopt if HAProxy has never run with this
+/// proxy.dir.
 [[nodiscard]] std::optional<proxy::Lines> last_good_lines(const proxy::Files& files);
 
 }  // namespace shoal::app

@@ -16,14 +16,17 @@
 namespace shoal::app {
 namespace {
 
-// So many reloads follow each other at once; then one in each interval.
+// Reloads are rate-limited: after a burst of kReloadBurst, one reload is allowed per kReloadInterval.
 constexpr int kReloadBurst = 10;
 constexpr Duration kReloadInterval = 1s;
 constexpr Duration kLostReloadCheck = 5s;
+/// This bounds how long the first reload waits for known tasks to reconnect, since some may be gone for good.
 constexpr Duration kRejoinWaitMax = 3s;
-// A task that has joined gets its first answer within this time.
+// A task receives its first response from this sidecar within this time after joining.
 constexpr Duration kAnnounceWait = 250ms;
-constexpr Duration kOldProcessPatience = 10s;  // One that is older has websockets, and will not end soon.
+// A reload is postponed while too many old HAProxy processes are draining, but not for a process that has drained this
+// long. Such a process probably holds WebSockets, and will not exit soon.
+constexpr Duration kOldProcessPatience = 10s;
 
 }  // namespace
 
@@ -87,11 +90,13 @@ void ProxyReloads::poll() {
   if (has_checked_origin_ && now >= compare_at_) compare();
 }
 
-/// A HAProxy that an earlier shoal started has that one's configuration and script, and may be an older program too.
+/// Reloads once if HAProxy was started by an earlier shoal process, because its configuration, Lua script and binary
+/// may be outdated.
 void ProxyReloads::reload_if_adopted() {
   if (has_checked_origin_ || !core_.proxy_up(0) || !core_.instance(0).has_read()) return;
-  // A task whose first answer from this sidecar names another HAProxy process than it knew must assume an unwatched old
-  // one, and would drain slowly for ten minutes. So the reload waits for the tasks.
+  // Delay the reload until the known tasks have reconnected. If our first response to a task named a new HAProxy
+  // process, the task would have to assume that the old process still has requests that no sidecar counts. For the next
+  // ten minutes, any drain of that task would be slow.
   for (std::uint32_t i = 0; i < core_.registry().size(); ++i) {
     if (core_.registry()[i].used && core_.registry()[i].is_remembered()) tasks_missed_at_ = loop_.now();
   }
@@ -131,7 +136,8 @@ void ProxyReloads::write_template() {
   stage_ = Stage::kWriting;
   writing_.start([&] {
     Result<void> saved = update_file(files_.good_lines, proxy::to_json(lines_), kPrivateFile);
-    if (saved.ok()) saved = update_file(files_.hold_script, hold_script_text(), kPublicFile);  // If it was deleted.
+    // Restore the Lua script in case it was deleted.
+    if (saved.ok()) saved = update_file(files_.hold_script, hold_script_text(), kPublicFile);
     return saved.ok() ? update_file(files_.config_template, text, kPrivateFile) : saved;
   });
 }
@@ -150,10 +156,11 @@ void ProxyReloads::on_written(const Result<void>& written) {
 
 void ProxyReloads::reload_if_needed() {
   stage_ = Stage::kIdle;
-  // ConfigWriter reports its faults and retries; `compare` then makes up for the reload.
+  // After a template error, ConfigWriter logs and retries by itself, and compare() later triggers the skipped reload.
   if ((!std::exchange(is_forced_, false) && has_all_backends()) || !writer_.template_fault().empty()) return;
   stage_ = Stage::kMarking;
-  // Unmarked, the old process routes its last requests itself. That is no reason to stay with it.
+  // Mark the running process as replaced, so that it forwards its last requests to the new process. Reload even if
+  // marking fails, because the old process then simply routes those requests itself.
   session_.run(config_.haproxy.sockets[0], {"experimental-mode on", std::string(proxy::kReplacedCommand)},
                [this](const CliSession::Replies& /*replies*/) {
                  session_.close();
@@ -162,7 +169,7 @@ void ProxyReloads::reload_if_needed() {
                });
 }
 
-/// Finds a reload that was lost, as in a restart of the sidecar.
+/// Detects a needed reload that never happened, for example because the sidecar restarted, and triggers it.
 void ProxyReloads::compare() {
   compare_at_ = loop_.now() + kLostReloadCheck;
   timer_.at(compare_at_);

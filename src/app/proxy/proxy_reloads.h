@@ -1,8 +1,13 @@
-// Keeps the proxy's template in step with its backends and the user's lines, and reloads HAProxy when one is new.
+// ProxyReloads regenerates the proxy's haproxy.cfg template and reloads HAProxy when a backend is added or the user's
+// custom configuration (proxy.lines) changes. An update has these steps:
 //
-//   check the lines -> write the template -> ConfigWriter renders and checks -> mark the process as replaced -> reload
+//   1. Validate proxy.lines.
+//   2. Write the template.
+//   3. Have ConfigWriter generate and validate haproxy.cfg.
+//   4. Set a variable in the running HAProxy process that marks it as replaced.
+//   5. Reload HAProxy.
 //
-// What changes meanwhile waits for the next round, so a burst of new services costs few reloads.
+// Changes that arrive during an update are batched into the next update, so a burst of new services causes few reloads.
 #pragma once
 
 #include <cstdint>
@@ -21,29 +26,29 @@ namespace shoal::app {
 
 class ProxyReloads {
  public:
-  /// All outlive this. REQUIRES: `writer` follows `core`.
+  /// All references must outlive this object. REQUIRES: writer.follow(core) has been called.
   ProxyReloads(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
                ConfigWriter& writer);
 
   void set_routes(const route::Routes& routes);
-  /// SIGHUP: checks the lines, reloads unless they are refused, and replies to the parent.
+  /// Handles SIGHUP: validates proxy.lines, reloads HAProxy if they are valid, and replies to the parent process.
   void on_hangup();
-  /// HAProxy's files have something that its socket does not take.
+  /// Forces a reload, for a change to HAProxy's files that cannot be applied through the runtime socket.
   void request_reload() { is_forced_ = true; }
-  /// At the end of each turn.
+  /// Call this after each iteration of the event loop.
   void poll();
   void close();
 
   [[nodiscard]] bool is_loading() const { return reload_.reloader().is_loading(); }
-  /// A reload is being prepared, or has not succeeded yet.
+  /// Returns true if a reload is being prepared or has not yet succeeded.
   [[nodiscard]] bool is_reload_due() const { return stage_ != Stage::kIdle || !reload_.reloader().is_idle(); }
-  /// The last of the user's lines that `haproxy -c` has accepted.
+  /// Returns the latest value of proxy.lines that passed `haproxy -c`.
   [[nodiscard]] const proxy::Lines& lines() const { return lines_; }
-  /// Returns true if the running HAProxy process has loaded those lines.
+  /// Returns true if the running HAProxy process has loaded the current value of lines().
   [[nodiscard]] bool has_loaded_lines() const { return !is_reload_due() && !is_forced_ && fault().empty(); }
-  /// HAProxy has that backend, or is to get it.
+  /// Returns true if the backend belongs in HAProxy's configuration, even if HAProxy has not loaded it yet.
   [[nodiscard]] bool wants(std::string_view backend) const { return backends_.contains(backend); }
-  /// Why a new backend does not reach HAProxy; empty unless that has failed.
+  /// Returns the error that keeps new backends from reaching HAProxy, or an empty string.
   [[nodiscard]] std::string_view fault() const;
   void add_blockers(admin::Blockers& out) const;
 
@@ -69,14 +74,15 @@ class ProxyReloads {
   reactor::BackgroundJob writing_;
   CliSession session_;
   HaproxyReload reload_;
-  reactor::Timer timer_;  // Only makes a turn of the loop.
+  reactor::Timer timer_;  // The timer only wakes the event loop, so that poll() runs.
 
   Stage stage_ = Stage::kIdle;
-  proxy::Lines lines_;  // The last that HAProxy has accepted.
+  proxy::Lines lines_;
   std::string lines_fault_;
-  proxy::Backends routed_;            // By the routes and the settings but the lines.
-  proxy::Backends backends_;          // With those of the lines.
-  proxy::Backends written_backends_;  // Of the template. One that is no longer wanted stays until the next is written.
+  proxy::Backends routed_;    // Holds the backends named by routes, or by settings other than proxy.lines.
+  proxy::Backends backends_;  // Holds `routed_` plus the backends named in proxy.lines.
+  // Holds the backends in the written template. An unneeded backend stays until the template is next written.
+  proxy::Backends written_backends_;
   std::uint64_t written_hash_ = 0;
   bool must_check_lines_ = false;
   bool must_write_ = false;
@@ -87,7 +93,8 @@ class ProxyReloads {
   Instant write_at_ = Instant::min();
   Instant compare_at_{};
   const Instant started_at_ = loop_.now();
-  Instant tasks_missed_at_ = started_at_;  // The last time that a task of the stored pool had not joined yet.
+  // This is the last time at which a task listed in the state file had not yet contacted this sidecar.
+  Instant tasks_missed_at_ = started_at_;
   bool has_checked_origin_ = false;
 };
 
