@@ -9,7 +9,7 @@ namespace {
 
 constexpr std::string_view kNoAnswer = "timed out; the cluster may be busy, try again";
 // A connection stays open this long after the response is written, so that the client can finish reading.
-constexpr Duration kEndTakes = 2s;
+constexpr Duration kCloseDelay = 2s;
 
 /// Returns true if the Host header is empty, a localhost name or an IP address. Rejecting other names prevents DNS
 /// rebinding, in which a web page points its own domain at the loopback address in order to read our responses.
@@ -158,7 +158,7 @@ void HttpServer::on_written(reactor::TcpStream& stream) {
   if (client.has_ended) return drop(stream);
   // Delay the close. If the client has sent extra bytes, closing would reset the connection, and the client would lose
   // the part of the response that it has not yet read.
-  client.until = loop_.now() + kEndTakes;
+  client.until = loop_.now() + kCloseDelay;
   arm();
 }
 

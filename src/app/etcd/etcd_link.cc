@@ -39,9 +39,11 @@ std::string certificate_name_of(const config::EtcdEndpoint& endpoint) {
 
 /// Returns true if error `a` is more informative than `b`. An error such as "network unreachable" reveals nothing about
 /// etcd, so any other error is preferred.
-bool says_more(const Error& a, const Error& b) {
-  const auto is_way = [](int code) { return code == ENETUNREACH || code == EHOSTUNREACH || code == EAFNOSUPPORT; };
-  return !is_way(a.code) && is_way(b.code);
+bool is_more_informative(const Error& a, const Error& b) {
+  const auto is_unreachable = [](int code) {
+    return code == ENETUNREACH || code == EHOSTUNREACH || code == EAFNOSUPPORT;
+  };
+  return !is_unreachable(a.code) && is_unreachable(b.code);
 }
 
 }  // namespace
@@ -224,7 +226,7 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
     give_up(failure_->message);
   }
   void note(const Error& error) {
-    if (!failure_ || says_more(error, *failure_)) failure_ = error;
+    if (!failure_ || is_more_informative(error, *failure_)) failure_ = error;
   }
 
   void on_address_late() {

@@ -13,7 +13,7 @@ namespace {
 constexpr Duration kReportTimeout = 5s;  // HAProxy's reply can be large, because each open WebSocket adds 2 kB.
 // Up to this many unacknowledged bytes do not count as an undelivered response. This allows for HTTP/2's GOAWAY frame,
 // which stays in the send queue if an idle client has vanished.
-constexpr std::uint32_t kFarewellBytesMax = 256;
+constexpr std::uint32_t kGoawayBytesMax = 256;
 
 }  // namespace
 
@@ -60,7 +60,7 @@ bool IdleWatch::has_undelivered_response() const {
     if (!listener || is_found) continue;
     const reactor::Binds binds = listener->addr.empty() ? reactor::Binds{} : reactor::Binds{{listener->addr}};
     static_cast<void>(reactor::each_connection_at(listener->port, binds, [&](const reactor::TcpConnection& connection) {
-      is_found = is_found || (connection.inode != 0 && connection.unsent > kFarewellBytesMax);
+      is_found = is_found || (connection.inode != 0 && connection.unsent > kGoawayBytesMax);
       return !is_found;
     }));
   }

@@ -27,7 +27,7 @@ constexpr Duration kEtcdWait = 8s;  // This is long enough to skip three unrespo
 constexpr Duration kPingWait = 3s;
 constexpr Duration kLookEvery = 250ms;
 /// After the command has ended, this process stays at most this long to finish sending gossip messages.
-constexpr Duration kHandOverWait = 2s;
+constexpr Duration kFlushTimeout = 2s;
 constexpr std::size_t kPingsAtOnce = 8;
 
 /// Stubs out RoleView. This process only queries the cluster for a CLI command, so it has no servers or health to
@@ -103,7 +103,7 @@ class ObserverApp final : private GossipHandler, private GossipListener {
   void enter(Phase phase) {
     phase_ = phase;
     since_ = loop_.now();
-    timer_.at(phase == Phase::kReported ? kNever : since_ + (phase == Phase::kEnding ? kHandOverWait : kLookEvery));
+    timer_.at(phase == Phase::kReported ? kNever : since_ + (phase == Phase::kEnding ? kFlushTimeout : kLookEvery));
   }
 
   void report(std::string_view text) {
