@@ -1,6 +1,6 @@
-// The findings of a sidecar that knows no task, and of a task that knows no sidecar. Neither can tell whether the other
-// is running, so their fixes have the form "start X; if one is running, Y". `shoal doctor` sees the whole host, and may
-// keep only Y.
+// Defines phrases for two warnings: that a sidecar knows no task, and that a task knows no sidecar. Neither process can
+// tell whether its missing peer is running, so the suggested fix has the form "start X; if one is running, Y". `shoal
+// doctor` sees the whole host, and shortens the fix to Y if X is already running.
 #pragma once
 
 #include <string_view>
@@ -8,7 +8,7 @@
 namespace shoal::admin {
 
 inline constexpr std::string_view kNoTaskKnown = "no task is known here";
-inline constexpr std::string_view kSeesNo = "it sees no ";  // "sidecar" or "proxy" follows.
+inline constexpr std::string_view kSeesNo = "it sees no ";  // The caller appends "sidecar" or "proxy".
 inline constexpr std::string_view kIfOneRuns = "; if one is running, ";
 
 }  // namespace shoal::admin

@@ -1,8 +1,10 @@
-// Passes each request to the handler of its endpoint. The object that owns the data registers the handler:
+// ApiDispatcher passes each API request to the handler of its endpoint. The object that owns the data registers the
+// handler:
 //
 //   api.handle("/v1/routes", [this](const ApiRequest&, ApiReply reply) { reply.json(to_json(list())); });
 //
-// A handler sees only requests that satisfy their row in admin/endpoints.h. It may keep the reply, and answer later.
+// A handler sees only requests that pass the checks which admin/endpoints.h lists for the endpoint. A handler may store
+// its ApiReply and respond later.
 #pragma once
 
 #include <array>
@@ -23,9 +25,9 @@ namespace shoal::admin {
 /// A request is valid until its handler returns.
 struct ApiRequest {
   std::string_view body;
-  std::uint64_t from = 0;  // The value of ?from=NUMBER.
+  std::uint64_t from = 0;  // This is the value of the query parameter ?from=NUMBER.
 
-  /// REQUIRES: the endpoint's row checks the body as this type.
+  /// Parses the body. REQUIRES: the endpoint's `check_body` validates the body as this same type.
   template <typename Request>
   [[nodiscard]] Request body_as() const {
     Request request;
@@ -35,7 +37,7 @@ struct ApiRequest {
   }
 };
 
-/// The server that holds the clients' connections.
+/// ApiResponder is implemented by the HTTP server that owns the client connections.
 class ApiResponder {
  public:
   /// Does nothing if the request has been answered or has timed out, or if its client has gone.
@@ -45,20 +47,21 @@ class ApiResponder {
   ~ApiResponder() = default;
 };
 
-/// The means to answer one request. It is cheap to copy, and only the first answer counts.
+/// ApiReply sends the response to one request. It is cheap to copy. Any response after the first is ignored.
 class ApiReply {
  public:
   ApiReply(ApiResponder& responder, std::uint64_t request_id) : responder_(&responder), request_id_(request_id) {}
 
   void send(int status, std::string_view body, Content content) const;
-  /// Answers 200.
+  /// Responds with status 200.
   void json(std::string_view body) const;
-  /// Answers 200 if the result is healthy, and 503 otherwise.
+  /// Responds with status 200 if the result is healthy, and 503 otherwise.
   void health(const Health& result) const;
-  /// Answers 200 with an empty object.
+  /// Responds with status 200 and an empty JSON object.
   void done() const;
-  /// `status` is 400 (the caller must change something), 404 (no such member), 409 (not possible now), 503 (not
-  /// possible yet) or 504 (another member is silent). `message` says what is wrong, and the fix.
+  /// Responds with an error. `status` is 400 (invalid request), 404 (no such member), 409 (not possible in the current
+  /// state), 503 (not possible yet) or 504 (another member did not respond). `message` describes the problem and its
+  /// fix.
   void fail(int status, std::string_view message) const;
 
  private:
@@ -69,14 +72,14 @@ class ApiReply {
 class ApiDispatcher {
  public:
   using Handler = std::function<void(const ApiRequest&, ApiReply)>;
-  /// Returns an error if the node does not meet the need now. The error's code is the HTTP status.
+  /// Returns an error if this node does not meet an endpoint's precondition. The error's code is the HTTP status.
   using CheckNeeds = std::function<Result<void>(Needs)>;
 
   explicit ApiDispatcher(CheckNeeds check_needs) : check_needs_(std::move(check_needs)) {}
 
-  /// REQUIRES: the endpoint has no handler yet, and what the handler refers to lives as long as requests arrive.
+  /// REQUIRES: the endpoint has no handler yet, and everything that `handler` captures outlives the last request.
   void handle(ApiPath path, Handler handler);
-  /// Calls the handler, or answers with an error. REQUIRES: `endpoint` is a row of the table.
+  /// Calls the handler, or responds with an error. REQUIRES: `endpoint` refers to an element of kEndpoints.
   void dispatch(const ApiEndpoint& endpoint, const ApiRequest& request, ApiReply reply);
 
  private:

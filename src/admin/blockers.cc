@@ -6,7 +6,8 @@
 namespace shoal::admin {
 namespace {
 
-constexpr std::size_t kReasonsLoggedMax = 8;  // Of one blocker, while it lasts.
+// At most this many reasons are logged per blocker, so that a reason that keeps changing cannot flood the log.
+constexpr std::size_t kReasonsLoggedMax = 8;
 
 bool contains(std::string_view text, std::string_view part) { return text.find(part) != std::string_view::npos; }
 
@@ -28,7 +29,8 @@ Health with_blockers(Health ready, const Blockers& blockers) {
   const auto fails = [](const Blocker& blocker) { return blocker.fails_ready; };
   if (ready.healthy && std::any_of(blockers.begin(), blockers.end(), fails)) ready = {};
   for (const Blocker& blocker : blockers) {
-    // sidecar_ready has words of its own for a HAProxy that is away.
+    // sidecar_ready() already reports an unreachable HAProxy, but in different wording, so comparing the text would
+    // miss the duplicate.
     const bool is_named =
         blocker.cause == kCauseHaproxy ? !ready.reason.empty() : contains(ready.reason, blocker.reason);
     if (is_named) continue;

@@ -1,6 +1,7 @@
-// What stops a shoal's work now: what keeps a sidecar from bringing servers into HAProxy, or a task from registering.
-// A role makes this list from its present state at each question, so an entry goes when its cause does. The log,
-// `shoal status`, `shoal health --ready`, `shoal doctor` and the metric are all made from the list. Liveness is not.
+// Defines blockers, the faults that keep a sidecar from adding servers to HAProxy or a task from registering. The list
+// of blockers is rebuilt from the current state whenever it is needed, so a blocker disappears with its cause. The log,
+// `shoal status`, `shoal health --ready`, `shoal doctor` and the metric shoal_blocked all use this list. The liveness
+// check does not.
 #pragma once
 
 #include <array>
@@ -18,7 +19,7 @@
 
 namespace shoal::admin {
 
-// Causes: the label of the metric, and a field in the JSON and the log.
+// These are the values of Blocker::cause. They appear as a metric label, in JSON and in the log.
 inline constexpr std::string_view kCauseEtcd = "etcd";
 inline constexpr std::string_view kCauseHaproxy = "haproxy";
 inline constexpr std::string_view kCauseBackend = "backend";
@@ -32,14 +33,15 @@ inline constexpr std::array kCausesOfSidecar = {kCauseEtcd,       kCauseHaproxy,
                                                 kCauseConfigFile, kCauseReload,  kCauseNotLoaded, kCauseJoin};
 
 struct Blocker {
-  /// What has a log line of its own, written by whoever found the fault.
+  /// Logged states which events the code that detects the fault logs itself, so that BlockerLog does not repeat them.
   enum class Logged : std::uint8_t { kNothing, kStart, kStartAndEnd };
 
   std::string cause;
-  std::string about;  // The file, socket or key. With `cause` it tells one blocker from another.
+  // `about` names the affected file, socket or key. `cause` and `about` together identify a blocker.
+  std::string about;
   std::string reason;
-  std::string matters;  // What follows from it.
-  std::string fix;      // Empty where `reason` says it.
+  std::string matters;  // This describes the impact of the fault.
+  std::string fix;      // This is empty if `reason` already includes the fix.
   bool fails_ready = false;
   Logged logged = Logged::kStart;
 };
@@ -48,34 +50,36 @@ using Blockers = std::vector<Blocker>;
 Blocker& add_blocker(Blockers& out, std::string_view cause, std::string_view about, std::string_view reason,
                      std::string_view matters, std::string_view fix, bool fails_ready);
 
-/// `ready`, with the reason of each blocker that it does not name yet; red if one of them fails it.
+/// Returns `ready` with the blockers' reasons appended, skipping duplicates. The result becomes unhealthy if any
+/// blocker has `fails_ready` set.
 [[nodiscard]] Health with_blockers(Health ready, const Blockers& blockers);
-/// /joinedz, for a load balancer: red only while the sidecar is joining or a HAProxy is away. The other causes can hit
-/// all proxies at once while they serve.
+/// Returns the result of /joinedz, a health check for load balancers. The check fails only while the sidecar has not
+/// joined the cluster or a HAProxy is unreachable. Other blockers are ignored, because they can affect all proxies at
+/// once even though the proxies still serve requests.
 [[nodiscard]] Health sidecar_joined(const SidecarFacts& facts, const Blockers& blockers);
 [[nodiscard]] Finding finding_of(const Blocker& blocker);
-/// `causes`: all that the role can have.
+/// Writes the gauge shoal_blocked. `causes` lists every cause that is possible in this process's role.
 void measure_blockers(Exposition& out, std::span<const std::string_view> causes, const Blockers& blockers);
 
-/// What to do about a `reason` that the etcd client gives.
+/// Returns the suggested fix for an error message from the etcd client.
 [[nodiscard]] std::string_view etcd_fix(std::string_view reason);
 
-/// Logs each blocker once for each reason, and once when it is over.
+/// BlockerLog logs each distinct reason of a blocker once, and logs another line when the blocker ends.
 class BlockerLog {
  public:
-  /// What is over sooner is not logged here.
+  /// A reason is logged only after it has lasted this long, which keeps transient faults out of the log.
   static constexpr Duration kLasts = 1s;
 
   void update(Instant now, const Blockers& blockers, Log& log);
-  /// When `update` is due although nothing has changed.
+  /// Returns when `update` must be called again even if the blockers have not changed.
   [[nodiscard]] Instant next_deadline() const;
 
  private:
   struct Entry {
     std::string cause, about, reason;
     Instant since;
-    Instant log_at = kNever;             // Of `reason`.
-    std::vector<std::string> reasons{};  // That were logged.
+    Instant log_at = kNever;             // `reason` is due to be logged at this time.
+    std::vector<std::string> reasons{};  // These reasons have already been logged.
     bool logs_end = false;
   };
   std::vector<Entry> entries_;

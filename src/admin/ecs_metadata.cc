@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::size_t kEcsValueMax = 64;
 
-/// The data of the chunks, up to the first one that is incomplete or malformed.
+/// Decodes a chunked body, stopping at the first chunk that is incomplete or malformed.
 std::string join_chunks(std::string_view body) {
   std::string out;
   for (;;) {

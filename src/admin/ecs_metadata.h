@@ -1,4 +1,4 @@
-// ECS's task metadata endpoint, version 4: the request for it, and what shoal reads of the answer. Sans-I/O.
+// Builds the request to ECS's task metadata endpoint (version 4) and parses the response. This code does no I/O.
 #pragma once
 
 #include <cstddef>
@@ -10,26 +10,27 @@
 
 namespace shoal::admin {
 
-inline constexpr std::size_t kEcsAnswerMax = std::size_t{1024} * 1024;  // With its head.
+inline constexpr std::size_t kEcsAnswerMax = std::size_t{1024} * 1024;  // The limit includes the HTTP headers.
 
 struct EcsRequest {
   Endpoint server;
   std::string text;
 };
 
-/// The request for `URL/task`. ECS gives http://ADDRESS/PATH; a port may follow the address. A name is refused, since
-/// it would let DNS choose who is asked.
+/// Builds the request for `URL/task`. `url` must have the form that ECS provides, http://IP[:PORT]/PATH. A host name is
+/// rejected, because it would let DNS decide where the request goes.
 [[nodiscard]] Result<EcsRequest> ecs_task_request(std::string_view url);
 
-/// Each is empty where the answer lacks it, and else has up to 64 letters, digits, `.`, `_` and `-`.
+/// Each field holds up to 64 letters, digits, `.`, `_` and `-`, or is empty if the response lacks it.
 struct EcsTask {
-  std::string zone;      // AvailabilityZone
-  std::string revision;  // Of the task definition.
+  std::string zone;      // This is the response's AvailabilityZone.
+  std::string revision;  // This is the revision of the ECS task definition.
   bool operator==(const EcsTask&) const = default;
 };
 
-/// `answer`: all bytes so far, chunked or not. It succeeds once the JSON object is whole, so it needs no length, and
-/// an error is final only when no more bytes come. A redirect is an error.
+/// Parses the bytes of the HTTP response received so far, chunked or not. Parsing succeeds as soon as the JSON object
+/// is complete, so no Content-Length is needed. After an error, call again if more bytes arrive. A redirect is an
+/// error.
 [[nodiscard]] Result<EcsTask> read_ecs_task(std::string_view answer);
 
 }  // namespace shoal::admin

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """Writes the status page as C++: embed_page.py PAGE.HTML PAGE.CC
 
-With it goes the policy that lets a browser run nothing but the page's own script and style, known by their hashes.
-"""
+The output includes a Content-Security-Policy that allows only the page's own scripts and styles, identified by their
+hashes."""
 import base64
 import hashlib
 import re
@@ -10,7 +10,7 @@ import sys
 
 
 def sources(page: str, tag: str) -> str:
-    """What the policy allows for the tag: the hash of each of its texts."""
+    """Returns the policy's source list for `tag`, with one hash for the content of each such element."""
     texts = re.findall(rf"<{tag}>(.*?)</{tag}>", page, re.S)
     hashes = [base64.b64encode(hashlib.sha256(text.encode()).digest()).decode() for text in texts]
     return " ".join(f"'sha256-{found}'" for found in hashes)

@@ -1,5 +1,19 @@
-// The table of the API's endpoints. A running shoal serves all of them on its control socket, and the public ones also
-// at http.bind. The object that owns an endpoint's data registers its handler (admin/api_dispatcher.h).
+// Lists the endpoints of shoal's HTTP API, one row each. For example, `shoal force-leave web-3` sends this request:
+//
+//   POST /v1/force-leave
+//   {"name": "web-3", "prune": false}
+//
+// The request matches this row of kEndpoints:
+//
+//   {.method = Method::kPost,
+//    .path = "/v1/force-leave",
+//    .needs = Needs::kGossip,                     // Respond 503 while the node starts, or 409 if gossip is off.
+//    .check_body = check_as<ForceLeaveRequest>},  // Respond 400 if the body is invalid.
+//
+// If both checks pass, the request goes to the handler that was registered for the path (admin/api_dispatcher.h).
+//
+// A running shoal serves every endpoint on its control socket. Endpoints marked `is_public` are also served over TCP,
+// at the address in the setting http.bind.
 #pragma once
 
 #include <array>
@@ -20,22 +34,23 @@ enum class Method : std::uint8_t { kGet, kPost };
 
 [[nodiscard]] constexpr std::string_view to_text(Method method) { return method == Method::kGet ? "GET" : "POST"; }
 
-/// What must be true of the node before an endpoint's handler is called.
+/// Needs is the precondition that this node must meet before an endpoint's handler is called.
 enum class Needs : std::uint8_t {
   kNothing,
-  kStartedNode,  // The node has found its address, and has a member list. Without gossip it is the only member.
+  kStartedNode,  // The node knows its address and has a member list. Without gossip, the list has only this node.
   kGossip,       // The node has started, and gossip is on.
 };
 
 struct ApiEndpoint {
   Method method;
   std::string_view path;
-  bool is_public = false;   // Anybody who reaches http.bind may ask, so the endpoint must change nothing.
+  bool is_public = false;   // Anyone who can reach http.bind may call a public endpoint, so it must be read-only.
   bool takes_from = false;  // The path may be followed by ?from=NUMBER.
   Needs needs = Needs::kNothing;
-  /// Returns what is wrong with a request's body, or an empty text. An endpoint without a body has null here.
+  /// Returns an error message, or an empty string if the body is valid. The pointer is null if the endpoint takes no
+  /// body.
   std::string (*check_body)(std::string_view body) = nullptr;
-  /// A shoal that has no handler for the endpoint answers 409 with this reason.
+  /// If no handler is registered for the endpoint, the response is a 409 with this message.
   std::string_view without_handler = "this shoal cannot answer that in its role";
 };
 
@@ -107,8 +122,8 @@ inline constexpr auto kEndpoints = std::to_array<ApiEndpoint>({
   return nullptr;
 }
 
-/// Code names an endpoint by its path, as in `api.handle("/v1/status", ...)`. A path that the table lacks does not
-/// compile, because the search then reads past the table's end.
+/// ApiPath looks up an endpoint by its path at compile time, as in `api.handle("/v1/status", ...)`. A path that is not
+/// in kEndpoints fails to compile, because the search runs past the end of the array.
 class ApiPath {
  public:
   consteval ApiPath(const char* path) {

@@ -14,7 +14,7 @@ void EventRing::add(std::string_view json) {
   ++count_;
 }
 
-/// A quarter at once, so that an event costs little however many there are.
+/// Drops the oldest quarter of the buffer at once, so that the cost of the memmove is spread over many events.
 void EventRing::forget_some() {
   const char* const begin = lines_.begin();
   const char* const least = begin + std::min(size_, lines_.size() / 4);

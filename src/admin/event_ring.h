@@ -1,5 +1,5 @@
-// The last events of a running shoal, for `shoal events` and `shoal explain`: the lines of its log as JSON, in memory
-// that is reserved once. When it is full the oldest go.
+// EventRing keeps the most recent log lines as JSON, for `shoal events` and `shoal explain`. Its buffer is allocated
+// once, and the oldest events are dropped when the buffer is full.
 #pragma once
 
 #include <cstdint>
@@ -12,24 +12,25 @@ namespace shoal::admin {
 
 class EventRing {
  public:
-  /// REQUIRES: room for a few lines of the longest kind, Log::kLineBytesMax.
+  /// REQUIRES: `bytes` is a few times the maximum length of a line, Log::kLineBytesMax.
   explicit EventRing(std::size_t bytes) : lines_(bytes) {}
 
-  /// REQUIRES: a JSON object in one line.
+  /// REQUIRES: `json` is a JSON object without newlines.
   void add(std::string_view json);
-  /// The number that the next event will have. They are counted from 1.
+  /// Returns the sequence number that the next event will get. Numbers start at 1.
   [[nodiscard]] std::uint64_t next() const { return first_ + count_; }
 
-  /// {"events": [those from number `from` on], "next": 17, "missed": 0}. `missed`: so many from there on are forgotten.
-  /// A number that was not given yet is of an earlier process: then all are told.
+  /// Returns the events numbered `from` and higher, as {"events": [...], "next": 17, "missed": 0}. "missed" counts the
+  /// requested events that were already dropped. If `from` is greater than next(), the client got it before this
+  /// process restarted, so all events are returned.
   [[nodiscard]] std::string to_json(std::uint64_t from) const;
 
  private:
   void forget_some();
 
-  ZeroedArray<char> lines_;  // Each with a line feed behind it.
+  ZeroedArray<char> lines_;  // Each event is followed by a newline.
   std::size_t size_ = 0;
-  std::uint64_t first_ = 1;  // The number of the oldest one.
+  std::uint64_t first_ = 1;  // This is the sequence number of the oldest stored event.
   std::uint64_t count_ = 0;
 };
 

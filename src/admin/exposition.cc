@@ -63,7 +63,7 @@ void Exposition::value(Labels labels, std::uint64_t value) {
 }
 
 void Exposition::ratio(Labels labels, std::uint32_t part, std::uint32_t whole) {
-  seconds(labels, Duration(1s) * part / whole);  // Written with the same decimals.
+  seconds(labels, Duration(1s) * part / whole);  // Reuse the decimal formatting of durations.
 }
 
 void Exposition::seconds(Labels labels, Duration value) {

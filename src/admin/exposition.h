@@ -1,4 +1,4 @@
-// Metrics in Prometheus' text format (version 0.0.4), which every scraper reads.
+// Exposition writes metrics in Prometheus' text format (version 0.0.4), which every scraper reads.
 #pragma once
 
 #include <cstdint>
@@ -15,14 +15,15 @@ class Exposition {
  public:
   static constexpr std::string_view kContentType = "text/plain; version=0.0.4; charset=utf-8";
 
-  /// Any text may be a value: what would end the line or the value is escaped.
+  /// A label's value may be any text. Newlines, quotes and backslashes are escaped on output.
   struct Label {
     std::string_view name;
     std::string_view value;
   };
   using Labels = std::initializer_list<Label>;
 
-  // What follows is of this name, until the next one. `help` is one line.
+  // Each of these three functions starts a metric, to which the values written afterwards belong. `help` must be a
+  // single line.
   void gauge(std::string_view name, std::string_view help) { begin(name, "gauge", help); }
   void counter(std::string_view name, std::string_view help) { begin(name, "counter", help); }
   void histogram(std::string_view name, std::string_view help) { begin(name, "histogram", help); }

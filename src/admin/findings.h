@@ -1,4 +1,4 @@
-// What `shoal doctor` finds: something that is wrong now, or will be when it is needed.
+// Defines findings, the current or latent problems that `shoal doctor` reports.
 #pragma once
 
 #include <cstdint>
@@ -15,10 +15,10 @@ inline constexpr Severity kError = Severity::kError;
 inline constexpr Severity kWarning = Severity::kWarning;
 inline constexpr Severity kInfo = Severity::kInfo;
 
-/// A backend that has tasks, or that the settings name.
+/// BackendSetup describes a backend that has tasks or is named in the sidecar's settings.
 struct BackendSetup {
   std::string name;
-  std::string server_options;  // Of the settings.
+  std::string server_options;  // These options come from shoal's settings.
   bool uses_slots = false;
   std::uint32_t tasks = 0;
   std::uint16_t weight_min = 0;
@@ -28,7 +28,7 @@ struct BackendSetup {
   friend bool operator==(const BackendSetup&, const BackendSetup&) = default;
 };
 
-/// How a sidecar uses one HAProxy: what the findings about its configuration depend on.
+/// SidecarSetup describes how a sidecar uses one HAProxy. The checks of HAProxy's configuration need these facts.
 struct SidecarSetup {
   std::string socket;
   std::string server_prefix;
@@ -42,19 +42,22 @@ struct SidecarSetup {
   friend bool operator==(const SidecarSetup&, const SidecarSetup&) = default;
 };
 
-/// For people: each text is a sentence or less, without its full stop.
+/// The texts of a Finding are shown to the operator. Each is at most one sentence, without a final full stop.
 struct Finding {
-  std::string about;                       // The node, file or setting.
-  std::string seen;                        // What was found; may say what to do as well.
-  std::string matters;                     // What follows from it.
-  std::string fix;                         // Empty where `seen` says it.
-  OpenEnum<Severity> severity = kWarning;  // Also where an older shoal names none.
+  std::string about;                       // This names the affected node, file or setting.
+  std::string seen;                        // This describes the problem, and may include the fix.
+  std::string matters;                     // This describes the impact.
+  std::string fix;                         // This is empty if `seen` already includes the fix.
+  OpenEnum<Severity> severity = kWarning;  // The default also applies if an older shoal sends no severity.
   std::string backend{};
-  std::string node{};  // The shoal that says it; empty: `shoal doctor` has found it by itself.
-  /// Where a sidecar cannot read HAProxy's configuration: for `shoal doctor`, which may have more rights.
+  // `node` names the member that reported the finding. It is empty if `shoal doctor` found the problem itself.
+  std::string node{};
+  /// A sidecar that cannot read HAProxy's configuration sets `setup`, so that `shoal doctor`, which may have more
+  /// permissions, can run the checks instead.
   std::optional<SidecarSetup> setup{};
-  bool intended = false;  // An operator has asked for it: a drain, a stop.
-  /// After its first colon, `seen` may quote whole lines of the configuration. The JSON does not have this field.
+  bool intended = false;  // An operator requested this state, for example with a drain or a stop.
+  /// If this is true, the part of `seen` after the first colon may quote whole lines of the configuration. The flag is
+  /// not serialized.
   bool quotes_lines = false;
 };
 
@@ -96,14 +99,14 @@ void visit(V& v, Finding& x) {
   v("intended", x.intended);
 }
 
-/// A state that an operator has asked for: shown, and no fault.
+/// Returns an informational finding about a state that an operator requested. It does not count as a fault.
 [[nodiscard]] Finding intended_finding(std::string about, std::string seen, std::string matters);
 
-/// One that says the same about the same.
+/// Returns true if `findings` has an entry with the same `about`, `seen` and `backend` as `finding`.
 [[nodiscard]] bool has_finding(const std::vector<Finding>& findings, const Finding& finding);
 
 [[nodiscard]] std::string to_json(const std::vector<Finding>& findings);
-/// False when the text is no such list; then `out` may hold anything.
+/// Returns false if `text` cannot be parsed, in which case `out` is unspecified.
 [[nodiscard]] bool from_json(std::string_view text, std::vector<Finding>& out);
 
 }  // namespace shoal::admin

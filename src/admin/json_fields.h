@@ -1,10 +1,11 @@
-// Plain structs as JSON objects, both ways, by one list of names. For each struct there is, in this namespace,
+// Converts plain structs to and from JSON objects. Each struct lists its fields once, in a function in this namespace:
 //
 //   template <typename V>
 //   void visit(V& v, Row& x) { v("name", x.name); v("rows", x.rows); ... }
 //
-// A field may be a text, a whole number, a bool, such a struct, a vector of these, or optional: then it is left out
-// while it is empty. A vector of pairs of texts is an object, and an OpenEnum is its word.
+// A field may be a string, an integer, a bool, another struct with a `visit` function, or a vector or optional of these
+// types. An empty optional is omitted. A vector of string pairs becomes a JSON object, and an OpenEnum becomes a
+// string.
 #pragma once
 
 #include <optional>
@@ -66,7 +67,7 @@ struct FieldWriter {
 template <typename T>
 void read_object(JsonReader& r, T& x);
 
-/// Reads the value of the member `key` into the field of that name.
+/// FieldReader reads the value of the JSON member `key` into the struct's field of the same name.
 struct FieldReader {
   JsonReader& r;
   std::string_view key;
@@ -97,7 +98,7 @@ struct FieldReader {
   }
   template <typename T>
   void value(std::vector<T>& rows) {
-    rows.clear();  // A key that stands there twice.
+    rows.clear();  // If the JSON repeats a key, the last value wins.
     r.array([&] { value(rows.emplace_back()); });
   }
   template <typename T>
@@ -121,7 +122,7 @@ void read_object(JsonReader& r, T& x) {
   });
 }
 
-/// The whole struct as one object. By value, for the visitor takes both ways by reference.
+/// Returns `x` as a JSON object. `x` is copied because `visit`, which also serves parsing, needs a non-const reference.
 template <typename T>
 [[nodiscard]] std::string object_json(T x) {
   std::string out;
@@ -133,7 +134,7 @@ template <typename T>
   return out;
 }
 
-/// False when the text is no such object; then `out` may hold anything. Members without a field are passed over.
+/// Returns false if `text` cannot be parsed, in which case `out` is unspecified. Unknown JSON members are ignored.
 template <typename T>
 [[nodiscard]] bool read_object_json(std::string_view text, T& out) {
   JsonReader r(text);
@@ -141,7 +142,7 @@ template <typename T>
   return r.at_end();
 }
 
-/// An object with one member, a list of rows.
+/// NamedRows represents a JSON object of the form {"NAME": [ROW, ...]}.
 template <typename T>
 struct NamedRows {
   std::string_view name;
@@ -158,7 +159,7 @@ template <typename T>
   return object_json(NamedRows<T>{name, rows});
 }
 
-/// As read_object_json.
+/// Parses {"NAME": [ROW, ...]}. Returns false on failure, in which case `out` is unspecified.
 template <typename T>
 [[nodiscard]] bool read_rows_json(std::string_view text, std::string_view name, std::vector<T>& out) {
   NamedRows<T> read{name, {}};

@@ -1,5 +1,5 @@
-// An enum that travels as a word, to which a newer shoal may add words. Code compares the enum. A word that this
-// version does not know decodes to kUnknown, and is kept so that it can be shown and passed on.
+// OpenEnum wraps an enum that is serialized as a string (its "word"), and to which newer versions of shoal may add
+// values. An unrecognized word decodes to kUnknown, but is stored so that it can still be displayed and forwarded.
 #pragma once
 
 #include <array>
@@ -31,7 +31,7 @@ template <typename Enum>
   return values;
 }
 
-/// `Enum` ends with kUnknown, and `words_of(Enum)` returns the words of its other values, in order.
+/// The last value of `Enum` must be kUnknown, and `words_of(Enum)` must return the words of its other values, in order.
 template <typename Enum>
 class OpenEnum {
  public:
@@ -44,7 +44,7 @@ class OpenEnum {
   }
 
   [[nodiscard]] Enum value() const { return value_; }
-  /// An unknown word comes from the network, so it must go through `plain_text` before it is printed.
+  /// Returns the word. An unknown word comes from the network, so sanitize it with `plain_text` before printing it.
   [[nodiscard]] std::string_view text() const {
     if (value_ == Enum::kUnknown) return unknown_word_;
     return word_of(value_);

@@ -27,7 +27,8 @@ bool is_from_own_log(std::string_view line) {
   return false;
 }
 
-/// If the worker's last line has no newline, shoal's next line follows it directly.
+/// Strips shoal's own log entry from `line`. The entry starts in mid-line if the worker's output did not end with a
+/// newline.
 std::string_view without_own_log(std::string_view line) {
   for (std::size_t at = 0; at < line.size(); ++at) {
     if (is_from_own_log(line.substr(at))) return line.substr(0, at);
@@ -39,7 +40,7 @@ std::string shown_line(std::string_view line) {
   constexpr std::string_view kCutMark = "...";
   std::string out;
   while (!line.empty()) {
-    if (take_shape(line, "\x1b[")) {  // A colour or a movement of the cursor has numbers, and then one letter.
+    if (take_shape(line, "\x1b[")) {  // Skip an ANSI colour or cursor sequence, which has numbers and then a letter.
       line.remove_prefix(std::min(line.find_first_not_of("0123456789;?"), line.size()));
       if (!line.empty() && is_ascii_letter(line[0])) line.remove_prefix(1);
       continue;
@@ -59,7 +60,7 @@ std::string shown_line(std::string_view line) {
 std::vector<std::string> last_output_lines(std::string_view text) {
   std::vector<std::string> lines;
   while (!text.empty() && lines.size() < kOutputLinesMax) {
-    const std::size_t start = text.rfind('\n') + 1;  // This is 0 for the first line.
+    const std::size_t start = text.rfind('\n') + 1;  // If there is no newline, npos + 1 wraps to 0.
     const std::string_view line = without_own_log(text.substr(start));
     text = text.substr(0, start == 0 ? 0 : start - 1);
     if (std::string shown = shown_line(line); !shown.empty()) lines.push_back(std::move(shown));

@@ -1,4 +1,4 @@
-// Picks the lines of a worker's output that an operator is shown after it has failed.
+// Selects the lines of a failed worker's output that are shown to the operator.
 #pragma once
 
 #include <cstddef>
@@ -8,12 +8,12 @@
 
 namespace shoal::admin {
 
-/// Node prints about 20 lines of stack and properties below the message of an error.
+/// Node.js prints about 20 lines of stack trace and properties after an error message, so 30 lines include the message.
 inline constexpr std::size_t kOutputLinesMax = 30;
 inline constexpr std::size_t kOutputLineBytesMax = 240;
 
-/// Returns the last lines of `text`, without empty lines and those of shoal's own log. Colours are removed, a long line
-/// is cut, and each character that could steer a terminal becomes "?".
+/// Returns the last lines of `text`, skipping empty lines and shoal's own log lines. Colour codes are removed, long
+/// lines are truncated, and terminal control characters become "?".
 [[nodiscard]] std::vector<std::string> last_output_lines(std::string_view text);
 
 }  // namespace shoal::admin

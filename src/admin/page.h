@@ -1,4 +1,4 @@
-// The status page: page.html, put into the program by embed_page.py.
+// Provides the status page, page.html, which embed_page.py embeds in the executable.
 #pragma once
 
 #include <string_view>
@@ -6,7 +6,7 @@
 namespace shoal::admin {
 
 [[nodiscard]] std::string_view page();
-/// Its Content-Security-Policy.
+/// Returns the Content-Security-Policy for the page.
 [[nodiscard]] std::string_view page_policy();
 
 }  // namespace shoal::admin

@@ -1,5 +1,5 @@
-// The request and the answer of POST /v1/renew. A renewal takes longer than a request may, so the command begins it
-// under a random id, and then polls with that id.
+// Defines the request and response of POST /v1/renew, which makes a task replace its worker with a new process. A
+// renewal can outlast the request timeout, so the client starts it with a random id and then polls with that id.
 #pragma once
 
 #include <cstdint>
@@ -12,29 +12,29 @@
 
 namespace shoal::admin {
 
-/// The numbers are those of RenewRequest.action in shoal.proto.
+/// The numeric values must match RenewRequest.action in shoal.proto.
 enum class RenewAction : std::uint8_t {
-  kCheck,   // The task says whether it can renew its worker, and changes nothing.
-  kBegin,   // It renews the worker, unless it knows the id already.
-  kPoll,    // It reports on the renewal with this id.
-  kReload,  // It rereads its settings and keys first, for a service manager's reload.
+  kCheck,   // The task reports whether it can renew its worker, and changes nothing.
+  kBegin,   // The task starts a renewal, unless it has already seen the request's id.
+  kPoll,    // The task reports on the renewal with the request's id.
+  kReload,  // The task rereads its settings and keys before renewing. `systemctl reload` uses this.
   kUnknown,
 };
 
 struct RenewRequest {
-  std::string name;  // This is a node's name. It is empty for the task that is asked.
+  std::string name;  // This is the target task's node name. If it is empty, the target is the receiving task.
   OpenEnum<RenewAction> action;
   std::uint64_t id = 0;
 };
 
 enum class RenewState : std::uint8_t {
-  kPossible,  // This answers a check.
+  kPossible,  // This is the positive response to kCheck.
   kRefused,   // Nothing was changed.
   kStopping,  // Nothing was changed, because the task is stopping.
   kRunning,
   kRenewed,
   kFailed,
-  kReloaded,   // The settings were reread, and they do not allow a reload to replace the worker.
+  kReloaded,   // The settings were reread, but the worker was kept because they disable renewal on reload.
   kForgotten,  // The task does not know the id, usually because it has restarted.
   kUnknown,
 };
@@ -42,30 +42,31 @@ enum class RenewState : std::uint8_t {
 [[nodiscard]] std::span<const std::string_view> words_of(RenewAction);
 [[nodiscard]] std::span<const std::string_view> words_of(RenewState);
 
-/// What a worker wrote last, or where that can be read.
+/// LastOutput holds a worker's last lines of output, or tells the operator where to find them.
 struct LastOutput {
   std::vector<std::string> lines;
   bool is_shared = false;     // The lines come from a log that other workers write to as well.
-  std::string where;          // This completes "its output is in ...".
-  std::string invocation_id;  // If the output goes to the journal, this is systemd's id for the task's start.
+  std::string where;          // This text completes the message "its output is in ...".
+  std::string invocation_id;  // This is systemd's invocation ID for the task, if output goes to the journal.
   std::int64_t since_ms = 0;  // The worker was started at this Unix time.
 };
 
 struct RenewReport {
   OpenEnum<RenewState> state;
-  std::string reason{};  // This says why the task refuses or the renewal has failed, or which step is running.
+  std::string reason{};  // This explains a refusal or failure, or names the step in progress.
   std::string fix{};
-  bool old_worker_serves = false;      // This counts after a failure.
+  bool old_worker_serves = false;      // This is meaningful only if the renewal failed.
   std::vector<std::uint32_t> ports{};  // After a success, HAProxy reaches the new worker at these ports.
   LastOutput output{};
-  std::string backends{};  // A check returns the task's backends, in the form of the tag kBackendsTag.
+  // In a response to kCheck, this lists the task's backends, separated by spaces as in kBackendsTag.
+  std::string backends{};
 };
 
-/// Returns the refusal that stands for the answer of a task from before `shoal renew`.
+/// Returns the refusal to report on behalf of a task whose version of shoal predates `shoal renew`.
 [[nodiscard]] RenewReport too_old_to_renew();
 
 [[nodiscard]] std::string to_json(const RenewRequest& request);
-/// Returns what is wrong with the request, or an empty text.
+/// Returns an error message, or an empty string if the request is valid.
 [[nodiscard]] std::string read_request(std::string_view text, RenewRequest& out);
 [[nodiscard]] std::string to_json(const RenewReport& report);
 [[nodiscard]] bool from_json(std::string_view text, RenewReport& out);

@@ -1,4 +1,5 @@
-// What `shoal routes` tells. The names of the JSON are these fields' names, and stay.
+// Defines the API messages about routes, which `shoal routes` and `shoal explain` use. The field names are also the
+// JSON keys, which must not change.
 #pragma once
 
 #include <cstdint>
@@ -15,49 +16,54 @@ struct RouteRow {
   std::string route;
   std::string backend;
   bool strip_prefix = false;
-  std::string source;  // tasks, settings
+  std::string source;  // This is "tasks" or "settings", depending on where the route was declared.
   OpenEnum<RouteState> state;
-  std::uint32_t tasks = 0;                               // Of its backend.
-  std::optional<std::int64_t> certificate_expires_ms{};  // Unix time.
+  std::uint32_t tasks = 0;                               // This counts the tasks in the route's backend.
+  std::optional<std::int64_t> certificate_expires_ms{};  // This is a Unix time.
 };
 
-/// GET /v1/routes
+/// RouteList is the response to GET /v1/routes.
 struct RouteList {
   std::vector<RouteRow> routes;
 };
 
-/// POST /v1/routes/remove
+/// RouteRemoval is the request body of POST /v1/routes/remove.
 struct RouteRemoval {
   std::string route;
 };
 
-/// A running task wants this route for its backend, and has not got it.
+/// A RouteClaim is a route that a running task has requested for its backend, but has not been granted.
 struct RouteClaim {
   std::string route;
   std::string backend;
-  std::string address;  // This identifies the task's row among the servers.
-  std::string refusal;  // This is empty if the claim only waits, or if the task may not join its backend.
+  std::string address;  // The address identifies the task in the list of servers.
+  // `refusal` explains why the route was denied. It is empty if the claim is still pending, or if the obstacle is that
+  // the task may not join its backend.
+  std::string refusal;
 };
 
-/// What one proxy knows about a host and path. POST /v1/routes/lookup answers with it, for `shoal explain URL`.
+/// RouteLookup describes how one proxy would handle a request for a given host and path. It is the response to POST
+/// /v1/routes/lookup, which `shoal explain URL` sends.
 struct RouteLookup {
   std::optional<RouteRow> route{};
-  std::vector<std::string> nearest{};  // If no route matches, these are the most similar ones.
-  std::vector<RouteClaim> claims{};    // Each would take the request if it were granted.
+  std::vector<std::string> nearest{};  // If no route matches, this lists the most similar routes.
+  std::vector<RouteClaim> claims{};    // These routes would match the request if they were granted.
   std::string default_backend{};
   bool is_haproxy_gone = false;
-  bool is_outside_domains = false;  // proxy.domains keeps tasks from claiming the host.
-  bool has_static_servers = false;  // The route's backend has enabled servers that are not shoal's.
+  bool is_outside_domains = false;  // The setting proxy.domains forbids tasks to request routes for this host.
+  bool has_static_servers = false;  // The route's backend has enabled servers that shoal does not manage.
 
-  bool is_proxy = false;        // A plain sidecar does not know its frontends, and has none of what follows.
-  bool is_own_backend = false;  // proxy.lines.sections defines the route's backend.
-  bool has_own_rules = false;   // The user's lines have rules that may answer or divert the request.
+  // The remaining fields are set only if `is_proxy` is true, because an ordinary sidecar does not know HAProxy's
+  // frontends.
+  bool is_proxy = false;
+  bool is_own_backend = false;  // The user defined the route's backend in the setting proxy.lines.sections.
+  bool has_own_rules = false;   // The user added HAProxy rules that may respond to the request or divert it.
   bool is_behind_balancer = false;
-  bool is_challenge = false;    // The proxy answers this path itself, for ACME.
+  bool is_challenge = false;    // The path is an ACME challenge, which the proxy serves itself.
   std::uint16_t http_port = 0;  // A port is 0 if its protocol is off.
   std::uint16_t https_port = 0;
   bool has_certificate = false;
-  std::string certificate_fault{};  // This says why clients cannot use HTTPS with the host. It is empty if they can.
+  std::string certificate_fault{};  // This explains why HTTPS fails for the host. It is empty if HTTPS works.
   std::string certificate_fix{};
 };
 
@@ -102,12 +108,12 @@ void visit(V& v, RouteRow& x) {
 }
 
 [[nodiscard]] std::string to_json(const RouteList& list);
-/// False when the text is no such list; then `out` may hold anything.
+/// Returns false if `text` cannot be parsed, in which case `out` is unspecified.
 [[nodiscard]] bool from_json(std::string_view text, RouteList& out);
 [[nodiscard]] std::string to_json(const RouteLookup& lookup);
 [[nodiscard]] bool from_json(std::string_view text, RouteLookup& out);
 [[nodiscard]] std::string to_json(const RouteRemoval& request);
-/// Gives what is wrong, or nothing.
+/// Returns an error message, or an empty string if the request is valid.
 [[nodiscard]] std::string read_request(std::string_view text, RouteRemoval& out);
 
 }  // namespace shoal::admin

@@ -1,5 +1,5 @@
-// What `shoal servers` tells: every server that a running shoal knows of, one row each. The names of the JSON are these
-// fields' names, and stay.
+// Defines the data that `shoal servers` prints, with one row for each server that a running shoal knows. The field
+// names are also the JSON keys, which must not change.
 #pragma once
 
 #include <cstdint>
@@ -13,76 +13,91 @@
 
 namespace shoal::admin {
 
-/// A server's attempts that have ended in the last `window_ms`, in all HAProxies.
+/// Traffic counts the requests to one server that ended in the last `window_ms`, summed over all HAProxies. Each
+/// attempt of a retried request counts separately.
 struct Traffic {
-  std::uint32_t window_ms = 0;  // 0 without requests.
-  std::uint32_t requests = 0;   // The next two among them.
+  std::uint32_t window_ms = 0;  // This is 0 if there were no requests.
+  std::uint32_t requests = 0;   // This includes `errors` and `retries`.
   std::uint32_t errors = 0;
   std::uint32_t retries = 0;
-  std::optional<std::uint32_t> response_ms;  // HAProxy's moving average; the highest of several.
-  // For each 10 s of the last minutes, the oldest first. Empty without requests, and at other members than the sidecar.
+  // This is HAProxy's moving average of the response time. With several HAProxies, the highest value is used.
+  std::optional<std::uint32_t> response_ms;
+  // These two histories have one entry per 10 s for the last few minutes, oldest first. They are empty if there were no
+  // requests, or if the data comes from a member other than the sidecar itself.
   std::vector<std::uint32_t> past_requests;
-  std::vector<std::uint32_t> past_failures;  // Errors and retries.
-  // Among the requests too. Only the sidecar itself has them.
+  std::vector<std::uint32_t> past_failures;  // Failures are errors plus retries.
+  // These two counts are included in `requests`. They are present only if the data comes from the sidecar itself.
   std::optional<std::uint32_t> aborts{};
   std::optional<std::uint32_t> status_4xx{};
 };
 
 using TagPairs = std::vector<std::pair<std::string, std::string>>;
 
-/// A task in one backend; of a task, one row for each sidecar that serves it there.
+/// A Server describes one task in one backend. When a task reports on itself, it returns a separate row for each
+/// sidecar.
 struct Server {
-  std::string node;  // The task's. Empty: a key of etcd tells of it, or no task claims it.
+  // `node` is the task's node name. It is empty if the server is known only from etcd, or belongs to no task.
+  std::string node;
   std::string pool;
-  std::string server;   // Its name in HAProxy; empty while it has none.
-  std::string address;  // "host:port"
+  std::string server;   // This is the server's name in HAProxy, or empty if it has no name yet.
+  std::string address;  // The format is "host:port".
   std::uint32_t weight = 0;
   OpenEnum<ServerState> state;
-  std::uint32_t proxies = 0;  // HAProxies that answer.
+  std::uint32_t proxies = 0;  // This counts the HAProxies that are reachable.
   std::uint32_t proxies_in_rotation = 0;
-  std::optional<std::uint64_t> requests_now;  // That it has in all of them. Not told of more than 5,000 servers.
-  std::optional<std::uint64_t> requests;      // That it has got since these HAProxies have it.
+  // `requests_now` counts the requests in flight in all HAProxies. It is absent if there are more than 5,000 servers.
+  std::optional<std::uint64_t> requests_now;
+  std::optional<std::uint64_t> requests;  // This counts all requests since the server was added to the HAProxies.
   std::optional<Traffic> traffic;
-  std::string reason;              // Why it does not serve, or serves badly.
-  std::string key;                 // Of etcd, behind the prefix.
-  OpenEnum<ServerSource> told_by;  // In a task's own rows, the word is the sidecar's name.
-  bool by_hand = false;  // Taken out on purpose: `shoal drain` or `maint`, HAProxy's socket, or its key in etcd.
+  std::string reason;  // This explains why the server is out of rotation or performs badly.
+  std::string key;     // This is the server's etcd key, without the configured prefix.
+  // `told_by` is how the sidecar learned of the server. When a task reports on itself, told_by.text() is the sidecar's
+  // name instead.
+  OpenEnum<ServerSource> told_by;
+  // `by_hand` is true if an operator took the server out of rotation: with `shoal drain` or `shoal maint`, through
+  // HAProxy's socket, or through the server's etcd key.
+  bool by_hand = false;
   std::uint32_t proxies_standby = 0;
-  std::optional<TagPairs> tags;  // Its task's, without shoal's own. Absent: not known.
-  // Its place among the backups, from 1; 0: it is none.
+  // `tags` holds the task's tags, except for the tags that shoal sets itself. It is absent if they are unknown.
+  std::optional<TagPairs> tags;
+  // `backup` is the server's rank among the backup servers, starting at 1. It is 0 if the server is not a backup.
   std::uint32_t backup = 0;
-  // Where its check fails, while another backend of its task's health.any_of has admitted it.
+  // `proxies_excused` counts the HAProxies in which the server's health check fails but the failure is tolerated,
+  // because the task passes the check in another backend listed in its setting health.any_of.
   std::uint32_t proxies_excused = 0;
 };
 
-/// One sidecar's part of the answer to GET /v1/survey.
+/// SidecarServers is one sidecar's part of the response to GET /v1/survey.
 struct SidecarServers {
   std::string name;
-  std::string error;         // Why there is no list: it is too old, or does not answer.
-  std::string doubt;         // Why the list may not be what its HAProxies have.
-  std::uint32_t age_ms = 0;  // The list is no older.
+  // This is set if there is no list, because the sidecar's version is too old or it did not respond.
+  std::string error;
+  std::string doubt;         // If set, this explains why the list may differ from HAProxy's actual state.
+  std::uint32_t age_ms = 0;  // This is an upper bound on the age of the list.
   std::vector<Server> servers;
 };
 
-/// The backends that a task joins, between spaces. Sidecars hear of each only when the worker is ready for it.
+/// This gossip tag lists a task's backends, separated by spaces. It is needed because a task announces a backend to the
+/// sidecars only once the worker is ready to serve that backend.
 inline constexpr std::string_view kBackendsTag = "shoal_backends";
-/// In that tag, each sidecar's haproxy.backend.
+/// In the value of kBackendsTag, this name stands for each sidecar's default backend (the setting haproxy.backend).
 inline constexpr std::string_view kDefaultBackend = "(default)";
 
-/// Says how a task's last worker has failed, and when in Unix milliseconds: "exited with status 3 @1700000000000".
+/// This gossip tag records how and when (in Unix milliseconds) a task's worker last failed, as in "exited with status 3
+/// @1700000000000".
 inline constexpr std::string_view kFailureTag = "shoal_failure";
 
-/// How tasks of every release refuse a command while they stop.
+/// A stopping task rejects commands with this message. The text is the same in every release, so clients can match it.
 inline constexpr std::string_view kTaskIsStopping = "the task is stopping";
 
-/// Whether shoal sets this tag of a task, and not the operator.
+/// Returns true if this task tag is set by shoal rather than by the operator.
 [[nodiscard]] inline bool is_own_tag(std::string_view name) {
   return name == "role" || name == "state" || name == "shoal" || name == "wish" || name == kBackendsTag ||
          name == kFailureTag;
 }
 
 [[nodiscard]] std::string to_json(const std::vector<Server>& servers);
-/// False when the text is no such list; then `out` may hold anything.
+/// Returns false if `text` cannot be parsed, in which case `out` is unspecified.
 [[nodiscard]] bool from_json(std::string_view text, std::vector<Server>& out);
 [[nodiscard]] std::string to_json(const std::vector<SidecarServers>& sidecars);
 [[nodiscard]] bool from_json(std::string_view text, std::vector<SidecarServers>& out);

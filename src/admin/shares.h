@@ -1,8 +1,9 @@
-// What `shoal share` asks and is told. The names of the JSON are these fields' names, and stay. Shares are in
-// hundredths of a percent.
+// Defines the API messages of `shoal share`. A rule, such as "version=v2 5%", gives a share of a backend's requests to
+// the tasks with a certain tag. Shares are in hundredths of a percent. The field names are also the JSON keys, which
+// must not change.
 //
-//   GET  /v1/shares   SidecarShares of the sidecar that is asked, for its page; a task has no backends in it
-//   POST /v1/share    ShareRequest -> ShareAnswer, with all living sidecars
+//   GET  /v1/shares   returns this node's SidecarShares, for the status page. A task returns no backends.
+//   POST /v1/share    takes a ShareRequest, and returns a ShareAnswer that covers all live sidecars.
 #pragma once
 
 #include <cstdint>
@@ -13,23 +14,27 @@
 
 namespace shoal::admin {
 
-/// The tasks of one share, or the others, in all HAProxies of one sidecar.
+/// A ShareSide describes one group of tasks under a rule: either the tasks with one of the rule's tags, or all
+/// remaining tasks. The numbers cover all HAProxies of one sidecar.
 struct ShareSide {
-  std::string tag;             // "version=v2"; empty: the others.
-  std::uint32_t wanted = 0;    // By the rule.
-  std::uint32_t possible = 0;  // By the weights of the healthy servers.
-  std::uint32_t tasks = 0;     // That live and have announced themselves.
-  std::uint32_t healthy = 0;   // Of those, serving or on standby in every HAProxy.
-  // Attempts that have ended since `BackendShares::counting_id` changed. Failures are errors and retries, and are among
-  // the requests.
+  std::string tag;             // This is a tag such as "version=v2", or empty for the remaining tasks.
+  std::uint32_t wanted = 0;    // This is the share that the rule specifies.
+  std::uint32_t possible = 0;  // This is the share that the weights of the healthy servers yield.
+  std::uint32_t tasks = 0;     // This counts the live tasks that have announced themselves.
+  // `healthy` counts the tasks that every HAProxy has in rotation or on standby (ready, but given no requests).
+  std::uint32_t healthy = 0;
+  // These counters restart when `BackendShares::counting_id` changes. `requests` counts finished attempts, including
+  // `failures`, which are errors and retries. An ejection is the temporary removal of a server that performs badly.
   std::uint64_t requests = 0;
   std::uint64_t failures = 0;
   std::uint32_t ejections = 0;
-  // Of those, in the last 10 to 20 seconds.
+  // These two counters cover only the last 10 to 20 seconds.
   std::uint32_t recent_requests = 0;
   std::uint32_t recent_failures = 0;
-  std::uint32_t unanswered = 0;  // Requests in flight, or those since a server's last answer if they are more.
-  // More counters, as in share/counts.h. An older sidecar has none of what follows.
+  // For each server, `unanswered` counts the requests in flight or the requests sent since its last response, whichever
+  // number is greater.
+  std::uint32_t unanswered = 0;
+  // Older sidecars do not send the remaining fields. share/counts.h describes the counters up to `cold_ejections`.
   std::uint64_t aborts = 0;
   std::uint64_t status_4xx = 0;
   std::uint64_t status_3xx = 0;
@@ -37,12 +42,12 @@ struct ShareSide {
   std::uint64_t time_ms = 0;
   std::uint64_t crashes = 0;
   std::uint32_t cold_ejections = 0;
-  std::uint32_t ejected = 0;  // Tasks, now.
-  std::uint32_t failing = 0;  // These tasks are unhealthy, restarting, marked down or ejected.
-  std::uint32_t held = 0;     // These failing tasks are still in rotation, so `healthy` counts them too.
+  std::uint32_t ejected = 0;  // This counts the tasks that are currently ejected.
+  std::uint32_t failing = 0;  // This counts the tasks that are unhealthy, restarting, marked down or ejected.
+  std::uint32_t held = 0;     // This counts the failing tasks that are kept in rotation. `healthy` includes them.
 };
 
-/// How far a running `shoal rollout` or `shoal deploy --steps` has got.
+/// RolloutProgress is the current step of a running `shoal rollout` or `shoal deploy --steps`.
 struct RolloutProgress {
   std::uint32_t step = 0;  // The first step is 1.
   std::uint32_t steps = 0;
@@ -50,62 +55,82 @@ struct RolloutProgress {
 
 struct BackendShares {
   std::string backend;
-  bool exists = false;            // Tasks can join it here. Also true while that cannot be known.
-  std::string rule;               // In force; empty: none.
-  bool is_from_settings = false;  // haproxy.backend.NAME.share, as no command's rule is in force.
-  std::uint64_t version = 0;      // Of the last command that this sidecar knows, a clearing too; 0: none.
-  std::string waits_for;          // Why some HAProxy does not have the rule's weights yet; empty: all have.
-  std::string algorithm;          // HAProxy's `balance`; empty: not known.
+  bool exists = false;  // This is true unless the sidecar knows that tasks cannot join the backend.
+  std::string rule;     // This is the rule in force, or empty if there is no rule.
+  // The rule comes from the setting haproxy.backend.NAME.share, because no command has overridden it.
+  bool is_from_settings = false;
+  // `version` is the revision number of the last command that set or cleared the rule, or 0 if the sidecar knows of no
+  // such command.
+  std::uint64_t version = 0;
+  // `waits_for` explains why some HAProxy does not have the rule's weights yet. It is empty once they are applied.
+  std::string waits_for;
+  std::string algorithm;  // This is HAProxy's `balance` setting, or empty if unknown.
   bool has_cookie = false;
-  bool is_counted = false;         // Requests are; not without a runtime socket.
-  std::uint64_t counting_id = 0;   // Changes when the counters start from 0: with each rule, and with the sidecar.
-  std::vector<ShareSide> sides;    // In the rule's order, and the others last. Without a rule, only those.
-  std::vector<std::string> notes;  // Why the requests may not be shared as wanted.
-  // An older sidecar has none of what follows.
-  std::string protocol{};              // To the servers: "http", "h2" or "tcp"; empty: not known.
-  std::vector<std::string> serving{};  // The tags of the tasks that get requests; an empty one: without the rule's tag.
-  std::string previous{};              // Among several unnamed versions, the one that had 100% before.
-  std::vector<std::string> warnings{};       // Each says what is wrong after a rollback, then "; " and the fix.
-  std::optional<RolloutProgress> rollout{};  // Only GET /v1/shares has it, and only while the command keeps asking.
+  bool is_counted = false;  // This is true if requests are counted, which needs HAProxy's runtime socket.
+  // This id changes whenever the counters are reset, which happens with each new rule and each restart of the sidecar.
+  std::uint64_t counting_id = 0;
+  // `sides` has one entry for each tag of the rule, in order, and always a last entry for the remaining tasks.
+  std::vector<ShareSide> sides;
+  std::vector<std::string> notes;  // These explain why the actual split may differ from the rule.
+  // Older sidecars do not send the remaining fields.
+  std::string protocol{};  // HAProxy speaks "http", "h2" or "tcp" to the servers. This is empty if unknown.
+  // `serving` lists the tags of the tasks that get requests. An empty string stands for tasks that lack the tag on
+  // which the rule splits.
+  std::vector<std::string> serving{};
+  // If several running versions of the service are not named in the rule, `previous` is the tag of the version that
+  // last had 100%.
+  std::string previous{};
+  std::vector<std::string> warnings{};  // These describe problems after a rollback, as "PROBLEM; FIX".
+  // `rollout` is set only in GET /v1/shares, and only while the rollout command keeps polling.
+  std::optional<RolloutProgress> rollout{};
 };
 
 struct SidecarShares {
   std::string name;
-  std::string error;                    // Why nothing is known of it: it is too old, or does not answer.
-  bool accepts_rules = true;            // haproxy.accept_shares
-  std::vector<BackendShares> backends;  // The one that was asked for; else those with a rule.
+  // `error` is set if there is no data, because the sidecar's version is too old or it did not respond.
+  std::string error;
+  bool accepts_rules = true;  // This is the setting haproxy.accept_shares.
+  // `backends` holds the requested backend, or every backend with a rule if the request named no backend.
+  std::vector<BackendShares> backends;
 
-  std::optional<std::string> default_backend;  // haproxy.backend; older sidecars do not tell.
+  std::optional<std::string> default_backend;  // This is the setting haproxy.backend. Older sidecars omit it.
 
-  /// Returns true if asking again cannot help. The released answer has no field for this, so we decode its error.
+  /// Returns true if the sidecar is too old to support rules, so that a retry cannot help. Released versions send no
+  /// flag for this case, so we match the error text.
   [[nodiscard]] bool is_too_old() const { return error.find("too old") != std::string::npos; }
 };
 
 struct ShareRequest {
-  std::string backend;                       // Empty: all that have a rule.
-  std::optional<std::string> rule;           // To be set, whole; an empty one clears. Absent: only look.
-  std::uint64_t after = 0;                   // The highest version that the caller has seen.
-  std::optional<RolloutProgress> rollout{};  // The caller is a rollout. An older shoal refuses this field with 400.
+  std::string backend;  // An empty name selects all backends that have a rule.
+  // `rule` replaces the backend's whole rule, and an empty string clears it. If `rule` is absent, nothing is changed.
+  std::optional<std::string> rule;
+  std::uint64_t after = 0;  // This is the highest rule version that the caller has seen.
+  // This field is set if the caller is a rollout. An older shoal rejects it with status 400.
+  std::optional<RolloutProgress> rollout{};
 };
 
-/// After one round of questions, within 3 s. Whoever waits for a rule to be applied looks again.
+/// ShareAnswer is the result of querying every sidecar once, which takes at most 3 s. To wait until a rule is applied,
+/// the caller must poll.
 struct ShareAnswer {
-  // Of one backend: the newest rule from a command that anybody knows, which is the request's if that has set one.
+  // If the request names a backend, `version` and `rule` describe the newest rule that a command has set for it, as far
+  // as any queried member knows. This includes a rule set by the request itself.
   std::uint64_t version = 0;
   std::string rule;
-  std::vector<SidecarShares> sidecars;  // Sorted by name.
-  std::vector<std::string> notes;       // For instance, why the list of sidecars may be incomplete.
-  std::vector<std::string> lost;        // Sidecars that gossip has lately declared failed. Their HAProxy may serve on.
-  /// The rule's memory (share/rule_memory.h). An older member leaves it out of its answer to a command.
+  std::vector<SidecarShares> sidecars;  // The sidecars are sorted by name.
+  std::vector<std::string> notes;       // A note may explain, for example, why sidecars could be missing.
+  // Gossip recently declared these sidecars failed. Their HAProxies may still be serving.
+  std::vector<std::string> lost;
+  /// `memory` records which versions of the service existed when the rule was set (share/rule_memory.h). Older members
+  /// omit it.
   std::optional<std::string> memory{};
 };
 
 [[nodiscard]] std::string to_json(const SidecarShares& shares);
 [[nodiscard]] std::string to_json(const ShareRequest& request);
 [[nodiscard]] std::string to_json(const ShareAnswer& answer);
-/// For the server: what is wrong in words for the caller, empty when all is well.
+/// Parses and validates a request. Returns an error message for the client, or an empty string on success.
 [[nodiscard]] std::string read_request(std::string_view text, ShareRequest& out);
-// False when the text is no such object; then `out` may hold anything.
+// These functions return false if `text` cannot be parsed, in which case `out` is unspecified.
 [[nodiscard]] bool from_json(std::string_view text, SidecarShares& out);
 [[nodiscard]] bool from_json(std::string_view text, ShareRequest& out);
 [[nodiscard]] bool from_json(std::string_view text, ShareAnswer& out);

@@ -12,7 +12,7 @@ namespace {
 
 struct MergedRoute {
   RouteRow row;
-  std::size_t agreeing = 1;  // How many proxies lead the route where the first one does.
+  std::size_t agreeing = 1;  // This counts the proxies that agree on the route's backend and strip_prefix.
 };
 
 void merge_row(MergedRoute& merged, RouteRow row) {
@@ -88,7 +88,7 @@ std::string removal_refusal(const ClusterReport& report) {
     if (!sidecar.keeps_routes) continue;
     if (sidecar.needs_route) return sidecar.refusal;
     may_remove = may_remove || sidecar.refusal.empty();
-    // A proxy that has the route gives a better reason than one that has not heard of it.
+    // Prefer the refusal from a proxy that has the route, because it is more informative.
     if (refusal.empty() || !sidecar.routes.empty()) refusal = sidecar.refusal;
   }
   return may_remove ? std::string() : refusal;

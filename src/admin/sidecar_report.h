@@ -1,4 +1,5 @@
-// What `shoal routes` and `shoal doctor` ask each sidecar when they run outside the cluster, and what it answers.
+// Defines the questions that `shoal routes` and `shoal doctor` send to each sidecar when they run outside the cluster,
+// and the reports that the sidecars return.
 #pragma once
 
 #include <cstddef>
@@ -13,13 +14,14 @@
 
 namespace shoal::admin {
 
-// The questions. Those that end with a colon are followed by a route.
+// These are the values of ReportsRequest::question. If a value ends with a colon, the client appends a route.
 inline constexpr std::string_view kAskFindings = "findings";
 inline constexpr std::string_view kAskRoutes = "routes";
-inline constexpr std::string_view kAskRoute = "route:";     // Asks for its row, and whether it may be removed.
-inline constexpr std::string_view kAskRemoval = "remove:";  // Removes it, and asks for its row.
-inline constexpr std::string_view kAskLookup = "lookup:";   // Asks where a request for this host and path goes.
-inline constexpr std::size_t kQuestionSizeMax = 300;  // The wire has room for this much, and the longest route fits.
+inline constexpr std::string_view kAskRoute = "route:";     // Returns the route, and whether it may be removed.
+inline constexpr std::string_view kAskRemoval = "remove:";  // Removes the route, and returns its RouteRow.
+inline constexpr std::string_view kAskLookup = "lookup:";   // Returns where a request for the host and path would go.
+// This is the size limit of the wire format. It is enough for the longest route.
+inline constexpr std::size_t kQuestionSizeMax = 300;
 
 inline constexpr const char* kSidecarHasFailed =
     "gossip reports it as failed; if it is gone for good, run `shoal force-leave` for it";
@@ -30,53 +32,55 @@ struct FailedSidecar {
 };
 
 struct SidecarReport {
-  // The asker fills in these three.
+  // The client, not the sidecar, fills in `name`, `is_silent` and usually `error`.
   std::string name;
-  std::string error{};  // Why there is no report. The sidecar sets this if it declines the question.
+  std::string error{};  // This explains why there is no report. A sidecar sets it when it rejects the question.
   bool is_silent = false;
 
   bool keeps_routes = false;
   std::vector<RouteRow> routes{};
-  std::string refusal{};     // Why this sidecar does not remove the route.
-  bool needs_route = false;  // The settings or a task hold the route, so no other proxy should remove it either.
+  std::string refusal{};     // This explains why the sidecar refuses to remove the route.
+  bool needs_route = false;  // The settings or a task still declare the route, so no proxy should remove it.
   std::vector<Finding> findings{};
-  /// This comes with the findings. Half a minute after a failure, only members still know that it was a sidecar.
+  /// `failed_sidecars` is sent in response to kAskFindings. A client outside the cluster needs the list because, 30 s
+  /// after a node fails, only existing members still know that the node was a sidecar.
   std::vector<FailedSidecar> failed_sidecars{};
   std::optional<RouteLookup> lookup{};
 };
 
-/// The answer to POST /v1/reports.
+/// ClusterReport is the response to POST /v1/reports.
 struct ClusterReport {
-  std::vector<SidecarReport> sidecars;  // Sorted by name.
-  std::string etcd_error{};             // Why the sidecars could not be asked through etcd.
-  // merge_routes fills in these two.
+  std::vector<SidecarReport> sidecars;  // The sidecars are sorted by name.
+  std::string etcd_error{};             // This explains why the sidecars could not be queried through etcd.
+  // merge_routes() fills in `routes` and `disputed`.
   std::vector<RouteRow> routes{};
-  std::vector<std::string> disputed{};  // The routes that some proxy lacks, or leads to another backend.
+  std::vector<std::string> disputed{};  // These routes are missing at some proxy, or differ between proxies.
 };
 
-/// POST /v1/reports. For POST /v1/routes/lookup, the question is a host and a path.
+/// ReportsRequest is the body of POST /v1/reports. POST /v1/routes/lookup also uses it, with a host and path as the
+/// question.
 struct ReportsRequest {
   std::string question;
 };
 
-/// Moves the routes of all sidecars into one sorted list. Where proxies differ, the row is from the one that knows the
-/// most tasks, and the certificate is the one that expires first.
+/// Moves the routes of all sidecars into one sorted list. If proxies disagree about a route, the proxy that knows the
+/// most tasks wins, but the earliest certificate expiry is kept.
 void merge_routes(ClusterReport& report);
 
-/// Returns why the route must not be removed, or nothing if a proxy may remove it and none needs it.
-/// REQUIRES: these are answers to kAskRoute, and at least one sidecar keeps routes.
+/// Returns why the route must not be removed. The result is empty if some proxy can remove the route and no proxy needs
+/// it. REQUIRES: `report` holds responses to kAskRoute, and at least one of them has `keeps_routes` set.
 [[nodiscard]] std::string removal_refusal(const ClusterReport& report);
 
-/// Leaves out what must stay on the sidecar's host: its settings, and the lines that HAProxy has refused.
+/// Removes details that must not leave the sidecar's host: its settings, and configuration lines quoted in errors.
 void redact_for_cluster(std::vector<Finding>& findings);
 
 [[nodiscard]] std::string to_json(const SidecarReport& report);
 [[nodiscard]] std::string to_json(const ClusterReport& report);
 [[nodiscard]] std::string to_json(const ReportsRequest& request);
-// Each returns false if the text is no such object; `out` may then hold anything.
+// These functions return false if `text` cannot be parsed, in which case `out` is unspecified.
 [[nodiscard]] bool from_json(std::string_view text, SidecarReport& out);
 [[nodiscard]] bool from_json(std::string_view text, ClusterReport& out);
-/// Returns what is wrong, or nothing.
+/// Returns an error message, or an empty string if the request is valid.
 [[nodiscard]] std::string read_request(std::string_view text, ReportsRequest& out);
 
 }  // namespace shoal::admin

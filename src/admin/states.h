@@ -1,4 +1,4 @@
-// The states that shoal reports. Their words appear in JSON, in metrics and on the wire, so a word never changes.
+// Defines the states that shoal reports. Their names appear in JSON, in metrics and on the wire, and must never change.
 #pragma once
 
 #include <cstdint>
@@ -9,35 +9,39 @@
 
 namespace shoal::admin {
 
-/// The state of a server, as people see it. `status::state_of` chooses it.
+/// ServerState is the state of a server as shown to operators. `status::state_of` computes it.
 enum class ServerState : std::uint8_t {
-  kServing,   // It is in rotation.
-  kHeld,      // haproxy.removal_floor keeps it, although its task is reported gone or unready.
-  kStandby,   // It is healthy, but its share is 0%, or it is an idle backup, or health.any_of excuses it.
-  kWaiting,   // It will get requests without anybody's help.
-  kRefused,   // It gets no requests until somebody changes something.
-  kDraining,  // It is out of rotation, and still has requests.
-  kOut,       // It is kept out of rotation.
-  kEjected,   // It is out of rotation for a while, because it fails requests.
-  kGone,      // Its task has ended, and it will be deleted.
+  kServing,  // The server is in rotation.
+  // The server's task is reported gone or unready, but the server stays in rotation because too few servers would
+  // remain (the setting haproxy.removal_floor).
+  kHeld,
+  // The server is healthy but idle. Its share of the traffic is 0%, or it is an unused backup, or its task serves
+  // another of the alternative backends listed in the setting health.any_of.
+  kStandby,
+  kWaiting,   // The server is not in rotation yet, but will be without an operator's help.
+  kRefused,   // The server gets no requests until an operator fixes the cause.
+  kDraining,  // The server is out of rotation, but still has requests in flight.
+  kOut,       // The server is kept out of rotation.
+  kEjected,   // The server is temporarily out of rotation because it fails requests.
+  kGone,      // The server's task has ended, and the server will be deleted.
   kUnknown,
 };
 
-/// How a sidecar has learned of a server. kLastPool is its state file.
+/// ServerSource is how a sidecar learned of a server. kLastPool means that the server came from the state file.
 enum class ServerSource : std::uint8_t { kGossip, kEtcd, kGossipAndEtcd, kLastPool, kUnknown };
 
-/// How serious a finding is.
+/// Severity ranks the findings of `shoal doctor`.
 enum class Severity : std::uint8_t {
-  kInfo,  // Something was not checked, or an operator has asked for it.
+  kInfo,  // A check was skipped, or the finding describes a state that an operator requested.
   kWarning,
-  kError,  // Requests are lost or misrouted, now or at the next ordinary event.
+  kError,  // Requests are being lost or misrouted, or will be at the next routine event, such as a reload.
   kUnknown,
 };
 
-/// A member's status, in serf's words.
+/// MemberState is a member's status as defined by serf, the gossip protocol.
 enum class MemberState : std::uint8_t { kAlive, kLeaving, kLeft, kFailed, kUnknown };
 
-/// The state of a task's supervisor. The task's tag `state` uses some of the same words.
+/// TaskState is the state of the supervisor that runs a task's worker. The gossip tag `state` uses some of these names.
 enum class TaskState : std::uint8_t {
   kIdle,
   kSpawning,
@@ -56,21 +60,21 @@ enum class TaskState : std::uint8_t {
   kUnknown
 };
 
-/// The state of one of a task's services. kClosed means that nobody accepts connections at its port.
+/// ServiceState is the state of one of a task's services. kClosed means that the service's port accepts no connections.
 enum class ServiceState : std::uint8_t { kReady, kClosed, kUnhealthy, kUnknown };
 
-/// The state of a route at one proxy.
+/// RouteState is the state of a route at one proxy.
 enum class RouteState : std::uint8_t {
   kActive,
-  kEmpty,        // Its backend has no task, so HAProxy answers 503.
-  kAdding,       // HAProxy does not have it yet.
-  kRemoving,     // HAProxy still has it.
-  kUnavailable,  // Its backend has tasks, but none is in rotation.
-  kHeld,         // Its requests go only to failing servers, which haproxy.removal_floor keeps in rotation.
+  kEmpty,        // The route's backend has no task, so HAProxy responds with 503.
+  kAdding,       // HAProxy does not have the route yet.
+  kRemoving,     // The route was removed, but HAProxy still has it.
+  kUnavailable,  // The route's backend has tasks, but none is in rotation.
+  kHeld,         // Requests go only to failing servers, which stay in rotation because of haproxy.removal_floor.
   kUnknown,
 };
 
-// Each of these returns the words of an enum, in the order of its values. The argument only selects the enum.
+// Each overload returns the names of an enum's values, in order. The argument only selects the overload.
 [[nodiscard]] std::span<const std::string_view> words_of(ServerState);
 [[nodiscard]] std::span<const std::string_view> words_of(ServerSource);
 [[nodiscard]] std::span<const std::string_view> words_of(Severity);

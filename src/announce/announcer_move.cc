@@ -1,4 +1,5 @@
-// How an Announcer follows the sidecars while they move its task to a new port.
+// Implements the part of Announcer that tracks a move, in which a task changes its port and each sidecar switches its
+// HAProxies to the new port.
 #include <algorithm>
 
 #include "announce/announcer.h"
@@ -6,9 +7,14 @@
 namespace shoal::announce {
 namespace {
 
+/// Sidecars are polled at a quarter of the move's age, within these bounds, so a quick move is noticed early and a slow
+/// move causes little traffic.
 constexpr Duration kMovePollMin = 50ms;
 constexpr Duration kMovePollMax = 500ms;
+/// After this time, any response counts as completing the move, so that a stuck sidecar is not polled forever.
 constexpr Duration kMoveFollowedFor = 10min;
+/// A sidecar that disappears may be restarting while its HAProxy still uses the old port, so a move waits this long for
+/// it.
 constexpr Duration kSidecarRestartsWithin = 10s;
 
 }  // namespace
@@ -25,7 +31,8 @@ void Announcer::begin_move(Instant now, std::uint16_t port) {
 
 void Announcer::follow_move(Instant now, Sidecar& sidecar, const AnnounceAnswer& answer) {
   if (answer.move == MoveStage::kUnsupported) {
-    // Even a current sidecar sends no stage when it refuses a query without looking at its HAProxies.
+    // kUnsupported alone does not prove that the sidecar is too old. A current sidecar also omits the move stage when
+    // it rejects a query without consulting its HAProxies.
     if (answer.accepted || answer.proxies_total > 0) sidecar.is_too_old_to_move = true;
     if (answer.accepted || answer.by_operator) sidecar.move = MoveStage::kDone;
     if (answer.reason == Reason::kFix && !sidecar.had_us) sidecar.move = MoveStage::kDone;
@@ -34,7 +41,7 @@ void Announcer::follow_move(Instant now, Sidecar& sidecar, const AnnounceAnswer&
   sidecar.is_too_old_to_move = false;
   if (moved_at_ == kNever) return;
   const Duration age = now - moved_at_;
-  // A sidecar that could not reach the old port either loses nothing by the move.
+  // Do not wait for a blocked sidecar that never had the old port in rotation, because the move costs it no requests.
   const bool is_unaffected = answer.move == MoveStage::kBlocked && !sidecar.had_us;
   sidecar.move = is_unaffected || age >= kMoveFollowedFor ? MoveStage::kDone : answer.move;
   if (sidecar.move == MoveStage::kDone) return;

@@ -7,7 +7,7 @@
 namespace shoal::announce {
 namespace {
 
-/// Sidecars of this version and later know that a task can be in several backends.
+/// Sidecars with this protocol version or later support tasks that are in several backends.
 constexpr std::uint32_t kSeveralBackendsVersion = 2;
 constexpr std::size_t kSidecarsMax = Announcer::Options{}.sidecars_max;
 
@@ -49,7 +49,7 @@ void AnnouncerSet::collect(std::size_t index, AnnouncerEffect effect) {
   }
   if (const auto* drained = std::get_if<AllDrained>(&effect)) {
     outputs_[index].drained = *drained;
-  } else if (index == 0 || !is_about_sidecar(effect)) {  // Report a sidecar's trouble once, not for each backend.
+  } else if (index == 0 || !is_about_sidecar(effect)) {  // Report sidecar problems for the first backend only.
     effects_.push_back({backends_[index].of.pool, effect});
   }
 }
@@ -58,7 +58,8 @@ AnnouncerSet::Effects AnnouncerSet::on_sidecar(Instant now, std::string_view nam
                                                MemberStatus status, std::uint32_t version) {
   history_.on_member(name, gossip, is_here(status));
   return for_each_backend([&](std::size_t i, Announcer& announcer, AnnouncerOutbox& out) {
-    // An old sidecar would replace the primary backend by a secondary one. kLeft also covers a downgrade.
+    // An old sidecar stores one backend per task, so announcing a second backend would overwrite the first. Tell the
+    // other backends' announcers that such a sidecar has left, which also handles a sidecar that was downgraded.
     const bool is_too_old = i > 0 && version < kSeveralBackendsVersion && is_here(status);
     announcer.on_sidecar(now, name, gossip, is_too_old ? MemberStatus::kLeft : status, version > 0, out);
   });
@@ -68,8 +69,9 @@ AnnouncerSet::Effects AnnouncerSet::on_solicit(Instant now, std::uint64_t query_
                                                Bytes payload) {
   backends_.front().announcer->each_sidecar([&](const Announcer::SidecarView& sidecar) {
     const bool had_accepted = sidecar.name == from && sidecar.answered == Announcer::Answered::kAccepted;
-    if (had_accepted && sidecar.proxies_total > 0)
-      history_.on_forgotten_by(now, sidecar.gossip);  // The prototype has 0.
+    // A sidecar that asks again for a task it had accepted has probably restarted. Sidecars of shoal's Go prototype,
+    // which report 0 proxies, are exempt.
+    if (had_accepted && sidecar.proxies_total > 0) history_.on_forgotten_by(now, sidecar.gossip);
   });
   return for_each_backend([&](std::size_t i, Announcer& announcer, AnnouncerOutbox& out) {
     i == 0 ? announcer.on_solicit(now, query_ref, from, payload, out) : announcer.on_solicit_answered(now, from, out);
@@ -83,7 +85,8 @@ AnnouncerSet::Effects AnnouncerSet::on_response(Instant now, std::uint64_t token
     announcer.on_response(now, token / kBackendsMax, from, payload, out);
     announcer.each_sidecar([&](const Announcer::SidecarView& sidecar) {
       if (sidecar.name != from || sidecar.answered_at != now) return;
-      if (is_here(sidecar.status)) history_.on_member(from, sidecar.gossip, true);  // Of two names, this one lives.
+      // The response proves which name is current if a restart has left two sidecar names at this address.
+      if (is_here(sidecar.status)) history_.on_member(from, sidecar.gossip, true);
       history_.on_answer(sidecar.gossip, sidecar.watch);
     });
   });
@@ -125,7 +128,8 @@ AnnouncerSet::Effects AnnouncerSet::depart(Instant now, Duration timeout, bool r
   return for_each_backend([&](std::size_t i, Announcer& announcer, AnnouncerOutbox& out) {
     const Generation before = announcer.generation();
     announcer.depart(now, timeout, out, returns);
-    // A backend that has not been ready since its last depart ignores this one, so its last result still holds.
+    // An announcer ignores depart() if it has not been ready since the previous depart(). In that case its generation
+    // is unchanged, and its earlier drain result is still valid.
     if (announcer.generation() != before) outputs_[i].drained.reset();
   });
 }

@@ -1,5 +1,5 @@
-// One Announcer for each backend of a task, and one result over all of them: a task is drained, or in rotation, only
-// as far as its slowest backend is.
+// AnnouncerSet announces a task to the sidecars, using one Announcer for each of the task's backends. It combines their
+// results, so that the task counts as drained, or as in rotation, only when this is true in every backend.
 #pragma once
 
 #include <cstddef>
@@ -22,28 +22,30 @@ class AnnouncerSet {
 
   struct Target {
     std::size_t service = 0;  // A service can be in several backends.
-    std::string pool;         // The backend's name; empty for the sidecar's default.
+    std::string pool;         // This is the backend's name, or empty for the sidecar's default backend.
     BackendRole role{};
   };
   struct Backend {
     Target of;
     std::unique_ptr<Announcer> announcer;
   };
-  /// Never AllDrained: see take_drained. Query tokens are unique in the whole set.
+  /// An Effect is an action or event for the caller to handle. `what` is never AllDrained, which take_drained() reports
+  /// instead. The tokens that identify queries are unique across all backends.
   struct Effect {
     std::string_view backend;
     AnnouncerEffect what;
   };
-  /// Valid until the next input.
+  /// A returned span is valid until the next call that returns Effects.
   using Effects = std::span<const Effect>;
 
-  /// The first target is the primary backend, the only one that old sidecars are told of.
+  /// The first target is the primary backend. Only this backend is announced to sidecars too old to support several.
   AnnouncerSet(std::span<const Target> targets, std::uint64_t start_id, Rng rng, Instant now);
 
-  // Inputs, as those of Announcer. `version` is the sidecar's tag `shoal`; 0 for another program.
+  // The methods below forward to the Announcer methods of the same names. `version` is the protocol version in the
+  // sidecar's gossip tag `shoal`, or 0 if the sidecar is not a shoal process.
   [[nodiscard]] Effects on_sidecar(Instant now, std::string_view name, const Endpoint& gossip, MemberStatus status,
                                    std::uint32_t version);
-  /// The port of the first service, so that sidecars know of it before the worker is ready.
+  /// `port` belongs to the first service. This call lets sidecars learn the port before the worker is ready.
   void describe_task(std::uint16_t port, WorkerKind worker) {
     backends_[0].announcer->describe_task(port, static_cast<std::uint16_t>(backends_.size()), worker,
                                           PoolName(backends_[0].of.pool));
@@ -54,36 +56,38 @@ class AnnouncerSet {
   [[nodiscard]] Effects on_deadline(Instant now);
   [[nodiscard]] Effects set_ready(Instant now, std::size_t service, std::uint16_t port, std::uint16_t weight,
                                   WarmUp warm_up = {});
-  /// Without `service`: all of them.
+  /// If `service` is nullopt, all services become unready.
   [[nodiscard]] Effects set_unready(Instant now, std::optional<std::size_t> service);
   [[nodiscard]] Effects depart(Instant now, Duration timeout, bool returns);
   [[nodiscard]] Effects hold_requests(Instant now, bool holds);
   [[nodiscard]] Effects repeat(Instant now);
   [[nodiscard]] Effects confirm(Instant now, Instant since);
 
-  /// Once after each depart, when the last backend has drained: whether all sidecars confirmed that.
+  /// Returns nullopt until every backend has drained. It then returns, once per depart(), whether all sidecars
+  /// confirmed the drain.
   [[nodiscard]] std::optional<bool> take_drained();
   [[nodiscard]] Announcer::Drain drain() const;
   [[nodiscard]] Announcer::InFlight in_flight() const;
-  /// Every sidecar has accepted the last announcement of each backend that has made one and is not drained.
+  /// Returns true if every sidecar has accepted each backend's latest announcement. Backends that are drained or were
+  /// never announced are ignored.
   [[nodiscard]] bool is_accepted_everywhere() const;
   [[nodiscard]] bool is_confirmed(Instant since) const;
-  // Each of these four returns the least favourable answer of any backend's Announcer.
+  // These four methods return the least favourable result among all backends.
   [[nodiscard]] bool can_move() const;
   [[nodiscard]] MoveProgress move_progress() const;
   [[nodiscard]] Others others() const;
   [[nodiscard]] bool holds_requests() const;
-  /// The lowest count of any backend.
+  /// Returns the lowest count among all backends.
   [[nodiscard]] std::uint32_t proxies_in_rotation(Instant since) const;
   [[nodiscard]] std::size_t sidecars_here() const { return backends_.front().announcer->sidecars_here(); }
   [[nodiscard]] Instant next_deadline() const;
   [[nodiscard]] const SidecarHistory& history() const { return history_; }
-  /// In the order of the targets.
+  /// Returns the backends in the order of the constructor's `targets`.
   [[nodiscard]] const std::vector<Backend>& backends() const { return backends_; }
 
  private:
   struct Output {
-    AnnouncerOutbox outbox;  // Holds the payloads that `effects_` points to.
+    AnnouncerOutbox outbox;  // The outbox owns the payloads that `effects_` points to.
     std::optional<AllDrained> drained;
   };
 
@@ -93,7 +97,7 @@ class AnnouncerSet {
   void collect(std::size_t index, AnnouncerEffect effect);
 
   std::vector<Backend> backends_;
-  FixedVector<Output> outputs_;  // One for each backend.
+  FixedVector<Output> outputs_;  // outputs_[i] belongs to backends_[i].
   FixedVector<Effect> effects_;
   SidecarHistory history_;
   bool awaits_drain_ = false;

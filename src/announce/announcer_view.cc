@@ -1,4 +1,4 @@
-// What the sidecars have said, for health and status.
+// Implements the Announcer methods that summarize the sidecars' responses for health checks and status reports.
 #include <algorithm>
 
 #include "announce/announcer.h"
@@ -9,7 +9,7 @@ void Announcer::confirm(Instant now, Instant since, AnnouncerOutbox& out) {
   tick(now, out);
   if (statement_ != Statement::kReady) return;
   for (Sidecar& sidecar : sidecars_) {
-    // With an unanswered question it is being asked, at the ladder's own pace.
+    // An unanswered query is already being retried with backoff, so do not send another.
     const bool is_asked = sidecar.unanswered > 0;
     const bool has_said = sidecar.answered_at != kNever && sidecar.answered_at >= since;
     if (is_here(sidecar.status) && !is_asked && !has_said) ask(now, sidecar, out);

@@ -5,7 +5,7 @@
 namespace shoal::announce {
 namespace {
 
-constexpr Duration kAttemptLifetime = 5s;  // How long serf accepts a response to one attempt.
+constexpr Duration kAttemptLifetime = 5s;  // The gossip layer accepts responses to an attempt for this long.
 
 }  // namespace
 

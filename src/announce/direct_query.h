@@ -1,5 +1,5 @@
-// Queries to a single node on behalf of an operator's command. Each is sent twice by UDP, then once by TCP in case UDP
-// is blocked, and ends with the first response to any of these attempts or with a timeout.
+// DirectQueries sends queries to single nodes on behalf of an operator's command. Each query is sent twice by UDP, then
+// once by TCP in case UDP is blocked. It ends with the first response to any attempt, or with a timeout.
 #pragma once
 
 #include <array>
@@ -21,26 +21,27 @@ class DirectQueries {
   struct Request {
     std::string_view node;
     Endpoint to;
-    std::string_view query;  // One of the constants in messages.h: it is not copied.
+    std::string_view query;  // The name is not copied, so pass one of the constants in messages.h.
     Bytes payload;
-    std::array<Duration, 3> waits{};  // After each attempt. Those before a retry get jitter.
-    Instant deadline = kNever;        // May end the query before its waits do.
+    std::array<Duration, 3> waits{};  // waits[i] is the timeout of attempt i. The first two get jitter.
+    Instant deadline = kNever;        // The query times out at this time even if attempts remain.
   };
 
-  /// Two objects with different `lane`s have no token in common.
+  /// Each query is identified by a token. Instances with different values of `lane` never issue the same token.
   explicit DirectQueries(Rng rng, std::size_t pending_max = kPendingMax, std::uint8_t lane = 0)
       : rng_(rng), next_token_(kFirstToken | std::uint64_t{lane} << kLaneShift), pending_(pending_max) {}
 
-  /// Tells the tokens of this class from those of announcements and solicits, which count up from 1.
+  /// Returns true if any DirectQueries issued `token`. The tokens of other queries, such as announcements, count up
+  /// from 1.
   [[nodiscard]] static bool owns(std::uint64_t token) { return token >= kFirstToken; }
-  /// It is of this very object.
+  /// Returns true if this instance issued `token`.
   [[nodiscard]] bool has_given(std::uint64_t token) const { return token >> kLaneShift == next_token_ >> kLaneShift; }
 
-  /// The query's token; nothing when too many are pending. Its first attempt is due at once.
+  /// Returns the new query's token, or nullopt if too many queries are pending. The first attempt is due immediately.
   [[nodiscard]] std::optional<std::uint64_t> start(Instant now, const Request& request);
-  /// Whether this response ends a pending query. False for a late one, and for one from another node.
+  /// Returns true if the response completes a pending query, and false if it is late or comes from the wrong node.
   [[nodiscard]] bool on_response(std::uint64_t token, std::string_view from);
-  /// The next attempt that is due. Its payload is valid until the next call of any method.
+  /// Returns the next attempt that is due. Its payload is valid until the next call of any method.
   [[nodiscard]] std::optional<SendQuery> poll_send(Instant now);
   /// Ends the next query that has timed out, and returns its token.
   [[nodiscard]] std::optional<std::uint64_t> poll_timeout(Instant now);

@@ -1,5 +1,6 @@
-// A sidecar accepts a task that is on standby or ejected, so that the task stays healthy. If no HAProxy sends it
-// requests, the answer carries one of these reasons. A task recognises them by their text; older tasks ignore them.
+// Defines the reasons that a sidecar gives when it accepts a task to which no HAProxy sends requests. The task is
+// either on standby (kept in reserve) or ejected (temporarily removed for failing requests). The sidecar still accepts
+// the task so that the task's health check passes. Tasks match these exact strings; older versions ignore them.
 #pragma once
 
 #include <string_view>

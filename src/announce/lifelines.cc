@@ -7,7 +7,7 @@
 namespace shoal::announce {
 namespace {
 
-constexpr Duration kSteadyAfter = 1min;  // One that was held for so long had no trouble.
+constexpr Duration kSteadyAfter = 1min;  // A connection that stayed open this long resets the retry backoff.
 
 }  // namespace
 
@@ -21,12 +21,12 @@ Lifelines::Line* Lifelines::find(std::uint64_t number) {
 void Lifelines::offer(Instant now, std::string_view sidecar, const Endpoint& at) {
   Line* line = std::find_if(lines_.begin(), lines_.end(), [&](const Line& one) { return one.sidecar == sidecar; });
   if (line != lines_.end() && same_place(line->at, at)) return;
-  // A sidecar that has restarted under another name inherits the line. A sidecar keeps one connection for each task, so
-  // two lines to it would close each other again and again.
+  // Reuse the entry of a sidecar that restarted at the same address under a new name. A sidecar keeps only one
+  // connection per task, so two entries would keep displacing each other's connection.
   if (line == lines_.end())
     line = std::find_if(lines_.begin(), lines_.end(), [&](const Line& one) { return same_place(one.at, at); });
   if (line == lines_.end()) {
-    if (lines_.full()) return;  // There gossip tells of our end, as it does to sidecars that offer none.
+    if (lines_.full()) return;  // Without a connection, the sidecar learns of this task's death by gossip.
     line = &lines_.emplace_back();
   }
   line->sidecar.assign_cut(sidecar);

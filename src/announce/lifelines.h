@@ -1,11 +1,7 @@
-// A task's lifelines: to each sidecar that offers it one TCP connection on which nobody speaks. When the task is killed
-// the kernel ends it, and the sidecar knows at once, long before gossip does.
+// Lifelines decides when a task opens its lifelines. A lifeline is an idle TCP connection from the task to a sidecar.
+// If the task is killed, the kernel closes the connection, so the sidecar notices long before gossip would.
 //
-//   offered --a moment--> opening --> held --ended by the other side--> opening again, each time later
-//                            '--failed--> again, each time later
-//
-// The moment is there for those that start together: a sidecar takes few connections at a time, and the joins of others
-// are more urgent.
+// A connection that fails to open, or that the sidecar closes, is retried with exponential backoff.
 #pragma once
 
 #include <cstddef>
@@ -20,45 +16,48 @@
 
 namespace shoal::announce {
 
-/// Same contract as every core: `out` is empty, and `now` never goes back.
+/// This class does no I/O. The caller must pass an empty `out`, and `now` must never decrease.
 class Lifelines {
  public:
-  static constexpr std::size_t kMost = 64;  // As many as an announcer's sidecars.
+  static constexpr std::size_t kMost = 64;  // This matches the maximum number of sidecars that Announcer tracks.
+  /// The first attempt is delayed because a sidecar accepts few connections at a time. When many tasks start together,
+  /// their joins are more urgent than lifelines.
   static constexpr Duration kFirstWait = 500ms;
   static constexpr Duration kRetryMin = 1s;
   static constexpr Duration kRetryMost = 5min;
 
-  /// Connect there, and say who we are by the query `lifeline`: on_open or on_end with the same number.
+  /// Open instructs the caller to connect to `to` and identify this task by sending the query `lifeline`. The caller
+  /// reports the result by passing `number` to on_open() or on_end().
   struct Open {
     std::uint64_t number = 0;
     Endpoint to;
-    std::string_view sidecar{};  // Until the next offer or withdrawal.
+    std::string_view sidecar{};  // The view is valid until the next call of offer() or withdraw().
   };
   using Outbox = InlineVector<Open, kMost>;
 
   explicit Lifelines(Rng rng) : rng_(rng) {}
 
-  /// This sidecar is there, and takes lifelines. Saying so again changes nothing, but where it has another address.
+  /// Records that a sidecar is alive and accepts lifelines. A repeated call has no effect unless the address changed.
   void offer(Instant now, std::string_view sidecar, const Endpoint& at);
-  /// It has failed or left, and gets no new connection. One that is held must not be closed for that: a sidecar may
-  /// still run at its other end, and would take the close for this task's death.
+  /// Stops connecting to a sidecar that has failed or left. The caller must leave an existing connection open, because
+  /// the sidecar may still be running and would conclude from the close that this task has died.
   void withdraw(std::string_view sidecar);
 
   void on_open(Instant now, std::uint64_t number);
-  /// It could not be opened, or the other side has ended it.
+  /// Records that the connection could not be opened, or that the sidecar closed it.
   void on_end(Instant now, std::uint64_t number);
   void on_deadline(Instant now, Outbox& out);
 
   [[nodiscard]] Instant next_deadline() const;
   [[nodiscard]] std::size_t held() const;
-  /// False for the connection to a sidecar that is withdrawn.
+  /// Returns false if withdraw() was called for the sidecar of this connection.
   [[nodiscard]] bool is_wanted(std::uint64_t number) const;
 
  private:
   struct Line {
     NodeName sidecar;
     Endpoint at;
-    std::uint64_t number = 0;  // Of the connection that is opening or held; 0 = none.
+    std::uint64_t number = 0;  // This identifies the pending or open connection. It is 0 if there is no connection.
     Instant held_since = kNever;
     Instant next_try = kNever;
     std::uint32_t failures = 0;

@@ -1,7 +1,7 @@
-// nanopb's streams, for the codecs whose messages are checked after decoding.
+// Wraps nanopb's stream API for encoding and decoding protobuf messages. Callers validate the decoded fields.
 #pragma once
 
-#if __has_include(<nanopb/pb_decode.h>)  // Debian 13 and newer.
+#if __has_include(<nanopb/pb_decode.h>)  // Debian 13 and newer install the headers under nanopb/.
 #include <nanopb/pb_decode.h>
 #include <nanopb/pb_encode.h>
 #else
@@ -21,14 +21,15 @@ inline bool read_message(Bytes payload, const pb_msgdesc_t* fields, void* messag
   return pb_decode(&stream, fields, message);
 }
 
-/// REQUIRES: it fits.
+/// REQUIRES: the encoded message fits into `memory`.
 inline Bytes write_message(MutableBytes memory, const pb_msgdesc_t* fields, const void* message) {
   pb_ostream_t stream = pb_ostream_from_buffer(memory.data(), memory.size());
   SHOAL_ASSERT(pb_encode(&stream, fields, message));
   return Bytes(memory).first(stream.bytes_written);
 }
 
-/// An encoded message with more fields behind it; it may be at the start of `memory` already. REQUIRES: they fit.
+/// Writes `encoded` into `memory`, appends the fields of `more`, and returns the combined message. `encoded` may
+/// already be at the start of `memory`. REQUIRES: the result fits into `memory`.
 inline Bytes append_message(Bytes encoded, MutableBytes memory, const pb_msgdesc_t* fields, const void* more) {
   SHOAL_ASSERT(encoded.size() <= memory.size());
   if (encoded.data() != memory.data()) std::copy(encoded.begin(), encoded.end(), memory.begin());

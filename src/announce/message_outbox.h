@@ -1,4 +1,5 @@
-// An outbox whose effects point to encoded messages, and where it keeps them. Sized once; cleared together.
+// MessageOutbox collects effects (actions for the caller to perform, such as sending a query) and owns the encoded
+// messages that they point to. Its memory is allocated once, and clear() discards both effects and messages.
 #pragma once
 
 #include <cstddef>
@@ -16,7 +17,8 @@ class PayloadArena {
  public:
   explicit PayloadArena(std::size_t payloads_max) : memory_(payloads_max * kPayloadBytesMax) {}
 
-  /// Encodes in place; valid until clear(). REQUIRES: room, which the owner derives from its limits.
+  /// Encodes `message` into the arena. The result is valid until clear(). REQUIRES: the arena has room, so the owner
+  /// must choose `payloads_max` for the worst case.
   template <typename Message>
   Bytes encode(const Message& message) {
     SHOAL_ASSERT(memory_.size() - used_ >= kPayloadBytesMax);
@@ -43,7 +45,7 @@ class MessageOutbox {
     arena_.clear();
   }
 
-  // For those who fill it.
+  // encode() and add() are for the code that produces the effects.
   template <typename Message>
   Bytes encode(const Message& message) {
     return arena_.encode(message);

@@ -1,4 +1,4 @@
-// How far the proxies have followed a task to a new port.
+// MoveProgress reports how far the proxies have got in switching to a task's new port.
 #pragma once
 
 #include <string_view>
@@ -9,9 +9,11 @@ namespace shoal::announce {
 
 struct MoveProgress {
   MoveStage stage = MoveStage::kDone;  // This is never kUnsupported.
-  std::string_view reason{};           // This says what holds the move up, if known. It is valid until the next input.
+  // `reason` explains what delays the switch, if known. It is valid until the object that reported it is next modified.
+  std::string_view reason{};
 
-  /// Keeps whichever of the two is further behind.
+  /// Replaces this value with `other` if `other` is at an earlier stage, or supplies a missing reason for the same
+  /// stage.
   void add(const MoveProgress& other) {
     if (other.stage < stage || (other.stage == stage && reason.empty())) *this = other;
   }

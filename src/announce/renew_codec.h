@@ -1,5 +1,6 @@
-// The wire form of `shoal renew`. The request is a `steer` query with a wish of its own, which older tasks refuse. The
-// answer is a ReportPart.
+// Encodes and decodes the request of `shoal renew`, which makes a task replace its worker. The request reuses `steer`,
+// the gossip query for operator commands, with the field `wish` set to WISH_RENEW. Older tasks reject that value. The
+// response is a ReportPart.
 #pragma once
 
 #include <cstdint>
@@ -12,13 +13,13 @@ namespace shoal::announce {
 struct RenewQuery {
   std::uint32_t action = 0;  // See RenewRequest in shoal.proto.
   std::uint64_t id = 0;
-  std::uint32_t offset = 0;  // The answer holds the report from this byte on.
+  std::uint32_t offset = 0;  // The response carries the task's report starting at this byte offset.
   friend bool operator==(const RenewQuery&, const RenewQuery&) = default;
 };
 
-/// REQUIRES: kPayloadBytesMax of memory.
+/// REQUIRES: `memory` has at least kPayloadBytesMax bytes.
 [[nodiscard]] Bytes encode(const RenewQuery& message, MutableBytes memory);
-/// Returns nothing for a damaged payload, and for a `steer` query with any other wish.
+/// Returns nullopt if the payload is malformed, or if its field `wish` is not WISH_RENEW.
 [[nodiscard]] std::optional<RenewQuery> decode_renew_query(Bytes payload);
 
 }  // namespace shoal::announce

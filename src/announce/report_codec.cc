@@ -15,7 +15,7 @@ constexpr std::string_view kReportPrefix = "report:";
 static_assert(shoal_v1_ReportRequest_size <= kPayloadBytesMax);
 static_assert(shoal_v1_ReportResponse_size <= kServersBytesMax);
 
-/// Reads a number and the colon behind it.
+/// Consumes a number and the following colon from the front of `text`.
 template <typename Number>
 bool take_field(std::string_view& text, Number& out) {
   const auto [end, error] = std::from_chars(text.begin(), text.end(), out);

@@ -1,6 +1,6 @@
-// How a command fetches a sidecar's report, which is too long for one message (ReportRequest in proto/shoal.proto).
-// The request is sent as the query `shares`. An older sidecar answers it with its shares, so the asker can tell it from
-// a silent one.
+// Defines the messages with which a command fetches a sidecar's report in parts, because a report is too long for one
+// message (ReportRequest in proto/shoal.proto). The request reuses the gossip query `shares`. A sidecar too old for
+// reports still responds to that query, so the client can distinguish it from an unreachable sidecar.
 #pragma once
 
 #include <cstddef>
@@ -16,42 +16,45 @@ namespace shoal::announce {
 
 struct ReportRequest {
   std::string question;
-  std::uint64_t report = 0;  // The asker draws this number, and repeats it for all parts of one report.
+  std::uint64_t report = 0;  // The client picks this id at random, and uses it for all parts of one report.
   std::uint32_t offset = 0;
 };
 
 struct ReportPart {
-  static constexpr std::size_t kGossipBytesMax = 680;  // This fits into serf's limit beside the longest node name.
+  // A part of this size fits into a gossip (serf) response even with the longest node name.
+  static constexpr std::size_t kGossipBytesMax = 680;
   static constexpr std::size_t kEtcdBytesMax = std::size_t{512} << 10U;
 
-  std::uint32_t size = 0;  // The size of the whole report, or 0 if the sidecar no longer has it.
+  std::uint32_t size = 0;  // This is the size of the whole report, or 0 if the sidecar has discarded the report.
   std::string text{};
-  bool is_report = true;  // An older sidecar does not set this.
+  bool is_report = true;  // This is false in the response of a sidecar that is too old for reports.
 };
 
-/// REQUIRES: kPayloadBytesMax of memory.
+/// REQUIRES: `memory` has at least kPayloadBytesMax bytes.
 [[nodiscard]] Bytes encode(const ReportRequest& message, MutableBytes memory);
-/// REQUIRES: kServersBytesMax of memory, and at most kGossipBytesMax of text.
+/// REQUIRES: `memory` has at least kServersBytesMax bytes, and the text has at most kGossipBytesMax bytes.
 [[nodiscard]] Bytes encode(const ReportPart& message, MutableBytes memory);
-/// Returns nothing for a request without a question, which is about shares.
+/// Returns nullopt if the payload is malformed or has no `question`, as in an ordinary `shares` query.
 [[nodiscard]] std::optional<ReportRequest> decode_report_request(Bytes payload);
 [[nodiscard]] std::optional<ReportPart> decode_report_part(Bytes payload);
 
-// In etcd a request is the end of a key, "report:NUMBER:OFFSET:QUESTION", and a part is a value, "SIZE:TEXT".
+// These text forms are used with etcd. A request is the key suffix "report:NUMBER:OFFSET:QUESTION", and a part is the
+// value "SIZE:TEXT".
 [[nodiscard]] std::string to_text(const ReportRequest& request);
 [[nodiscard]] std::string to_text(const ReportPart& part);
 [[nodiscard]] std::optional<ReportRequest> parse_report_request(std::string_view text);
-/// An older sidecar answers with an empty value.
+/// An empty `text`, which older sidecars send, yields a part whose `is_report` is false.
 [[nodiscard]] std::optional<ReportPart> parse_report_part(std::string_view text);
 
-/// Puts a report together from parts that arrive in any order. The first part tells how long the others are.
+/// ReportAssembly reassembles a report. The first part determines the part size, and the rest may arrive in any order.
 class ReportAssembly {
  public:
+  /// This bounds the memory that a sidecar's claimed report size can make us allocate.
   static constexpr std::size_t kBytesMax = std::size_t{16} << 20U;
 
-  /// Returns an offset that has not been requested yet, if one is known.
+  /// Returns the next offset to request. Returns nullopt while the first part is pending, or if no parts are left.
   [[nodiscard]] std::optional<std::uint32_t> take_offset();
-  /// Returns false if the part was not requested, or does not match the first one.
+  /// Returns false if the part was not requested, or if its sizes are inconsistent with the first part.
   [[nodiscard]] bool add(std::uint32_t offset, const ReportPart& part);
   [[nodiscard]] std::size_t requested() const { return requested_.size(); }
   [[nodiscard]] bool is_complete() const { return step_ > 0 && next_ >= text_.size() && requested_.empty(); }
@@ -59,7 +62,7 @@ class ReportAssembly {
 
  private:
   std::string text_;
-  std::size_t step_ = 0;  // This is 0 until the first part has come.
+  std::size_t step_ = 0;  // This is the part size, or 0 until the first part arrives.
   std::size_t next_ = 0;
   std::set<std::uint32_t> requested_;
 };

@@ -1,4 +1,4 @@
-// The wire form of the query `routes`, and of the routes in an announcement (proto/shoal.proto).
+// Encodes and decodes the gossip query `routes`, and the routes in a task's announcement (proto/shoal.proto).
 #pragma once
 
 #include <optional>
@@ -12,15 +12,17 @@ namespace shoal::announce {
 
 inline constexpr std::string_view kRoutesQuery = "routes";
 
-/// Each writes into `memory` and gives the part written. REQUIRES: kPayloadBytesMax of memory.
+/// Both overloads encode into `memory` and return the bytes written. REQUIRES: `memory` has at least kPayloadBytesMax
+/// bytes.
 [[nodiscard]] Bytes encode(const route::PageRequest& message, MutableBytes memory);
 [[nodiscard]] Bytes encode(const route::Page& message, MutableBytes memory);
-/// An encoded announcement, and the routes behind it. REQUIRES: at most route::kAnnouncedSizeMax of them.
+/// Returns the encoded `announcement` with `routes` appended. REQUIRES: routes.announced_size() is at most
+/// route::kAnnouncedSizeMax.
 [[nodiscard]] Bytes with_routes(Bytes announcement, const route::Declaration& routes, MutableBytes memory);
 
 [[nodiscard]] std::optional<route::PageRequest> decode_routes_request(Bytes payload);
 [[nodiscard]] std::optional<route::Page> decode_routes_page(Bytes payload);
-/// Nothing too if the announcement has none.
+/// Returns nullopt if the announcement is malformed or has no routes.
 [[nodiscard]] std::optional<route::Declaration> decode_announced_routes(Bytes announcement);
 
 }  // namespace shoal::announce

@@ -11,7 +11,7 @@ namespace shoal::announce {
 namespace {
 
 constexpr std::size_t kPageOverhead = 20;
-// The field `state` has room for longer words than a task sends.
+// nanopb's maximum size assumes that the field `state` is full, but the longest state that a task sends is "departing".
 constexpr std::size_t kAnnouncementSizeMax =
     shoal_v1_AnnounceRequest_size - sizeof(shoal_v1_AnnounceRequest{}.state) + sizeof("departing");
 static_assert(kAnnouncementSizeMax + share::RulePage::kBytesMost + kPageOverhead <= kPayloadBytesMax);
@@ -89,7 +89,8 @@ Bytes with_rules(Bytes announcement, const share::RulePage& page, MutableBytes m
   shoal_v1_AnnouncedRules raw{};
   raw.has_page = true;
   write_page(page, raw.page);
-  // Beside many routes there is room only for the digest. A sidecar that waits for rules then asks for them.
+  // An announcement with many routes may leave no room for the rules. In that case send only their digest; a sidecar
+  // that needs the rules will request them.
   if (std::size_t size = 0;
       !pb_get_encoded_size(&size, shoal_v1_AnnouncedRules_fields, &raw) || announcement.size() + size > memory.size()) {
     raw.page.rules_count = 0;

@@ -1,5 +1,6 @@
-// The wire form of the queries `rules` and `shares`, and of the rules in an announcement (proto/shoal.proto).
-// Decoding leaves out a rule whose backend is not plain text; RuleBook judges the rest.
+// Encodes and decodes the gossip queries `rules` and `shares`, and the rules in a task's announcement
+// (proto/shoal.proto). A rule gives shares of a backend's requests to tasks with certain tags. Decoding drops a rule
+// whose backend name has unprintable characters, and leaves all other validation to RuleBook.
 #pragma once
 
 #include <cstddef>
@@ -14,38 +15,39 @@ namespace shoal::announce {
 
 inline constexpr std::string_view kRulesQuery = "rules";
 inline constexpr std::string_view kSharesQuery = "shares";
-/// From this version of the tag `shoal` on a member knows both.
+/// A member supports the queries `rules` and `shares` if its gossip tag `shoal` has at least this protocol version.
 inline constexpr std::uint32_t kKnowsRules = 3;
 
-/// Asks a sidecar for a part of its report.
+/// SharesRequest asks a sidecar for one part of its report on how requests are shared.
 struct SharesRequest {
-  PoolName backend;                          // Empty: all that have a rule.
-  std::optional<share::VersionedRule> rule;  // The newest that the asker knows.
-  bool waits = false;                        // A moment, for HAProxy to get the rule's weights.
-  std::uint64_t report = 0;                  // The asker's number for it: all parts are of the same report.
+  PoolName backend;                          // An empty name selects all backends that have a rule.
+  std::optional<share::VersionedRule> rule;  // This is the newest rule that the client knows.
+  // If `waits` is true, the sidecar briefly delays its response so that HAProxy can get the rule's weights first.
+  bool waits = false;
+  std::uint64_t report = 0;  // The client picks this id, and uses it for all parts of one report.
   std::uint32_t offset = 0;
-  std::uint32_t rollout_step = 0;  // This counts from 1 if the asker is a rollout.
+  std::uint32_t rollout_step = 0;  // This is the current step of `shoal rollout`, from 1. Other clients send 0.
   std::uint32_t rollout_steps = 0;
 };
 
 struct SharesPart {
-  /// Fits into serf's limit beside the longest node name.
+  /// A part of this size fits into a gossip (serf) response even with the longest node name.
   static constexpr std::size_t kBytesMost = 690;
-  std::uint32_t size = 0;  // Of the whole report; 0: it is no longer there.
+  std::uint32_t size = 0;  // This is the size of the whole report, or 0 if the sidecar has discarded the report.
   FixedString<kBytesMost> text;
 };
 
-/// Each writes into `memory` and gives the part written. REQUIRES: kPayloadBytesMax of memory; a page within its
-/// limits.
+/// Both overloads encode into `memory` and return the bytes written. REQUIRES: `memory` has at least kPayloadBytesMax
+/// bytes, and a RulePage is within the size limits that its type declares.
 [[nodiscard]] Bytes encode(const share::RulePage& message, MutableBytes memory);
 [[nodiscard]] Bytes encode(const SharesRequest& message, MutableBytes memory);
-/// An encoded announcement, and the page behind it.
+/// Returns the encoded `announcement` with `page` appended.
 [[nodiscard]] Bytes with_rules(Bytes announcement, const share::RulePage& page, MutableBytes memory);
-/// REQUIRES: kServersBytesMax of memory.
+/// REQUIRES: `memory` has at least kServersBytesMax bytes.
 [[nodiscard]] Bytes encode(const SharesPart& message, MutableBytes memory);
 
 [[nodiscard]] std::optional<share::RulePage> decode_rule_page(Bytes payload);
-/// Nothing too if the announcement has none.
+/// Returns nullopt if the announcement is malformed or has no RulePage.
 [[nodiscard]] std::optional<share::RulePage> decode_announced_rules(Bytes announcement);
 [[nodiscard]] std::optional<SharesRequest> decode_shares_request(Bytes payload);
 [[nodiscard]] std::optional<SharesPart> decode_shares_part(Bytes payload);

@@ -7,7 +7,9 @@
 namespace shoal::announce {
 namespace {
 
-constexpr Duration kUnsureAfterRestart = 10min;  // As long as a sidecar calls its watch new.
+// After a sidecar restarts, its request counts are distrusted for this long, since they may miss old HAProxy processes.
+// The value matches the period during which a sidecar itself reports that it began monitoring recently.
+constexpr Duration kUnsureAfterRestart = 10min;
 
 }  // namespace
 
@@ -49,7 +51,9 @@ void SidecarHistory::on_answer(const Endpoint& gossip, const ProcessWatch& watch
   const bool is_new_watch = sidecar->has_answered && watch.id != 0 && watch.id != sidecar->watch.id;
   sidecar->has_answered = true;
   if (is_new_watch && watch.processes != sidecar->watch.processes) {
-    sidecar->unsure_until = kNever;  // Until a later answer ends the doubt.
+    // The sidecar may have missed old HAProxy processes. Distrust its request counts until a later response clears
+    // this.
+    sidecar->unsure_until = kNever;
   } else if (watch.processes != 0 || watch.id != 0) {
     sidecar->unsure_until = Instant{};
     sidecar->watch = watch;

@@ -1,10 +1,11 @@
-// What the sidecars that answer now cannot say about a drain.
+// SidecarHistory tells a draining task when the sidecars' counts of requests in flight may be incomplete. There are two
+// such cases:
 //
-//   lost     A sidecar that was told of the task is gone. Its HAProxy may serve on for ever, so it is remembered long
-//            after gossip has forgotten it, until a successor takes its place: one at the same gossip address, or one
-//            on the same host that watches the same HAProxy process.
-//   unsure   A sidecar has lately begun to watch, and other HAProxy processes than those that had the task
-//            (ProcessWatch). Those may still finish requests, and nobody can ask them.
+// - A sidecar is "lost" if it disappeared after the task announced itself to it. Its HAProxy may keep sending requests
+//   indefinitely, so the sidecar is remembered until it is replaced, even after gossip forgets it. The replacement must
+//   have the same gossip address, or monitor the same HAProxy process on the same host.
+// - A sidecar is "unsure" if it recently began monitoring HAProxy and found different processes from before (see
+//   ProcessWatch). The earlier processes may still be finishing requests to the task, but cannot be queried.
 #pragma once
 
 #include <cstddef>
@@ -20,34 +21,36 @@ namespace shoal::announce {
 
 class SidecarHistory {
  public:
-  /// When it is full, the oldest lost sidecar makes room.
+  /// When the history is full, the oldest lost sidecar is evicted.
   explicit SidecarHistory(std::size_t capacity) : sidecars_(capacity) {}
 
   void on_announced_to(std::string_view name, const Endpoint& gossip);
-  /// A sidecar has come, gone or moved.
+  /// Records that a sidecar has joined, disappeared or changed its address.
   void on_member(std::string_view name, const Endpoint& gossip, bool is_here);
   void on_answer(const Endpoint& gossip, const ProcessWatch& watch);
-  /// It had accepted the task and asks for it again: all that shows the restart of a sidecar that sends no watch.
+  /// Records that a sidecar requested a new announcement although it had already accepted the task. For a sidecar that
+  /// sends no ProcessWatch, this is the only sign of a restart.
   void on_forgotten_by(Instant now, const Endpoint& gossip);
 
   [[nodiscard]] bool has_lost() const;
   [[nodiscard]] bool is_unsure(Instant now) const;
-  /// A live sidecar has this address, and none that is lost or unsure: its count covers the connections from there.
+  /// Returns true if the sidecars' counts include all connections from `peer`. This requires a live sidecar at that
+  /// address, and no lost or unsure sidecar there.
   [[nodiscard]] bool covers(Instant now, const IpAddress& peer) const;
 
  private:
   struct Sidecar {
     Endpoint gossip;
-    std::uint64_t name = 0;  // Its hash.
+    std::uint64_t name = 0;  // This is a hash of the node name.
     bool is_here = true;
     bool has_answered = false;
-    ProcessWatch watch;  // The last one that left no doubt.
+    ProcessWatch watch;  // This is the last reported value that did not make the sidecar unsure.
     Instant unsure_until{};
   };
 
   Sidecar* find(const Endpoint& gossip);
 
-  FixedVector<Sidecar> sidecars_;  // Oldest first.
+  FixedVector<Sidecar> sidecars_;  // The oldest entry comes first.
 };
 
 }  // namespace shoal::announce

@@ -1,4 +1,4 @@
-// What `shoal version` says about this build of the program.
+// Describes this build of the program, for `shoal version`.
 #pragma once
 
 #include <string>

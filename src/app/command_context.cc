@@ -12,14 +12,15 @@
 namespace shoal::app {
 namespace {
 
-/// Starts the observer if the command line names a cluster, or if the settings do and no shoal runs here.
+/// Starts the observer, which queries a cluster without joining it. The observer is needed if the command line names a
+/// cluster, or if the settings name a cluster and no shoal runs on this host.
 Observer::Failure observe_if_needed(const cli::Command& command, config::Loaded& loaded, Observer& observer) {
   if (command.scope != cli::Scope::kCluster) return {};
   if (names_cluster(loaded)) return observer.start(loaded, command.reach);
   if (!falls_back_to_cluster(loaded)) return {};
   Observer::Failure failure = observer.start(loaded, command.reach);
   if (failure.exit_code == 0) return {};
-  // The errors say first that no shoal runs here, and then why the cluster could not be asked.
+  // Report first that no shoal runs on this host, and then why the cluster could not be queried.
   if (const auto none = choose_control_socket(loaded, true).failure) {
     failure.errors.insert(failure.errors.begin(), none->errors.begin(), none->errors.end());
   }

@@ -1,4 +1,5 @@
-// What the function of a command gets from the process, and the two ways to put such a function into a cli::Command.
+// CommandContext gives a command access to the process's arguments, environment and settings. The adapters `runs` and
+// `asks` turn a command's function into the callback that cli::Command stores.
 #pragma once
 
 #include <functional>
@@ -16,12 +17,13 @@ namespace shoal::app {
 
 class CommandContext {
  public:
-  /// How the process was started.
+  /// Start records how the process was started.
   struct Start {
-    std::vector<std::string> arguments;  // These lack the program's name, and what a supervising shoal has added.
+    // `arguments` excludes the program name, and any arguments that a supervising shoal process added.
+    std::vector<std::string> arguments;
     std::vector<std::string> environment;
     SettingsInput input;
-    bool is_supervised = false;  // The process is the sidecar of a shoal that also runs HAProxy.
+    bool is_supervised = false;  // This process is a sidecar whose parent is a shoal process that also runs HAProxy.
   };
 
   CommandContext(cli::CommandTable commands, cli::Invocation& invocation, Start& start)
@@ -32,11 +34,11 @@ class CommandContext {
   [[nodiscard]] const Start& start() const { return start_; }
   [[nodiscard]] cli::Format format() const;
 
-  /// Reads the file, the environment and the flags. A later call reads the file again.
+  /// Loads the settings from the settings file, the environment and the flags. Each call rereads the file.
   [[nodiscard]] config::Loaded load_settings();
 
-  /// Loads the settings, prints `notes`, and starts an observer if the cluster has to be asked from outside. Then it
-  /// calls `ask`, prints the outcome, and returns the exit code.
+  /// Loads the settings, prints `notes`, calls `ask`, prints its outcome, and returns the exit code. If needed, it
+  /// first starts an Observer, which queries the cluster without joining it.
   [[nodiscard]] int with_client(const std::function<cli::Outcome(const ControlClient&)>& ask,
                                 std::span<const std::string> notes = {});
 
@@ -55,20 +57,22 @@ class CommandContext {
 /// A command without flags and operands can use this as its options.
 struct NoOptions {};
 
-/// Adapts `int run(const Options&, CommandContext&)`, which prints by itself and returns the exit code.
+/// Adapts a command of the form `int run(const Options&, CommandContext&)`, which prints its own output and returns the
+/// exit code.
 template <auto kRun>
 int runs(CommandContext& context) {
   return context.call_with_options(kRun, context);
 }
 
-/// Adapts `cli::Outcome ask(const Options&, const ControlClient&)`, which asks a running shoal.
+/// Adapts a command of the form `cli::Outcome ask(const Options&, const ControlClient&)`, which queries a running
+/// shoal.
 template <auto kAsk>
 int asks(CommandContext& context) {
   return context.with_client(
       [&context](const ControlClient& client) { return context.call_with_options(kAsk, client); });
 }
 
-/// Returns true if the settings lead to a cluster, and no shoal runs here that the command could ask instead.
+/// Returns true if the command must query the cluster named in the settings, because no shoal runs on this host.
 [[nodiscard]] bool falls_back_to_cluster(const config::Loaded& loaded);
 
 }  // namespace shoal::app

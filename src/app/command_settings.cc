@@ -25,7 +25,7 @@ std::string own_hostname() {
   return gethostname(name, sizeof name - 1) == 0 ? std::string(name) : std::string();
 }
 
-/// Returns five hex digits that differ at each start, so that a restarted node is not taken for its predecessor.
+/// Returns five random hex digits for the node name, so that a restarted node is not mistaken for its predecessor.
 std::string random_hex() {
   std::uint32_t number = 0;
   if (getrandom(&number, sizeof number, GRND_NONBLOCK) != static_cast<ssize_t>(sizeof number)) {
@@ -36,7 +36,7 @@ std::string random_hex() {
   return text;
 }
 
-/// Attributes the message `what` to the setting whose key it begins with.
+/// Turns the message `what` into a Problem. The first word of the message is the key of the setting at fault.
 config::Problem etcd_problem(const config::Loaded& loaded, const std::string& what) {
   const std::string key = what.substr(0, what.find(' '));
   for (const config::Given& given : loaded.values) {
@@ -54,7 +54,8 @@ void fit_defaults_to_host(config::Loaded& loaded) {
   config::default_to_ipv6(loaded, std::any_of(all.value().begin(), all.value().end(), is_v4_loopback));
 }
 
-/// A task whose --route stands after -- joins the default backend, and nothing else would look wrong.
+/// Warns if --route comes after "--", where it is passed to the worker. Without the warning, the task would silently
+/// join the default backend.
 void warn_of_late_route(config::Loaded& loaded) {
   const config::Given* const command = loaded.value_of("worker.command");
   if (command == nullptr || command->origin.name != config::kAfterDashes) return;
@@ -80,18 +81,19 @@ config::Loaded load_command_settings(const cli::Invocation& invocation, std::spa
   sources.role_needed = runs_role;
   sources.is_root = geteuid() == 0;
   sources.hostname = own_hostname();
-  static const std::string hex = random_hex();  // The node keeps its name when the settings are reloaded.
+  // `hex` is static so that the node keeps its name when the settings are reloaded.
+  static const std::string hex = random_hex();
   sources.random_hex = hex;
   config::Loaded loaded = input.load(std::move(sources));
   if (loaded.errors.empty() && loaded.config.proxy.is_on) name_proxy_files(loaded);
   if (loaded.errors.empty()) {
     if (runs_role) fit_defaults_to_host(loaded);
     warn_of_late_route(loaded);
-    // These checks need gossip's encoding or access to files, which config/ does not have.
+    // These checks are here because code in config/ can neither use the gossip encoder nor read files.
     for (const config::Given& given : loaded.values) {
       Result<void> good;
       if (given.setting->key == "node.tags") good = check_tags(loaded.config.node.tags);
-      // A command that only asks a running shoal does not need its keys.
+      // A command that only queries a running shoal does not need the gossip keys.
       if (given.setting->key == "gossip.keyring_file" && !only_asks) {
         if (const auto keys = load_gossip_keys(loaded.config.gossip); !keys.ok()) good = keys.error();
       }

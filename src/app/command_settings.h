@@ -1,4 +1,4 @@
-// Loads the settings of a command, with all that only this host can tell: its name, its addresses and its files.
+// Loads a command's settings, including the defaults and checks that depend on this host's name, addresses and files.
 #pragma once
 
 #include <span>

@@ -1,5 +1,6 @@
-// The table of all commands. To add a command, write its file in app/commands/, add it to command_table.cc, and run
-// packaging/generate. The files are headers, so that the table is a constant and tests can see each command's options.
+// Declares the table of all commands. To add a command, write a header for it in app/commands/, list it in
+// command_table.cc, and run packaging/generate. Commands are defined in headers so that the table can be constexpr and
+// tests can see each command's options.
 #pragma once
 
 #include "cli/command.h"

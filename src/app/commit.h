@@ -1,9 +1,9 @@
-// Which sources this program was built from.
+// Identifies the commit from which this program was built.
 #pragma once
 
 namespace shoal::app {
 
-/// What packaging/release/commit printed during the build.
+/// Returns the output of the script packaging/release/commit at build time.
 [[nodiscard]] const char* source_commit();
 
 }  // namespace shoal::app

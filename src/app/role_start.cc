@@ -54,8 +54,8 @@ int run_role(CommandContext& context, bool replaces) {
   if (!context.invocation().file.empty()) reload = [&context] { return context.load_settings(); };
   config::Loaded loaded = context.load_settings();
   if (!loaded.errors.empty()) {
-    // A mistyped variable is only a warning, but may well be the cause of the error. A run that starts logs them
-    // itself.
+    // Print the warnings too, because a misspelled environment variable is only a warning but may have caused the
+    // error. After a successful start, warnings go to the log instead.
     print_warnings(loaded);
     return fail_with(loaded);
   }
@@ -76,7 +76,7 @@ int run_role(CommandContext& context, bool replaces) {
   const bool is_parent = !loaded.config.haproxy.command.empty() && !start.is_supervised;
   const bool is_task = *loaded.config.role == config::Role::kTask;
   if (is_parent && !is_task) {
-    reactor::relay_appended_stdout();  // The shipped haproxy.cfg logs there.
+    reactor::relay_appended_stdout();  // The haproxy.cfg that ships with shoal logs to stdout.
     return run_parent(loaded.config, start.arguments, start.input);
   }
   if (is_task) reactor::give_dynamic_user_a_home();

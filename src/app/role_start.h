@@ -1,4 +1,4 @@
-// Starts the role that the settings name: a task, a sidecar, or the parent of a sidecar and its HAProxy.
+// Runs this process in its configured role: a task, a sidecar, or the parent process of a sidecar and its HAProxy.
 #pragma once
 
 #include "app/command_context.h"
@@ -6,7 +6,8 @@
 
 namespace shoal::app {
 
-/// Returns the exit code when the role has ended. With `replaces`, a proxy takes over from the one that runs.
+/// Runs until shutdown, and returns the exit code. If `replaces` is true, the new proxy takes over from a running
+/// proxy.
 [[nodiscard]] int run_role(CommandContext& context, bool replaces);
 
 /// Prints the haproxy.cfg that `shoal proxy` would run with, and returns the exit code.

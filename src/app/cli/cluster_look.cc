@@ -12,6 +12,7 @@
 namespace shoal::app {
 namespace {
 
+/// Sidecars cache their server lists briefly. After waiting this long for fresh lists, we accept stale data.
 constexpr Duration kFreshListWait = 2s;
 constexpr Duration kFreshListPoll = 50ms;
 

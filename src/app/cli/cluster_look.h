@@ -1,4 +1,5 @@
-// Asks one shoal for the members and for the servers of all sidecars, which it reaches by gossip or through etcd.
+// Fetches a snapshot of the cluster (a ClusterLook) from one running shoal. The snapshot has the member list and every
+// sidecar's servers, which that shoal collects by gossip or through etcd.
 #pragma once
 
 #include <string>
@@ -10,11 +11,11 @@
 
 namespace shoal::app {
 
-/// An error's code is the command's exit code: 1 if that shoal is too old.
+/// On failure, Error::code is the command's exit code. It is 1 if the shoal at `socket` is too old for this request.
 [[nodiscard]] Result<cli::ClusterLook> look_at_cluster(const std::string& socket, Duration wait);
 
-/// A sidecar gives one list to all who ask within a moment. This asks again, for up to 2 s, until no list is older than
-/// the call, so that it shows what the command before has done.
+/// Calls look_at_cluster() repeatedly, for up to 2 s, until every server list is newer than this call. Sidecars cache
+/// their lists briefly, so a single request might miss the effect of the preceding command.
 [[nodiscard]] Result<cli::ClusterLook> look_at_cluster_afresh(const std::string& socket, Duration wait);
 
 /// A server is listed once for each sidecar that has it.

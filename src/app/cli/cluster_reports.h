@@ -1,4 +1,5 @@
-// Asks the observer for the report of each sidecar, as `shoal routes` and `shoal doctor` do from outside the cluster.
+// Fetches every sidecar's report for `shoal routes` and `shoal doctor`. The request goes through the observer, a helper
+// that queries the cluster without joining it.
 #pragma once
 
 #include <string>
@@ -9,7 +10,7 @@
 
 namespace shoal::app {
 
-/// An error's code is the command's exit code.
+/// On failure, Error::code is the command's exit code.
 [[nodiscard]] Result<admin::ClusterReport> ask_sidecars(const std::string& observer_socket, std::string_view question);
 
 }  // namespace shoal::app

@@ -7,7 +7,7 @@
 namespace shoal::app {
 namespace {
 
-// A pipeline may have a terminal at which nobody sits. The list of servers grows stale meanwhile, too.
+// The prompt times out because a CI job may have an unattended terminal, and because the server list grows stale.
 constexpr Duration kConsentWait = 1min;
 
 }  // namespace

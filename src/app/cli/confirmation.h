@@ -1,4 +1,4 @@
-// Asks the person at the terminal before `shoal drain` or `maint` does what is likely to be a slip.
+// Prompts for confirmation before `shoal drain` or `shoal maint` does something that is likely a mistake.
 #pragma once
 
 #include <optional>
@@ -11,11 +11,12 @@
 
 namespace shoal::app {
 
-/// Returns true if the command takes tasks out, lacks --yes, and runs at a terminal.
+/// Returns true if the command takes tasks out of rotation, was not given --yes, and runs at a terminal.
 [[nodiscard]] bool may_need_consent(const cli::SteerOptions& command);
 
-/// Asks if the command would empty a backend, or reach several by a tag. Returns the outcome of a command that is
-/// called off, and nothing if it may go on. `tasks` are sorted.
+/// Prompts the user if the command would leave a backend without servers, or if its tag matches tasks in several
+/// backends. Returns nullopt if the command may proceed, or a failed outcome if the user does not confirm. `tasks` must
+/// be sorted.
 [[nodiscard]] std::optional<cli::Outcome> ask_for_consent(const cli::SteerOptions& command,
                                                           const std::vector<admin::Server>& servers,
                                                           const std::vector<std::string>& tasks);

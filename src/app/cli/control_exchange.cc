@@ -22,26 +22,29 @@
 namespace shoal::app {
 namespace {
 
+/// Local shoals are probed one after another, so a hung process must not delay the command for long.
 constexpr Duration kLookWait = 1s;
 constexpr Duration kJoinWait = 2s;
 constexpr Duration kJoinPoll = 50ms;
 
-/// Behind an abstract name, which anybody can take. Root asks the services of systemd's units, too: their user is
-/// another one at each start, and no command could run as that.
+/// Returns true if we trust an abstract socket owned by `uid`. The check is needed because any user can bind an
+/// abstract name. Root also trusts systemd's DynamicUser uids, because they change at each start and the operator
+/// cannot run a command as such a user.
 bool may_be_asked(uid_t uid) {
   return reactor::is_trusted_uid(uid) || (::geteuid() == 0 && reactor::is_dynamic_user(uid));
 }
 
-/// One request on one connection, until its answer, its end or the deadline. Several may be under way on one loop.
+/// Exchange performs one request on its own connection. It ends when the response arrives, the connection closes or the
+/// timeout expires. Several exchanges can share an event loop.
 class Exchange final : private reactor::ClientStreamHandler {
  public:
-  /// `done` is called once after each `begin` that succeeds, and never inside it.
+  /// `done` is called once after each successful begin(), and never from within begin().
   Exchange(reactor::Loop& loop, Duration wait, std::function<void()> done)
       : loop_(loop), wait_(wait), done_(std::move(done)), stream_(loop_, *this), timer_(loop_, [this] {
           end("no answer in " + config::duration_text(wait_) + "; the process is busy or hung");
         }) {}
 
-  /// The error says why there is no connection.
+  /// Connects and sends the request.
   Result<void> begin(const std::string& socket, const std::string& request) {
     socket_ = socket;
     if (Result<void> connected = connect(socket); !connected.ok()) return connected;
@@ -50,20 +53,20 @@ class Exchange final : private reactor::ClientStreamHandler {
     return {};
   }
 
-  /// Once it is done. The error's code is ETIME: the connection was made and no answer came.
+  /// Returns the response, or the error ETIME if no complete response arrived. REQUIRES: `done` has been called.
   [[nodiscard]] Result<cli::ControlReply> reply() const {
     if (response_.state() != admin::HttpResponseParser::State::kComplete) return Error{ETIME, socket_ + ": " + error_};
     return cli::ControlReply{response_.status(), response_.body()};
   }
 
-  /// After a connect: it is a process of our own container, as far as pid namespaces tell.
+  /// Returns true if the connected peer is visible in our pid namespace, which suggests that it runs in our container.
   [[nodiscard]] bool sees_peer() const { return peer() != 0; }
   [[nodiscard]] pid_t peer() const {
     const Result<pid_t> pid = stream_.peer_pid();
     return pid.ok() ? pid.value() : 0;
   }
 
-  /// Whether anybody is there, and whether it is somebody to be trusted with a key.
+  /// Connects to `socket`. Rejects an abstract socket of an untrusted user, because a request may contain a gossip key.
   Result<void> connect(const std::string& socket) {
     if (Result<void> connected = stream_.connect(socket); !connected.ok()) return connected;
     const Result<uid_t> uid = stream_.peer_uid();
@@ -107,8 +110,8 @@ Result<std::string> body_of(const Result<cli::ControlReply>& reply) {
   return Error{0, why.value_or("it answered " + std::to_string(reply.value().status) + " without a reason")};
 }
 
-/// Containers may share a network, and with it all abstract names, or /run/shoal: of several shoals those count first
-/// that run in our own pid namespace.
+/// Keeps only the shoals that are visible in our pid namespace (`seen[i]`), if there are any. Other containers' sockets
+/// can appear in `places`, because containers may share /run/shoal or a network namespace with its abstract sockets.
 void keep_nearest(std::vector<ControlPlace>& places, const std::vector<bool>& seen) {
   if (std::find(seen.begin(), seen.end(), true) == seen.end()) return;
   std::vector<ControlPlace> near;
@@ -118,8 +121,9 @@ void keep_nearest(std::vector<ControlPlace>& places, const std::vector<bool>& se
   places = std::move(near);
 }
 
-/// Shoals without gossip are no cluster: a task answers for itself alone, and a sidecar knows all servers. Gives the
-/// only one that knows `task`, else the only sidecar; `views.size()` when there is no such one.
+/// Chooses among shoals that run without gossip, where a task knows only itself and a sidecar knows all servers.
+/// `views[i]` is the member list of `places[i]`. Returns the index of the only shoal that lists `task`, or else of the
+/// only sidecar. Returns `views.size()` if there is no unique choice.
 std::size_t choose_without_gossip(const std::vector<std::vector<admin::Member>>& views,
                                   const std::vector<ControlPlace>& places, std::string_view task) {
   std::size_t knowing = 0;
@@ -139,10 +143,11 @@ bool has_not_joined(const std::vector<admin::Member>& view) {
   return view.size() == 1 && !cli::is_without_gossip(view);
 }
 
-/// Of several shoals the one to ask what every member of a cluster can answer; nothing when they are of several.
-/// A script may run this right behind `shoal task &`, so one that is alone gets a moment to join.
+/// Chooses a local shoal for a request that any cluster member can serve. Returns nullopt if the shoals belong to
+/// different clusters. A shoal without peers gets kJoinWait to join, because a script may run a command right after
+/// `shoal task &`.
 std::optional<ControlPlace> any_member(std::vector<ControlPlace> places, std::string_view task) {
-  // A sidecar lives longer than a task.
+  // Prefer sidecars, because they outlive tasks.
   std::stable_partition(places.begin(), places.end(), [](const ControlPlace& p) { return p.role == "sidecar"; });
   const Instant deadline = time_now() + kJoinWait;
   while (true) {
@@ -162,7 +167,8 @@ std::optional<ControlPlace> any_member(std::vector<ControlPlace> places, std::st
   }
 }
 
-/// Those that may be asked, out of all that listen at default places. `refused`: why some may not.
+/// Returns the reachable shoals that listen in the default locations and match the settings. Connection errors are
+/// appended to `refused`, and sockets that we lack permission for to `denied`.
 std::vector<ControlPlace> running_here(const config::Loaded& loaded, std::vector<std::string>& refused,
                                        std::vector<ControlPlace>* denied = nullptr) {
   std::vector<std::string> sockets = reactor::sockets_in(std::string(kControlDirectory));
@@ -179,7 +185,7 @@ std::vector<ControlPlace> running_here(const config::Loaded& loaded, std::vector
       alive.push_back(place);
       seen.push_back(exchange.sees_peer());
     }
-    // A file that a dead process left is nobody's.
+    // Do not report stale socket files left by dead processes.
     else if (connected.error().code != ECONNREFUSED && connected.error().code != ENOENT)
       refused.push_back(connected.error().message);
   }
@@ -307,8 +313,8 @@ std::vector<Result<cli::ControlReply>> ask_each(const std::vector<std::string>& 
 }
 
 std::vector<ControlPlace> fitting_places(const std::vector<std::string>& sockets, const config::Loaded& loaded) {
-  // Only a port that somebody chose tells which shoal is meant: the default one is only where it begins to look.
-  std::uint16_t port = 0;  // 0 = any.
+  // Filter by gossip port only if the user set it. With the default, a shoal may have moved on to the next free port.
+  std::uint16_t port = 0;  // The value 0 matches any port.
   for (const config::Given& value : loaded.values) {
     if (value.setting->key == "gossip.bind" && value.origin.kind != config::Origin::Kind::kDefault)
       port = loaded.config.gossip.bind.port.value_or(0);

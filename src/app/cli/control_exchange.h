@@ -1,4 +1,4 @@
-// Asking a running shoal: finding its control socket, and one request over it.
+// Finds the control socket of a running shoal, and sends requests to it.
 #pragma once
 
 #include <cstdint>
@@ -18,53 +18,59 @@
 
 namespace shoal::app {
 
-/// For a command that has no loop of its own.
+/// Returns the monotonic time, for commands that have no event loop.
 [[nodiscard]] Instant time_now();
-/// Between two questions of a command, which has nothing else to do meanwhile.
+/// Sleeps for `time`. Commands call this between polls.
 void pause_command(Duration time);
 
-/// The one socket to ask, or why there is none.
+/// ControlChoice holds either the chosen control socket or the reason why no socket was chosen.
 struct ControlChoice {
   std::string socket;
   std::optional<cli::Outcome> failure;
-  std::vector<ControlPlace> candidates{};  // If it failed because several shoals match.
+  std::vector<ControlPlace> candidates{};  // If the choice failed because several shoals match, this lists them.
 };
-/// `any_member_will_do`: of several shoals in one cluster a sidecar is taken, else any. Of several without gossip the
-/// one that is called `task`, else the only sidecar.
+/// Chooses the local shoal that a command talks to. Several matches are an error unless `any_member_will_do` is set.
+/// With that flag:
+/// - If the matches form one cluster, any of them is chosen, preferably a sidecar.
+/// - If they run without gossip, the shoal named `task` is chosen, or else the only sidecar.
 [[nodiscard]] ControlChoice choose_control_socket(const config::Loaded& loaded, bool any_member_will_do,
                                                   std::string_view task = {});
 
-/// What it says of its cluster; nothing when it does not answer, or not soon.
+/// Returns the member list of the shoal at `socket`, or an empty list if it does not respond within a second.
 [[nodiscard]] std::vector<admin::Member> members_at(const std::string& socket);
 
-/// Those of all shoals that run here and fit the settings; where these name one, that one.
+/// Returns the control socket that the settings name, or else the sockets of all local shoals that match the settings.
 [[nodiscard]] std::vector<std::string> control_sockets_here(const config::Loaded& loaded);
 
-/// Returns the shoals at default places that this user may not ask, because they belong to another user.
+/// Returns the control sockets in the default locations that are inaccessible because they belong to another user.
 [[nodiscard]] std::vector<ControlPlace> other_users_places(const config::Loaded& loaded);
 
-/// The process that listens there; 0 if it cannot be seen from here.
+/// Returns the pid of the process that listens on `socket`, or 0 if it is unreachable or in another pid namespace.
 [[nodiscard]] pid_t process_at(const std::string& socket);
 
-/// The error's code is ETIME when the connection was made and no answer came, else why there was no connection.
+/// Sends one request. Error::code is ETIME if the connection succeeded but no response arrived. Any other code is the
+/// reason why the request could not be sent.
 [[nodiscard]] Result<cli::ControlReply> ask_control(const std::string& socket, admin::ApiPath path,
                                                     std::string_view body, std::uint64_t from, Duration wait);
-/// A GET to several at the same time: all together take no longer than `wait`. In the order of `sockets`.
+/// Sends a GET to all `sockets` concurrently, taking at most `wait` in total. The results are in the order of
+/// `sockets`.
 [[nodiscard]] std::vector<Result<cli::ControlReply>> ask_each(const std::vector<std::string>& sockets,
                                                               admin::ApiPath path, Duration wait);
-/// For an error of either: 75 without an answer, 69 without a connection.
+/// Returns the exit code for an error from ask_control() or ask_each(): 75 if no response arrived, and 69 if the
+/// connection failed.
 [[nodiscard]] int exit_code_without_reply(const Error& error);
-/// Fails a command with that exit code and the error's message.
+/// Returns a failed outcome with the error's message and the code from exit_code_without_reply().
 [[nodiscard]] cli::Outcome no_answer(const Error& error);
 
-/// The body of a good answer to a GET. The error is as above, or in the words of the shoal.
+/// Sends a GET and returns the body of a 200 response. For another status, the error holds the response's error
+/// message. Transport errors are the same as for ask_control().
 [[nodiscard]] Result<std::string> ask_for(const std::string& socket, admin::ApiPath path, std::uint64_t from = 0,
                                           Duration wait = 5s);
-/// `ask_for` for several sockets at the same time. The results are in the order of `sockets`.
+/// Performs ask_for() on several sockets concurrently. The results are in the order of `sockets`.
 [[nodiscard]] std::vector<Result<std::string>> ask_each_for(const std::vector<std::string>& sockets,
                                                             admin::ApiPath path, Duration wait = 5s);
 
-/// The places that fit the settings, out of those that somebody may listen on.
+/// Returns the entries of `sockets` whose names match the role and port in the settings. It does not connect to them.
 [[nodiscard]] std::vector<ControlPlace> fitting_places(const std::vector<std::string>& sockets,
                                                        const config::Loaded& loaded);
 

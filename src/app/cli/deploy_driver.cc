@@ -29,10 +29,13 @@
 namespace shoal::app {
 namespace {
 
+/// The poll interval doubles between these bounds, so short steps finish quickly and long steps cause little load.
 constexpr Duration kDeployPauseFirst = 50ms;
 constexpr Duration kDeployPauseMost = 400ms;
 constexpr Duration kDeployLookWait = 6s;
-constexpr Duration kDeployMemberWait = 10s;  // The member that is asked may be restarting.
+// Failed queries are retried for this long, because the member that we query may be restarting.
+constexpr Duration kDeployMemberWait = 10s;
+/// The user's command gets this long to exit after SIGTERM, and is otherwise left running.
 constexpr Duration kCommandEndWait = 5s;
 
 class DeployDriver {
@@ -45,7 +48,8 @@ class DeployDriver {
   cli::Outcome run() {
     for (DoublingWait wait(kDeployPauseFirst, kDeployPauseMost);;) {
       pause(wait.take());
-      // The exit is taken before the look, so that the look has what the command's tasks said last.
+      // Check whether the user's command has exited before querying the cluster, so that the snapshot includes the
+      // final state of the tasks that the command started.
       if (const auto status = command_.take_exit()) deployment_.on_command_ended(*status);
       Result<cli::DeployLook> seen = look_patiently();
       if (seen.ok()) deployment_.on_look(seen.value());
@@ -72,7 +76,7 @@ class DeployDriver {
   [[nodiscard]] const std::string& socket() const { return member_.config.control.socket; }
   [[nodiscard]] ShareClient client() const { return {socket(), options_.backend}; }
 
-  /// Takes signals and passes on the command's output, too.
+  /// Waits for `time` while handling signals, then copies new output of the user's command to stderr.
   void pause(Duration time) {
     if (!signals_) {
       signals_.emplace(loop_, std::initializer_list<int>{SIGINT, SIGTERM},
@@ -112,7 +116,8 @@ class DeployDriver {
     return seen;
   }
 
-  /// etcd knows a task only once it is ready. The new tasks on this host can tell more.
+  /// Adds this host's tasks of the new version by querying their control sockets. etcd lists a task only once it is
+  /// ready, so tasks that are starting or failing would otherwise be missed.
   void add_local_members(std::vector<admin::Member>& members) {
     local_new_tasks_.clear();
     for (const LocalTask& task : local_tasks(loaded_, {})) {
@@ -162,7 +167,7 @@ class DeployDriver {
   }
 
   cli::Outcome roll_out() {
-    signals_.reset();  // The rollout takes the signals itself.
+    signals_.reset();  // run_rollout() installs its own signal handlers.
     cli::RolloutOptions rollout = static_cast<const cli::RolloutOptions&>(options_);
     rollout.deployment_began_at = began_at_;
     return run_rollout(rollout, json_, member_, [this](const std::string& line) { return write(line); });
@@ -240,7 +245,8 @@ class DeployDriver {
     return end.exit_code == 0 ? cli::Outcome() : cli::failed(end.exit_code, plain_text(message));
   }
 
-  /// The last line names a failure, so people read it earlier only as the reason for a step that follows.
+  /// Prints a progress event. In text mode, a failure is deferred until another event follows. If no event follows,
+  /// only the final error message reports the failure, so that it does not appear twice in a row.
   void pass_on(const cli::DeployNews& news) {
     if (!untold_failure_.empty()) tell({"failure", std::exchange(untold_failure_, {})});
     if (json_ || news.event != "failure") return tell(news);
@@ -271,7 +277,7 @@ class DeployDriver {
     write(line + "\n");
   }
 
-  /// A closed stdout does not leave a deployment half done, so this always returns 0.
+  /// Always returns 0 (success), because a closed stdout must not abort a deployment halfway.
   int write(const std::string& line) {
     is_stdout_closed_ = is_stdout_closed_ || print(line) != 0;
     return 0;
@@ -280,7 +286,8 @@ class DeployDriver {
   const cli::DeployOptions& options_;
   const bool json_;
   const config::Loaded& loaded_;
-  // These settings name the member that is asked. A new task that cannot join would make another choice ambiguous.
+  // These settings pin the control socket of the member that we query. Choosing a socket again later could be
+  // ambiguous, because a new task that fails to join looks like a second cluster.
   config::Loaded member_;
   reactor::Loop loop_;
   reactor::Timer timer_{loop_, [this] { loop_.stop(); }};
@@ -289,13 +296,14 @@ class DeployDriver {
   cli::Deployment deployment_;
   reactor::DetachedProcess command_;
   cli::DeployLook last_;
-  std::vector<admin::Member> members_;     // The member that is asked can reach these.
-  std::set<std::string> local_new_tasks_;  // These are control sockets.
+  std::vector<admin::Member> members_;     // This is the member list of the shoal that we query.
+  std::set<std::string> local_new_tasks_;  // These are the control sockets of the new version's tasks on this host.
   std::string untold_failure_;
   int signal_ = 0;
-  bool is_port_taken_ = false;  // The command's output has said so.
+  bool is_port_taken_ = false;  // The output of the user's command reported that a port is in use.
   bool has_looked_ = false;
-  bool has_stopped_member_ = false;  // The member that is asked was an old task, so the last look has to do.
+  // The member that we query was an old task that this deployment stopped, so failed queries fall back on `last_`.
+  bool has_stopped_member_ = false;
   bool is_stdout_closed_ = false;
 };
 

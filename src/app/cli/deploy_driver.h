@@ -1,4 +1,5 @@
-// `shoal deploy`: carries out the steps of cli::Deployment with the drivers of `share`, `rollout` and `drain`.
+// Runs `shoal deploy`. cli::Deployment decides the steps, and this driver executes them with the code behind `shoal
+// share`, `shoal rollout` and `shoal drain`.
 #pragma once
 
 #include "cli/deploy_options.h"

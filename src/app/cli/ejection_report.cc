@@ -9,6 +9,7 @@
 namespace shoal::app {
 namespace {
 
+/// `shoal ready` waits this long for servers to return to rotation before it prints a warning.
 constexpr Duration kEjectionsEndWithin = 5s;
 constexpr Duration kEjectionsPoll = 100ms;
 
@@ -18,7 +19,8 @@ bool is_ejected_in(const std::vector<admin::Server>& servers, const std::string&
   });
 }
 
-/// Returns why the task may still be ejected, or an empty text if no sidecar has it ejected.
+/// Returns a warning if the task is or may still be ejected (out of rotation for failing requests). Returns an empty
+/// string if all sidecars confirm that it is not.
 std::string doubt_about_ejection(const Result<cli::ClusterLook>& look, const std::string& task) {
   if (!look.ok()) return "may still be ejected: " + look.error().message;
   std::string doubt = look.value().sidecars.empty() ? "may still be ejected: no sidecar answers" : "";

@@ -1,5 +1,6 @@
-// Tells the operator whether `shoal ready` has ended ejections. The task only passes the command on to the sidecars, so
-// we compare their lists of servers before and after it.
+// Reports whether `shoal ready` has restored servers that were ejected, that is, temporarily taken out of rotation for
+// failing requests. The task only forwards the command to the sidecars, so we compare the sidecars' server lists before
+// and after the command.
 #pragma once
 
 #include <string>
@@ -9,8 +10,8 @@
 
 namespace shoal::app {
 
-/// Returns a note or a warning for each of `tasks` that was ejected in `before`. Waits a few seconds at most for the
-/// ejections to end, and not at all if there were none.
+/// Returns a note or a warning for each of `tasks` that is ejected in `before`. Waits up to a few seconds for the
+/// ejections to end, and returns immediately if no task was ejected.
 [[nodiscard]] std::vector<std::string> report_ejections(const std::string& socket, std::vector<std::string> tasks,
                                                         const std::vector<admin::Server>& before);
 

@@ -21,7 +21,7 @@ std::vector<std::string> sidecars_first(const std::vector<ControlPlace>& shoals)
   return sockets;
 }
 
-/// What the command gives where this shoal is the only one.
+/// Returns what `shoal status` would print for this one process.
 cli::Outcome status_of_one(cli::Format format, const Result<cli::ControlReply>& reply) {
   if (!reply.ok()) return no_answer(reply.error());
   return cli::tell_status(reply.value(), format);

@@ -1,4 +1,4 @@
-// `shoal status` on a host where several shoals run.
+// Implements `shoal status` for a host on which several shoal processes run.
 #pragma once
 
 #include <vector>
@@ -7,8 +7,8 @@
 
 namespace shoal::app {
 
-/// Asks all of them at once, and prints sidecars first; as JSON, one object per line. One that fails is reported and
-/// sets the exit code, but does not hide the others.
+/// Queries all `shoals` concurrently and returns their statuses, sidecars first. JSON output has one object per line. A
+/// failed query is reported and sets the exit code, but the remaining statuses are still shown.
 [[nodiscard]] cli::Outcome host_status(cli::Format format, const std::vector<ControlPlace>& shoals, Duration timeout);
 
 }  // namespace shoal::app

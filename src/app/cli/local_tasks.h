@@ -1,5 +1,5 @@
-// Finds the tasks on this host by their control sockets. Without gossip that is the only way to reach a task, and it is
-// the only way to see when its process has exited.
+// Finds the tasks on this host through their control sockets. Without gossip, the socket is the only way to reach a
+// task. It also provides the task's pid, which is needed to detect that the process has exited.
 #pragma once
 
 #include <sys/types.h>
@@ -16,11 +16,12 @@ struct LocalTask {
   std::string name;
   std::string socket;
   pid_t pid = 0;  // This is 0 for a task in another container.
-  /// One of the given servers has the task's address, so the task is not a namesake in another cluster.
+  /// This is true if the task's address appears in the `servers` passed to local_tasks(). It rules out a task of the
+  /// same name in another cluster.
   bool has_server = false;
 };
 
-/// Returns the tasks with a control socket in a default place, or in the place that the settings name.
+/// Returns the tasks whose control socket is in a default location or is named in the settings.
 [[nodiscard]] std::vector<LocalTask> local_tasks(const config::Loaded& loaded,
                                                  const std::vector<admin::Server>& servers);
 

@@ -1,4 +1,4 @@
-# How the commands ask a running shoal.
+# Builds the client code with which commands query and control a running shoal.
 app_cli_sources = files(
   'cluster_look.cc',
   'cluster_reports.cc',

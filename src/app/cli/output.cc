@@ -20,7 +20,8 @@ namespace {
 constexpr Duration kWatchEvery = 2s;
 constexpr const char* kClearScreen = "\x1b[H\x1b[2J";
 
-/// A problem reads "PLACE: KEY = VALUE: ADVICE". Only the advice is adapted, because the rest quotes the user.
+/// Rewords a problem's advice to match how the user runs and configures shoal. The text has the form "PLACE: KEY =
+/// VALUE: ADVICE", and the part before ADVICE is left alone because it quotes the user's input.
 std::string adapted_text(const config::Problem& problem, const config::Loaded& loaded) {
   const config::Given* const given = loaded.value_of(problem.key);
   if (given == nullptr) return problem.text;
@@ -80,7 +81,7 @@ cli::Outcome print_repeatedly(cli::Format format, const std::function<cli::Outco
     if (shown.exit_code != 0 && shown.out.empty()) return shown;
     const std::string before = format.has_colours ? kClearScreen : is_first || format.json ? "" : "\n";
     if (const int code = print(before + shown.out); code != 0) return {code, {}, {}};
-    // One of several shoals has failed: keep watching the others.
+    // A failure with output means that only some of the queried processes failed, so keep watching.
     if (shown.exit_code != 0) print_errors(shown.errors);
   }
 }

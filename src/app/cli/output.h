@@ -1,5 +1,4 @@
-// Writes a command's data to stdout, and its errors and warnings to stderr. The functions that return a number return
-// an exit code.
+// Writes a command's data to stdout, and its errors and warnings to stderr. Every int return value is an exit code.
 #pragma once
 
 #include <functional>
@@ -12,10 +11,11 @@
 
 namespace shoal::app {
 
-/// Returns 69 if stdout cannot take the text (a full disk, a closed pipe), so that a cut answer does not look whole.
+/// Returns 69 if the write fails (full disk, closed pipe), so that truncated output is not mistaken for success.
 [[nodiscard]] int print_exactly(const std::string& text);
-/// Escapes unsafe characters first, which JSON from an older shoal may contain. ESC stays, because colours need it, and
-/// neither `plain_text` nor JSON lets one through.
+/// Prints `raw` with control characters escaped, because JSON from an older shoal may contain them. ESC is kept for our
+/// own colour codes. That is safe because untrusted text has passed through plain_text() or JSON encoding, which never
+/// output ESC.
 [[nodiscard]] int print(const std::string& raw);
 [[nodiscard]] int print_outcome(const cli::Outcome& outcome);
 
@@ -30,7 +30,7 @@ void print_warnings(const config::Loaded& loaded);
 /// Returns true if stdout is a terminal that shows colours, and NO_COLOR (https://no-color.org) is not set.
 [[nodiscard]] bool shows_colours();
 
-/// Prints the outcome of `show` every two seconds, until it fails without any output, or stdout does.
+/// Prints the outcome of `show` every two seconds. Stops if `show` fails without output, or if writing to stdout fails.
 [[nodiscard]] cli::Outcome print_repeatedly(cli::Format format, const std::function<cli::Outcome()>& show);
 
 }  // namespace shoal::app

@@ -15,26 +15,31 @@
 namespace shoal::app {
 namespace {
 
-/// Returns an empty text if the process has no control socket. It is the only unix socket on which a task listens.
+/// Returns the control socket of the task `pid`, or an empty string if none is found. A task listens on no other Unix
+/// socket, so the first listener is the control socket.
 std::string control_socket_of(pid_t pid, const reactor::WorkerSockets& sockets) {
   const std::string process = "/proc/" + std::to_string(pid);
   for (const reactor::ListeningSocket& socket : sockets.unix_listeners(process + "/net")) {
     if (socket.path[0] == '@' || process_at(socket.path) == pid) return socket.path;
-    return process + (socket.path[0] == '/' ? "/root" : "/cwd/") + socket.path;  // The task may have a private /tmp.
+    // Resolve the path through /proc, because the task may have a private /tmp or another working directory.
+    return process + (socket.path[0] == '/' ? "/root" : "/cwd/") + socket.path;
   }
-  // /proc hides the descriptors of a process that has more capabilities than this one.
+  // Fall back to the default socket locations, because /proc hides the file descriptors of a process that has more
+  // capabilities than we do.
   for (const std::string& socket : control_sockets_here({})) {
     if (process_at(socket) == pid) return socket;
   }
   return {};
 }
 
-/// A task that passes no socket forwards SIGHUP, which kills a worker that has no handler for it.
+/// Returns true if sending SIGHUP to the task would kill its worker. A task forwards SIGHUP unless it passed a
+/// listening socket to the worker (LISTEN_FDS), and the signal kills a worker that has no handler.
 bool hup_would_kill_worker(pid_t task) {
   const std::vector<pid_t> children = reactor::children_of(task);
   return !children.empty() && std::all_of(children.begin(), children.end(), [](pid_t child) {
     const std::string environment = reactor::text_of(child, "environ");
-    // A worker that sets its process title may have overwritten these variables.
+    // Setting the process title can overwrite the environment, so trust the absence of LISTEN_FDS only if the SHOAL_
+    // variables are still there.
     return environment.find("SHOAL_") != environment.npos && environment.find("LISTEN_FDS=") == environment.npos &&
            reactor::would_miss_signal(child, SIGHUP);
   });

@@ -1,5 +1,6 @@
-// Runs `shoal renew --reload PID` for a service manager. It reads no settings, because the file may have changed since
-// the task started, and a unit may give the task flags instead.
+// Runs `shoal renew --reload PID`, the reload command for service managers such as systemd. The task is found by its
+// pid rather than from the settings, because the settings file may have changed since the task started, or the task may
+// have been configured with flags.
 #pragma once
 
 #include <sys/types.h>
@@ -8,7 +9,7 @@
 
 namespace shoal::app {
 
-/// A task that cannot be asked, because it is too old or has no control socket, gets SIGHUP.
+/// Falls back to sending SIGHUP if the task has no control socket or its version is too old for `shoal renew`.
 [[nodiscard]] cli::Outcome run_reload(const RenewRun& run, pid_t pid);
 
 }  // namespace shoal::app

@@ -25,13 +25,18 @@ using RenewResult = cli::TaskRenewal::Result;
 
 constexpr Duration kRenewPollFirst = 50ms;
 constexpr Duration kRenewPollMost = 300ms;
-constexpr Duration kRenewSilenceMost = 15s;  // The member that passes the requests on can restart in this time.
+// Failed polls are retried for this long, which gives the member that relays our requests time to restart.
+constexpr Duration kRenewSilenceMost = 15s;
 constexpr Duration kRotationLookWait = 6s;
-constexpr Duration kLostRotationWait = 1min;  // HAProxy's own checks may have to pass several times.
+// A server that dropped out of rotation during the renewal gets this long to return, because HAProxy may require
+// several successful health checks.
+constexpr Duration kLostRotationWait = 1min;
+/// The wait is short for a server that was already out of rotation before the renewal, since it may never return.
 constexpr Duration kAbsentRotationWait = 5s;
 constexpr Duration kJournalWait = 3s;
 
-/// A task under systemd may not read the journal, but the operator on its host usually may.
+/// Fetches the worker's last output with journalctl. A task under systemd lacks permission to read the journal, but the
+/// operator who runs this command usually has it.
 void add_lines_from_journal(admin::LastOutput& output) {
   reactor::SpawnOptions command;
   command.argv = cli::journal_command(output);
@@ -43,7 +48,7 @@ void add_lines_from_journal(admin::LastOutput& output) {
   pause_command(kRenewPollMost);  // journald may not have stored the last lines yet.
   const reactor::ProcessResult result = reactor::run_to_end(std::move(command), kJournalWait);
   if (!result.succeeded()) return;
-  // Only the beginning of a long output is kept, so the newest line was asked for first.
+  // Restore the chronological order. We passed --reverse because run_to_end() keeps only the start of a long output.
   std::string text;
   for (const std::string_view line : config::split(result.output, '\n')) text.insert(0, "\n").insert(0, line);
   output.lines = admin::last_output_lines(text);
@@ -53,7 +58,7 @@ class OneRenewal {
  public:
   OneRenewal(const RenewRun& run, cli::TaskRenewal& task) : run_(run), task_(task) {}
 
-  /// Asks whether the task can renew. The task stays untouched if so.
+  /// Checks whether the task can replace its worker, and sets `task_.result` only if it cannot.
   void check() {
     const Result<admin::RenewReport> report = ask_about_renewal(task_, RenewAction::kCheck);
     if (!report.ok()) return end(RenewResult::kRefused, report.error().message);
@@ -74,7 +79,7 @@ class OneRenewal {
       case RenewState::kReloaded: task_.result = RenewResult::kReloaded; return say("reloaded; " + task_.report.reason);
       case RenewState::kFailed:
         task_.result = RenewResult::kFailed;
-        // What a reload prints goes into the same journal, right below the worker's lines.
+        // Skip this for a systemd reload, whose output goes to the journal that already has the worker's lines.
         if (!run_.is_reload) add_lines_from_journal(task_.report.output);
         cli::fit_fix_to_output(task_.report);
         return;
@@ -91,9 +96,10 @@ class OneRenewal {
   }
 
  private:
-  /// Returns true when the task has given its final report.
+  /// Starts the renewal and polls the task. Returns true if its final report arrived, and false on a timeout or error.
   bool follow_task() {
-    const std::uint64_t id = (reactor::entropy_u64() >> 1U) | 1U;  // JSON's numbers are signed.
+    // The id must be nonzero and fit into 63 bits, because our JSON writer uses signed integers.
+    const std::uint64_t id = (reactor::entropy_u64() >> 1U) | 1U;
     const RenewAction first = run_.is_reload ? RenewAction::kReload : RenewAction::kBegin;
     Instant heard_at = time_now();
     do {
@@ -150,7 +156,7 @@ class OneRenewal {
     task_.report.reason = std::move(reason);
   }
 
-  /// Returns false at once if the deadline has passed.
+  /// Sleeps until the next poll. Returns false without sleeping if the deadline has passed.
   bool pause_before(Instant deadline) {
     if (time_now() >= deadline) return false;
     pause_command(pause_);
@@ -174,13 +180,13 @@ class OneRenewal {
 }  // namespace
 
 cli::Outcome run_renew(const RenewRun& run, std::vector<cli::TaskRenewal> tasks) {
-  reactor::ignore_sigpipe();  // A reader of the progress lines that goes away must not leave half of the tasks renewed.
+  reactor::ignore_sigpipe();  // A closed stdout pipe must not kill the command with only some tasks renewed.
   bool goes_on = true;
   for (cli::TaskRenewal& task : tasks) {
     if (task.result == RenewResult::kSkipped) {
       OneRenewal(run, task).say_skipped();
     } else if (task.socket.empty()) {
-      // With etcd alone no host reaches all tasks, so this does not hold up the others.
+      // Without gossip, tasks on other hosts are always unreachable, so this refusal does not block the local tasks.
       task.result = RenewResult::kRefused;
       task.report.reason = "it is known only from etcd; run `shoal renew` on its host or in its container";
     } else if (!run.is_reload) {

@@ -1,4 +1,5 @@
-// Runs `shoal renew`: it asks all tasks whether they can renew, and then renews one after the other.
+// Runs `shoal renew`, which makes tasks replace their workers with new processes. It first checks that every task can
+// do so, and then renews the tasks one at a time.
 #pragma once
 
 #include <vector>
@@ -11,8 +12,10 @@ namespace shoal::app {
 
 struct RenewRun {
   cli::Format format;
-  Duration timeout{};      // This limits each task's renewal.
-  bool are_named = false;  // A task that is stopping is a failure if it was named, and is skipped otherwise.
+  Duration timeout{};  // The timeout applies to each task separately.
+  // `are_named` is true if the user listed the tasks by name. A stopping task then counts as a failure instead of being
+  // skipped.
+  bool are_named = false;
   bool is_reload = false;
 };
 

@@ -18,23 +18,22 @@
 namespace shoal::app {
 namespace {
 
-constexpr Duration kRenewAnswerWait = 7s;  // The shoal that is asked gives up after 5 s.
+constexpr Duration kRenewAnswerWait = 7s;  // This exceeds the 5 s after which the queried shoal times out itself.
 
 Result<cli::ControlReply> post_renew(const std::string& socket, const admin::RenewRequest& request) {
   return ask_control(socket, "/v1/renew", to_json(request), 0, kRenewAnswerWait);
 }
 
-/// The tasks that a command can reach, and their servers.
 struct ReachableTasks {
-  std::string socket;  // The command asks at this control socket which servers the sidecars have.
+  std::string socket;  // This control socket is used to fetch the sidecars' server lists.
   std::vector<admin::Member> members;
-  std::map<std::string, std::string> sockets;  // This maps each member's name to the socket that leads to it.
+  std::map<std::string, std::string> sockets;  // This maps each member's name to the control socket that reaches it.
   std::vector<admin::Server> servers;
-  bool has_sidecar = false;  // Some sidecar has listed its servers.
+  bool has_sidecar = false;  // At least one sidecar returned its server list.
 };
 
-/// Without gossip nobody passes a request on, so each task of this host is asked at its own socket. The result has no
-/// members if some shoal here gossips.
+/// Finds this host's tasks when gossip is off. No member can relay requests in that case, so each task must be reached
+/// through its own socket. Returns an empty result if any local shoal uses gossip.
 ReachableTasks tasks_without_gossip(const std::vector<std::string>& sockets) {
   ReachableTasks out;
   for (const std::string& socket : sockets) {
@@ -63,7 +62,8 @@ std::optional<cli::Outcome> find_reachable(const config::Loaded& loaded, std::st
     const auto body = ask_for(out.socket, "/v1/members");
     if (!body.ok()) return no_answer(body.error());
     if (!from_json(body.value(), out.members)) return cli::failed(cli::kExitFailed, cli::kNoShoalAnswers);
-    // After an upgrade, the sidecar may still be the old program while the tasks beside it have been restarted.
+    // After an upgrade, the sidecar may still run a version without `shoal renew`. If so, relay through a local task
+    // that already runs the new version.
     if (!cli::is_without_gossip(out.members) && lacks_renew(out.socket)) {
       const auto newer = std::find_if_not(here.begin(), here.end(), lacks_renew);
       if (newer == here.end()) {
@@ -74,7 +74,7 @@ std::optional<cli::Outcome> find_reachable(const config::Loaded& loaded, std::st
     }
     for (const admin::Member& member : out.members) out.sockets[member.name] = out.socket;
   }
-  // A task has to stay within reach while no sidecar answers.
+  // Ignore a failure here, because tasks must remain renewable while no sidecar responds.
   if (const auto look = look_at_cluster_afresh(out.socket, kRenewAnswerWait); look.ok()) {
     out.servers = all_servers(look.value());
     out.has_sidecar = cli::has_answering_sidecar(look.value());
@@ -83,7 +83,8 @@ std::optional<cli::Outcome> find_reachable(const config::Loaded& loaded, std::st
   return std::nullopt;
 }
 
-/// A ready task has no tag for its backend. If no sidecar knows the task either, it is asked itself.
+/// Queries each task whose backends are still unknown. A task may drop the gossip tag kBackendsTag once it is ready, so
+/// if no sidecar lists the task either, only the task itself knows its backends.
 void ask_for_unknown_backends(const cli::SteerOptions& choice, ReachableTasks& reach) {
   for (admin::Member& member : reach.members) {
     if (!cli::is_living_task(member) || !cli::has_all_tags(member.tags, choice.tags)) continue;
@@ -139,14 +140,15 @@ std::optional<cli::Outcome> find_tasks_to_renew(const cli::SteerOptions& choice,
   if (choice.names.empty() && choice.tags.empty() && choice.backend.empty()) return find_own_task(client, tasks);
   ReachableTasks reach;
   if (auto failure = find_reachable(client.loaded, choice.names.empty() ? "" : choice.names[0], reach)) return failure;
-  std::vector<admin::SidecarShares> shares;  // These name each sidecar's default backend and rules.
+  std::vector<admin::SidecarShares> shares;  // This provides each sidecar's default backend and traffic split.
   if (!choice.backend.empty()) {
     ask_for_unknown_backends(choice, reach);
     if (auto answer = ShareClient(reach.socket, {}).look(); answer.ok()) shares = std::move(answer.value().sidecars);
   }
   cli::TaskChoice chosen = cli::choose_tasks(choice, reach.members, reach.servers, shares);
   for (const std::string& warning : chosen.warnings) print_problem("warning: ", warning);
-  // Without gossip, a task cannot tell a sidecar that is down from none at all, and moves to its new port anyway.
+  // Without gossip, a task cannot detect that a sidecar is down, and would switch to its new worker's port without
+  // HAProxy following. The command therefore has to check this.
   if (!reach.has_sidecar && choice.names.empty() && !chosen.tasks.empty() &&
       cli::is_without_gossip({reach.members[0]})) {
     chosen.errors.emplace_back(
@@ -157,7 +159,8 @@ std::optional<cli::Outcome> find_tasks_to_renew(const cli::SteerOptions& choice,
     chosen.errors.emplace_back("nothing was changed");
     return cli::Outcome{cli::kExitFailed, {}, chosen.errors};
   }
-  // A rollback returns to the tasks on standby, so they must keep their program unless the user asks for them.
+  // Skip tasks whose traffic share is 0% (on standby), unless the user selected them by name or tag. A rollback sends
+  // traffic back to these tasks, so they must keep running the old program.
   std::set<std::string> spared;
   if (choice.names.empty() && choice.tags.empty())
     spared = cli::tasks_on_standby(choice.backend, reach.servers, shares);

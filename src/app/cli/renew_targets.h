@@ -1,4 +1,4 @@
-// Finds the tasks that `shoal renew` is about, and the control socket that leads to each.
+// Finds the tasks that `shoal renew` applies to, and the control socket through which each task can be reached.
 #pragma once
 
 #include <cstdint>
@@ -12,19 +12,20 @@
 
 namespace shoal::app {
 
-/// Sends one request to a task. An error's code is 1 if asking again cannot help.
+/// Sends one request to a task. Error::code is 1 if a retry cannot help.
 [[nodiscard]] Result<admin::RenewReport> ask_about_renewal(const cli::TaskRenewal& task, admin::RenewAction action,
                                                            std::uint64_t id = 0);
 
-/// Fills `tasks` and prints warnings about the choice, or returns why no task may be renewed.
+/// Fills `tasks` and prints any warnings about the selection. Returns nullopt on success, or a failed outcome if no
+/// task may be renewed.
 [[nodiscard]] std::optional<cli::Outcome> find_tasks_to_renew(const cli::SteerOptions& choice,
                                                               const ControlClient& client,
                                                               std::vector<cli::TaskRenewal>& tasks);
 
-/// Returns the task that listens at `socket`, or nothing if it is not a task or does not answer.
+/// Returns the task that listens on `socket`, or nullopt if the listener is not a task or does not respond.
 [[nodiscard]] std::optional<cli::TaskRenewal> task_at(const std::string& socket);
 
-/// Returns true if the shoal at `socket` is older than `shoal renew`.
+/// Returns true if the shoal at `socket` is too old to support `shoal renew`.
 [[nodiscard]] bool lacks_renew(const std::string& socket);
 
 }  // namespace shoal::app

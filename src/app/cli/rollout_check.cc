@@ -58,7 +58,8 @@ void RolloutCheck::stop() {
 }
 
 void RolloutCheck::on_deadline() {
-  // The loop stands still while the sidecars are asked, so an exit in time may not have been seen yet.
+  // The event loop is blocked while the rollout queries the sidecars, so the command may have exited in time without
+  // our noticing. Give the loop a moment to reap it before reporting a timeout.
   if (!std::exchange(is_overdue_, true)) return deadline_.at(loop_.now() + 50ms);
   end("it did not end within " + config::duration_text(timeout_) + ", see --check-timeout");
 }

@@ -1,4 +1,5 @@
-// `shoal rollout --check`: one run of the command at a time, in a process group that ends with it.
+// RolloutCheck runs the user's command from `shoal rollout --check`, one instance at a time. The command gets its own
+// process group, which is killed when the command exits.
 #pragma once
 
 #include <functional>
@@ -14,18 +15,19 @@
 
 namespace shoal::app {
 
-/// The words that run `command` by the shell. shoal's own image has none, and there only plain words can run.
+/// Returns the argv that runs `command` with /bin/sh. If there is no shell, as in shoal's container image, the command
+/// is split at spaces, and shell syntax is an error.
 [[nodiscard]] Result<std::vector<std::string>> check_argv(std::string_view command);
 
 class RolloutCheck {
  public:
-  /// `on_end` gets how a run has failed, or nothing.
+  /// After each run, `on_end` is called with the reason for the failure, or with an empty string on success.
   RolloutCheck(reactor::Loop& loop, std::vector<std::string> argv, Duration timeout,
                std::function<void(std::string)> on_end);
 
-  /// `variables`: NAME=VALUE each, beside the inherited ones. Its output goes to stderr.
+  /// Starts the command with `variables` (NAME=VALUE) added to its environment. The command's output goes to stderr.
   void run(const std::vector<std::string>& variables);
-  /// No result comes.
+  /// Cancels the current run without calling `on_end`.
   void stop();
 
  private:

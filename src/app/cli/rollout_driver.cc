@@ -22,15 +22,16 @@
 namespace shoal::app {
 namespace {
 
-constexpr Duration kLookEvery = 1s;  // As often as a sidecar reads HAProxy's counters.
+constexpr Duration kLookEvery = 1s;  // This matches the interval at which a sidecar reads HAProxy's counters.
 constexpr Duration kQuickLookFirst = 10ms;
 constexpr Duration kProgressEveryMost = 10s;
+/// The rollout gives up if the queried member is unreachable for this long, because it cannot monitor the new tasks.
 constexpr Duration kMemberLostAfter = 5s;
 constexpr Duration kFitWait = 5s;
 constexpr int kExitSignalled = 128;
 
-/// The sidecars that keep a rollout from beginning. Each is busy for a moment whenever a task comes or goes, which is
-/// what happens just before a rollout, so this looks again for a while. `answer` becomes the last look.
+/// Returns the sidecars that prevent the rollout from starting. Polls for up to kFitWait, because sidecars are briefly
+/// busy whenever tasks start or stop, as they do just before a rollout. Stores the last response in `answer`.
 Result<std::vector<cli::PendingSidecar>> await_fit_sidecars(const ShareClient& client, const std::string& backend,
                                                             admin::ShareAnswer& answer) {
   const Instant deadline = time_now() + kFitWait;
@@ -73,7 +74,7 @@ class RolloutDriver {
         rollout_.on_interrupted();
         if (rollout_.has_failed()) tell_change(rollout_.step(), false);
       }
-      // A rollback that is decided is carried out, whatever else happens.
+      // Even when interrupted, do not exit until a pending rollback has been sent.
       if (stop_.code != 0 && !(rollout_.has_failed() && rollout_.must_set_rule())) {
         return rollout_.has_failed() ? rolled_back() : interrupted(stop_);
       }
@@ -142,7 +143,8 @@ class RolloutDriver {
     const std::size_t steps = rollout_.plan().steps.size();
     if (begins_step) {
       const std::string which = std::to_string(rollout_.step() + 1) + " of " + std::to_string(steps);
-      // A deployment's user has written no rule, and may not know that 100% in one means all the rest.
+      // For `shoal deploy`, describe the step instead of printing the traffic rule. Its user wrote no rule, and may not
+      // know that "100%" in a rule means all remaining requests.
       const std::string what = command_.deployment_began_at
                                    ? tag() + " gets " + share::amount_text(rollout_.amount()) + " of the requests"
                                    : set_rule_;
@@ -152,7 +154,7 @@ class RolloutDriver {
     return answer;
   }
 
-  /// Takes over another's change of the rule, if that leaves the rollout's shares alone.
+  /// Adopts a change that another command made to the traffic rule, unless it affects this rollout's percentages.
   void follow_rule() {
     share::Rule own;
     share::Rule theirs;
@@ -161,10 +163,11 @@ class RolloutDriver {
     if (rules_.follow(own, theirs)) set_rule_ = answer_.rule;
   }
 
-  /// Sets the rule or looks, and tells what comes of it.
+  /// Sends the next traffic rule if it is due, or else polls the sidecars. Then advances the rollout and prints
+  /// progress.
   Result<void> look() {
     Result<admin::ShareAnswer> answer = rollout_.must_set_rule() ? set_rule() : client_.look(progress());
-    pause({});  // Reads the clock.
+    pause({});  // Run the loop once to refresh its cached time after the blocking request.
     if (!answer.ok()) return answer.error();
     answer_ = std::move(answer.value());
     failing_since_ = kNever;
@@ -212,7 +215,7 @@ class RolloutDriver {
     if (is_stdout_closed_) stop_ = {code, "stopped, because stdout was closed"};
   }
 
-  /// Empty if all have applied the rule.
+  /// Describes the sidecars that have not applied the rule yet. Returns an empty string if there are none.
   [[nodiscard]] std::string pending_text() const {
     std::string text = answer_.sidecars.empty() ? "no sidecar is known" : "";
     for (const cli::PendingSidecar& sidecar : cli::pending_sidecars(answer_, command_.backend, version_)) {
@@ -233,7 +236,7 @@ class RolloutDriver {
 
   [[nodiscard]] std::string what_stays() const {
     std::string rule = plain_text(set_rule_);
-    // The member may have taken the rule before it fell silent.
+    // The member may have accepted the new rule before it stopped responding.
     if (rollout_.must_set_rule() && failing_since_ != kNever) {
       rule.append(rule.empty() ? "the earlier one" : "").append(", or perhaps ").append(plain_text(wanted_rule_));
     }
@@ -254,7 +257,7 @@ class RolloutDriver {
 
   cli::Outcome interrupted(const Error& why) {
     const std::string fault = rollout_.has_failed() ? "the rollback has FAILED, although " + fault_ + ": " : "";
-    // Exit code 1 would say that the new tasks get no requests.
+    // Avoid exit code 1 once a rule is set, because scripts take 1 to mean that the new tasks get no requests.
     const int code = why.code == 1 && !set_rule_.empty() ? kExitUnavailable : why.code;
     return finish(code, "interrupted", fault + why.message + "; " + what_stays());
   }
@@ -291,7 +294,7 @@ class RolloutDriver {
   const std::function<int(const std::string&)>& print_;
   reactor::Loop loop_;
   reactor::Timer timer_{loop_, [this] { loop_.stop(); }};
-  const bool ignores_hangup_ = reactor::is_signal_ignored(SIGHUP);  // nohup
+  const bool ignores_hangup_ = reactor::is_signal_ignored(SIGHUP);  // This is true under nohup.
   reactor::Signals signals_{loop_, {SIGINT, SIGTERM, SIGHUP}, [this](int signal, int) { on_signal(signal); }};
   const Instant begun_at_ = command_.deployment_began_at.value_or(loop_.now());
   Rng rng_{static_cast<std::uint64_t>(begun_at_.time_since_epoch().count())};
@@ -300,15 +303,15 @@ class RolloutDriver {
   cli::RolloutNotes notes_;
   RolloutCheck check_;
   std::string check_failure_;
-  admin::ShareAnswer answer_;  // The last one.
+  admin::ShareAnswer answer_;  // This is the most recent response.
   std::string wanted_rule_;
   std::string set_rule_;
-  std::uint64_t version_ = 0;  // Of `set_rule_`.
-  std::string fault_;          // Why it rolls back.
-  Error stop_;                 // Its code is 0 until it is to stop.
+  std::uint64_t version_ = 0;  // This is the version number of `set_rule_`.
+  std::string fault_;          // This is the reason for the rollback.
+  Error stop_;                 // A nonzero code means that the rollout must stop, for example after a signal.
   DoublingWait quick_pause_{2 * kQuickLookFirst, kLookEvery};
   Instant told_at_{};
-  Instant failing_since_ = kNever;  // The member does not answer.
+  Instant failing_since_ = kNever;  // Requests to the member have been failing since this time.
   bool is_stdout_closed_ = false;
 };
 

@@ -1,4 +1,5 @@
-// `shoal rollout`: drives share::Rollout with a member's answers, and tells its progress.
+// Runs `shoal rollout`, which shifts traffic to a new version in steps. It polls a cluster member, feeds the responses
+// to share::Rollout, and prints the progress.
 #pragma once
 
 #include <functional>
@@ -10,8 +11,12 @@
 
 namespace shoal::app {
 
-/// `print` writes to stdout, and returns 0 or the exit code of its failure. Exits with 0 after the last step; 1 if it
-/// was refused, rolled back or replaced; 75 at a step's timeout; 69 without a member; 128 and the number of a signal.
+/// `print` must write to stdout, and return 0 on success or an exit code on failure. The outcome's exit code is:
+///   0        if the last step passed
+///   1        if the rollout was refused, rolled back, or overridden by another command
+///   69       if no member is reachable
+///   75       if a step timed out
+///   128 + N  if signal N interrupted the rollout
 [[nodiscard]] cli::Outcome run_rollout(const cli::RolloutOptions& command, bool json, const config::Loaded& loaded,
                                        const std::function<int(const std::string&)>& print);
 

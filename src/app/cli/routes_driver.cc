@@ -36,8 +36,8 @@ cli::Outcome remove_route(const cli::RoutesOptions& command, bool json, const st
   return cli::failed(cli::kExitTemporary, "the route is removed, but HAProxy still has it; run `shoal doctor`");
 }
 
-/// All proxies are asked first, because one of them may know a task that the others do not. A proxy that cannot be
-/// asked, or that has just started, copies the removal from the others.
+/// Checks with every proxy before removing the route, because a task that still needs the route may be known to only
+/// one proxy. A proxy that is unreachable or has just started learns of the removal from its peers.
 cli::Outcome remove_route_in_cluster(const cli::RoutesOptions& command, bool json, const std::string& socket) {
   const std::string look = std::string(admin::kAskRoute) + command.subject;
   for (const std::string& question : {look, std::string(admin::kAskRemoval) + command.subject}) {
@@ -48,7 +48,9 @@ cli::Outcome remove_route_in_cluster(const cli::RoutesOptions& command, bool jso
   }
   const Instant deadline = time_now() + kRoutesWait;
   for (DoublingWait pause(50ms, 500ms);; pause_command(pause.take())) {
-    const bool is_last = time_now() >= deadline;  // A silent sidecar can make one round outlast the whole wait.
+    // Check the deadline before the query, because an unresponsive sidecar can make one query outlast kRoutesWait, and
+    // we still want another attempt.
+    const bool is_last = time_now() >= deadline;
     const Result<admin::ClusterReport> report = ask_sidecars(socket, look);
     if (auto failure = cli::failure_without_proxy(report)) return *std::move(failure);
     std::string behind;

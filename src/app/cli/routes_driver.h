@@ -1,4 +1,4 @@
-// `shoal routes`
+// Implements `shoal routes`, which lists or removes routes.
 #pragma once
 
 #include <string>
@@ -10,15 +10,16 @@
 
 namespace shoal::app {
 
-/// Returns the body of a good answer. An error's code is the command's exit code.
+/// Returns the body of a 200 response. On failure, Error::code is the command's exit code.
 [[nodiscard]] Result<std::string> ask_about_routes(const std::string& socket, admin::ApiPath path,
                                                    std::string_view body = {});
 
 [[nodiscard]] cli::Outcome run_routes(const cli::RoutesOptions& command, bool json, const config::Loaded& loaded);
-/// Asks all proxies of the cluster, through the observer that listens on this socket.
+/// Runs the command against all proxies. `observer_socket` belongs to a helper that queries the cluster without joining
+/// it.
 [[nodiscard]] cli::Outcome run_routes_in_cluster(const cli::RoutesOptions& command, bool json,
                                                  const std::string& observer_socket);
-/// None if the shoal there keeps no routes, or does not answer.
+/// Returns an empty list if the shoal at `socket` does not manage routes or does not respond.
 [[nodiscard]] std::vector<admin::RouteRow> routes_at(const std::string& socket);
 
 }  // namespace shoal::app

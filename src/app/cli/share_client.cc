@@ -11,7 +11,7 @@
 namespace shoal::app {
 namespace {
 
-constexpr Duration kRoundWait = 6s;  // A round of questions takes 3 s at most.
+constexpr Duration kRoundWait = 6s;  // This is twice the 3 s that a member may take to query all sidecars.
 constexpr int kLooksMax = 3;
 
 }  // namespace
@@ -24,7 +24,7 @@ Result<admin::ShareAnswer> ShareClient::ask(const admin::ShareRequest& request) 
     return Error{code, reply.error().message + (may_be_set ? "; the rule may have been set anyway" : "")};
   }
   const int status = reply.value().status;
-  // An older member refuses a request with a field that it does not know.
+  // An older member rejects the unknown field `rollout`, so retry without it.
   if (status == 400 && request.rollout) return ask({request.backend, request.rule, request.after});
   if (status == 404) return Error{cli::kExitFailed, "the running shoal is too old for shares; ask a newer one"};
   if (status != 200) {
@@ -54,7 +54,7 @@ Result<admin::ShareAnswer> ShareClient::set(const std::string& rule, std::uint64
 }
 
 Result<std::vector<admin::Server>> ShareClient::servers() const {
-  // Not GET /v1/servers: without gossip a task lists only its own there.
+  // GET /v1/servers is not enough, because a task without gossip returns only its own servers there.
   const Result<cli::ClusterLook> look = look_at_cluster(socket_, kRoundWait);
   if (!look.ok()) return look.error();
   return all_servers(look.value());

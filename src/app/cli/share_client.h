@@ -1,4 +1,5 @@
-// Questions about shares to one member, which passes them on to all sidecars.
+// ShareClient reads and sets the rule that splits a backend's requests between tagged tasks, such as "version=v2 5%".
+// It talks to one member, which relays each request to all sidecars.
 #pragma once
 
 #include <optional>
@@ -14,31 +15,32 @@ namespace shoal::app {
 
 class ShareClient {
  public:
-  /// A rollout sends its step with each request, so that the sidecars' pages can show it.
+  /// A rollout sends its current step with each request, so that the sidecars' status pages can show it.
   using Progress = std::optional<admin::RolloutProgress>;
 
   ShareClient(std::string socket, std::string backend) : socket_(std::move(socket)), backend_(std::move(backend)) {}
 
-  // An error's code is the command's exit code.
+  // Fetches the current rules from all sidecars. In every method, Error::code is the command's exit code.
   [[nodiscard]] Result<admin::ShareAnswer> look(Progress rollout = {}) const;
-  /// Looks again, a few times, while there are sidecars and none of them answers.
+  /// Calls look(), and retries a few times if sidecars exist but none responds.
   [[nodiscard]] Result<admin::ShareAnswer> look_until_answered() const;
-  /// An empty rule clears. `after`: the highest version seen.
+  /// Sets the rule, or clears it if `rule` is empty. `after` is the highest rule version that the caller has seen.
   [[nodiscard]] Result<admin::ShareAnswer> set(const std::string& rule, std::uint64_t after,
                                                Progress rollout = {}) const;
 
-  /// Of all backends; a server is listed once for each sidecar that has it.
+  /// Returns the servers of all backends. A server is listed once for each sidecar that has it.
   [[nodiscard]] Result<std::vector<admin::Server>> servers() const;
 
-  /// "; did you mean X?" with a backend that has servers, or nothing. If a task asks for this very backend, the name
-  /// is no typo, and the text says why that task does not serve.
+  /// Returns a suffix for the error that the backend is unknown. If a task is trying to join this backend, the suffix
+  /// explains why the task is not serving. Otherwise it is "; did you mean X?", or empty if no backend has a similar
+  /// name.
   [[nodiscard]] std::string suggest_backend() const;
 
  private:
   [[nodiscard]] Result<admin::ShareAnswer> ask(const admin::ShareRequest& request) const;
 
   std::string socket_;
-  std::string backend_;  // Empty: all that have a rule.
+  std::string backend_;  // An empty name selects all backends that have a rule.
 };
 
 }  // namespace shoal::app

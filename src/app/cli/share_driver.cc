@@ -19,7 +19,8 @@ constexpr Duration kApplyPollMost = 500ms;
 
 cli::Outcome share_failure(const Error& error) { return cli::failed(error.code, error.message); }
 
-/// Polls until the rule that `answer` tells of is applied everywhere, is replaced, or the time is up.
+/// Polls until all sidecars have applied `rule`, another command replaces it, or the timeout expires. `answer` is the
+/// response to the request that set the rule.
 cli::Outcome await_rule(const cli::ShareOptions& command, bool json, const ShareClient& client, const std::string& rule,
                         const admin::ShareAnswer& before, admin::ShareAnswer answer) {
   reactor::Loop loop;
@@ -77,7 +78,8 @@ cli::Outcome run_share(const cli::ShareOptions& command, bool json, const config
   if (!looked.ok()) return share_failure(looked.error());
   const admin::ShareAnswer& before = looked.value();
   const bool changes = command.clear || !command.rule.empty();
-  // A rule may outlive its backend and all sidecars. It can still be seen and cleared.
+  // A rule can outlive its backend and all sidecars, so showing or clearing an existing rule does not require the
+  // backend.
   const bool needs_backend = !command.backend.empty() && (before.rule.empty() || (changes && !command.clear));
   if (needs_backend && cli::is_unknown_backend(before, command.backend)) {
     return unknown_backend(client, before, command.backend);

@@ -1,4 +1,5 @@
-// `shoal share`: shows rules, or changes one and waits until all sidecars have applied it.
+// Implements `shoal share`, which shows or changes the rules that split a backend's requests between tagged tasks.
+// After a change, it waits until all sidecars have applied the rule.
 #pragma once
 
 #include <string>
@@ -12,7 +13,7 @@ namespace shoal::app {
 
 [[nodiscard]] cli::Outcome run_share(const cli::ShareOptions& command, bool json, const config::Loaded& loaded);
 
-/// The refusal of a backend that no sidecar has.
+/// Returns the error outcome for a backend that no sidecar has.
 [[nodiscard]] cli::Outcome unknown_backend(const ShareClient& client, const admin::ShareAnswer& answer,
                                            const std::string& backend);
 

@@ -18,11 +18,11 @@
 namespace shoal::app {
 namespace {
 
-constexpr Duration kSteerAnswerWait = 7s;   // The shoal that is asked gives up after 5 s.
-constexpr Duration kWarningWait = 1s;       // A mere warning must not delay the command for longer.
-constexpr Duration kEjectionLookWait = 3s;  // Asking all sidecars through etcd may take 2.5 s.
+constexpr Duration kSteerAnswerWait = 7s;   // This exceeds the 5 s after which the queried shoal times out itself.
+constexpr Duration kWarningWait = 1s;       // This is short because the query only serves to print a warning.
+constexpr Duration kEjectionLookWait = 3s;  // Querying all sidecars through etcd can take 2.5 s.
 
-/// The members, and the servers of all sidecars in one list. An error's code is the exit code.
+/// Fetches the member list and the servers of all sidecars. On failure, Error::code is the command's exit code.
 Result<void> look_for_tasks(const cli::SteerOptions& command, const std::string& socket,
                             std::vector<admin::Member>& members, std::vector<admin::Server>& servers) {
   Result<cli::ClusterLook> look = look_at_cluster_afresh(socket, kSteerAnswerWait);
@@ -32,7 +32,7 @@ Result<void> look_for_tasks(const cli::SteerOptions& command, const std::string&
     return {};
   }
   if (command.waits || look.error().code != cli::kExitFailed) return look.error();
-  // An older shoal has the list of one sidecar.
+  // The running shoal is too old to query all sidecars. Fall back to /v1/servers, which covers only one sidecar.
   const auto of_members = ask_for(socket, "/v1/members");
   const auto of_servers = ask_for(socket, "/v1/servers");
   if (!of_members.ok()) return Error{exit_code_without_reply(of_members.error()), of_members.error().message};
@@ -41,7 +41,8 @@ Result<void> look_for_tasks(const cli::SteerOptions& command, const std::string&
   return {};
 }
 
-/// Empty where it does not matter to the choice, or if the running shoal cannot tell.
+/// Fetches each sidecar's traffic rules and default backend. Returns an empty list if they are not needed to select the
+/// tasks, or if the query fails.
 std::vector<admin::SidecarShares> look_for_shares(const cli::SteerOptions& command, const std::string& socket) {
   if (command.backend.empty() && (command.tags.empty() || command.wish == "ready")) return {};
   Result<admin::ShareAnswer> answer = ShareClient(socket, {}).look();
@@ -49,7 +50,8 @@ std::vector<admin::SidecarShares> look_for_shares(const cli::SteerOptions& comma
   return std::move(answer.value().sidecars);
 }
 
-/// If it stopped first, nobody would pass the command on to the others. False if it is not among them.
+/// Moves the task that listens on `socket` to the end of `tasks`. That task relays our commands, so it must be stopped
+/// last. Returns false if it is not in `tasks`.
 bool put_asked_task_last(const std::string& socket, std::vector<std::string>& tasks) {
   const auto body = ask_for(socket, "/v1/status");
   admin::Status status;
@@ -69,11 +71,11 @@ bool is_leaving_or_left(const std::string& socket, const std::string& task) {
 }
 
 struct SteerResult {
-  std::string error{};  // This is empty if the task has done it.
+  std::string error{};  // This is empty on success.
   bool task_is_stopping = false;
 };
 
-/// Sets `is_lost` when the shoal at `socket` no longer answers.
+/// Sends the command to one task. Sets `is_lost` if the shoal at `socket` does not respond, so later calls are skipped.
 SteerResult steer_one(const cli::SteerOptions& command, const std::string& socket, const std::string& task,
                       bool& is_lost) {
   if (is_lost) return {"skipped: the running shoal does not answer"};
@@ -83,13 +85,13 @@ SteerResult steer_one(const cli::SteerOptions& command, const std::string& socke
   if (is_lost) return {reply.error().message};
   const cli::Outcome told = cli::tell_done(reply.value(), {});
   if (told.errors.empty()) return {};
-  // The refusal of a released task has no code, so its text is decoded here.
+  // Released versions of shoal send no error code when a task is stopping, so match the message text.
   if (told.errors[0] != admin::kTaskIsStopping && !is_leaving_or_left(socket, task)) return {told.errors[0]};
-  if (command.wish != "ready") return {};  // A task that stops leaves rotation anyway.
+  if (command.wish != "ready") return {};  // A stopping task leaves rotation anyway.
   return {std::string(admin::kTaskIsStopping), true};
 }
 
-/// Returns the tasks for which it is done.
+/// Sends the command to each task, and returns the tasks for which it succeeded.
 std::vector<std::string> steer_each(const cli::SteerOptions& command, const std::string& socket,
                                     const std::vector<std::string>& tasks, JsonWriter& json, cli::Outcome& out) {
   json.key("tasks");
@@ -128,7 +130,7 @@ cli::WaitGoal goal_of(const cli::SteerOptions& command, std::vector<std::string>
   return goal;
 }
 
-/// Returns a warning if the task is the last one of a backend, as far as the shoal at `socket` knows.
+/// Returns a warning if the task is a backend's last server, as far as the shoal at `socket` knows.
 std::string last_server_warning(const std::string& socket, std::string_view name) {
   const auto body = ask_for(socket, "/v1/servers", 0, kWarningWait);
   std::vector<admin::Server> servers;
@@ -137,12 +139,13 @@ std::string last_server_warning(const std::string& socket, std::string_view name
   return warnings.empty() ? "" : warnings[0];
 }
 
-/// Returns the outcome of a command with one name if the person at the terminal calls it off.
+/// Prompts for confirmation, if needed, of a command that names a single task. Returns a failed outcome if the user
+/// declines, and nullopt to proceed.
 std::optional<cli::Outcome> ask_about_one_task(const cli::SteerOptions& command, const std::string& socket) {
   if (!may_need_consent(command)) return std::nullopt;
   std::vector<admin::Member> members;
   std::vector<admin::Server> servers;
-  // A task has to stay within reach while no sidecar answers.
+  // Skip the prompt if the query fails, because the command must work even when no sidecar responds.
   if (!look_for_tasks(command, socket, members, servers).ok()) return std::nullopt;
   return ask_for_consent(command, servers, cli::choose_tasks(command, members, servers, {}).tasks);
 }
@@ -153,7 +156,7 @@ cli::Outcome steer_named_task(const cli::SteerOptions& command, cli::Format form
   const std::string warning = command.wish == "ready" ? "" : last_server_warning(socket, task);
   cli::ClusterLook before;
   if (command.wish == "ready") {
-    // A task has to stay within reach while no sidecar answers.
+    // Ignore a failure here, because the command must work even when no sidecar responds.
     if (auto look = look_at_cluster_afresh(socket, kEjectionLookWait); look.ok()) before = std::move(look.value());
   }
   const ControlQuestion question{"/v1/steer", to_json(admin::SteerRequest{task, command.wish, command.stop})};

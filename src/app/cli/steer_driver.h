@@ -1,4 +1,4 @@
-// Carries out `shoal drain`, `maint` and `ready`.
+// Implements `shoal drain`, `shoal maint` and `shoal ready`, which take tasks out of rotation or put them back.
 #pragma once
 
 #include <string>
@@ -10,12 +10,13 @@
 
 namespace shoal::app {
 
-/// Finds all tasks before it changes any. A task that refuses or does not answer does not stop the others.
+/// Resolves all selected tasks before changing any of them. If one task refuses or does not respond, the command
+/// continues with the remaining tasks.
 [[nodiscard]] cli::Outcome run_steer(const cli::SteerOptions& command, cli::Format format,
                                      const config::Loaded& loaded);
 
-/// Has the shoal at `socket` tell these tasks to stop, as `drain --stop` does. Adds those that will stop to `goal`, and
-/// the errors of the others to `out`.
+/// Sends `drain --stop` to `tasks` through the shoal at `socket`. Tasks that accept are added to `goal`, and errors are
+/// added to `out`.
 void stop_tasks_through(const std::string& socket, std::vector<std::string> tasks, cli::WaitGoal& goal,
                         cli::Outcome& out);
 

@@ -15,11 +15,12 @@ namespace shoal::app {
 namespace {
 
 struct UrlAnswer {
-  cli::Outcome outcome;  // This has the warnings, or says why there is no verdict.
+  cli::Outcome outcome;  // This holds any warnings, or the error if there is no verdict.
   std::optional<cli::UrlVerdict> verdict{};
 };
 
-/// A route is shorter than a question may be, so the rest of a long path decides nothing.
+/// Returns the host and path, truncated to fit into a query. Every route is shorter than this limit, so truncation
+/// cannot change which route matches.
 std::string lookup_subject(const route::Url& url) {
   return (url.host + url.path).substr(0, admin::kQuestionSizeMax - admin::kAskLookup.size());
 }
@@ -33,7 +34,7 @@ UrlAnswer ask_one_proxy(const route::Url& url, const std::string& socket, const 
   return {{}, cli::judge_url(url, lookup, servers, members_at(socket))};
 }
 
-/// If the proxies differ, the verdict is the worst one, because some of the requests get it.
+/// If the proxies disagree, returns the worst verdict, because some requests will reach that proxy.
 UrlAnswer ask_all_proxies(const route::Url& url, const std::string& socket) {
   const Result<admin::ClusterReport> report =
       ask_sidecars(socket, std::string(admin::kAskLookup) + lookup_subject(url));
@@ -70,7 +71,7 @@ cli::Outcome explain_url(const std::string& name, const ControlClient& client, c
                          const std::vector<admin::Server>& servers) {
   cli::Outcome no_task = cli::nothing_to_explain(name, servers);
   route::Url url;
-  // The message does not repeat the URL, which may hold a password.
+  // The error message omits the URL, which may contain a password.
   if (const std::string wrong = route::parse_url(name, url); !wrong.empty()) {
     return url.scheme.empty() ? no_task : cli::failed(cli::kExitFailed, "the URL " + wrong);
   }

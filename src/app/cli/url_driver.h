@@ -1,4 +1,4 @@
-// Asks the proxies about a host or URL, for `shoal explain`.
+// Queries the proxies about how they would handle a host or URL, for `shoal explain`.
 #pragma once
 
 #include <string>
@@ -9,10 +9,11 @@
 
 namespace shoal::app {
 
-/// `name` is no task's. `servers` are those of the shoal at `socket`.
+/// Explains `name` as a host or URL, after the caller has found no task with that name. `servers` is the server list of
+/// the shoal at `socket`.
 ///
-/// A name without a scheme may be a task that is gone or mistyped, and scripts rely on the exit code 1 for that. So the
-/// command succeeds only if a route matches, and the default route counts only for a name with a scheme.
+/// The command succeeds only if a route matches. The catch-all route counts only if `name` has a scheme such as
+/// http://, because a bare name may be a mistyped or departed task, for which scripts expect exit code 1.
 [[nodiscard]] cli::Outcome explain_url(const std::string& name, const ControlClient& client, const std::string& socket,
                                        const std::vector<admin::Server>& servers);
 

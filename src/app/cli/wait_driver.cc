@@ -20,14 +20,18 @@ namespace shoal::app {
 namespace {
 
 constexpr Duration kWaitByDefault = 2min;
-constexpr Duration kLookLeast = 3s;  // A silent sidecar is named after 2 s.
+// Each query gets at least this timeout, because the queried member takes 2 s to report an unresponsive sidecar.
+constexpr Duration kLookLeast = 3s;
 constexpr Duration kLookMost = 6s;
 constexpr Duration kFirstPause = 50ms;
 constexpr Duration kLongestPause = 500ms;
+/// Which sidecars have a backend is cached for this long, because finding out costs a query to every sidecar.
 constexpr Duration kBackendsHoldFor = 5s;
-/// A member that has just restarted does not know all sidecars yet.
+/// A sidecar that vanishes from the member list is still waited for this long, because the queried member may have just
+/// restarted and not know all sidecars yet.
 constexpr Duration kSidecarMissedFor = 5s;
-/// A proxy may refuse a backend's first task for a moment, until it has heard the task's routes.
+/// A task's rejection counts as final only after this long, because a proxy may briefly reject a backend's first task
+/// until it has received the task's routes.
 constexpr Duration kRefusalLasts = 3s;
 constexpr std::size_t kMissingShownMost = 50;
 
@@ -42,7 +46,7 @@ class GoalWait {
         extras_(extras),
         exits_(goal.names) {}
 
-  /// The exit code.
+  /// Polls until the goal is reached or the wait fails, and returns the exit code.
   int run() {
     for (Duration pause = kFirstPause;; pause = std::min(pause * 3 / 2, kLongestPause)) {
       const int code = look_once();
@@ -57,7 +61,7 @@ class GoalWait {
   [[nodiscard]] const cli::WaitVerdict& verdict() const { return verdict_; }
   [[nodiscard]] bool is_refused() const { return is_refused_; }
   [[nodiscard]] bool has_seen_tags() const { return has_seen_tags_; }
-  /// Their HAProxies may still send requests.
+  /// Returns the sidecars that gossip has declared failed. Their HAProxies may still be sending requests.
   [[nodiscard]] const std::vector<std::string>& failed_sidecars() const { return failed_sidecars_; }
 
  private:
@@ -96,7 +100,8 @@ class GoalWait {
     return verdict_.holds ? 0 : cli::kExitFailed;
   }
 
-  /// A proxy creates a backend when its first task is ready, so --serving waits for it unless that task is refused.
+  /// Handles a backend that no sidecar has. With --serving we keep waiting, because a proxy creates a backend when its
+  /// first task is ready. We give up if the proxy keeps rejecting that task.
   int await_backend(const cli::ClusterLook& look) {
     asked_at_.erase(goal_.backend);
     const std::vector<admin::Server> servers = all_servers(look);
@@ -125,13 +130,14 @@ class GoalWait {
     return verdict_.holds ? 0 : cli::kExitFailed;
   }
 
-  /// Sets the error of those whose word does not count, and adds those that are missing.
+  /// Marks stale server lists as unreliable, and adds an error entry for each sidecar that recently vanished from the
+  /// member list.
   void check_sidecars(cli::ClusterLook& look) {
     const Instant now = time_now();
     failed_sidecars_.clear();
     for (admin::SidecarServers& sidecar : look.sidecars) {
       seen_at_[sidecar.name] = now;
-      // It may be from before the command whose effect is waited for.
+      // A cached list may predate the change that we are waiting for.
       const bool is_stale = std::chrono::milliseconds(sidecar.age_ms) > now - began_;
       if (is_stale && sidecar.doubt.empty()) sidecar.doubt = "its list is older than this command";
     }
@@ -146,7 +152,8 @@ class GoalWait {
     }
   }
 
-  /// Asks which sidecars have that backend, unless that was done lately. True if all have just said that they do not.
+  /// Queries which sidecars have `backend`, and updates `absent_backends_`. Returns true if every sidecar lacks it.
+  /// Returns false without a query if the backend was queried within kBackendsHoldFor.
   bool is_unknown(const std::string& backend) {
     const auto asked = asked_at_.find(backend);
     if (asked != asked_at_.end() && time_now() - asked->second < kBackendsHoldFor) return false;
@@ -174,14 +181,14 @@ class GoalWait {
   const WaitExtras& extras_;
   cli::ExitWatch exits_;
   const Instant began_ = time_now();
-  Instant unrefused_at_ = began_;  // At this time no task of the missing backend was refused.
+  Instant unrefused_at_ = began_;  // This is the last time at which no task of the missing backend was rejected.
   bool has_noted_backend_ = false;
   bool is_first_ = true;
-  bool is_refused_ = false;  // To wait on would not help.
+  bool is_refused_ = false;  // The wait has failed for good, so polling stops.
   bool has_seen_backend_ = false;
   bool has_seen_tags_ = false;
-  std::map<std::string, Instant> seen_at_;   // Sidecars.
-  std::map<std::string, Instant> asked_at_;  // Backends.
+  std::map<std::string, Instant> seen_at_;   // This records when each sidecar was last seen.
+  std::map<std::string, Instant> asked_at_;  // This records when each backend was last queried.
   std::set<std::string> absent_backends_;
   std::vector<std::string> failed_sidecars_;
   cli::WaitVerdict verdict_;

@@ -1,4 +1,5 @@
-// `shoal wait`, and the wait of `shoal drain --wait`: looks at all sidecars until the goal holds or the time is over.
+// Implements `shoal wait` and `shoal drain --wait` by polling all sidecars until the tasks reach the desired state or
+// the timeout expires.
 #pragma once
 
 #include <functional>
@@ -13,14 +14,15 @@
 namespace shoal::app {
 
 struct WaitExtras {
-  /// These tasks ran on this host before any was told to stop. The wait can see their processes exit.
+  /// This lists the tasks on this host, collected before any were told to stop, so that the wait can watch their
+  /// processes exit.
   std::span<const LocalTask> local_tasks{};
-  /// If this is set, it is called between looks, and ends the wait by returning false.
+  /// If set, this callback runs between polls, and cancels the wait by returning false.
   std::function<bool()> goes_on{};
 };
 
-/// Adds the result to `out`: as text, or with -o json as members of the open object of `json`. When the shoal at
-/// `socket` goes away, one is chosen anew. A `timeout` of zero stands for the default.
+/// Waits for `goal`. Appends the result as text to `out`, and as fields to the object that is open in `json`. If the
+/// shoal at `socket` exits, another local shoal is chosen. A `timeout` of zero selects the default.
 void wait_for_goal(Duration timeout, const config::Loaded& loaded, const std::string& socket, const cli::WaitGoal& goal,
                    JsonWriter& json, cli::Outcome& out, const WaitExtras& extras = {});
 

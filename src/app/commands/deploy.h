@@ -55,7 +55,7 @@ inline std::string read_count(const std::string& value, Options& options) {
   return cli::read_whole_number(value, 1, 1000000, options.count) ? "" : ": write 1 to 1000000";
 }
 
-/// Lets a flag of `shoal rollout` read its value into the options that the two commands share.
+/// Parses a flag that this command inherits from `shoal rollout`, using that command's parser.
 inline std::string read_rollout_flag(const cli::Flag& flag, const std::string& value, Options& options) {
   cli::RolloutOptions& shared = options;
   std::any storage = shared;

@@ -1,4 +1,4 @@
-// `shoal doctor` finds what is wrong, and says how to fix it.
+// `shoal doctor` diagnoses problems and suggests fixes.
 #pragma once
 
 #include <unistd.h>
@@ -63,14 +63,16 @@ inline std::string read_operands(const cli::Invocation& invocation, Options& opt
   return options.backends.empty() || options.diff || !words.empty() ? "" : "--backend needs --diff, or HAProxy's file";
 }
 
-/// `patch` needs the files' own bytes; a terminal must not get them.
+/// Prints the diff unmodified, because `patch` needs the exact bytes. On a terminal, control characters are escaped.
 inline int print_diff(const cli::Outcome& diff) {
   const int printed = print_exactly(reactor::is_terminal(STDOUT_FILENO) ? escape_unsafe(diff.out, "\n\t") : diff.out);
   print_errors(diff.errors);
   return printed != 0 ? printed : diff.exit_code;
 }
 
-/// Settings that describe a shoal of this host are checked here even while it is down, as are HAProxy's files.
+/// Runs the checks on this host, or against a cluster if the command line or settings point to a cluster. HAProxy files
+/// given as arguments are always checked locally. Settings that describe a local shoal do not fall back to the cluster
+/// when that shoal is down.
 inline int examine(const Options& options, const CommandContext& context, config::Loaded& loaded) {
   if (options.diff) {
     if (!loaded.errors.empty()) return fail_with(loaded);

@@ -1,4 +1,4 @@
-// `shoal event` sends a serf user event to every member.
+// `shoal event` broadcasts a user-defined event to every member through serf, the gossip protocol.
 #pragma once
 
 #include <array>

@@ -1,4 +1,4 @@
-// `shoal explain` shows why a task's server is in its state, or what a proxy does with a URL.
+// `shoal explain` shows the reason for the state of a task's server, or how a proxy would handle a URL.
 #pragma once
 
 #include <string>
@@ -37,7 +37,8 @@ struct Options {
   std::string name;
 };
 
-/// Returns why the task is not ready, if it is the shoal at `socket`. It knows that better than any sidecar.
+/// If the shoal at `socket` is the task `name` and is not ready, returns its own reason, which is more precise than a
+/// sidecar's. Otherwise returns an empty string.
 inline std::string own_trouble(const std::string& socket, const std::string& name) {
   const auto body = ask_for(socket, "/v1/status");
   admin::Status status;

@@ -1,4 +1,4 @@
-// `shoal force-leave` marks a failed member as left.
+// `shoal force-leave` changes a member's status from "failed" to "left".
 #pragma once
 
 #include <array>

@@ -1,4 +1,5 @@
-// `shoal health` is a container's health check. Container platforms know only the exit codes 0 and 1.
+// `shoal health` is a health check for containers. It reports a failed check with exit code 1, whatever the cause,
+// because container platforms define only the codes 0 and 1.
 #pragma once
 
 #include <array>

@@ -1,4 +1,5 @@
-// `shoal help` describes the commands to people. The hidden `shoal __commands` describes them to packaging/generate.
+// `shoal help` prints the help text. The hidden command `shoal __commands` lists all commands as JSON for the script
+// packaging/generate.
 #pragma once
 
 #include <string>
@@ -12,7 +13,7 @@
 namespace shoal::app::help_command {
 
 struct Options {
-  std::string topic;  // The parser passes the first word of a command, for `help COMMAND` and for `COMMAND --help`.
+  std::string topic;  // This is the first word of COMMAND in `shoal help COMMAND` or `shoal COMMAND --help`.
 };
 
 inline int run(const Options& options, CommandContext& context) {

@@ -23,19 +23,20 @@ inline constexpr std::string_view kHelp =
     "Examples:\n"
     "  shoal install /opt/shoal\n";
 
-inline constexpr int kExitCannotCreate = 73;  // EX_CANTCREAT
-inline constexpr mode_t kRunByAll = 0755;     // The server's container has a user of its own.
+inline constexpr int kExitCannotCreate = 73;  // This is EX_CANTCREAT in sysexits.h.
+inline constexpr mode_t kRunByAll = 0755;     // The container that runs the copy may use a different uid.
 inline constexpr std::uint64_t kProgramBytesMax = std::uint64_t{1} << 30;
 
 struct Options {
   std::string directory;
 };
 
-/// Replaces the file in one step, so that a container that runs the old one, or starts meanwhile, is not disturbed.
+/// Replaces the file atomically, so that containers that run the old file, or start during the copy, are unaffected.
 inline Result<void> copy_program(const std::string& directory, const std::string& path) {
   const std::string self = "/proc/self/exe";
   std::string program;
-  program.reserve(static_cast<std::size_t>(reactor::mark_of(self).size_bytes));  // Init containers get little memory.
+  // Reserve the exact size, because growing the string could exceed an init container's small memory limit.
+  program.reserve(static_cast<std::size_t>(reactor::mark_of(self).size_bytes));
   auto done = reactor::read_file_pieces(self, kProgramBytesMax, [&](Bytes bytes) { program += as_text(bytes); });
   if (done.ok()) done = reactor::make_directories(directory, kRunByAll);
   return done.ok() ? reactor::replace_file(path, program, kRunByAll) : done;

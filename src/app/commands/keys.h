@@ -39,7 +39,7 @@ struct Options {
   std::string key;  // "-" stands for the first line of stdin.
 };
 
-/// Returns one line without its end, or nothing if there is none.
+/// Reads one line and trims its whitespace. Returns an empty string if there is no input.
 inline std::string read_line(int fd) {
   constexpr std::size_t kLineMax = 1024;
   std::string out;

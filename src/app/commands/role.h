@@ -1,4 +1,5 @@
-// `shoal task`, `shoal proxy` and `shoal sidecar` run a role. `shoal -c FILE` runs the one that the settings name.
+// Defines the long-running commands `shoal task`, `shoal proxy` and `shoal sidecar`, which are called roles. `shoal -c
+// FILE` runs the role that the settings file names.
 #pragma once
 
 #include <array>
@@ -89,7 +90,8 @@ struct Options {
   bool replaces = false;
 };
 
-// Only a proxy can use these flags, but the role may not be known until the settings have been read.
+// These flags apply only to a proxy. Every role parses them, because the role may be unknown until the settings are
+// read.
 inline constexpr std::array kFlags = {
     cli::switch_flag<&Options::prints_config>("--print"),
     cli::switch_flag<&Options::replaces>("--replace"),

@@ -1,4 +1,4 @@
-// `shoal rollout` raises the share of new tasks in steps, and rolls back if they do worse than the old ones.
+// `shoal rollout` shifts traffic to new tasks in steps, and rolls back if they perform worse than the old tasks.
 #pragma once
 
 #include <array>
@@ -56,7 +56,9 @@ inline constexpr std::size_t kStepsMax = 100;
 
 using Options = cli::RolloutOptions;
 
-/// A comma is a decimal comma beside semicolons ("2,5;25"), and where the steps would not rise otherwise ("5,5%,25%").
+/// Splits the value of --steps, allowing for decimal commas. If the value has semicolons, they separate the steps, so
+/// "2,5;25" means 2.5 and 25. Otherwise a comma separates steps, unless it lies within a percentage and splitting there
+/// would not give increasing steps: "5,5%,25%" means 5.5 and 25.
 inline std::vector<std::string_view> split_steps(std::string_view value) {
   if (value.find(';') != std::string_view::npos) return config::split(value, ';');
   std::vector<std::string_view> steps;

@@ -61,7 +61,7 @@ inline bool is_task_without_gossip(const std::string& socket) {
   return cli::is_without_gossip(members) && members[0].role() == MemberRole::kTask;
 }
 
-/// An older shoal lists servers without tags, but has those of the members.
+/// Fills in the servers' tags from the member list, because an older shoal omits them from /v1/servers.
 inline std::string with_tags(const std::string& socket, const std::string& body) {
   std::vector<admin::Server> servers;
   const auto lacks_tags = [](const admin::Server& server) { return !server.tags && !server.node.empty(); };

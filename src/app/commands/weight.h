@@ -21,6 +21,7 @@ inline constexpr std::string_view kHelp =
     "Examples:\n"
     "  shoal weight web-1 50   # Give it half as many requests as a task with the default weight.\n\n";
 
+/// This is the highest weight that HAProxy accepts.
 inline constexpr std::uint32_t kWeightMax = 256;
 
 struct Options {

@@ -26,7 +26,7 @@ admin::Health adapted(admin::Health health) {
 }
 
 void adapt(admin::Finding& finding) {
-  // A subject of one word is the name of a node, a file or a setting, by which scripts select findings.
+  // Reword `about` only if it is a phrase. Otherwise it names a node, file or setting, which scripts match on.
   if (finding.about.starts_with("the ")) finding.about = adapted(finding.about);
   if (!finding.quotes_lines) finding.seen = adapted(finding.seen);
   finding.matters = adapted(finding.matters);

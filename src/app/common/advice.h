@@ -1,4 +1,5 @@
-// Adapts what this process says to its role, and to the way in which it was started. See config/audience.h.
+// Rewords this process's messages to match its role and how it was configured. For example, a message names a setting
+// by its flag if the user passes flags. See config/audience.h.
 #pragma once
 
 #include <span>
@@ -17,14 +18,14 @@ struct Status;
 
 namespace shoal::app {
 
-/// Until this is called, the functions below leave all texts as they are.
+/// Chooses the wording from the settings. Before this call, the functions below leave all text unchanged.
 void set_audience(const config::Loaded& loaded);
 
 [[nodiscard]] std::string adapted(std::string_view statement);
 [[nodiscard]] admin::Health adapted(admin::Health health);
 void adapt(admin::Finding& finding);
 void adapt(admin::Status& status);
-/// This is a Log::Editor for the fields `reason`, `fix` and `hint`.
+/// Rewords the log fields `reason`, `fix` and `hint`. The signature matches the callback type Log::Editor.
 [[nodiscard]] std::string_view adapt_log_field(std::string_view key, std::string_view text, std::span<char> memory);
 
 }  // namespace shoal::app

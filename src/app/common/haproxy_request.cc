@@ -45,7 +45,7 @@ Result<void> HaproxyRequest::try_start() {
 
 void HaproxyRequest::on_opened() {
   is_sent_ = true;
-  static_cast<void>(stream_.write(as_bytes(options_.line)));  // The buffer has the size of the line.
+  static_cast<void>(stream_.write(as_bytes(options_.line)));  // The write buffer was sized to fit the line.
 }
 
 void HaproxyRequest::on_bytes(Bytes bytes) {

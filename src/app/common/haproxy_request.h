@@ -1,5 +1,5 @@
-// A HaproxyRequest asks HAProxy a single question on a connection of its own: it connects to a runtime socket, sends
-// one line, and collects the reply until that is complete, HAProxy closes the connection, or the time is up.
+// HaproxyRequest sends a single command to HAProxy's runtime socket on a new connection. It collects the reply until
+// the reply is complete, HAProxy closes the connection, or the timeout expires.
 #pragma once
 
 #include <sys/types.h>
@@ -17,7 +17,8 @@
 
 namespace shoal::app {
 
-/// Connects `stream` to a runtime socket of any kind. A TCP connection is open only when `on_opened` is called.
+/// Connects `stream` to a Unix or TCP runtime socket. A TCP connection is usable only after the stream's handler gets
+/// on_opened().
 [[nodiscard]] Result<void> connect_to_haproxy(reactor::ClientStream& stream, const config::RuntimeSocket& socket);
 
 class HaproxyRequest final : private reactor::ClientStreamHandler {
@@ -28,25 +29,27 @@ class HaproxyRequest final : private reactor::ClientStreamHandler {
     std::optional<Duration> timeout{};
     /// Bytes beyond this limit are read and dropped.
     std::size_t reply_bytes_max = 0;
-    /// A request that is repeated while shoal is idle reserves its buffer, so that it never allocates for a reply.
+    /// If true, the reply buffer is allocated up front. Periodic requests set this so that an idle shoal does not
+    /// allocate.
     bool reserves_buffer = false;
-    /// A master keeps the connection open after its reply, so only the text can tell that no more will come.
+    /// If set, this function detects the end of the reply from its text. HAProxy's master socket needs this, because it
+    /// stays open after replying.
     bool (*is_complete)(std::string_view text) = nullptr;
   };
   struct Reply {
-    std::string text;                    // It may be empty or cut short.
-    std::optional<Error> connect_error;  // It is not set by a timeout.
-    /// This process listens on the UNIX socket. The pid is 0 if it is in a pid namespace that we cannot see.
+    std::string text;                    // The text may be empty or truncated.
+    std::optional<Error> connect_error;  // A timeout does not set this error.
+    /// This is the pid of the process that listens on the Unix socket, or 0 if its pid namespace is not visible to us.
     std::optional<pid_t> listener;
   };
-  /// The callback comes once for each start, and never inside that call. It may take the text out of the reply. It may
-  /// also start the request again, which clears the reply.
+  /// The callback runs once per start(), and never from within start(). It may move the text out of `reply`. It may
+  /// also call start() again, which clears `reply`.
   using Done = std::function<void(Reply& reply)>;
 
   /// `socket` must outlive the request.
   HaproxyRequest(reactor::Loop& loop, const config::RuntimeSocket& socket, const Options& options, Done done);
 
-  /// Sends the request. One that is under way is dropped without a callback.
+  /// Sends the request. A request that is still in progress is cancelled without a callback.
   void start();
   /// Works like `start`, but if connecting fails at once, it returns the error and `done` is not called.
   [[nodiscard]] Result<void> try_start();

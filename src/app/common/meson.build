@@ -1,4 +1,5 @@
-# What every role needs: the process, its settings file, the service manager.
+# Builds the code that tasks, sidecars and proxies share, such as process limits, reading the settings file and
+# notifying the service manager.
 app_common_sources = files('advice.cc', 'haproxy_request.cc', 'host_settings.cc',
   'process_limits.cc', 'reload_signal.cc', 'service_manager.cc',
   'settings_input.cc')

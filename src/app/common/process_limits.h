@@ -1,21 +1,22 @@
-// What shoal says when the system allows it too little memory or too few descriptors: the limit, and what to change.
+// Reports that the system's limit on memory or file descriptors is too low, and how to raise it.
 #pragma once
 
 #include <cstddef>
 
 namespace shoal::app {
 
-inline constexpr int kExitSystemLimit = 71;  // EX_OSERR
+inline constexpr int kExitSystemLimit = 71;  // This is EX_OSERR in sysexits.h.
 
-/// What a task or a sidecar keeps open, with room for some connections.
+/// This covers the descriptors that a task or sidecar keeps open, plus a few connections.
 inline constexpr std::size_t kDescriptorsToRun = 32;
-/// For a command that asks a running shoal.
+/// This is enough for a command that only queries a running shoal.
 inline constexpr std::size_t kDescriptorsToAsk = 16;
 
-/// Raises the soft limit to the hard one. False, with a message on stderr, if that is less than `needed`.
+/// Raises the soft limit on open files to the hard limit. If the limit is still below `needed`, prints an error and
+/// returns false.
 [[nodiscard]] bool ensure_descriptors(std::size_t needed);
 
-/// For std::set_new_handler. Allocates nothing.
+/// Prints an error and exits without allocating memory. Install it with std::set_new_handler.
 [[noreturn]] void exit_out_of_memory();
 
 }  // namespace shoal::app

@@ -1,5 +1,6 @@
-// SIGUSR2 to HAProxy's master, sent when the master handles it. From the start of a load until a moment after the new
-// worker answers, the master ignores that signal, and it may have read its files already.
+// ReloadSignal reloads HAProxy with SIGUSR2, but first waits until the master process can handle the signal. The master
+// ignores SIGUSR2 from when it starts loading its configuration until shortly after its new worker responds. It may
+// already have read its files by then, so an ignored signal could leave a change unapplied.
 #pragma once
 
 #include <sys/types.h>
@@ -10,15 +11,16 @@
 
 namespace shoal::app {
 
-/// It is a master that has executed itself again, perhaps as an upgraded program, which its workers do not run.
+/// Returns true if `pid` is a HAProxy master that has re-executed itself. Such a master may run a newer binary than its
+/// workers.
 [[nodiscard]] bool is_reexecuted_master(pid_t pid);
 
 class ReloadSignal {
  public:
-  /// `send` sends the signal.
   ReloadSignal(reactor::Loop& loop, std::function<void(pid_t master)> send);
 
-  /// Calls `send` now or later, and after `timeout` in any case. Requests that wait become one.
+  /// Calls `send` as soon as the master can handle SIGUSR2, or after `timeout` at the latest. Several pending requests
+  /// result in a single call.
   void request(pid_t master, Duration timeout);
   void cancel() { timer_.stop(); }
 

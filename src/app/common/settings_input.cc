@@ -43,11 +43,12 @@ Result<std::string> SettingsInput::read(const std::string& path) {
     is_stream_ = true;
     return reactor::read_memory_file(std::exchange(from_parent_, {}));
   }
-  if (path == "/dev/null") return std::string();  // The usual way to say "no file".
+  if (path == "/dev/null") return std::string();  // Users pass /dev/null to mean "no settings file".
   auto input = reactor::read_input(path, config::kFileBytesMax, wait);
   if (!input.ok()) return input.error();
   is_stream_ = input.value().is_stream;
-  // Of our descriptors the sidecar inherits only the standard ones.
+  // A sidecar that we spawn needs a copy of the text if the path is a pipe or something like /dev/fd/5, because the
+  // sidecar inherits only descriptors 0 to 2.
   needs_copy_ = is_stream_ || reactor::descriptor_named(path).value_or(0) > 2;
   if (needs_copy_) copy_ = input.value().bytes;
   return std::move(input.value().bytes);

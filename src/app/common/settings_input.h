@@ -1,7 +1,8 @@
-// Where the text behind -c comes from: at the start, at a reload, and in a supervised sidecar.
+// SettingsInput reads the settings file named by -c, at startup and on each reload. It also passes the settings from a
+// supervising shoal process to the sidecar that it spawns.
 //
-// Without its settings a node admits everybody. So a pipe is never read twice, and a file that has had settings and
-// now has none counts as half written.
+// Empty settings are dangerous, because they let anyone join the cluster. A pipe is therefore never read twice, and a
+// file that becomes empty is rejected as partially written.
 #pragma once
 
 #include <string>
@@ -15,20 +16,22 @@ namespace shoal::app {
 
 class SettingsInput {
  public:
-  /// In a supervised sidecar: takes out of its arguments what `hand_over` has put there.
+  /// Runs in the spawned sidecar, and consumes the argument that the parent's hand_over() added.
   void take_over(std::vector<std::string>& arguments);
 
-  /// Reads `sources.file_name`, if there is one, and loads all sources. Only the first call can block.
+  /// Reads the file `sources.file_name`, if set, and loads the settings from all sources. Only the first call can
+  /// block.
   [[nodiscard]] config::Loaded load(config::Sources sources);
 
-  /// In the parent, after `load`: prepares the sidecar's arguments. A descriptor that is open becomes its number 3.
+  /// Runs in the parent after load(), and adds to the sidecar's arguments. If the returned descriptor is open, it holds
+  /// a copy of the settings, and the caller must pass it to the sidecar as descriptor 3.
   [[nodiscard]] Result<reactor::OwnedFd> hand_over(std::vector<std::string>& arguments) const;
 
  private:
   [[nodiscard]] Result<std::string> read(const std::string& path);
 
   reactor::OwnedFd from_parent_;
-  std::string copy_;  // For a sidecar that cannot read the path itself.
+  std::string copy_;  // This keeps the file's text if the sidecar cannot read the path itself, as with a pipe.
   bool is_first_ = true;
   bool is_stream_ = false;
   bool had_settings_ = false;
