@@ -12,6 +12,7 @@ namespace {
 
 constexpr std::string_view kSocketForms =
     "write PATH, ipv4@ADDRESS:PORT, ipv6@[ADDRESS]:PORT, abns@NAME or master@PATH";
+// sockaddr_un::sun_path has 108 bytes, and the first is NUL for an abstract socket.
 constexpr std::size_t kAbstractNameBytesMax = 107;
 
 bool take_front(std::string_view& text, std::string_view front) {

@@ -21,7 +21,8 @@ namespace {
 
 bool is_in(char c, std::string_view letters) { return letters.find(c) != std::string_view::npos; }
 
-/// The choice of a `unit` such as "PATH|off" or "debug|info|warn|error" that is meant; else the word as it is.
+/// Maps `word` to one of the choices in `unit`, such as "debug|info|warn|error", ignoring case and accepting synonyms.
+/// Returns `word` unchanged if no choice matches.
 std::string meant_choice(std::string_view unit, std::string_view word) {
   struct Other {
     std::string_view said, meant;
@@ -34,7 +35,7 @@ std::string meant_choice(std::string_view unit, std::string_view word) {
                                               {"0", "false"},
                                               {"no", "off"},
                                               {"none", "off"},
-                                              {"false", "off"},  // What YAML makes of `off`.
+                                              {"false", "off"},  // YAML turns an unquoted `off` into false.
                                               {"no", "never"},
                                               {"false", "never"},
                                               {"warning", "warn"},
@@ -54,21 +55,23 @@ std::string meant_choice(std::string_view unit, std::string_view word) {
   return std::string(word);
 }
 
-/// A path may have a comma or a space in it, so a list of sockets is one only where each part could be a socket.
+/// Returns true if every part looks like a socket address. A path may itself contain a comma, so we split a value at
+/// its commas only if this holds.
 bool are_sockets(const std::vector<std::string_view>& parts) {
   return std::all_of(parts.begin(), parts.end(), [](std::string_view part) {
     return trimmed(part).empty() || part.find_first_of("/@:") != std::string_view::npos;
   });
 }
 
-/// Of `["a", "b"]`; empty for anything else, such as an IPv6 address.
+/// Returns the text between the brackets of a list like `["a", "b"]`. Returns "" for anything else, such as `[::1]`.
 std::string_view inside_brackets(std::string_view text) {
   if (text.size() <= 2 || text.front() != '[' || text.back() != ']') return {};
   const std::string_view inside = trimmed(text.substr(1, text.size() - 2));
   return !inside.empty() && is_in(inside.front(), "\"'") ? inside : std::string_view();
 }
 
-/// `a, b`, `a b`, one in a line, `"a","b"`, `["a", "b"]`, and a comma behind the last.
+/// Splits a list written as `a, b`, `a b`, `"a","b"`, `["a", "b"]`, or with one element per line. A trailing comma is
+/// allowed.
 std::string split_list(const Setting& setting, std::string_view text, Words& words) {
   text = unquoted(text);
   if (const std::string_view inside = inside_brackets(text); !inside.empty()) text = inside;
@@ -93,7 +96,7 @@ std::string split_list(const Setting& setting, std::string_view text, Words& wor
   return {};
 }
 
-/// A JSON array, or one inside quotation marks.
+/// Parses a command that is written as a JSON array. The whole array may be wrapped in quotes.
 bool read_command(std::string_view text, Words& words) {
   text = trimmed(text);
   std::string inner;
@@ -111,7 +114,8 @@ std::string tidy_tag(std::string_view word) {
 
 std::string tidy_text(const Setting& setting, std::string_view word) {
   if (setting.secret) {
-    // The line end of a file that held it is not a part of a secret. A space or a quotation mark may be.
+    // Strip only the trailing newline that a secret has when it was read from a file. Spaces and quotes may be part of
+    // the secret.
     while (!word.empty() && is_in(word.back(), "\r\n")) word.remove_suffix(1);
     return std::string(word);
   }
@@ -125,7 +129,8 @@ std::string tidy_duration(std::string_view word) {
   return duration ? duration_text(*duration) : std::string(word);
 }
 
-/// `~/file`, `$HOME/file`, `web-${HOSTNAME}`, `$(hostname)`.
+/// Returns true if the value seems to rely on shell expansion, as in `~/file`, `$HOME/file`, `web-${HOSTNAME}` or
+/// `$(hostname)`.
 bool waits_for_shell(std::string_view word) {
   const bool begins = word.size() > 1 && word[0] == '$' && word[1] >= 'A' && word[1] <= 'Z';
   return begins || word.substr(0, 2) == "~/" || word.find("${") != std::string_view::npos ||
@@ -142,11 +147,11 @@ std::optional<std::string> whole_number(std::string_view text) {
   if (!digits.empty() && digits[0] == '+') digits.erase(0, 1);
   const std::size_t point = digits.find('.');
   const bool has_power = digits.find_first_of("eE") != std::string::npos;
-  // Three digits behind a point may be thousands.
+  // Reject a number like "10.000", in which the point could be a thousands separator.
   if (!has_power && point != std::string::npos && digits.size() - point == 4) return std::nullopt;
   double number = 0;
   const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
-  constexpr double kExact = 9'007'199'254'740'992;  // Up to here each whole number has a double of its own.
+  constexpr double kExact = 9'007'199'254'740'992;  // A double represents every integer up to 2^53 exactly.
   if (error != std::errc{} || end != digits.data() + digits.size() || !(std::abs(number) < kExact)) return std::nullopt;
   if (number != std::floor(number)) return std::nullopt;
   return std::to_string(static_cast<std::int64_t>(number));
@@ -217,7 +222,8 @@ std::string tidy_words(const Setting& setting, Words& words) {
 
 std::vector<std::string_view> warnings_about_words(const Setting& setting, const Words& words) {
   std::vector<std::string_view> warnings;
-  // Neither shoal nor `docker --env-file` fills in what a shell or a template would; as a name or a path it passes.
+  // Neither shoal nor `docker --env-file` expands ~ or $VAR. The unexpanded text is often still a valid name or path,
+  // so the mistake would go unnoticed without a warning.
   const auto is_unexpanded = [&setting](std::string_view word) {
     if (setting.holds_variables && word.starts_with("PATH=") && word.find("$PATH") != word.npos) return true;
     return setting.secret ? word.substr(0, 2) == "${" && word.back() == '}' : waits_for_shell(word);
@@ -226,7 +232,7 @@ std::vector<std::string_view> warnings_about_words(const Setting& setting, const
       std::any_of(words.begin(), words.end(), is_unexpanded)) {
     warnings.emplace_back("is used literally: ~ and $ are not expanded; write the full value");
   }
-  // A variable or a flag may hold any bytes, as a path may. TOML and JSON cannot show them.
+  // Environment variables, flags and paths may contain arbitrary bytes, but our TOML and JSON output must be UTF-8.
   if (!std::all_of(words.begin(), words.end(), is_utf8)) {
     warnings.emplace_back(
         "is not UTF-8: its bytes are used as given, but cannot be printed exactly; write it in UTF-8");

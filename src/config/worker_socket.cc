@@ -9,8 +9,9 @@
 namespace shoal::config {
 namespace {
 
-/// Finds `{fd}`, `--fd 3`, `fd://3`, `LISTEN_FDS`, `--systemd` and `--socket-activation`, but neither /dev/fd/1 nor the
-/// letters in a commit's hash.
+/// Returns true if a command-line argument suggests that the worker uses an inherited socket. Examples are `{fd}`,
+/// `--fd 3`, `fd://3`, `LISTEN_FDS`, `--systemd` and `--socket-activation`. The "fd" in /dev/fd/1 or in a commit hash
+/// does not count.
 bool speaks_of_descriptor(std::string_view word) {
   const std::string lower = lowered(word);
   for (std::string_view rest = lower; !rest.empty();) {

@@ -9,6 +9,7 @@
 namespace shoal::diagnosis {
 namespace {
 
+// Each certificate adds two time series, so we limit how many certificates the metrics cover.
 constexpr std::size_t kExpiryMetricsMax = 64;
 
 std::string moment_text(std::int64_t unix_ms) {

@@ -1,4 +1,5 @@
-// These functions make the findings and metrics about a proxy's certificates. All times are Unix milliseconds.
+// Builds the `shoal doctor` findings and the metrics about a proxy's certificates. Time arguments are Unix
+// milliseconds.
 #pragma once
 
 #include <cstdint>
@@ -16,11 +17,12 @@ namespace shoal::diagnosis {
 void add_validity_finding(std::vector<admin::Finding>& out, const std::string& file, const proxy::Certificate& served,
                           std::int64_t now_ms);
 
-/// `present` is the certificate that the host is served with, or null.
+/// Describes a failed ACME order. `present` is the certificate currently in use for `host`, or null.
 [[nodiscard]] admin::Finding failed_order_finding(const std::string& host, const proxy::OrderBook::Attempt& attempt,
                                                   const proxy::Certificate* present, std::int64_t now_ms);
 
-/// Writes when the most urgent certificates expire. Of several with the same first name, only the most urgent is shown.
+/// Writes expiry metrics for the certificates that most urgently need renewal. Each metric is labelled with the
+/// certificate's first host name. If several certificates share that name, only the most urgent is reported.
 void measure_expiry(admin::Exposition& out, std::vector<const proxy::Certificate*> shown);
 
 }  // namespace shoal::diagnosis

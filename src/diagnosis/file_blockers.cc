@@ -35,7 +35,8 @@ void FileBlockers::compare(Instant now, const Wanted& wanted) {
   const sidecar::ConfigSync::Faults& faults = sync_.faults();
   const bool may_lag = !faults.of_disk.empty() || !faults.of_last_good.empty() || !sync_.last_good();
   is_file_behind_ = may_lag && (!sync_.last_good() || digest_of(wanted()) != in_file_);
-  if (!sync_.last_good()) return;  // The file is none of ours yet.
+  // The sidecar has not generated the file yet, so there is nothing to compare with HAProxy.
+  if (!sync_.last_good()) return;
   for (std::size_t i = 0; i < core_.proxies(); ++i) {
     if (!core_.proxy_up(i) || !core_.instance(i).has_read()) continue;
     loads_[i].observe(now, in_file_, digest_of(core_.instance(i)), reloader_ == nullptr ? 0 : reloader_->confirmed());
@@ -84,7 +85,8 @@ void FileBlockers::add_to(admin::Blockers& out) const {
       add_blocker(out, admin::kCauseReload, socket, "HAProxy is not reloaded: " + std::string(failure), kServersStay,
                   haproxy::Reloader::kFix, load.in_haproxy() != in_file_);
     } else if (load.is_stuck() && core_.proxy_up(i)) {
-      // A reload that is somebody else's affair, or slow, may still come.
+      // The reload may just be slow, or be left to another program. So the last argument fails the readiness check only
+      // if a reload has had no effect, or if HAProxy has no servers at all.
       add_blocker(out, admin::kCauseNotLoaded, socket, "HAProxy has not loaded the servers in " + settings_.config_file,
                   kServersStay,
                   "make sure that HAProxy is reloaded after each change, and loads this file; in a container, mount "

@@ -1,7 +1,9 @@
-// What keeps the servers from HAProxy's configuration file, or that file from HAProxy.
+// FileBlockers reports faults that stop the sidecar from writing its servers into haproxy.cfg, or stop HAProxy from
+// loading that file.
 //
-// Such a fault fails readiness only while HAProxy depends on the file (haproxy.mode "reload" and "render") and its
-// servers are not the wanted ones: a bad template reaches all proxies at once, and they still serve.
+// Such a fault fails the sidecar's readiness check only if HAProxy gets its servers from the file (haproxy.mode
+// "reload" or "render") and those servers are out of date. Otherwise one bad template would make all proxies unready at
+// once, although they still serve correctly.
 #pragma once
 
 #include <array>
@@ -19,16 +21,18 @@ namespace shoal::diagnosis {
 
 class FileBlockers {
  public:
-  /// `reloader` is null unless the mode is "reload". All outlive this object.
+  /// `reloader` is null unless haproxy.mode is "reload". All arguments must outlive this object.
   FileBlockers(const config::Haproxy& settings, const sidecar::Core& core, const sidecar::ConfigSync& sync,
                const haproxy::Reloader* reloader)
       : settings_(settings), core_(core), sync_(sync), reloader_(reloader) {}
 
   using Wanted = std::function<std::vector<haproxy::FileServer>()>;
 
-  /// Compares the file, HAProxy's tables and the wanted servers. About once a second.
+  /// Compares the servers in the file with those in each HAProxy, and with the wanted servers. Call it about once a
+  /// second.
   void compare(Instant now, const Wanted& wanted);
-  /// There are servers, and a HAProxy has none of them: no fault yet, but nothing is served.
+  /// Returns true if there are servers to load, but some HAProxy has none yet. This is not a fault, but that HAProxy
+  /// cannot serve requests.
   [[nodiscard]] bool awaits_first_servers() const;
   void add_to(admin::Blockers& out) const;
 
@@ -44,7 +48,9 @@ class FileBlockers {
   const haproxy::Reloader* reloader_;
   std::array<sidecar::LoadCheck, config::kSocketsMax> loads_{};
   sidecar::ServerDigest in_file_;
-  bool is_file_behind_ = false;  // It has other servers than the wanted ones. Known only while writing fails.
+  // This is true if the servers in the file differ from the wanted servers. We check that only while the file cannot be
+  // updated.
+  bool is_file_behind_ = false;
 };
 
 }  // namespace shoal::diagnosis

@@ -30,7 +30,9 @@ void log_file_event(Log& log, const config::Config& config, const sidecar::Confi
       return log.warn("no haproxy program is here to check the configuration file, which is written without",
                       {reason, {"fix", "put your version of `haproxy` in the sidecar's PATH"}});
     case Kind::kNoMarker:
-      if (config.proxy.is_on) return;  // The backend is being added, or its task is told why not.
+      // `shoal proxy` generates its own template, so the warning does not apply. The proxy is either about to add the
+      // backend, or reports to the task why it cannot.
+      if (config.proxy.is_on) return;
       return log.warn("a backend with tasks has no marker in haproxy.template: HAProxy begins without its servers",
                       {{"backend", event.detail}, {"fix", "write `# shoal: servers` into that backend's section"}});
   }

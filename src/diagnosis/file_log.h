@@ -1,4 +1,4 @@
-// These functions log what happens to the configuration file that a sidecar writes for HAProxy.
+// Logs events and warnings about the configuration file that a sidecar writes for HAProxy.
 #pragma once
 
 #include <cstddef>
@@ -14,7 +14,7 @@ namespace shoal::diagnosis {
 void log_file_event(Log& log, const config::Config& config, const sidecar::ConfigSync::Event& event,
                     std::size_t server_count);
 
-/// Warns of each line that the configuration lacks for a reload without a failed request.
+/// Logs a warning for each missing directive that HAProxy needs in order to reload without losing requests.
 void warn_of_lossy_reloads(Log& log, const haproxy::Configuration& config, bool has_reload_command);
 
 }  // namespace shoal::diagnosis

@@ -1,4 +1,4 @@
-// This is what the log and `shoal doctor` say about a backend that seems to hold several services.
+// Builds the message that the log and `shoal doctor` show when the tasks of one backend seem to be different services.
 #pragma once
 
 #include "admin/findings.h"

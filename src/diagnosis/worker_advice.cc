@@ -28,7 +28,8 @@ std::string places_of(const std::vector<std::string>& listeners) {
   return out;
 }
 
-/// The operator gives the worker our port to listen on, where it cannot.
+/// Returns true if worker.command mentions the service's port but not the inherited socket. Such a worker will try to
+/// bind the port, which fails if shoal is already listening on it.
 bool command_wants_port(const config::Worker& settings) {
   const auto& words = settings.command;
   const auto has = [&](auto&& f) { return std::any_of(words.begin(), words.end(), f); };
@@ -40,10 +41,12 @@ bool command_wants_port(const config::Worker& settings) {
          });
 }
 
-/// Why a worker is not ready.
+/// A NotReadyCause explains why a worker is not ready.
 struct NotReadyCause {
-  std::string event;   // The log event's name after kWorkerNotReady. Released: do not reword it.
-  std::string reason;  // For the log's `reason` field and for `shoal doctor`.
+  // This is appended to kWorkerNotReady to form the log event's name. Do not reword these texts, because users may
+  // match on released event names.
+  std::string event;
+  std::string reason;  // This appears in the log's `reason` field and in `shoal doctor`.
   std::string fix;
 
   [[nodiscard]] WorkerTrouble trouble() const { return {kWorkerNotReady + (": " + reason), fix}; }
@@ -129,7 +132,8 @@ WorkerTrouble say_not_ready(Log& log, const config::Worker& settings, const Read
   const std::vector<std::string>& others = listeners.elsewhere;
   NotReadyCause cause;
   LogLevel level = LogLevel::kWarn;
-  if (ready.how == config::Ready::kNotify && !late.claims) {  // It may accept: nobody has tried.
+  // shoal makes no test connection before the worker sends READY=1, so we do not know whether the socket works.
+  if (ready.how == config::Ready::kNotify && !late.claims) {
     cause = {": it has not said READY=1, which worker.ready = \"notify\" waits for",
              "it has not sent READY=1 (worker.ready = \"notify\")", ""};
     level = LogLevel::kInfo;
@@ -205,7 +209,7 @@ WorkerTrouble say_no_port_chosen(Log& log, const config::Worker& settings, const
   for (const task::OpenPort& port : look.ports) listeners.emplace_back(to_text(port.at).view());
   const std::string places = places_of(listeners);
   NotReadyCause cause{"", "", "make the server listen on the port in PORT, or set task.listen to its port"};
-  // Jupyter and Vite move on to the next port when the one that they are told is taken.
+  // Jupyter and Vite try the next port if the given port is in use, as it is while shoal listens on it.
   if (config::tells_port_to_bind(settings)) cause.fix = kReserve;
   if (verdict.kind == Kind::kSeveral) {
     cause.reason = "it listens on several ports (" + places + "), and shoal does not guess which one is for requests";

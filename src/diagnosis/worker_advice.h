@@ -1,4 +1,5 @@
-// What an operator is told of a worker that serves nobody: where it listens instead, and what to change.
+// Explains to the operator why a worker is not serving, for example because it listens on the wrong port, and suggests
+// a fix.
 #pragma once
 
 #include <cstdint>
@@ -15,70 +16,74 @@
 
 namespace shoal::diagnosis {
 
-/// A ProbedPort is the port of one service, and what became of shoal's last connection to it.
+/// A ProbedPort is the port of one service, together with the result of shoal's last test connection to it.
 struct ProbedPort {
   std::uint16_t number = 0;
-  bool is_passed = false;  // shoal listens, and passes the socket on. Otherwise the worker binds the port itself.
+  // This is true if shoal listens and passes the socket to the worker, and false if the worker binds the port itself.
+  bool is_passed = false;
   bool accepts = false;
-  bool is_queued = false;    // The connection waits in the accept queue.
-  bool is_optional = false;  // The socket is passed, but the worker may listen on a port instead.
+  bool is_queued = false;    // The test connection is still in the accept queue.
+  bool is_optional = false;  // The worker may ignore the passed socket and bind a port itself.
 };
 
 /// A ListenerSurvey says where the worker's processes listen, as far as /proc shows it.
 struct ListenerSurvey {
-  std::vector<std::string> elsewhere{};  // These addresses and paths are not the service's port.
-  int pid = 0;                           // This process listens on the first of them.
-  bool has_tcp_port = false;             // They are TCP ports, and not unix sockets.
-  bool is_ipv4_only = false;             // The port was reserved for IPv6, and the worker has bound it for IPv4.
-  bool is_closed_by_launcher = false;    // The passed socket has not reached the server.
+  // These are the addresses and socket paths on which the worker listens, other than the service's port.
+  std::vector<std::string> elsewhere{};
+  int pid = 0;                         // This process listens on `elsewhere[0]`.
+  bool has_tcp_port = false;           // `elsewhere` holds TCP addresses rather than Unix sockets.
+  bool is_ipv4_only = false;           // shoal reserved the port for IPv6, but the worker bound it for IPv4.
+  bool is_closed_by_launcher = false;  // A launcher such as npm closed the passed socket before it started the server.
 };
 
-/// How one service is found ready: by its own settings, or by worker.ready.
+/// A ReadyCheck is the readiness check of one service, taken from the service's own settings or from worker.ready.
 struct ReadyCheck {
   config::Ready how;
   const std::string& path;
   const config::Check& check;
 
-  /// It says nothing of the service's own port.
+  /// Returns true if the check runs a command or uses a separate port, so that it does not test the service's port.
   [[nodiscard]] bool is_elsewhere() const {
     return how == config::Ready::kCommand ||
            (check.has_port() && (how == config::Ready::kHttp || how == config::Ready::kTcp));
   }
 };
 
-/// Why a worker is not ready, and what to change. Without a fix nothing better is known than the worker's own output.
+/// A WorkerTrouble says why a worker is not ready, and what to change. `fix` is empty if we have no advice beyond
+/// reading the worker's output.
 struct WorkerTrouble {
   std::string seen;
   std::string fix;
 };
 
-/// Returns the advice for a worker that was not ready in time. One that fails an HTTP check may well accept
-/// connections, so what the check has found comes before `socket_advice`.
+/// Returns the advice for a worker that did not become ready in time. With an HTTP check we prefer the check's result
+/// to `socket_advice`, because the worker may fail the check even though its socket works.
 [[nodiscard]] inline std::string advice_at_timeout(const config::Worker& settings, const WorkerTrouble& trouble,
                                                    std::string_view socket_advice) {
   const bool is_checked = settings.ready == config::Ready::kHttp && !trouble.seen.empty();
   return is_checked ? trouble.seen + "; " + trouble.fix : std::string(socket_advice);
 }
 
-/// Logs why a running worker is not ready, and returns that. `survey` reads many files, so it is called only if the
-/// probe does not explain the delay.
+/// Logs and returns the reason why a running worker is not ready. `survey` reads many files in /proc, so it is called
+/// only if the test connection and the HTTP status do not explain the delay.
 [[nodiscard]] WorkerTrouble say_not_ready(Log& log, const config::Worker& settings, const ReadyCheck& ready,
                                           const ProbedPort& port, const task::NotReadyYet& late,
                                           const std::function<ListenerSurvey()>& survey);
-/// Its ready check, or that of a service, keeps failing for this reason.
+/// Logs that the service's readiness check keeps failing with `reason`, and returns the same explanation.
 [[nodiscard]] WorkerTrouble say_check_fails(Log& log, const config::Service& service, std::string_view reason,
                                             Duration elapsed);
-/// It is ready, and nobody accepts at this service, which is not its first.
+/// Warns that the worker is ready, but does not accept connections for one of its additional services.
 void say_nobody_accepts(Log& log, const config::Service& service, const ProbedPort& port, Duration elapsed);
-/// It has ended by itself, and was never ready. `had_port`: shoal had reserved a port for it to bind.
+/// Logs advice for a worker that exited before it became ready. `had_port` is true if shoal had reserved a port for the
+/// worker to bind.
 void say_ended_early(Log& log, const config::Worker& settings, bool had_port = false);
-/// Logs why none of the worker's ports is announced, and returns that. If the verdict needs no explanation, the result
-/// is empty. HAProxy connects to the address `wanted`.
+/// Logs and returns the reason why shoal has not chosen any of the worker's open ports for HAProxy. The result is empty
+/// if `verdict` needs no explanation. `wanted` is the address that HAProxy connects to.
 [[nodiscard]] WorkerTrouble say_no_port_chosen(Log& log, const config::Worker& settings,
                                                const task::PortVerdict& verdict, const task::PortLook& look,
                                                const IpAddress& wanted);
 
-/// Returns what to do about a server that listens on one address, while HAProxy connects to another.
+/// Returns the fix for a server that listens on `listener` while HAProxy connects to `wanted`.
 [[nodiscard]] const char* fix_for_listener(const IpAddress& listener, const IpAddress& wanted);
 
 inline constexpr const char* kListenOnLoopback =

@@ -22,7 +22,7 @@ admin::Severity finding_severity(haproxy::Severity severity) {
   return severity == haproxy::Severity::kWarning ? admin::kWarning : admin::kInfo;
 }
 
-/// Errors first, so that the limit drops none of them for a warning.
+/// Returns the findings in order of severity, so that the kMaxFindings limit drops warnings before errors.
 std::vector<Finding> advise(const haproxy::Configuration& config, const admin::SidecarSetup& setup,
                             const ConfigContext& context) {
   const std::string& version = context.version;
@@ -152,7 +152,8 @@ std::vector<Finding> review_unread_config(const std::string& problem, const admi
                  "mistakes in retries, the hold, checks and `default-server` go unnoticed", kNameTheFiles,
                  admin::kInfo});
   out.back().setup = setup;
-  out.back().setup->inherits_default_server = false;  // It has nothing to inherit from.
+  // Without the files, there is no `default-server` line to inherit.
+  out.back().setup->inherits_default_server = false;
   if (setup.inherits_default_server) {
     out.push_back({"haproxy.inherit_default_server", "it has no effect: the sidecar cannot read HAProxy's files",
                    "servers are added without the options of `default-server`, such as `ssl`", kNameTheFiles,

@@ -1,4 +1,5 @@
-// The findings about one HAProxy's configuration, the same for the sidecar and for `shoal doctor`.
+// Reviews one HAProxy's configuration and reports its problems as findings. The sidecar and `shoal doctor` both use
+// this code.
 #pragma once
 
 #include <string>
@@ -11,9 +12,9 @@
 
 namespace shoal::doctor {
 
-/// What the findings depend on, of a sidecar with these settings and no task.
+/// Extracts the sidecar settings that affect the review. The result counts no tasks until count_task() adds them.
 [[nodiscard]] admin::SidecarSetup setup_of(const config::Haproxy& settings, const std::string& socket);
-/// The row of that backend, which is added if there is none. `setup.backends` is sorted by name.
+/// Returns the entry for the backend `name`, inserting it if necessary. `setup.backends` stays sorted by name.
 admin::BackendSetup& backend_in(admin::SidecarSetup& setup, const config::Haproxy& settings, std::string_view name);
 void count_task(admin::BackendSetup& backend, std::uint16_t weight);
 
@@ -23,33 +24,38 @@ void count_task(admin::BackendSetup& backend, std::uint16_t weight);
 /// Adds a finding if some lines depend on conditions or variables that could not be resolved.
 void add_unresolved(const haproxy::Configuration& config, std::vector<admin::Finding>& out);
 
-/// Holds what a review needs to know beside the text of the configuration.
+/// ConfigContext holds what a review needs to know besides the text of the configuration.
 struct ConfigContext {
   std::string files;    // This names the loaded files, such as "a.cfg and 2 more".
-  std::string version;  // HAProxy's version is empty if it is not known.
+  std::string version;  // This is HAProxy's version, or empty if it is unknown.
   HoldScript hold_script;
-  std::string problem;                  // This says why haproxy.config_paths was not used.
-  std::string edited_file;              // This file had changed since HAProxy's start when it was read.
-  bool is_guess = false;                // HAProxy may be in another container, with other files of these names.
-  bool is_hidden_from_sidecar = false;  // Only `shoal doctor` can read the files.
+  std::string problem;  // If the files in haproxy.config_paths could not be used, this says why.
+  // If this is not empty, it names a file that was modified after HAProxy started and before we read it.
+  std::string edited_file;
+  // This is true if the files that we read may not be HAProxy's. HAProxy may run in another container that has
+  // different files at the same paths.
+  bool is_guess = false;
+  bool is_hidden_from_sidecar = false;  // This is true if `shoal doctor` can read the files but the sidecar cannot.
 };
 
-/// Reports that the files could not be read, unless `problem` is empty. The first finding carries `setup`.
+/// Returns findings that say that the files could not be read, or no findings if `problem` is empty. A copy of `setup`
+/// is attached to the first finding.
 [[nodiscard]] std::vector<admin::Finding> review_unread_config(const std::string& problem,
                                                                const admin::SidecarSetup& setup);
 /// Returns the findings about the files that HAProxy has loaded.
 [[nodiscard]] std::vector<admin::Finding> review_loaded_config(const haproxy::Configuration& config,
                                                                const ConfigContext& context,
                                                                const admin::SidecarSetup& setup);
-/// Returns the findings about files that HAProxy has yet to reload. `loaded` is the result of review_loaded_config. Its
-/// errors are kept even if the edit corrects them, because they hold until the reload.
+/// Returns the findings about edited files that HAProxy has not reloaded yet. `loaded` is the result of
+/// review_loaded_config(). We keep the errors in `loaded` even if the edit corrects them, because they affect HAProxy
+/// until it reloads.
 [[nodiscard]] std::vector<admin::Finding> review_edited_config(const haproxy::Configuration& edited,
                                                                const std::string& edited_files,
                                                                const ConfigContext& context,
                                                                const admin::SidecarSetup& setup,
                                                                std::vector<admin::Finding> loaded);
 
-/// Appends those that `out` does not have yet: several HAProxies may load one file.
+/// Appends the findings that are not in `out` yet. Duplicates arise when several HAProxies load the same file.
 void add_new_findings(const std::vector<admin::Finding>& findings, std::vector<admin::Finding>& out);
 
 }  // namespace shoal::doctor

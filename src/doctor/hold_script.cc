@@ -24,7 +24,8 @@ HoldScript HoldScript::find(const ScriptFiles& files, const haproxy::Configurati
     out.ignores_maxconn = !script_has(script, "proc.shoal_maxconn");
   }
   const std::string directory = files.config_directory();
-  // Scripts of earlier releases keep their names, because a running HAProxy's file may still load them.
+  // We never overwrite a script from an earlier release, because a running HAProxy's configuration may still load it.
+  // So we look for a name that either has the current script or is unused.
   for (const char* name : {"hold.lua", "shoal-hold.lua", "shoal-2-hold.lua", "shoal-3-hold.lua"}) {
     out.exists = is_current_script(files.read(directory + name));
     const bool is_free = !files.exists(directory + name);

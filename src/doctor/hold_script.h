@@ -1,4 +1,4 @@
-// Where a configuration can load this release's hold.lua from.
+// Locates a current copy of hold.lua, shoal's HAProxy script that makes requests wait while a backend has no server.
 #pragma once
 
 #include <string>
@@ -7,7 +7,7 @@
 
 namespace shoal::doctor {
 
-/// Gives access to files by the names under which HAProxy sees them.
+/// ScriptFiles reads files by the paths under which HAProxy sees them.
 class ScriptFiles {
  public:
   /// Returns an empty text if the file cannot be read.
@@ -21,7 +21,9 @@ class ScriptFiles {
 };
 
 struct HoldScript {
-  /// One beside HAProxy's first file, or the installed one; failing that, a free name beside that file.
+  /// Chooses the script that `config` should load. It keeps the script that is already loaded unless that is outdated.
+  /// Otherwise it looks for a current copy next to HAProxy's first configuration file, and then in /usr/share/shoal. If
+  /// there is none, `path` says where to create the script and `exists` is false.
   [[nodiscard]] static HoldScript find(const ScriptFiles& files, const haproxy::Configuration& config);
 
   void tell(haproxy::SidecarUse& use) const {
@@ -32,11 +34,13 @@ struct HoldScript {
     use.hold_ignores_maxconn = ignores_maxconn;
   }
 
-  std::string path;  // Absolute, as HAProxy sees it.
+  std::string path;  // This is the script's path as HAProxy sees it.
   bool exists = false;
-  std::string outdated{};        // What the configuration loads, if its hold does not wait for the last server.
-  bool lacks_last_try = false;   // What the configuration loads has no action `shoal_last_try`.
-  bool ignores_maxconn = false;  // What the configuration loads holds requests however few connections are left.
+  // This is the path of the loaded script if it is an old version that releases waiting requests before all servers are
+  // restored. Otherwise it is empty.
+  std::string outdated{};
+  bool lacks_last_try = false;   // The loaded script lacks the action `shoal_last_try`.
+  bool ignores_maxconn = false;  // The loaded script makes requests wait even when HAProxy is close to its `maxconn`.
 };
 
 }  // namespace shoal::doctor

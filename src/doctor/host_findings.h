@@ -1,4 +1,5 @@
-// What `shoal doctor` can add to the findings of single shoals, because it sees all of them on this host.
+// Refines the findings of individual shoal processes. `shoal doctor` can do this because it sees every shoal process on
+// the host.
 #pragma once
 
 #include <string>
@@ -16,7 +17,8 @@ struct RolesOnHost {
 /// Removes the advice to start a task, proxy or sidecar if one already runs on this host.
 void correct_absences(RolesOnHost host, std::vector<admin::Finding>& findings);
 
-/// Reports the control socket of another user. That is only a note if some other shoal could be checked.
+/// Reports a shoal process that was not checked because its control socket belongs to another user. The finding is
+/// informational if some other process was checked, and a warning otherwise.
 [[nodiscard]] admin::Finding other_user_finding(const std::string& socket, bool has_checked_any);
 
 }  // namespace shoal::doctor

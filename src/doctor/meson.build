@@ -1,4 +1,4 @@
-# doctor: the findings about HAProxy's configuration, and the patch that fixes them.
+# Builds the doctor library, which finds problems in HAProxy's configuration and generates a patch that fixes them.
 doctor_sources = files(
   'config_findings.cc',
   'hold_script.cc',

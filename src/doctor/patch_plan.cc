@@ -18,6 +18,7 @@ namespace {
 
 using haproxy::ConfigAdvice;
 
+// These limits ensure that planning terminates even if fixes keep undoing each other.
 constexpr int kPatchRoundsMax = 16;
 constexpr int kPatchAttemptsMax = 16;
 
@@ -40,17 +41,18 @@ std::string with_written_servers(const std::string& text, const config::Haproxy&
   const EditedText lines(rendered.text);
   std::string out;
   for (std::size_t i = 0, number = 1; i < rendered.lines.size(); ++i) {
-    if (i + 1 < rendered.lines.size() && rendered.lines[i + 1] == rendered.lines[i]) continue;  // The marker.
+    // Skip the template's `# shoal: servers` marker, so that the generated `server` line takes its line number.
+    if (i + 1 < rendered.lines.size() && rendered.lines[i + 1] == rendered.lines[i]) continue;
     out.append(rendered.lines[i] - number, '\n').append(lines.line(i + 1)) += '\n';
     number = rendered.lines[i] + 1;
   }
   return out;
 }
 
-/// The same in every round, although lines move.
+/// Returns a key that identifies a finding across rounds of edits. The key omits the line number, which edits change.
 std::string identity_of(const ConfigAdvice& advice, std::size_t target) { return std::to_string(target) + advice.seen; }
 
-/// "BACKEND KEY"
+/// Returns "BACKEND KEY", which identifies a setting. `default_backend` is an alias of `backend`.
 std::string setting_name(std::string_view backend, std::string_view key) {
   return std::string(backend).append(" ").append(key == "default_backend" ? "backend" : key);
 }
@@ -62,13 +64,14 @@ void apply_to(PatchInputs& inputs, const PatchTarget& target, std::vector<haprox
     haproxy::apply_edits(std::move(edits[i]), inputs.files[target.files[i]].text);
 }
 
-/// One attempt, from the original files.
+/// A PatchAttempt starts from the original files, and applies fixes in rounds until none is left. It records any fix
+/// that does not work in `ineffective`, so that the next attempt skips that fix.
 class PatchAttempt {
  public:
   PatchAttempt(const PatchInputs& inputs, std::string_view hold_script, std::set<std::string>& ineffective)
       : patch_{inputs, {}, {}, {}}, hold_script_(hold_script), ineffective_(ineffective) {}
 
-  /// Nothing if it has found an ineffective fix.
+  /// Returns nullopt if a fix turns out to be ineffective, or if the rounds do not converge.
   std::optional<Patch> run() {
     const std::size_t known = ineffective_.size();
     for (int round = 0; round < kPatchRoundsMax; ++round) {
@@ -96,7 +99,8 @@ class PatchAttempt {
         (advice.is_hint ? patch_.hints : patch_.left).push_back(std::move(advice));
         continue;
       }
-      // A finding may return once: another fix can put a rule above its own.
+      // A fix may be needed twice, because another fix can insert a rule above the rule that it added. If the finding
+      // appears a third time, its fix does not work.
       if (times_applied_[identity] == 2) ineffective_.insert(identity);
       if (!reserve(advice.settings, identity)) continue;
       applied.insert(identity);
@@ -116,7 +120,8 @@ class PatchAttempt {
     });
   }
 
-  /// False if another fix changes one of these settings first: this one then builds on that in the next round.
+  /// Schedules a fix's edits to shoal's settings for this round. Returns false if another fix already gives one of
+  /// these settings a different value. The postponed fix is recomputed in the next round.
   bool reserve(const std::vector<haproxy::SettingEdit>& edits, const std::string& identity) {
     for (const haproxy::SettingEdit& edit : edits) {
       const auto other = settings_.find(setting_name(edit.backend, edit.key));
@@ -136,7 +141,8 @@ class PatchAttempt {
     files.push_back({path, EditedText(hold_script_), true});
   }
 
-  /// A value may be refused, or overridden by a variable or a flag.
+  /// Writes this round's edits into the settings file and parses it again. A fix is marked ineffective if its value is
+  /// rejected, or is overridden by an environment variable or a flag.
   void change_settings() {
     PatchInputs& now = patch_.result;
     std::vector<haproxy::SettingEdit> edits;
@@ -169,7 +175,7 @@ class PatchAttempt {
   std::string_view hold_script_;
   std::set<std::string>& ineffective_;
   std::map<std::string, int> times_applied_;
-  std::map<std::string, Reservation> settings_;  // Of this round.
+  std::map<std::string, Reservation> settings_;  // These edits are scheduled for the current round.
 };
 
 haproxy::IsAdded added_lines_of(const PatchInputs& inputs, const PatchTarget& target) {
@@ -179,7 +185,9 @@ haproxy::IsAdded added_lines_of(const PatchInputs& inputs, const PatchTarget& ta
   };
 }
 
-/// A `from` in one file must find its section in every HAProxy that loads the file, and needs 2.6 for rules.
+/// Returns true if the target's backends may inherit lines from a named `defaults` section with `from`. Every HAProxy
+/// that shares a file with the target must load exactly the same files, so that it finds the section. It must also be
+/// version 2.6 or later, to support rules in `defaults`.
 bool can_share_defaults(const PatchInputs& inputs, const PatchTarget& target) {
   return std::all_of(inputs.targets.begin(), inputs.targets.end(), [&target](const PatchTarget& other) {
     const bool is_apart = std::find_first_of(other.files.begin(), other.files.end(), target.files.begin(),
@@ -190,8 +198,8 @@ bool can_share_defaults(const PatchInputs& inputs, const PatchTarget& target) {
   });
 }
 
-/// Moves the backends' new lines into shared sections, and explains the others. If the review of the result is not the
-/// same as before, the lines stay where they are.
+/// Tidies the patch by moving lines that were added to backends into shared `defaults` sections, and by adding comments
+/// that explain the other new lines. The move is abandoned if it changes the findings.
 Patch made_readable(Patch patch) {
   Patch shared{patch.result, {}, {}, {}};
   PatchInputs& now = shared.result;

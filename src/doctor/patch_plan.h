@@ -1,6 +1,7 @@
-// Applies the findings' edits to copies of the files, and reviews the result again until no finding has an edit. So a
-// fix may rely on later ones, and a second patch is empty. An edit that does not cure its finding is taken back and
-// left to a person. No I/O.
+// Computes the patch for `shoal doctor --diff`, without doing any I/O. It reviews copies of the configuration files,
+// applies the suggested edits, and repeats until the review suggests no more. An edit may therefore leave work for a
+// later round, and patching the result again changes nothing. An edit that fails to fix its problem is undone, and that
+// problem is left to the user.
 #pragma once
 
 #include <cstddef>
@@ -25,31 +26,35 @@ struct PatchFile {
   bool is_template = false;
 };
 
-/// One HAProxy.
+/// A PatchTarget describes one HAProxy instance whose configuration is to be patched.
 struct PatchTarget {
-  std::vector<std::size_t> files;  // In the order in which it loads them.
+  std::vector<std::size_t> files;  // These are indexes into PatchInputs::files, in the order that HAProxy loads them.
   haproxy::ConfigEnvironment environment;
-  std::string directory;   // Its working directory; empty: ours.
-  std::size_t socket = 0;  // Which of haproxy.socket.
+  std::string directory;   // This is HAProxy's working directory, or empty to use our own.
+  std::size_t socket = 0;  // This is an index into the list in haproxy.socket.
   HoldScript hold_script;
   bool has_lua = true;
   bool is_hidden_from_sidecar = false;
-  bool is_trusted = true;                   // Its Lua may run as our user.
-  std::vector<admin::BackendSetup> in_use;  // With the tasks that a running sidecar has.
-  std::vector<std::string> to_fill;         // Backends whose `server` lines tasks are going to replace; sorted.
-  std::string only_backend;                 // If there is no other that tasks could mean.
+  // This is true if it is safe to check the files with `haproxy -c`, which runs their Lua scripts as our user.
+  bool is_trusted = true;
+  std::vector<admin::BackendSetup> in_use;  // These are the backends and task counts that a running sidecar reports.
+  // In these backends, tasks are going to replace the static `server` lines. The names are sorted.
+  std::vector<std::string> to_fill;
+  std::string only_backend;  // If tasks could join only one backend, this is its name. Otherwise it is empty.
 };
 
 struct PatchInputs {
   std::vector<PatchFile> files;
   std::vector<PatchTarget> targets;
   config::Loaded settings;
-  std::optional<std::size_t> settings_file;  // None if it cannot be patched.
-  std::vector<std::string> variables;        // What overrides that file.
+  // This is the index of shoal's settings file in `files`, or nullopt if that file cannot be patched.
+  std::optional<std::size_t> settings_file;
+  std::vector<std::string> variables;  // These environment variables override the settings file, as `flags` do.
   std::vector<config::Given> flags;
 
   [[nodiscard]] config::Loaded load_settings() const;
-  /// As HAProxy would load them. A template's marker becomes one written server, so that all lines keep their numbers.
+  /// Returns the target's files as HAProxy would load them. In a template, each `# shoal: servers` marker is replaced
+  /// by exactly one `server` line, so that line numbers do not change.
   [[nodiscard]] std::vector<haproxy::ConfigFile> files_of(const PatchTarget& target) const;
   [[nodiscard]] haproxy::Configuration configuration_of(const PatchTarget& target) const;
   [[nodiscard]] std::vector<haproxy::ConfigAdvice> review(const PatchTarget& target) const;
@@ -58,7 +63,8 @@ struct PatchInputs {
 struct Patch {
   PatchInputs result;
   std::vector<haproxy::ConfigAdvice> fixed;
-  std::vector<haproxy::ConfigAdvice> left;   // A person has to fix these. Their line numbers refer to `result`.
+  // The user has to fix these problems by hand. Their line numbers refer to `result`.
+  std::vector<haproxy::ConfigAdvice> left;
   std::vector<haproxy::ConfigAdvice> hints;  // These suggestions for the patched files are optional.
 };
 

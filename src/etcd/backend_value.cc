@@ -12,13 +12,13 @@ namespace {
 
 constexpr std::string_view kForm = "; write IP:PORT, such as 10.0.3.7:8080 or [fd00::7]:8080";
 constexpr std::string_view kSpace = " \t\r\n";
-constexpr std::uint16_t kWeightMost = 256;  // HAProxy's.
+constexpr std::uint16_t kWeightMost = 256;  // This is HAProxy's maximum weight.
 
 std::string in_words(std::string_view what) { return std::string(what) + std::string(kForm); }
 
 bool is_control(char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; }
 
-/// What is wrong with "HOST:PORT", which Endpoint::parse did not take.
+/// Explains why `text`, which failed to parse, is not a valid IP:PORT.
 std::string what_is_wrong(std::string_view text) {
   if (text.empty()) return in_words("is empty");
   if (std::any_of(text.begin(), text.end(), is_control)) return in_words("has a control character in it");
@@ -74,7 +74,8 @@ std::string read_pool(JsonReader& json, FixedString<64>& pool) {
   return {};
 }
 
-/// `json` is a copy, since a reader's failure sticks.
+/// Reads the well-formed tags and ignores the rest. `json` is passed by value so that a type error does not put the
+/// caller's reader into its failed state.
 void read_tags(JsonReader json, Tags& tags) {
   json.object([&](std::string_view name) {
     JsonReader member = json;
@@ -91,13 +92,15 @@ void read_tags(JsonReader json, Tags& tags) {
   });
 }
 
-/// Likewise: other programs may have members of these names, and of any type.
+/// Returns true only for the JSON value `true`. Other types are not errors, because third-party programs may use the
+/// same field names differently.
 bool is_json_true(JsonReader json) {
   bool value = false;
   return json.boolean(value) && value;
 }
 
-/// Likewise. A list of texts, or one text. What is in them is the proxy's to judge.
+/// Reads a string, or an array of strings that it joins with spaces. Returns "" for other types. The proxy validates
+/// the contents later.
 std::string read_texts(JsonReader json) {
   std::string out;
   if (JsonReader single = json; single.text(out)) return out;
@@ -105,7 +108,8 @@ std::string read_texts(JsonReader json) {
   json.array([&] {
     std::string text;
     if (!json.text(text)) return;
-    // One that is wrong stays one, and wrong.
+    // An element that is empty or contains whitespace is invalid, but joining would drop it or split it in two. We
+    // substitute "/" or "^" so that it remains a single invalid element, which the proxy then rejects.
     std::replace_if(
         text.begin(), text.end(), [](char c) { return kWhiteSpace.find(c) != std::string_view::npos; }, '^');
     out.append(out.empty() ? "" : " ").append(text.empty() ? "/" : text);
@@ -113,7 +117,7 @@ std::string read_texts(JsonReader json) {
   return out;
 }
 
-/// Returns 0 for anything but a whole number, and `most` for a larger one.
+/// Reads an unsigned integer and caps it at `most`. Returns 0 for any other value.
 std::uint16_t read_number_up_to(JsonReader json, std::uint16_t most) {
   std::uint32_t value = 0;
   return static_cast<std::uint16_t>(json.number(value) ? std::min<std::uint32_t>(value, most) : 0);
@@ -121,7 +125,7 @@ std::uint16_t read_number_up_to(JsonReader json, std::uint16_t most) {
 
 std::string read_json(std::string_view text, BackendValue& out) {
   JsonReader json(text);
-  std::string wrong;  // The first thing.
+  std::string wrong;  // We report only the first error.
   bool has_address = false;
   route::Options& options = out.routes.options;
   json.object([&](std::string_view key) {
@@ -165,7 +169,7 @@ bool is_backend_name(std::string_view text) {
 }
 
 std::string read_backend_value(std::string_view text, BackendValue& out) {
-  // `echo ADDRESS | etcdctl put KEY` puts a newline, too.
+  // Trim whitespace, because `echo ADDRESS | etcdctl put KEY` stores a trailing newline.
   text.remove_prefix(std::min(text.find_first_not_of(kSpace), text.size()));
   text = text.substr(0, text.find_last_not_of(kSpace) + 1);
   BackendValue value;

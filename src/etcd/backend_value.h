@@ -1,12 +1,13 @@
-// What stands under a key: "10.0.3.7:41233", as controllers and backends have long written it, or JSON with more in it:
+// Parses and formats the value of the etcd key that registers a server. The value is either a plain address such as
+// "10.0.3.7:41233", which third-party tools also use, or a JSON object:
 //
 //   {"address": "10.0.3.7:41233", "backend": "web", "weight": 100, "state": "ready", "tags": {"version": "v2"}}
 //
-// Unknown members of the object are left alone. `state` is "ready" or "draining". Other programs have "tags"
-// of other shapes, so whatever is no tag there is left alone too.
+// `state` is "ready", "draining" or "backup". Unknown fields are ignored. Malformed "tags" are ignored too, because
+// other programs use that field with other types.
 //
-// A backup has "backup": true, and the state "backup" for "ready": older sidecars refuse that, and so cannot make an
-// active server of it. Either is enough when it is read.
+// For a backup server we write "backup": true, and also the state "backup" instead of "ready". Older sidecars reject
+// that state, which keeps them from using the backup as a normal server. When parsing, either field marks a backup.
 #pragma once
 
 #include <cstddef>
@@ -23,26 +24,30 @@
 
 namespace shoal::etcd {
 
-/// Names and values; each name once.
+/// Tags holds name-value pairs with unique names.
 using Tags = std::vector<std::pair<std::string, std::string>>;
-inline constexpr std::size_t kTagsMax = 128;  // More than fit into gossip's 512 bytes. The rest are not read.
+// Tags beyond this number are ignored. It is more than fit into the 512 bytes that gossip allows for a task's tags.
+inline constexpr std::size_t kTagsMax = 128;
 
 struct BackendValue {
   Endpoint place;
-  FixedString<64> pool;  // Empty: the reader's default.
+  FixedString<64> pool;  // This is the backend's name, or empty for the sidecar's default backend.
   std::uint16_t weight = 100;
   bool draining = false;
   Tags tags;
   bool is_backup = false;
-  bool is_alternative = false;  // Its backend is among the task's health.any_of.
-  route::Declaration routes{};  // "routes": ["app.example.com/api"], "strip_prefix": true, "route_options": "a=1 b=2"
-  bool speaks_http2 = false;    // "protocol": "h2"
-  WarmUp warm_up{};             // "warm_up_seconds": 30, "worker_id": 7
+  // This is true if the backend is in the task's health.any_of, a list of backends of which only one has to pass
+  // HAProxy's check.
+  bool is_alternative = false;
+  // In JSON this is written as "routes": ["app.example.com/api"], "strip_prefix": true, "route_options": "a=1 b=2".
+  route::Declaration routes{};
+  bool speaks_http2 = false;  // In JSON this is written as "protocol": "h2".
+  WarmUp warm_up{};           // In JSON this is written as "warm_up_seconds": 30, "worker_id": 7.
 };
 
-/// It has only the characters of HAProxy's names.
+/// Returns true if `text` contains only characters that HAProxy allows in names.
 [[nodiscard]] bool is_backend_name(std::string_view text);
-/// Gives what is wrong, in words that say what to write instead; empty when all is well.
+/// Parses a plain address or a JSON object. Returns an error message for the user, or "" on success.
 [[nodiscard]] std::string read_backend_value(std::string_view text, BackendValue& out);
 [[nodiscard]] std::string address_text(const BackendValue& value);
 [[nodiscard]] std::string json_text(const BackendValue& value);

@@ -1,5 +1,5 @@
-// What the cores of this folder ask of an etcd cluster: calls, without a word about connections. Client carries them
-// out.
+// Declares Calls, the interface for making gRPC calls to an etcd cluster without dealing with connections. etcd::Client
+// implements it.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,7 @@
 namespace shoal::etcd {
 
 enum class Method : std::uint8_t {
-  // One request, one answer.
+  // These methods send one request and get one response.
   kRange,
   kPut,
   kTxn,
@@ -19,11 +19,11 @@ enum class Method : std::uint8_t {
   kLeaseTimeToLive,
   kAuthenticate,
   kLeaseKeepAlive,
-  // One request, and answers until somebody ends it.
+  // A watch sends one request, and gets responses until either side ends it.
   kWatch,
 };
 
-/// gRPC's status codes, as far as etcd uses them.
+/// Code lists gRPC's status codes.
 enum class Code : std::uint8_t {
   kOk = 0,
   kCancelled = 1,
@@ -44,28 +44,29 @@ enum class Code : std::uint8_t {
   kUnauthenticated = 16,
 };
 
-/// How a call ended.
+/// A CallEnd is the final status of a call.
 struct CallEnd {
   Code code = Code::kUnknown;
-  FixedString<200> text;  // For people, from the server or ours; printable. Empty where all went well.
+  FixedString<200> text;  // This is a printable error message from the server or from us. It is empty on success.
 };
 
-using CallId = std::uint64_t;  // 0 = none.
+using CallId = std::uint64_t;  // The value 0 means "no call".
 
-/// A lease that its holder has to renew.
+/// A Lease describes an etcd lease that this process must keep renewing.
 struct Lease {
-  Instant end = kNever;  // By the holder's clock. kNever: there is none.
+  Instant end = kNever;  // This is the expiry time by our own clock, or kNever if there is no lease.
   Duration ttl{};
 };
 
 class CallHandler {
  public:
-  /// One whole answer; `message` is borrowed until the call returns.
+  /// Receives one complete response. `message` is valid only until this function returns.
   virtual void on_message(Instant now, CallId call, Bytes message) = 0;
-  /// Nothing follows for this call. A call whose connection broke ends with kUnavailable: what became of its request is
-  /// not known.
+  /// Receives the final status, after which the call has no more callbacks. If the connection broke, the code is
+  /// kUnavailable, and etcd may or may not have executed the request.
   virtual void on_end(Instant now, CallId call, const CallEnd& end) = 0;
-  /// What is lost if its calls are held up: see `within_lease`.
+  /// Returns the lease that would expire if this handler's calls were delayed. The client shortens its timeouts and
+  /// retry delays to fit into the lease's remaining time.
   [[nodiscard]] virtual Lease lease() const { return {}; }
 
  protected:
@@ -74,13 +75,14 @@ class CallHandler {
 
 class Calls {
  public:
-  /// Waits for a connection where there is none: one with a single answer until its deadline, a watch for as long as
-  /// it takes. Never calls back inside. `request` is copied. 0: too many calls are open. The handler must outlive it.
+  /// Starts a call and returns its ID, or 0 if too many calls are open. If there is no connection yet, a watch waits
+  /// indefinitely, and other calls wait until their deadline. `request` is copied. `handler` must outlive the call, and
+  /// is never invoked from within start().
   [[nodiscard]] virtual CallId start(Instant now, Method method, Bytes request, CallHandler& handler) = 0;
-  /// No callback follows. A call that has ended, and 0, are fine.
+  /// Cancels a call without any further callback. It is safe to pass 0 or the ID of a finished call.
   virtual void cancel(CallId call) = 0;
-  /// What this member of the cluster said cannot be right, or is not enough: all open calls end, another one is asked.
-  /// Their ends are told soon, not inside.
+  /// Ends all open calls and switches to another etcd server. Use it when the current server's responses are wrong or
+  /// insufficient. The handlers get on_end() soon afterwards, but not from within this function.
   virtual void leave_endpoint(Instant now, std::string_view why) = 0;
 
  protected:

@@ -19,10 +19,12 @@ namespace {
 
 using StreamId = GrpcConnection::StreamId;
 
-// A member that shuts down still answers what it has begun; longer than this nobody waits for it.
+// After a server sends GOAWAY, we wait at most this long for its responses to the calls in flight.
 constexpr Duration kLastAnswers = 1s;
+// The ping interval doubles, up to this limit, each time a server disconnects us for pinging too often.
 constexpr Duration kPingIntervalMost = 5min;
-constexpr std::size_t kRequestsMost = std::size_t{4} << 20;  // Of all calls. etcd takes requests up to 1.5 MiB.
+// This limits the total bytes of all open requests. etcd accepts up to 1.5 MiB per request.
+constexpr std::size_t kRequestsMost = std::size_t{4} << 20;
 
 std::string_view path_of(Method method) {
   switch (method) {
@@ -43,8 +45,9 @@ bool is_stream(Method method) { return method == Method::kWatch; }
 
 bool says(const CallEnd& end, std::string_view words) { return end.text.view().find(words) != std::string_view::npos; }
 
-/// No leader, too slow, about to stop, a learner, a damaged store: another member may do better. One that has a new
-/// leader is well again.
+/// Returns true if the error is specific to this etcd server, so that another server may succeed. The server may have
+/// no leader, be slow, be shutting down, be a learner, or have a corrupt store. "leader changed" does not count,
+/// because the server has then already recovered.
 bool is_about_member(const CallEnd& end) {
   return (end.code == Code::kUnavailable && !says(end, "leader changed")) || end.code == Code::kDeadlineExceeded ||
          end.code == Code::kDataLoss || says(end, "context deadline exceeded");
@@ -54,12 +57,12 @@ bool is_about_member(const CallEnd& end) {
 
 struct Client::Impl final : GrpcConnection::Receiver {
   enum class State : std::uint8_t {
-    kWaiting,         // For `retry_at`.
-    kConnecting,      // The driver is at it, TLS included.
-    kGreeting,        // Until the peer's SETTINGS.
-    kAuthenticating,  // Calls wait for the token.
+    kWaiting,         // We back off until `retry_at`.
+    kConnecting,      // The client's owner is establishing the TCP connection and any TLS session.
+    kGreeting,        // We wait for the server's HTTP/2 SETTINGS frame.
+    kAuthenticating,  // Calls wait for an auth token.
     kReady,
-    kLeaving,  // It takes no new calls; for its last answers.
+    kLeaving,  // The server has sent GOAWAY, and we wait for its last responses.
   };
   struct Call {
     CallId id = 0;
@@ -67,21 +70,21 @@ struct Client::Impl final : GrpcConnection::Receiver {
     CallHandler* handler = nullptr;
     Instant deadline = kNever;
     std::string request;
-    StreamId stream = 0;  // 0: waits for a connection, or for a token.
+    StreamId stream = 0;  // This is 0 while the call waits for a connection or a token.
     Instant sent{};
-    std::uint32_t login = 0;    // The number of the one that it went with.
-    std::int64_t revision = 0;  // That the store had reached when it was sent.
+    std::uint32_t login = 0;    // This is the sequence number of the login whose token the call carried.
+    std::int64_t revision = 0;  // This is the highest store revision that we had seen when we sent the call.
     bool has_token = false;
     bool is_answered = false;
-    std::optional<CallEnd> refusal{};  // Of its token; it waits for another.
-    std::optional<CallEnd> end{};      // To be told at the next input.
+    std::optional<CallEnd> refusal{};  // This is set if etcd rejected the token, and the call waits for a new login.
+    std::optional<CallEnd> end{};      // This is set if the call has ended, but its handler has not been notified yet.
   };
 
   Impl(Options given, Rng chance, Instant time) : options(std::move(given)), rng(chance), now(time), retry_at(time) {
     SHOAL_ASSERT(!options.endpoints.empty() && options.calls_max > 0);
     order.resize(options.endpoints.size());
     std::iota(order.begin(), order.end(), std::size_t{0});
-    rng.shuffle(std::span(order));  // Many clients do not all sit on one member.
+    rng.shuffle(std::span(order));  // A random order spreads the clients over the servers.
     position = order.size() - 1;
     calls.reserve(options.calls_max);
     ping_interval = options.ping_interval;
@@ -115,12 +118,12 @@ struct Client::Impl final : GrpcConnection::Receiver {
     return "etcd at " + options.endpoints[order[position]] + ": " + std::string(why);
   }
   void lose(std::string_view why);
-  /// It is connected, and of no use.
+  /// Disconnects from a server that is reachable but cannot serve our calls.
   void leave(std::string_view why) {
     if (connection) is_doubted = true;
     lose(why);
   }
-  /// Cuts the pause, or the wait for a connection, to what the callers' leases allow.
+  /// Shortens the current backoff or connect timeout, so that the callers can still renew their leases in time.
   void heed_leases();
   void check_deadlines();
   void be_heard() {
@@ -132,25 +135,27 @@ struct Client::Impl final : GrpcConnection::Receiver {
     return quiet_since + ping_interval + (pinged ? options.ping_deadline : Duration{});
   }
   void check_ping();
-  /// What every input ends with: looks what became of it and tells it.
+  /// Advances the state machine and notifies the handlers of finished calls. It runs after received bytes, a closed
+  /// connection or a timeout.
   void settle();
   void tell_ends();
 
   Options options;
   Rng rng;
-  Instant now;  // Of the last input or command.
+  Instant now;  // This is the time that was last passed to a public method.
   State state = State::kWaiting;
   std::vector<std::size_t> order;
-  std::size_t position = 0;  // In `order`.
+  std::size_t position = 0;  // `order[position]` is the index of the current endpoint.
 
   Instant retry_at;
-  Instant state_until = kNever;  // Connecting, greeting, authenticating, leaving.
+  Instant state_until = kNever;  // This is when the current state times out. kWaiting and kReady have no timeout.
   Instant up_since = kNever;
-  std::uint32_t failures = 0;  // In a row, without a steady connection between them.
+  // This counts failed connections since a connection last stayed up for `options.steady_after`.
+  std::uint32_t failures = 0;
   bool close_wanted = false;
   bool is_answering = false;
-  // The last member let us in and was of no use, and the next one may be cut off like it: first it has to answer a
-  // call.
+  // This is true if the previous server accepted our connection but could not serve calls. The next server may lack
+  // quorum too, so we do not report it as up until it responds to a call.
   bool is_doubted = false;
   std::string trouble;
 
@@ -158,15 +163,15 @@ struct Client::Impl final : GrpcConnection::Receiver {
   std::vector<Call> calls;
   SpareStrings spare;
   CallId last_call = 0;
-  bool inside = false;    // The connection reads: it must stay.
-  std::string leave_why;  // Not empty: this member is to be left when the input has been seen to.
+  bool inside = false;    // This is true during `connection->on_bytes()`, when we must not destroy `connection`.
+  std::string leave_why;  // If this is not empty, settle() disconnects from the server and gives this as the reason.
 
   StreamId authenticate_stream = 0;
   Duration authenticate_patience;
-  std::string new_token;  // Of the Authenticate that is open.
+  std::string new_token;  // This holds the token from an Authenticate response until that call ends.
   Login login;
-  std::uint64_t cluster_id = 0;  // Of the last read.
-  std::int64_t revision = 0;     // The highest that reads and watches have shown.
+  std::uint64_t cluster_id = 0;  // This is the cluster ID in the last Range response.
+  std::int64_t revision = 0;     // This is the highest store revision in any Range or Watch response.
 
   Duration ping_interval;
   Instant quiet_since{};
@@ -194,10 +199,11 @@ void Client::Impl::put_on_connection(Call& call) {
   GrpcConnection::Request request{.path = path_of(call.method), .token = login.token(), .messages = call.request};
   if (is_stream(call.method)) {
     request.streaming = true;
-    if (!has_stream(true)) be_heard();  // From now on there may be pings.
+    if (!has_stream(true)) be_heard();  // We ping only while a watch is open, so the first watch starts the ping timer.
   } else if (call.method == Method::kLeaseKeepAlive) {
-    // A stream in etcd's API, but each keep-alive gets its own: a stream keeps the token that it began with, and the
-    // gRPC proxy answers only its first request promptly. It stays open until then, or the proxy would not answer.
+    // etcd allows many keep-alives on one stream, but we open a new stream for each. A long-lived stream would keep its
+    // original token, and etcd's gRPC proxy responds promptly only to a stream's first request. We leave our side of
+    // the stream open until the response arrives, because the gRPC proxy would not respond otherwise.
     request.streaming = true;
     call.deadline = now + timeout_within_lease(options.call_deadline, call.handler->lease(), now);
   } else {
@@ -213,7 +219,8 @@ void Client::Impl::put_on_connection(Call& call) {
 void Client::Impl::put_waiting_on_connection() {
   if (!leave_why.empty()) return;
   for (Call& call : calls) {
-    // Older servers renew a lease without a token, and a login may be slow when all clients need one.
+    // Keep-alives do not wait for the login, which can be slow when many clients log in at once. Older servers accept
+    // keep-alives without a token.
     const bool may_go =
         state == State::kReady || (state == State::kAuthenticating && call.method == Method::kLeaseKeepAlive);
     if (may_go && call.stream == 0 && !call.end.has_value() && !call.refusal.has_value()) put_on_connection(call);
@@ -247,7 +254,8 @@ void Client::Impl::authenticate() {
   authenticate_stream = connection->start(request);
 }
 
-/// There is no token for now. Calls that were refused end; others go without one, since etcd may not ask.
+/// Continues without a token after a failed or postponed login. Calls that etcd has already rejected fail. The other
+/// calls are sent anyway, because etcd may not require a token for them.
 void Client::Impl::end_login() {
   for (Call& call : calls) {
     if (!call.refusal.has_value() || call.end.has_value()) continue;
@@ -267,13 +275,14 @@ void Client::Impl::be_ready() {
 
 void Client::Impl::on_authenticated(const CallEnd& end) {
   authenticate_stream = 0;
-  // After the loss of a member all its clients want a token of the others, which costs a processor 0.1 s each. Whoever
-  // gives up too early makes them begin anew.
+  // Double the login timeout each time it expires. When a server fails, all its clients log in to the remaining
+  // servers, at about 0.1 s of CPU per login. A client that gives up and retries too early only adds to that load.
   authenticate_patience = end.code == Code::kDeadlineExceeded
                               ? std::min(2 * authenticate_patience, options.call_deadline * 8)
                               : options.call_deadline;
   if (end.code == Code::kOk && new_token.empty()) return lose("it returned no token for etcd.user");
-  if (end.code == Code::kOk || says(end, "authentication is not enabled")) {  // The user may be set before etcd asks.
+  // An operator may set etcd.user before enabling authentication in etcd, so that error counts as success.
+  if (end.code == Code::kOk || says(end, "authentication is not enabled")) {
     login.on_accepted(std::exchange(new_token, {}));
     for (Call& call : calls) call.refusal.reset();
     return be_ready();
@@ -308,12 +317,13 @@ void Client::Impl::on_message(StreamId stream, Bytes message) {
   call->handler->on_message(now, call->id, message);
 }
 
-/// A watch of a store that was restored or replaced stays silent, and behind the gRPC proxy it even stays open. A read
-/// shows that.
+/// Detects that etcd's store was restored or replaced, and if so ends all watches. A watch on such a store just goes
+/// silent, and behind etcd's gRPC proxy it even stays open. So we check each Range response for a lower revision or a
+/// different cluster ID.
 void Client::Impl::follow_store(const Call& call, Bytes message) {
   const bool is_read = call.method == Method::kRange;
   ResponseHeader header;
-  // The first answer to a watch may be the proxy's own.
+  // Ignore a watch's first response, which may come from the gRPC proxy and not from the store.
   if (!(is_read || (is_stream(call.method) && call.is_answered)) || !decode(message, header)) return;
   revision = std::max(revision, header.revision);
   if (!is_read) return;
@@ -328,7 +338,8 @@ void Client::Impl::follow_store(const Call& call, Bytes message) {
   }
 }
 
-/// etcd refuses a watch's token in an answer, and leaves the stream open.
+/// Handles a watch response that rejects our token, and returns false for any other response. etcd reports this error
+/// in an ordinary message and leaves the stream open, so we must cancel the stream ourselves.
 bool Client::Impl::take_watch_refusal(Call& call, Bytes message) {
   WatchResponse answer;
   if (!decode(message, answer) || !answer.canceled) return false;
@@ -344,8 +355,10 @@ void Client::Impl::on_stream_end(const GrpcConnection::End& ended) {
   Call* const call = find_stream(ended.stream);
   if (call == nullptr) return;
   call->stream = 0;
-  if (ended.untouched && state == State::kLeaving && !is_stream(call->method)) return;  // For the next connection.
-  // The gRPC proxy ends a keep-alive that it has answered with "context canceled".
+  // If a server that is shutting down did not process the call, we resend the call on the next connection.
+  if (ended.untouched && state == State::kLeaving && !is_stream(call->method)) return;
+  // etcd's gRPC proxy ends even a successful keep-alive with "context canceled", so we ignore the status once a
+  // response has arrived.
   const bool is_renewed = call->method == Method::kLeaseKeepAlive && call->is_answered;
   on_call_end(*call, is_renewed ? call_end(Code::kOk, "") : by_etcd_text(ended.end));
 }
@@ -353,10 +366,12 @@ void Client::Impl::on_stream_end(const GrpcConnection::End& ended) {
 void Client::Impl::on_call_end(Call& call, const CallEnd& end) {
   const bool is_denied = end.code == Code::kPermissionDenied;
   if (is_denied && call.has_token && call.login == login.number()) login.on_answered(false);
-  // Without a token etcd takes the name in the client's certificate for the user.
+  // Without a token, etcd uses the name in the client certificate as the user. "Permission denied" may then just mean
+  // that we need to log in.
   const bool wants_token = end.code == Code::kUnauthenticated || (is_denied && !call.has_token);
   if (wants_token && !options.user.empty() && !call.is_answered) {
-    if (call.login != login.number()) return;  // There is a newer one already.
+    // We have logged in again since, so settle() will resend the call with the new token.
+    if (call.login != login.number()) return;
     login.on_token_refused(now, rng);
     call.refusal = end;
     return;
@@ -374,8 +389,8 @@ void Client::Impl::on_call_end(Call& call, const CallEnd& end) {
 void Client::Impl::lose(std::string_view why) {
   if (state == State::kWaiting) return;
   if (up_since != kNever && now - up_since >= options.steady_after) failures = 0;
-  // Full jitter: anything up to a limit, so that many clients do not come back at once. It doubles when all members
-  // have been tried.
+  // The delay is random between zero and a limit ("full jitter"), so that clients do not all reconnect at once. The
+  // limit doubles each time that all endpoints have been tried.
   const auto rounds = static_cast<std::uint32_t>(failures / order.size());
   const Duration most = wait_after(rounds, options.backoff_first, options.backoff_most);
   ++failures;
@@ -417,10 +432,10 @@ void Client::Impl::check_deadlines() {
     }
     if (connection) connection->cancel(call.stream);
     call.end = call_end(Code::kDeadlineExceeded, with_endpoint("request timed out"));
-    // One that came late to this connection says little of it.
+    // We do not blame the server if the call spent most of its timeout waiting to be sent.
     is_slow |= call.method == Method::kLeaseKeepAlive || now - call.sent >= options.call_deadline / 2;
   }
-  // A member without the others holds a call for 7 s; another one may know better.
+  // A server without quorum blocks each call for 7 s, so try another server.
   if (is_slow) leave("request timed out");
   if (now < state_until) return;
   switch (state) {
@@ -462,7 +477,7 @@ void Client::Impl::settle() {
 }
 
 void Client::Impl::tell_ends() {
-  const CallId last = last_call;  // Not those that a handler starts now: this has to end.
+  const CallId last = last_call;  // Skip calls that the handlers start during this loop, so that the loop terminates.
   for (;;) {
     const auto at =
         std::find_if(calls.begin(), calls.end(), [last](const Call& c) { return c.end.has_value() && c.id <= last; });
@@ -496,10 +511,11 @@ void Client::on_connected(Instant now) {
   self.now = now;
   if (self.state != Impl::State::kConnecting) return;
   self.state = Impl::State::kGreeting;
+  // The one extra stream is for the Authenticate call.
   self.connection.emplace(GrpcConnection::Options{.authority = self.options.endpoints[endpoint()],
                                                   .tls = self.speaks_tls(),
                                                   .message_bytes_max = self.options.message_bytes_max,
-                                                  .streams_max = self.options.calls_max + 1},  // And Authenticate.
+                                                  .streams_max = self.options.calls_max + 1},
                           self);
 }
 

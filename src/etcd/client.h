@@ -1,12 +1,14 @@
-// A client of an etcd cluster: one connection at a time, made anew for ever, with gRPC's calls on it.
+// Client makes gRPC calls to an etcd cluster. It keeps one connection at a time, and reconnects indefinitely:
 //
-//   wait -> connect -> (TLS) -> HTTP/2 up -> Authenticate, where there is a user -> calls -> lost -> next endpoint
+//   back off -> connect -> (TLS) -> HTTP/2 handshake -> (Authenticate) -> calls -> connection lost -> next endpoint
 //
-// A call whose token is refused waits for a new one and is sent again; its handler does not notice. A rejected
-// password leaves the connection open, since watches, and on older servers keep-alives, go on without a token.
+// If etcd rejects a call's auth token, the client logs in again and resends the call without involving its handler. A
+// rejected password leaves the connection open, because running watches continue without a token, and so do lease
+// keep-alives on older servers.
 //
-// Sans I/O. Whoever drives it does what `next_step` says after each input, sends what `output` holds, and calls
-// `on_deadline` when `next_deadline` has come. Handlers of calls are called inside the inputs.
+// Client does no I/O. Its owner reports events through the on_ functions. After each event, the owner does what
+// next_step() returns and sends the bytes in output(). The owner also calls on_deadline() at next_deadline(). The
+// handlers of calls run inside the on_ functions.
 #pragma once
 
 #include <cstddef>
@@ -23,12 +25,14 @@
 
 namespace shoal::etcd {
 
-/// What people may replace while the program runs. Asked at each login, and when etcd denies something.
+/// Credentials gives access to the password and certificate, which may be rotated while shoal runs. The client consults
+/// it at each login, and when etcd denies a call.
 class Credentials {
  public:
-  /// Leaves `password` as it is where there is none to read.
+  /// Leaves `password` unchanged if no password can be read.
   virtual void read_password(std::string& password) = 0;
-  /// True once for each change of the client's certificate: only a new connection can show it.
+  /// Returns true once after each change of the client certificate. The client must reconnect to present the new
+  /// certificate.
   [[nodiscard]] virtual bool has_new_certificate() = 0;
 
  protected:
@@ -38,17 +42,21 @@ class Credentials {
 class Client final : public Calls {
  public:
   struct Options {
-    std::vector<std::string> endpoints;  // "HOST:PORT" of each, for `:authority`. At least one.
-    std::vector<bool> tls;               // Of each endpoint: the driver speaks TLS with it. Empty: with none.
-    std::string user;                    // Empty: no Authenticate.
+    // Each endpoint is "HOST:PORT", as sent in `:authority`. There must be at least one.
+    std::vector<std::string> endpoints;
+    std::vector<bool> tls;  // This says for each endpoint whether it uses TLS. If it is empty, no endpoint does.
+    std::string user;       // If this is empty, the client does not log in.
     std::string password;
-    Credentials* credentials = nullptr;  // Outlives the client. None: they never change.
-    Duration connect_deadline = 2s;      // Until the peer's SETTINGS.
-    Duration call_deadline = 3s;         // Of a call with one answer, its wait for a connection included.
+    // This must outlive the client. It may be null if the credentials never change.
+    Credentials* credentials = nullptr;
+    Duration connect_deadline = 2s;  // This timeout lasts until the server's HTTP/2 SETTINGS frame arrives.
+    // This timeout applies to every call but a watch, and includes the wait for a connection. It is well below the 7 s
+    // for which a server without quorum blocks a call.
+    Duration call_deadline = 3s;
     Duration backoff_first = 250ms;
     Duration backoff_most = 3s;
-    Duration steady_after = 10s;   // A connection that lived so long ends the back-off.
-    Duration ping_interval = 10s;  // etcd refuses those that come within 5 s.
+    Duration steady_after = 10s;   // A connection that lasts this long resets the backoff.
+    Duration ping_interval = 10s;  // etcd rejects pings that are less than 5 s apart.
     Duration ping_deadline = 5s;
     std::size_t message_bytes_max = 64u << 20;
     std::size_t calls_max = 16;
@@ -56,44 +64,43 @@ class Client final : public Calls {
   Client(Options options, Rng rng, Instant now);
   ~Client();
 
-  /// What the driver has to do now; ask again until kNone.
+  /// A Step is an action that the owner must perform. Call next_step() until it returns kNone.
   enum class Step : std::uint8_t {
     kNone,
-    kConnect,  // To `endpoint()`. What comes of it is told by on_connected or on_closed.
-    kClose,    // The connection, or the attempt; no on_closed follows.
+    kConnect,  // Connect to endpoint(), and report the result with on_connected() or on_closed().
+    kClose,    // Close the connection or abort the attempt to connect. Do not call on_closed().
   };
   [[nodiscard]] Step next_step(Instant now);
-  /// The index of the endpoint that is connected to, or was last.
+  /// Returns the index of the current or most recent endpoint.
   [[nodiscard]] std::size_t endpoint() const;
 
-  /// The transport is there, TLS included.
+  /// Reports that the connection is established, including any TLS handshake.
   void on_connected(Instant now);
   void on_bytes(Instant now, Bytes bytes);
-  /// The connection ended, or could not be made; `why` for people.
+  /// Reports that the connection closed or could not be established. `why` is used in error messages.
   void on_closed(Instant now, std::string_view why);
   void on_deadline(Instant now);
   [[nodiscard]] Instant next_deadline() const;
 
-  /// Bytes for the peer, valid until the next call of anything here. Empty: none.
+  /// Returns the bytes to send, if any. They are valid until the next call of any method.
   [[nodiscard]] Bytes output();
-  /// So many of them, from the front, were taken.
+  /// Reports that the first `size` bytes of output() have been sent.
   void sent(std::size_t size);
 
-  // Calls
   [[nodiscard]] CallId start(Instant now, Method method, Bytes request, CallHandler& handler) override;
   void cancel(CallId call) override;
   void leave_endpoint(Instant now, std::string_view why) override;
 
-  /// No callback follows for any call, not even from the input that is at work.
+  /// Cancels all calls. No further callback runs, even if this is called from within a handler.
   void cancel_all();
 
-  /// A member of the cluster answers us; after one that was cut off from the others, or slow: has answered a call.
-  /// False while it rejects the password.
+  /// Returns true if the client is connected to a working etcd server that has not rejected the password. If the
+  /// previous server was slow or had no quorum, the new server counts as working only after it has responded to a call.
   [[nodiscard]] bool is_up() const;
-  /// Why it is not up, with the endpoint, or what is wrong with the user, in words that say what to look at. Empty
-  /// while it is up, and before the first attempt has ended.
+  /// Returns a message for the operator that names the endpoint and explains why is_up() is false. The message is empty
+  /// while the client is up, and until the first attempt to connect has finished.
   [[nodiscard]] std::string_view trouble() const;
-  /// etcd rejects the password that Credentials gives now, and still takes the one from before.
+  /// Returns true if etcd rejects the current password from Credentials, but still accepts the previous password.
   [[nodiscard]] bool uses_old_password() const;
 
  private:

@@ -3,7 +3,8 @@
 namespace shoal::etcd {
 
 void Departures::add(Instant now, std::string_view node, std::int64_t lease) {
-  // Keys that share a lease are not a task's.
+  // A shoal task gives each key its own lease. A key with no lease or a shared lease is another program's, so we ignore
+  // it.
   if (lease == 0 || by_lease_.contains(lease)) return;
   remove(now, node);
   if (by_lease_.size() >= nodes_max_) return;
@@ -37,12 +38,13 @@ void Departures::on_answers(Instant now, const Servers& servers) {
       servers.on_reason(it.node, said);
     }
     Rotation rotation = servers.rotation_of(it.node);
-    // The floor lets it go with its next pass.
+    // kHeld means that the sidecar keeps the server in rotation because too few others are left. It does not do that
+    // for a task that is stopping, so its next update will take the server out.
     if (rotation == Rotation::kHeld && it.reason == Reason::kLeaving) rotation = Rotation::kLeaving;
     const Duration age = now - it.since;
     const bool is_serving = it.reason != Reason::kUnknown && ((rotation == Rotation::kLeaving && age < kWaitMax) ||
                                                               (rotation == Rotation::kUnseen && age < kUnseenFor));
-    // An unready task that is held may still stop, however much later.
+    // An unready task may stay in rotation and decide to stop at any later time, so we watch it without a time limit.
     const bool may_say_more = it.reason == Reason::kUnready || (it.reason == Reason::kUnknown && age < kWaitMax);
     if (is_serving) {
       flags_.raise(now, {lease, Flag::kServing});

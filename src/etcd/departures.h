@@ -1,5 +1,7 @@
-// The sidecar's side of a drain through etcd (lease_flags.h): asks why a key is gone, and tells its task for how long
-// HAProxy still sends requests. A reload takes longer than a task would wait by itself.
+// Departures implements the sidecar's part of draining a task that is registered in etcd. The task and the sidecar
+// signal each other with flags in etcd (lease_flags.h). When a task's key disappears, the sidecar reads the task's
+// flags to learn why. It then keeps its own flag set while HAProxy still sends requests to the task. Without that flag,
+// the task could stop before a HAProxy reload has removed its server.
 #pragma once
 
 #include <cstddef>
@@ -19,29 +21,32 @@ namespace shoal::etcd {
 class Departures {
  public:
   static constexpr std::size_t kCallsMax = 4;
-  static constexpr Duration kWaitMax = 10s;   // For a task's flag, and then for its server to leave.
-  static constexpr Duration kUnseenFor = 3s;  // A HAProxy that cannot be asked has its new file by then.
+  // We wait at most this long for the task to set a flag, and as long again for its server to leave rotation.
+  static constexpr Duration kWaitMax = 10s;
+  // If we cannot query HAProxy, we assume that it loads the updated configuration within this time.
+  static constexpr Duration kUnseenFor = 3s;
 
   enum class Reason : std::uint8_t { kUnknown, kUnready, kLeaving };
   enum class Rotation : std::uint8_t {
     kOut,
-    kLeaving,  // Still in rotation somewhere.
-    kHeld,     // By the removal floor.
-    kUnseen,   // There is no HAProxy to ask.
+    kLeaving,  // Some HAProxy still has the server in rotation.
+    kHeld,     // The server is kept in rotation because too few others are left.
+    kUnseen,   // We cannot query any HAProxy.
   };
   struct Servers {
     std::function<void(std::string_view node, Reason)> on_reason;
     std::function<Rotation(std::string_view node)> rotation_of;
   };
 
-  /// `calls` outlives this. More than `nodes_max` departures at once count as lost keys.
+  /// `calls` must outlive this object. At most `nodes_max` departures are tracked at once. Any further key that
+  /// disappears is treated as if its task had failed.
   Departures(Calls& calls, std::size_t nodes_max, Rng rng) : flags_(calls, kCallsMax, rng), nodes_max_(nodes_max) {}
 
-  /// The key of `node`, which had `lease`, is deleted or draining.
+  /// Starts tracking `node`, whose key was deleted or marked as draining. `lease` is the ID of the key's lease.
   void add(Instant now, std::string_view node, std::int64_t lease);
-  /// It is ready again.
+  /// Stops tracking `node`, for example because it is ready again.
   void remove(Instant now, std::string_view node);
-  /// After `calls` may have delivered something.
+  /// Processes etcd's responses about the flags. Call it whenever the etcd client may have received a response.
   void on_answers(Instant now, const Servers& servers);
   void on_deadline(Instant now) { flags_.on_deadline(now); }
   [[nodiscard]] Instant next_deadline() const { return flags_.next_deadline(); }
@@ -49,14 +54,14 @@ class Departures {
  private:
   struct Departure {
     std::string node;
-    Instant since;  // Of the present reason.
+    Instant since;  // This is when the departure began or `reason` last changed.
     Reason reason = Reason::kUnknown;
   };
 
   LeaseFlags flags_;
   std::size_t nodes_max_;
   std::map<std::int64_t, Departure> by_lease_;
-  std::map<std::string, std::int64_t, std::less<>> leases_;  // By node.
+  std::map<std::string, std::int64_t, std::less<>> leases_;  // This maps a node name to its lease ID.
 };
 
 }  // namespace shoal::etcd

@@ -37,7 +37,8 @@ bool FieldReader::take_number(std::uint64_t& out) {
     const std::uint64_t byte = left_.front();
     left_ = left_.subspan(1);
     out |= (byte & 0x7f) << shift;
-    if (byte < 0x80) return shift < 63 || byte <= 1 || fail();  // The tenth byte has room for one bit.
+    // The tenth byte of a 64-bit varint may hold only one bit.
+    if (byte < 0x80) return shift < 63 || byte <= 1 || fail();
   }
   return fail();
 }

@@ -1,6 +1,6 @@
-// Protobuf's wire form, field by field, without knowing any message.
+// Reads and writes the protobuf wire format field by field, without a schema. For example:
 //
-//   08 96 01                 field 1, a number: 150
+//   08 96 01                 field 1, a varint: 150
 //   12 03 77 65 62           field 2, 3 bytes: "web"
 #pragma once
 
@@ -12,20 +12,22 @@
 
 namespace shoal::etcd {
 
-/// Walks the fields of a message that is trusted in nothing; bytes are borrowed from it. The first failure sticks:
-/// truncated, a number of more than 64 bits, a field of another kind than asked for, groups (long out of use).
+/// FieldReader iterates over the fields of an untrusted message. The views that it returns point into the message. It
+/// fails on truncated input, a varint of more than 64 bits, a field that is read as the wrong type, or a deprecated
+/// group field. After a failure, ok() stays false.
 class FieldReader {
  public:
   explicit FieldReader(Bytes message) : left_(message) {}
 
-  /// Steps to the next field. What the caller does not know it need not ask for. False at the end, or after a failure.
+  /// Advances to the next field, whether or not the current value was read. Returns false at the end or after a
+  /// failure.
   [[nodiscard]] bool next();
   [[nodiscard]] bool ok() const { return ok_; }
   [[nodiscard]] std::uint32_t field() const { return field_; }
-  /// What follows this field.
+  /// Returns the rest of the message after the current field.
   [[nodiscard]] Bytes left() const { return left_; }
 
-  // The value of this field.
+  // These functions return the current field's value.
   std::uint64_t unsigned_number();
   std::int64_t number() { return static_cast<std::int64_t>(unsigned_number()); }
   bool boolean() { return unsigned_number() != 0; }
@@ -50,7 +52,8 @@ class FieldReader {
   bool ok_ = true;
 };
 
-/// Appends fields to `out`. What is zero or empty is left out: in proto3 that is the same.
+/// FieldWriter appends fields to `out`. It omits zero and empty values, because proto3 treats them the same as absent
+/// fields.
 class FieldWriter {
  public:
   explicit FieldWriter(std::string& out) : out_(out) {}
@@ -59,7 +62,7 @@ class FieldWriter {
   void unsigned_number(std::uint32_t field, std::uint64_t value);
   void boolean(std::uint32_t field, bool value) { unsigned_number(field, value ? 1 : 0); }
   void text(std::uint32_t field, std::string_view value);
-  /// A message within this one; there even when empty.
+  /// Appends a nested message, even if it is empty.
   void message(std::uint32_t field, std::string_view value);
 
  private:

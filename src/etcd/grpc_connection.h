@@ -1,8 +1,9 @@
-// One HTTP/2 connection with gRPC's calls on it, over nghttp2's memory calls. Sans I/O and without time: it neither
-// waits nor gives up; whoever has it does.
+// GrpcConnection runs gRPC calls over one HTTP/2 connection, using nghttp2. It does no I/O and has no timers, so its
+// owner must move the bytes and enforce timeouts.
 //
-//   to the server    HEADERS, then DATA: messages, each behind one byte (compressed?) and four of length
-//   back             HEADERS, DATA, HEADERS with `grpc-status`; or all of it in one HEADERS, where there is no answer
+// A request consists of a HEADERS frame and DATA frames. Each message in the data is prefixed with a one-byte
+// compression flag and a four-byte length. A response consists of HEADERS, DATA, and trailing HEADERS with
+// `grpc-status`. A response without a message may be a single HEADERS frame.
 #pragma once
 
 #include <cstddef>
@@ -19,67 +20,66 @@ namespace shoal::etcd {
 
 class GrpcConnection {
  public:
-  using StreamId = std::int32_t;  // 0 = none.
+  using StreamId = std::int32_t;  // The value 0 means "no stream".
 
   class Receiver {
    public:
-    /// `message` is borrowed until the call returns. Commands of the connection may be given inside.
+    /// `message` is valid only until this function returns. The receiver may call start(), half_close(), cancel() and
+    /// ping() from here.
     virtual void on_message(StreamId stream, Bytes message) = 0;
 
    protected:
     ~Receiver() = default;
   };
   struct Options {
-    std::string authority;              // "HOST:PORT".
-    bool tls = false;                   // For `:scheme`.
-    std::size_t message_bytes_max = 0;  // Of all that are half read, together.
+    std::string authority;              // This has the form "HOST:PORT".
+    bool tls = false;                   // This only selects the value of `:scheme`.
+    std::size_t message_bytes_max = 0;  // This limits the total size of all partly received messages.
     std::size_t streams_max = 0;
   };
   GrpcConnection(Options options, Receiver& receiver);
   ~GrpcConnection();
 
-  // Input and output
-
   void on_bytes(Bytes bytes);
-  /// Bytes for the peer, valid until the next call of anything here. Empty inside `on_message`.
+  /// Returns the bytes to send, which are valid until the next call of any method. The result is empty when this is
+  /// called from within on_message().
   [[nodiscard]] Bytes output();
   void sent(std::size_t size);
 
-  // Commands
-
   struct Request {
-    std::string_view path;  // "/etcdserverpb.KV/Range".
+    std::string_view path;  // An example is "/etcdserverpb.KV/Range".
     std::string_view token;
-    bool streaming = false;     // Stays open for many answers. Needs the member to have a leader.
-    Duration timeout{};         // Told to the server; zero: none.
-    std::string_view messages;  // Of `append_message`.
+    // A streaming call stays open for many responses. We ask etcd to fail it if the server has no leader.
+    bool streaming = false;
+    Duration timeout{};         // This is sent as `grpc-timeout`, unless it is zero.
+    std::string_view messages;  // Build this with append_message().
   };
-  /// REQUIRES: fewer than `streams_max` are open. 0: this connection takes no more.
+  /// Starts a call. Returns 0 if the connection accepts no more calls.
+  /// REQUIRES: fewer than `streams_max` streams are open.
   [[nodiscard]] StreamId start(const Request& request);
-  /// Tells the server that no request follows on a stream. One that has ended is fine.
+  /// Tells the server that we will send no more messages on the stream. Does nothing if the stream has ended.
   void half_close(StreamId stream);
-  /// Nothing follows for this stream.
+  /// Cancels the stream. No further message or End is reported for it.
   void cancel(StreamId stream);
   void ping();
   static void append_message(std::string& messages, Bytes message);
 
-  // Questions
-
   struct End {
     StreamId stream = 0;
     CallEnd end;
-    bool untouched = false;  // The server says that it has not looked at it.
+    bool untouched = false;  // The server refused the stream without processing the request.
   };
-  /// The next stream that has ended; false: none. Each once.
+  /// Pops the next finished stream into `end`. Returns false if there is none.
   [[nodiscard]] bool take_end(End& end);
   [[nodiscard]] bool has_ends() const;
-  /// The peer's SETTINGS have come: it speaks HTTP/2, and it speaks to us.
+  /// Returns true once the server's HTTP/2 SETTINGS frame has arrived.
   [[nodiscard]] bool is_up() const;
-  /// Why it said GOAWAY: it takes no new calls, and finishes some of those that are open. Empty: it did not.
+  /// Returns the reason for the server's GOAWAY, or "" if it has sent none. After GOAWAY, the server accepts no new
+  /// calls but may finish open calls.
   [[nodiscard]] std::string_view farewell() const;
-  /// It is leaving because we ask too often whether it is there.
+  /// Returns true if the server sent GOAWAY because we pinged too often.
   [[nodiscard]] bool had_too_many_pings() const;
-  /// Why this connection is of no use any more, for people; empty while it is.
+  /// Returns an error message if the connection has failed, and "" while it is usable.
   [[nodiscard]] std::string_view failure() const;
 
  private:

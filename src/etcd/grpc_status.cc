@@ -17,7 +17,7 @@ int hex_digit(char c) {
   return -1;
 }
 
-/// What is not encoded as it should be stays as it is, as gRPC asks.
+/// Decodes %XX escapes. An invalid escape is left unchanged, as the gRPC specification requires.
 std::string percent_decoded(std::string_view text) {
   std::string out;
   out.reserve(text.size());
@@ -34,7 +34,7 @@ std::string percent_decoded(std::string_view text) {
   return out;
 }
 
-/// gRPC's table for answers without a `grpc-status`.
+/// Maps an HTTP status to a gRPC code, as the gRPC specification prescribes for responses without `grpc-status`.
 Code from_http(int http_status) {
   switch (http_status) {
     case 400: return Code::kInternal;
@@ -93,7 +93,7 @@ CallEnd by_etcd_text(CallEnd end) {
       {"etcdserver: server stopped", Code::kUnavailable},
       {"etcdserver: not capable", Code::kUnavailable},
       {"not supported for learner", Code::kUnavailable},
-      {"not a primary lessor", Code::kUnavailable},  // A leader that has lost its followers.
+      {"not a primary lessor", Code::kUnavailable},  // This error comes from a leader that has lost its followers.
       {"corrupt cluster", Code::kDataLoss},
   };
   for (const auto& [words, code] : kCodes) {
