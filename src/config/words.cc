@@ -131,7 +131,7 @@ std::string tidy_duration(std::string_view word) {
 
 /// Returns true if the value seems to rely on shell expansion, as in `~/file`, `$HOME/file`, `web-${HOSTNAME}` or
 /// `$(hostname)`.
-bool waits_for_shell(std::string_view word) {
+bool has_shell_expansion(std::string_view word) {
   const bool begins = word.size() > 1 && word[0] == '$' && word[1] >= 'A' && word[1] <= 'Z';
   return begins || word.substr(0, 2) == "~/" || word.find("${") != std::string_view::npos ||
          word.find("$(") != std::string_view::npos;
@@ -226,7 +226,7 @@ std::vector<std::string_view> warnings_about_words(const Setting& setting, const
   // so the mistake would go unnoticed without a warning.
   const auto is_unexpanded = [&setting](std::string_view word) {
     if (setting.holds_variables && word.starts_with("PATH=") && word.find("$PATH") != word.npos) return true;
-    return setting.secret ? word.substr(0, 2) == "${" && word.back() == '}' : waits_for_shell(word);
+    return setting.secret ? word.substr(0, 2) == "${" && word.back() == '}' : has_shell_expansion(word);
   };
   if (setting.type != Type::kCommand && setting.unit != kLinesUnit &&
       std::any_of(words.begin(), words.end(), is_unexpanded)) {

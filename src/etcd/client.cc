@@ -20,7 +20,7 @@ namespace {
 using StreamId = GrpcConnection::StreamId;
 
 // After a server sends GOAWAY, we wait at most this long for its responses to the calls in flight.
-constexpr Duration kLastAnswers = 1s;
+constexpr Duration kGoawayGrace = 1s;
 // The ping interval doubles, up to this limit, each time a server disconnects us for pinging too often.
 constexpr Duration kPingIntervalMost = 5min;
 // This limits the total bytes of all open requests. etcd accepts up to 1.5 MiB per request.
@@ -463,7 +463,7 @@ void Client::Impl::settle() {
   }
   if (connection && !connection->farewell().empty() && state != State::kLeaving) {
     state = State::kLeaving;
-    state_until = now + kLastAnswers;
+    state_until = now + kGoawayGrace;
   }
   GrpcConnection::End ended;
   while (connection && connection->take_end(ended)) on_stream_end(ended);
