@@ -7,7 +7,7 @@ namespace shoal::admin {
 
 void EventRing::add(std::string_view json) {
   SHOAL_ASSERT(json.size() < lines_.size() / 2);
-  while (size_ + json.size() + 1 > lines_.size()) forget_some();
+  while (size_ + json.size() + 1 > lines_.size()) drop_oldest();
   std::memcpy(lines_.begin() + size_, json.data(), json.size());
   size_ += json.size();
   lines_[size_++] = '\n';
@@ -15,7 +15,7 @@ void EventRing::add(std::string_view json) {
 }
 
 /// Drops the oldest quarter of the buffer at once, so that the cost of the memmove is spread over many events.
-void EventRing::forget_some() {
+void EventRing::drop_oldest() {
   const char* const begin = lines_.begin();
   const char* const least = begin + std::min(size_, lines_.size() / 4);
   const char* const end = std::find(least, begin + size_, '\n') + 1;

@@ -26,7 +26,7 @@ class EventRing {
   [[nodiscard]] std::string to_json(std::uint64_t from) const;
 
  private:
-  void forget_some();
+  void drop_oldest();
 
   ZeroedArray<char> lines_;  // Each event is followed by a newline.
   std::size_t size_ = 0;

@@ -204,11 +204,11 @@ class DeployDriver {
     std::string unused;
     JsonWriter json(unused);
     json.begin_object();
-    const auto goes_on = [this] {
+    const auto should_continue = [this] {
       pause({});
       return signal_ == 0;
     };
-    wait_for_goal(options_.longest_wait(), loaded_, socket(), goal, json, out, {local, goes_on});
+    wait_for_goal(options_.longest_wait(), loaded_, socket(), goal, json, out, {local, should_continue});
     json.end_object();
     return out;
   }

@@ -181,7 +181,7 @@ class OneRenewal {
 
 cli::Outcome run_renew(const RenewRun& run, std::vector<cli::TaskRenewal> tasks) {
   reactor::ignore_sigpipe();  // A closed stdout pipe must not kill the command with only some tasks renewed.
-  bool goes_on = true;
+  bool should_continue = true;
   for (cli::TaskRenewal& task : tasks) {
     if (task.result == RenewResult::kSkipped) {
       OneRenewal(run, task).say_skipped();
@@ -191,13 +191,13 @@ cli::Outcome run_renew(const RenewRun& run, std::vector<cli::TaskRenewal> tasks)
       task.report.reason = "it is known only from etcd; run `shoal renew` on its host or in its container";
     } else if (!run.is_reload) {
       OneRenewal(run, task).check();
-      goes_on = goes_on && task.result != RenewResult::kRefused;
+      should_continue = should_continue && task.result != RenewResult::kRefused;
     }
   }
   for (cli::TaskRenewal& task : tasks) {
-    if (!goes_on || task.result != RenewResult::kUntouched) continue;
+    if (!should_continue || task.result != RenewResult::kUntouched) continue;
     OneRenewal(run, task).renew();
-    goes_on = task.went_well();
+    should_continue = task.went_well();
   }
   return cli::tell_renewals(tasks, run.format);
 }

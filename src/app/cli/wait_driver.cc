@@ -26,7 +26,7 @@ constexpr Duration kLookMost = 6s;
 constexpr Duration kFirstPause = 50ms;
 constexpr Duration kLongestPause = 500ms;
 /// Which sidecars have a backend is cached for this long, because finding out costs a query to every sidecar.
-constexpr Duration kBackendsHoldFor = 5s;
+constexpr Duration kBackendsCachedFor = 5s;
 /// A sidecar that vanishes from the member list is still waited for this long, because the queried member may have just
 /// restarted and not know all sidecars yet.
 constexpr Duration kSidecarMissedFor = 5s;
@@ -50,16 +50,16 @@ class GoalWait {
   int run() {
     for (Duration pause = kFirstPause;; pause = std::min(pause * 3 / 2, kLongestPause)) {
       const int code = look_once();
-      if (is_refused_ || code == 0) return code;
+      if (has_given_up_ || code == 0) return code;
       const Duration left = began_ + timeout_ - time_now();
-      if (left <= Duration{} || (extras_.goes_on && !extras_.goes_on())) return code;
+      if (left <= Duration{} || (extras_.should_continue && !extras_.should_continue())) return code;
       const auto jitter = pause * static_cast<std::int64_t>(reactor::entropy_u64() % 25) / 100;
       pause_command(std::min(left, pause + jitter));
     }
   }
 
   [[nodiscard]] const cli::WaitVerdict& verdict() const { return verdict_; }
-  [[nodiscard]] bool is_refused() const { return is_refused_; }
+  [[nodiscard]] bool has_given_up() const { return has_given_up_; }
   [[nodiscard]] bool has_seen_tags() const { return has_seen_tags_; }
   /// Returns the sidecars that gossip has declared failed. Their HAProxies may still be sending requests.
   [[nodiscard]] const std::vector<std::string>& failed_sidecars() const { return failed_sidecars_; }
@@ -71,7 +71,7 @@ class GoalWait {
     const bool is_first = std::exchange(is_first_, false);
     if (!looked.ok()) {
       const int code = looked.error().code;
-      is_refused_ = is_first && code != cli::kExitTemporary && goal_.names.empty();
+      has_given_up_ = is_first && code != cli::kExitTemporary && goal_.names.empty();
       verdict_ = {false, 0, "cannot query the cluster", {looked.error().message}, {}};
       const ControlChoice choice = choose_control_socket(loaded_, true);
       const bool is_nobody_left = code == kExitUnavailable && (choice.failure || choice.socket == socket_);
@@ -110,11 +110,11 @@ class GoalWait {
     });
     const Instant now = time_now();
     if (!is_task_refused) unrefused_at_ = now;
-    is_refused_ = goal_.kind != cli::WaitGoal::Kind::kServing || now - unrefused_at_ >= kRefusalLasts;
+    has_given_up_ = goal_.kind != cli::WaitGoal::Kind::kServing || now - unrefused_at_ >= kRefusalLasts;
     verdict_ = {};
     verdict_.summary = "no sidecar has the backend " + config::in_quotes(goal_.backend) +
                        ShareClient(socket_, goal_.backend).suggest_backend();
-    if (is_refused_) return cli::kExitFailed;
+    if (has_given_up_) return cli::kExitFailed;
     verdict_.missing = cli::judge_wait(goal_, look).missing;
     if (now - began_ >= kRefusalLasts && !std::exchange(has_noted_backend_, true)) {
       print_problem("note: ", "still waiting, because " + verdict_.summary);
@@ -153,10 +153,10 @@ class GoalWait {
   }
 
   /// Queries which sidecars have `backend`, and updates `absent_backends_`. Returns true if every sidecar lacks it.
-  /// Returns false without a query if the backend was queried within kBackendsHoldFor.
+  /// Returns false without a query if the backend was queried within kBackendsCachedFor.
   bool is_unknown(const std::string& backend) {
     const auto asked = asked_at_.find(backend);
-    if (asked != asked_at_.end() && time_now() - asked->second < kBackendsHoldFor) return false;
+    if (asked != asked_at_.end() && time_now() - asked->second < kBackendsCachedFor) return false;
     const Result<admin::ShareAnswer> answer = ShareClient(socket_, backend).look();
     asked_at_[backend] = time_now();
     if (!answer.ok()) return false;
@@ -184,7 +184,7 @@ class GoalWait {
   Instant unrefused_at_ = began_;  // This is the last time at which no task of the missing backend was rejected.
   bool has_noted_backend_ = false;
   bool is_first_ = true;
-  bool is_refused_ = false;  // The wait has failed for good, so polling stops.
+  bool has_given_up_ = false;
   bool has_seen_backend_ = false;
   bool has_seen_tags_ = false;
   std::map<std::string, Instant> seen_at_;   // This records when each sidecar was last seen.
@@ -221,7 +221,7 @@ void wait_for_goal(Duration timeout, const config::Loaded& loaded, const std::st
     out.out += verdict.summary + "\n";
     return;
   }
-  const std::string after = wait.is_refused() ? "" : "timed out after " + config::duration_text(timeout) + ": ";
+  const std::string after = wait.has_given_up() ? "" : "timed out after " + config::duration_text(timeout) + ": ";
   out.errors.push_back(after + verdict.summary);
   const std::size_t shown = std::min(verdict.missing.size(), kMissingShownMost);
   for (std::size_t i = 0; i < shown; ++i) out.errors.push_back("  " + verdict.missing[i]);

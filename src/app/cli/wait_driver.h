@@ -18,7 +18,7 @@ struct WaitExtras {
   /// processes exit.
   std::span<const LocalTask> local_tasks{};
   /// If set, this callback runs between polls, and cancels the wait by returning false.
-  std::function<bool()> goes_on{};
+  std::function<bool()> should_continue{};
 };
 
 /// Waits for `goal`. Appends the result as text to `out`, and as fields to the object that is open in `json`. If the

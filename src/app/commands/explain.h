@@ -39,7 +39,7 @@ struct Options {
 
 /// If the shoal at `socket` is the task `name` and is not ready, returns its own reason, which is more precise than a
 /// sidecar's. Otherwise returns an empty string.
-inline std::string own_trouble(const std::string& socket, const std::string& name) {
+inline std::string own_unready_reason(const std::string& socket, const std::string& name) {
   const auto body = ask_for(socket, "/v1/status");
   admin::Status status;
   if (!body.ok() || !admin::from_json(body.value(), status)) return {};
@@ -65,7 +65,7 @@ inline cli::Outcome ask(const Options& options, const ControlClient& client) {
   if (!admin::from_json(servers.value(), all) || !from_json(events.value(), told))
     return no_answer({0, cli::kNoShoalAnswers});
   cli::Explanation found = cli::explanation_of(options.name, all, told.events);
-  found.why.text = own_trouble(choice.socket, options.name);
+  found.why.text = own_unready_reason(choice.socket, options.name);
   if (found.servers.empty() && found.why.text.empty()) found.why = ask_why_no_server(choice.socket, options.name);
   if (found.is_empty()) return explain_url(options.name, client, choice.socket, all);
   return cli::tell_explanation(std::move(found), {routes_at(choice.socket)}, client.format);
