@@ -20,7 +20,7 @@ void write_diff_line(char mark, std::string_view line, std::string& out) {
   if (!line.ends_with('\n')) out += "\n\\ No newline at end of file\n";
 }
 
-/// An empty range is named by the line before it.
+/// Formats a range for a hunk header. In a unified diff, an empty range has the number of the preceding line.
 std::string hunk_range(std::size_t begin, std::size_t end) {
   return std::to_string(begin == end ? begin : begin + 1) + ',' + std::to_string(end - begin);
 }
@@ -128,7 +128,8 @@ std::string EditedText::hunks(bool (*is_secret)(std::string_view line)) const {
   std::string out;
   for (std::size_t first = 0, last = 0; first < all.size(); first = ++last) {
     while (last + 1 < all.size() && are_near(all[last], all[last + 1])) ++last;
-    // The same on both sides: `patch` takes a hunk with less on one side for the start or the end of the file.
+    // Use the same amount of context before and after the change. If the amounts differ, `patch` assumes that the hunk
+    // is at the start or the end of the file.
     std::size_t context = 0;
     while (context < kContextLines && !hides(all[first].old_begin - context - 1) &&
            !hides(all[last].old_end + context)) {

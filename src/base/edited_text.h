@@ -1,5 +1,6 @@
-// A file's text while its lines are edited, and the unified diff from what it was. Each line remembers where it came
-// from, so the diff takes linear time. Lines count from 1, and keep their numbers until `commit`.
+// EditedText edits a file's text line by line, and produces a unified diff against the original. Each line records its
+// original position, so the diff takes linear time. Line numbers start at 1, and insertions and removals do not change
+// them until commit().
 #pragma once
 
 #include <cstddef>
@@ -15,29 +16,31 @@ class EditedText {
   explicit EditedText(std::string_view original = {});
 
   [[nodiscard]] std::size_t lines() const { return lines_.size(); }
-  /// Without its line ending; empty if there is no such line.
+  /// Returns the line without its line ending, or an empty string if there is no such line.
   [[nodiscard]] std::string_view line(std::size_t number) const;
   [[nodiscard]] std::string_view indentation(std::size_t number) const;
 
-  /// Whether the original does not have the line.
+  /// Returns true if the line was not in the original text.
   [[nodiscard]] bool is_inserted(std::size_t number) const { return lines_.at(number - 1).origin == 0; }
 
   void replace(std::size_t number, std::string_view text);
   void remove(std::size_t number);
-  /// Below the lines that were inserted there earlier; 0 is the top. It gets the line ending of its neighbours.
+  /// Inserts a line after line `number`, or at the top if `number` is 0. Lines inserted at the same position appear in
+  /// the order of the calls. The new line uses the same line ending as its neighbours.
   void insert_after(std::size_t number, std::string_view text);
   /// Gives the last line a line ending if it has none.
   void end_last_line();
   void commit();
 
   [[nodiscard]] std::string text() const;
-  /// The hunks of a unified diff; empty if nothing has changed. Their context leaves out lines that are secret.
+  /// Returns the hunks of a unified diff, or an empty string if nothing has changed. Lines for which `is_secret`
+  /// returns true are never shown as context.
   [[nodiscard]] std::string hunks(bool (*is_secret)(std::string_view line)) const;
 
  private:
   struct Line {
-    std::string text;        // With its ending; empty once it is removed.
-    std::size_t origin = 0;  // Its number in the original; 0 for a new one.
+    std::string text;        // The text includes the line ending. It is empty for a removed line.
+    std::size_t origin = 0;  // This is the original line number, or 0 for an inserted line.
   };
   /// The original's lines [old_begin, old_end) have become [new_begin, new_end), counted from 0.
   struct Change {

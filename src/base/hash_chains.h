@@ -1,4 +1,5 @@
-// Finds the rows of a table that have the same 64-bit hash. Fixed capacity; a row has at most one hash.
+// HashChains is an index that finds the rows of a table by a 64-bit hash. Its capacity is fixed. Several rows may share
+// a hash, but each row has at most one hash.
 #pragma once
 
 #include <cstddef>
@@ -28,7 +29,8 @@ class HashChains {
     head = row + 1;
   }
 
-  /// The latest row with this hash for which `is_it(row)` holds, or NameIndex::kNone. REQUIRES: that calls no `set`.
+  /// Returns the most recently added row that has this hash and satisfies `is_it(row)`, or NameIndex::kNone.
+  /// REQUIRES: `is_it` does not call set().
   template <typename Condition>
   std::uint32_t find(std::uint64_t hash, Condition&& is_it) const {
     for (std::uint32_t at = hash == 0 ? 0 : heads_[hash % buckets_]; at != 0; at = links_[at - 1].next) {
@@ -36,7 +38,7 @@ class HashChains {
     }
     return NameIndex::kNone;
   }
-  /// Likewise calls `visit(row)` for each.
+  /// Calls `visit(row)` for each row with this hash, newest first. REQUIRES: `visit` does not call set().
   template <typename Visit>
   void each(std::uint64_t hash, Visit&& visit) const {
     find(hash, [&](std::uint32_t row) {
@@ -46,7 +48,7 @@ class HashChains {
   }
 
  private:
-  // Rows are stored plus 1, so that untouched memory is empty.
+  // Links and `heads_` store a row's index plus 1, so that zero-filled memory means "no row".
   struct Link {
     std::uint64_t hash;
     std::uint32_t previous;

@@ -1,4 +1,4 @@
-// How long things took: how many were within each of some fixed limits. For metrics alone; nothing is decided by it.
+// Histogram counts durations in fixed buckets. It is used only for metrics.
 #pragma once
 
 #include <array>
@@ -19,7 +19,7 @@ class Histogram {
     ++counts_[i];
     sum_ += took;
   }
-  /// Of those that took longer than kLimits[i - 1] and not longer than kLimits[i]; the last one has no limit.
+  /// Element i counts the durations in (kLimits[i - 1], kLimits[i]]. The last bucket has no upper limit.
   [[nodiscard]] const std::array<std::uint64_t, kLimits.size() + 1>& counts() const { return counts_; }
   [[nodiscard]] Duration sum() const { return sum_; }
 

@@ -1,4 +1,4 @@
-// Indices of a table's rows, each at most once, in no order.
+// IndexSet is an unordered set of a table's row indices.
 #pragma once
 
 #include <cstddef>
@@ -10,7 +10,7 @@ namespace shoal {
 
 class IndexSet {
  public:
-  /// For indices below `size`.
+  /// The set can hold the indices from 0 to `size` - 1.
   explicit IndexSet(std::size_t size) : indices_(size), is_in_(size) {}
 
   [[nodiscard]] bool empty() const { return indices_.empty(); }
@@ -21,14 +21,14 @@ class IndexSet {
     is_in_[index] = true;
     indices_.push_back(index);
   }
-  /// The one that came last. REQUIRES: not empty.
+  /// Removes and returns an index, which is the newest unless an erase has reordered the set. REQUIRES: !empty().
   std::uint32_t pop() {
     const std::uint32_t index = indices_.back();
     indices_.pop_back();
     is_in_[index] = false;
     return index;
   }
-  /// As `pop`; false if it is empty.
+  /// Pops an element into `index`. Returns false if the set is empty.
   [[nodiscard]] bool take(std::uint32_t& index) {
     if (empty()) return false;
     index = pop();

@@ -1,4 +1,4 @@
-// Joins texts, names, counts and addresses into a FixedString, without allocation and without a format to get wrong.
+// Concatenates strings, integers and addresses into a FixedString, without allocating and without a format string.
 #pragma once
 
 #include <array>
@@ -10,7 +10,8 @@
 
 namespace shoal {
 
-/// Appends as much as fits of a text, of anything with `view()`, of an integer, or of anything with `to_text`.
+/// Appends as much of `part` as fits. `part` may be a string, an integer, or any type that supports view() or
+/// to_text().
 template <std::size_t kCapacity, typename Part>
 void append_cut(FixedString<kCapacity>& out, const Part& part) {
   if constexpr (std::same_as<Part, std::string_view>) {
@@ -29,7 +30,7 @@ void append_cut(FixedString<kCapacity>& out, const Part& part) {
   }
 }
 
-/// What does not fit is cut off.
+/// Concatenates `parts`, truncating the result to the capacity of `Text`.
 template <typename Text = FixedString<255>, typename... Parts>
 [[nodiscard]] Text joined(const Parts&... parts) {
   Text out;

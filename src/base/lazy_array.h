@@ -1,4 +1,5 @@
-// An array with room for many values of which few are used, such as one for each backend that HAProxy may have.
+// LazyArray is a fixed-size array for cases where few elements are used, such as an array with an element for every
+// possible HAProxy backend.
 #pragma once
 
 #include <algorithm>
@@ -9,8 +10,8 @@
 
 namespace shoal {
 
-/// `size` values, each `T{}` at first. They are made up to the highest index that was written to, so memory and loops
-/// cost only that much. Values never move.
+/// All elements initially read as `T{}`. They are constructed only up to the highest index accessed through the
+/// non-const operator[], so the rest cost no memory or iteration time. Elements never move.
 template <typename T>
 class LazyArray {
  public:
@@ -25,10 +26,9 @@ class LazyArray {
     SHOAL_ASSERT(index < made_.capacity());
     return index < made_.size() ? made_[index] : kUnused;
   }
-  /// Every value is `T{}` again.
   void reset() { std::fill(begin(), end(), T{}); }
 
-  /// The values that have been made, from index 0 on. All others are `T{}`.
+  /// Iteration covers only the elements constructed so far, starting at index 0.
   T* begin() { return made_.begin(); }
   T* end() { return made_.end(); }
   [[nodiscard]] std::size_t made() const { return made_.size(); }

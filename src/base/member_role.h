@@ -1,4 +1,4 @@
-// What a member of the cluster is, by its tag `role`.
+// Defines the roles of cluster members, as published in the gossip tag `role`.
 #pragma once
 
 #include <cstdint>

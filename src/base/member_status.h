@@ -1,4 +1,4 @@
-// What gossip says of a member of the cluster.
+// Defines the states that a cluster member can have in gossip.
 #pragma once
 
 #include <cstdint>
@@ -7,12 +7,12 @@ namespace shoal {
 
 enum class MemberStatus : std::uint8_t {
   kAlive,
-  kSuspect,  // Suspicion is no failure: counts as alive.
-  kLeaving,  // It has said that it goes.
+  kSuspect,  // The member is suspected of having failed, but still counts as alive.
+  kLeaving,  // The member has announced that it is leaving.
   kLeft,
-  kFailed,      // Confirmed dead.
-  kReaped,      // Forgotten by the gossip layer.
-  kRemembered,  // Never gossip's word: from the last pool's file, and not found by gossip since.
+  kFailed,      // Gossip has declared the member dead.
+  kReaped,      // Gossip has removed the member from its list.
+  kRemembered,  // The member was loaded from the sidecar's state file, and gossip has not reported it yet.
 };
 
 [[nodiscard]] constexpr bool is_here(MemberStatus status) {

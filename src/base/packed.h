@@ -1,4 +1,5 @@
-// Several values in one string, for the way from a forked copy of this program back to it. This is no stored format.
+// Packer and Unpacker serialize values into one string, so that a forked child can return them to its parent. The
+// format is not stable and must not be stored.
 #pragma once
 
 #include <cstddef>
@@ -28,7 +29,7 @@ class Packer {
   std::string bytes_;
 };
 
-/// Takes the values out in the order in which they were put in. Beyond the end they are empty.
+/// Reads values in the order in which Packer wrote them. Reading past the end yields zero or empty values.
 class Unpacker {
  public:
   explicit Unpacker(std::string_view bytes) : rest_(bytes) {}
@@ -43,7 +44,7 @@ class Unpacker {
   }
   [[nodiscard]] std::string_view take() { return take_bytes(take_value<std::size_t>()); }
   [[nodiscard]] bool at_end() const { return rest_.empty(); }
-  /// Whether more was taken than there was.
+  /// Returns true if a read went past the end of the data.
   [[nodiscard]] bool is_cut() const { return is_cut_; }
 
  private:

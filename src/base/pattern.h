@@ -1,4 +1,4 @@
-// Patterns in which `*` stands for any characters, none too.
+// Matches text against patterns in which `*` stands for zero or more characters.
 #pragma once
 
 #include <string_view>
@@ -7,7 +7,8 @@ namespace shoal {
 
 [[nodiscard]] inline bool fits_pattern(std::string_view pattern, std::string_view text) {
   constexpr std::size_t kNoStar = std::string_view::npos;
-  std::size_t star = kNoStar;  // The last one passed, which is stretched when the rest does not fit.
+  // This is the position of the latest `*`. After a mismatch, we backtrack and let that `*` match one more character.
+  std::size_t star = kNoStar;
   std::size_t stretched_to = 0;
   std::size_t at = 0;
   for (std::size_t i = 0; i < text.size();) {

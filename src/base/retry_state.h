@@ -1,4 +1,4 @@
-// The back-off of one operation that keeps failing, and the reason that was last reported for it.
+// RetryState tracks the exponential backoff and the last error of an operation that keeps failing.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,7 @@ class RetryState {
   static constexpr Duration kFirstWait = 5s;
   static constexpr Duration kMaxWait = 60s;
 
-  /// Doubles the wait. True if the reason is new, and so worth a log line.
+  /// Records a failure and doubles the backoff. Returns true if `reason` has changed and is therefore worth logging.
   [[nodiscard]] bool fail(Instant now, const std::string& reason, Rng& rng) {
     not_before_ = now + rng.jittered(wait_after(failures_++, kFirstWait, kMaxWait));
     return std::exchange(reason_, reason) != reason;

@@ -10,9 +10,9 @@ namespace {
 
 constexpr bool is_unsafe(std::uint32_t c) {
   if (c < 0xa0) return c < 0x20 || c >= 0x7f;
-  return c == 0x61c || c == 0x200e || c == 0x200f ||  // The Arabic letter, left-to-right and right-to-left marks.
-         (c >= 0x2028 && c <= 0x202e) ||              // The two separators; embeddings and overrides.
-         (c >= 0x2066 && c <= 0x2069);                // Isolates.
+  // U+2028 and U+2029 are the line and paragraph separators. The rest control bidirectional text: they are the three
+  // direction marks, the embeddings and overrides (U+202A to U+202E), and the isolates (U+2066 to U+2069).
+  return c == 0x61c || c == 0x200e || c == 0x200f || (c >= 0x2028 && c <= 0x202e) || (c >= 0x2066 && c <= 0x2069);
 }
 
 }  // namespace

@@ -1,5 +1,5 @@
-// The one rule for text that comes from outside and is shown to people. A character is unsafe if it can steer a
-// terminal, break a line or reorder the text around it. admin/page.html has the same set as a regular expression.
+// Sanitizes untrusted text before it is shown to people. A character is unsafe if it can control a terminal, break a
+// line or reorder the surrounding text. admin/page.html lists the same characters in a regular expression.
 #pragma once
 
 #include <cstdint>
@@ -11,22 +11,25 @@
 namespace shoal {
 
 struct Character {
-  std::string_view bytes;  // One byte if it is not UTF-8.
-  std::uint32_t code = 0;  // The code point, or that byte.
+  std::string_view bytes;  // For invalid UTF-8, this is a single byte.
+  std::uint32_t code = 0;  // This is the code point or, for invalid UTF-8, the byte's value.
   bool is_utf8 = false;
-  bool is_safe = false;  // UTF-8, and not C0, DEL, C1, a bidirectional control or a line or paragraph separator.
+  // This is false for invalid UTF-8, control characters (C0, DEL, C1), bidirectional controls, and line and paragraph
+  // separators.
+  bool is_safe = false;
 };
 
-/// Removes the first character from `text`. REQUIRES: not empty.
+/// Removes and returns the first character of `text`. REQUIRES: `text` is not empty.
 [[nodiscard]] Character take_character(std::string_view& text);
 
-/// `\u202e`, as in JSON and TOML. Every unsafe character has a code that fits.
+/// Returns an escape such as `\u202e`, as in JSON and TOML. Four hex digits are enough for every unsafe character.
 [[nodiscard]] FixedString<6> unicode_escape(std::uint32_t code);
 
-/// With "?" for each unsafe character.
+/// Returns `text` with each unsafe character replaced by "?".
 [[nodiscard]] std::string plain_text(std::string_view text);
 
-/// With a `unicode_escape` for each unsafe character that is not in `allowed`. JSON keeps its meaning.
+/// Returns `text` with each unsafe character replaced by its unicode_escape(), except for the characters in `allowed`.
+/// Unlike plain_text(), this preserves the values of JSON strings.
 [[nodiscard]] std::string escape_unsafe(std::string_view text, std::string_view allowed);
 
 }  // namespace shoal

@@ -27,7 +27,8 @@ void append_character(std::string& out, std::uint32_t c) {
 
 enum class Order : std::uint8_t { kNone, kLittle, kBig };
 
-/// Without a mark two letters of ASCII tell: their other bytes are zero.
+/// Detects UTF-16 and its byte order. Without a byte-order mark, this relies on the first two characters being ASCII,
+/// so that every other byte is zero.
 Order utf16_order(std::string_view bytes) {
   const std::string_view start = bytes.substr(0, 2);
   if (start == "\xff\xfe") return Order::kLittle;
@@ -44,9 +45,10 @@ std::string from_utf16(std::string_view bytes, Order order) {
     const auto first = static_cast<unsigned char>(bytes[at]), second = static_cast<unsigned char>(bytes[at + 1]);
     return order == Order::kLittle ? second * 256U + first : first * 256U + second;
   };
-  constexpr std::uint32_t kReplacement = 0xfffd;  // For half a pair of surrogates.
+  constexpr std::uint32_t kReplacement = 0xfffd;  // This character replaces an unpaired surrogate.
   std::string out;
-  out.reserve(bytes.size() / 2 * 3 + 1);  // Once: what is outgrown would leave a copy of a key in memory.
+  // Allocate only once, because the text may be a secret key, and reallocating would leave a copy in freed memory.
+  out.reserve(bytes.size() / 2 * 3 + 1);
   std::size_t at = 0;
   for (; at + 2 <= bytes.size(); at += 2) {
     std::uint32_t c = unit(at);
@@ -64,7 +66,7 @@ std::string from_utf16(std::string_view bytes, Order order) {
   return out;
 }
 
-/// Of the marks those at the start of a line go.
+/// Removes UTF-8 byte-order marks from the start of each line.
 std::string without_marks(std::string_view text) {
   std::string out;
   out.reserve(text.size());

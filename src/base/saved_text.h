@@ -1,5 +1,5 @@
-// Text as files hold it. Editors, Windows and secret stores save one and the same text in several ways: with a
-// byte-order mark, in UTF-16, with other line ends.
+// Normalizes the encoding of text files. Editors, Windows tools and secret stores may save the same text with a
+// byte-order mark (BOM), in UTF-16, or with different line endings.
 #pragma once
 
 #include <string>
@@ -7,9 +7,9 @@
 
 namespace shoal {
 
-/// The text as UTF-8 without byte-order marks (one at the start of a later line is left by `cat a b`). UTF-16 is known
-/// by its mark or by its zeros. Carriage returns alone become line ends; those of CR LF stay. Nothing else is changed:
-/// bytes that are no UTF-8 are for the caller to judge.
+/// Returns the file's text as UTF-8. UTF-16 is recognized by its BOM or its zero bytes. A BOM is removed from the start
+/// of every line, because `cat a b` leaves one in mid-file. If the text contains no LF, each CR becomes LF. Everything
+/// else is unchanged, including CR LF and invalid UTF-8.
 [[nodiscard]] std::string text_from_file(std::string_view bytes);
 
 }  // namespace shoal

@@ -1,4 +1,4 @@
-// What of the platform's time for a stop is shoal's own.
+// Computes how long shoal may take to stop before the platform (such as systemd or Kubernetes) kills it.
 #pragma once
 
 #include <algorithm>
@@ -7,10 +7,10 @@
 
 namespace shoal {
 
-inline constexpr Duration kPlatformReserve = 2s;  // Between our exit and the platform's SIGKILL.
+inline constexpr Duration kPlatformReserve = 2s;  // shoal aims to exit this long before the platform sends SIGKILL.
 
-/// From the first signal to the exit, by task.drain_timeout and task.stop_timeout. Never under half a second, however
-/// small they are.
+/// Returns the time allowed from the first stop signal until exit, given task.drain_timeout and task.stop_timeout. The
+/// result is at least half a second.
 [[nodiscard]] constexpr Duration stop_time(Duration drain_timeout, Duration stop_timeout) {
   return std::max<Duration>(500ms, std::min(drain_timeout, stop_timeout - kPlatformReserve));
 }

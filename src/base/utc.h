@@ -1,4 +1,4 @@
-// The time of day as people read it, in UTC. Not strftime: it knows time zones, and brings them into the program.
+// Formats timestamps in UTC. This avoids strftime, which would link time zone support into the binary.
 #pragma once
 
 #include <chrono>
@@ -9,7 +9,7 @@
 
 namespace shoal {
 
-/// "2026-12-24T10:59:50", with the given characters between the numbers of the date, and behind it.
+/// Returns a timestamp such as "2026-12-24T10:59:50". In this example `in_date` is '-' and `behind_date` is 'T'.
 inline FixedString<19> utc_text(std::int64_t unix_seconds, char in_date, char behind_date) {
   const std::chrono::sys_seconds at{std::chrono::seconds(unix_seconds)};
   const auto day = std::chrono::floor<std::chrono::days>(at);

@@ -1,4 +1,4 @@
-// Taking text apart from the front, without a copy.
+// Splits tokens off the front of a string_view without copying.
 #pragma once
 
 #include <algorithm>
@@ -8,7 +8,7 @@ namespace shoal {
 
 inline constexpr std::string_view kWhiteSpace = " \t\r\n";
 
-/// The next word, however many separators stand before it. Empty only at the end.
+/// Skips leading separators, then removes and returns the next word. The result is empty only if no words are left.
 inline std::string_view take_word(std::string_view& text, std::string_view separators = kWhiteSpace) {
   text.remove_prefix(std::min(text.find_first_not_of(separators), text.size()));
   const std::string_view word = text.substr(0, text.find_first_of(separators));
@@ -16,7 +16,8 @@ inline std::string_view take_word(std::string_view& text, std::string_view separ
   return word;
 }
 
-/// Everything up to the next separator, which is dropped. May be empty, as a column or a line.
+/// Removes and returns the text before the next separator, and discards the separator. Two adjacent separators yield an
+/// empty result.
 inline std::string_view take_until(std::string_view& text, char separator) {
   const std::string_view part = text.substr(0, text.find(separator));
   text.remove_prefix(std::min(part.size() + 1, text.size()));

@@ -9,10 +9,11 @@ namespace shoal::cli {
 namespace {
 
 constexpr const char* kChecksSkipped = "its checks were skipped";
-// A proxy that failed longer ago has most likely been replaced, so it no longer changes the exit code.
+// A failed proxy or sidecar causes a warning for this long. After that it has probably been replaced, so the finding is
+// only informational and does not affect the exit code.
 constexpr Duration kFailureIsFaultFor = 10min;
 
-/// Reports the failed sidecars that only other sidecars remember.
+/// Adds a finding for each sidecar that is missing from report.sidecars but that another sidecar lists as failed.
 void add_failed_sidecars(const admin::ClusterReport& report, std::vector<admin::Finding>& out) {
   std::set<std::string_view> named;
   for (const admin::SidecarReport& sidecar : report.sidecars) named.insert(sidecar.name);

@@ -1,4 +1,4 @@
-// The part of `shoal doctor --join` that collects the findings of all proxies and sidecars.
+// Collects the problems ("findings") that all proxies and sidecars report, for `shoal doctor --join`.
 #pragma once
 
 #include <cstddef>
@@ -9,8 +9,8 @@
 
 namespace shoal::cli {
 
-/// Adds each sidecar's findings under its name, and a finding for each sidecar that could not be asked. Returns how
-/// many have answered.
+/// Appends each sidecar's findings to `out`, labelled with the sidecar's name, and adds a finding for each sidecar that
+/// could not be queried. Returns the number of sidecars that responded.
 std::size_t add_cluster_findings(const admin::ClusterReport& report, std::vector<admin::Finding>& out);
 
 }  // namespace shoal::cli

@@ -1,5 +1,5 @@
-// How a command is declared. The parser, the help, the shell completions and the manual page are all made from a table
-// of these declarations. app/commands/force_leave.h is a short example.
+// Defines the types with which a command is declared. The parser, the help, the shell completions and the manual page
+// are all generated from a table of these declarations. app/commands/force_leave.h is a short example.
 #pragma once
 
 #include <any>
@@ -15,7 +15,7 @@
 #include "config/settings.h"
 
 namespace shoal::app {
-class CommandContext;  // A command does its I/O through this class. Nothing in this folder looks into it.
+class CommandContext;  // Commands do their I/O through this class, which is opaque to the code in cli/.
 }  // namespace shoal::app
 
 namespace shoal::cli {
@@ -25,48 +25,49 @@ struct Invocation;
 /// The scope says what a command works on, and thereby which settings it accepts as flags.
 enum class Scope : std::uint8_t {
   kLocal,     // The command needs no settings.
-  kRole,      // It runs a task, a proxy or a sidecar, and accepts that role's settings.
-  kSettings,  // It inspects the settings, and accepts the name of a role and all settings.
-  kThisHost,  // It asks a shoal on this host, and accepts -c and --control-socket.
-  kCluster,   // Any member can answer it, so it also accepts the settings of gossip and etcd, such as --join.
+  kRole,      // The command runs a task, a proxy or a sidecar, and accepts that role's settings.
+  kSettings,  // The command inspects the settings, and accepts the name of a role and all settings.
+  kThisHost,  // The command queries a shoal process on this host, and accepts -c and --control-socket.
+  kCluster,   // The command can query any member, so it also accepts gossip and etcd settings, such as --join.
 };
 
-/// Whom a command must reach when it asks a cluster from a host without shoal.
+/// Specifies which members a command must contact when it runs on a host that has no shoal process.
 enum class Reach : std::uint8_t {
-  kMemberList,          // The list of members that a seed sends is enough.
+  kMemberList,          // The command needs only the member list, which the member at the --join address sends.
   kMembers,             // The command sends messages to members, which needs gossip.
-  kMembersAndSidecars,  // It needs gossip, and also asks the sidecars that only etcd knows.
-  kSidecars,            // It asks only sidecars, so either gossip or etcd is enough.
+  kMembersAndSidecars,  // The command needs gossip, and also queries sidecars that are reachable only through etcd.
+  kSidecars,            // The command queries only sidecars, so either gossip or etcd is enough.
 };
 
-/// A flag of one command. `switch_flag` and `value_flag` below make one.
+/// Describes a command's flag. Create flags with switch_flag() or value_flag().
 struct Flag {
   std::string_view name;
   bool takes_value;
-  /// Stores the value in the command's options. Returns nothing, or an error text that follows `--flag "value"`.
+  /// Stores the value in the command's options. Returns an empty string on success, or an error message that will be
+  /// printed after `--flag "value"`.
   std::string (*read)(const std::string& value, std::any& options);
 };
 
-/// The arguments of a command that are not flags.
+/// Describes a command's positional arguments.
 struct Operands {
   static constexpr std::size_t kMany = 10000;
 
   std::size_t min = 0;
   std::size_t max = 0;
-  /// Stores the operands after all flags have been read, and checks the options as a whole. Returns an error text, or
-  /// nothing. Use `first_operand` or `operands_by`.
+  /// Stores the operands after all flags have been parsed, and validates the options as a whole. Returns an error
+  /// message, or an empty string on success. Set this to an instance of `first_operand` or `operands_by`.
   std::string (*read)(Invocation& invocation) = nullptr;
-  /// If this is true, the words after `--` are not operands, but go to `Invocation::program`.
+  /// If this is true, the arguments after `--` are not operands, but go to `Invocation::program`.
   bool takes_program = false;
 };
 
-/// What a shell offers for a command, besides its long flags.
+/// Describes a command's shell completion. Long flags are completed automatically.
 struct Completion {
   enum class Offer : std::uint8_t { kNothing, kMembers, kFiles, kCommands, kWorker, kHaproxy };
 
   std::string_view summary{};
   Offer operands = Offer::kNothing;
-  std::string_view omitted_flags{};  // The shell does not offer these flags. Spaces separate them.
+  std::string_view omitted_flags{};  // This is a space-separated list of flags to exclude from completion.
 };
 
 /// Commands that share their first word, such as `keys list` and `keys use`, form a group. The group's first command
@@ -80,16 +81,19 @@ struct Command {
   /// `shoal NAME --help` begins with this screen of at most 24 lines and 100 columns. It has the usage, a sentence or
   /// two, a section "Examples:", and a section "Flags:" with the flags that most people need.
   std::string_view help{};
-  /// The rest of the help follows in sections with a heading each. What the whole scope shares is added after it.
+  /// This text follows `help`, and consists of sections with headings. The help that is common to all commands of the
+  /// same Scope is appended automatically.
   std::string_view details{};
-  std::string_view exit_codes{};  // This replaces the usual paragraph in the help of a command that asks a shoal.
+  // If set, this replaces the help's standard paragraph about exit codes. It applies only if asks_shoal() is true.
+  std::string_view exit_codes{};
   Completion completion{};
-  /// Errors about operands quote this line. A command without it has no operands, and what follows `--` on its command
-  /// line is the program to run.
+  /// Error messages about operands quote this usage line. If it is empty, the command takes no operands, and the
+  /// arguments after `--` are the program to run.
   std::string_view usage{};
   std::span<const Flag> flags{};
   Operands operands{};
-  /// Returns the exit code. Use `runs` or `asks` of app/command_context.h.
+  /// Runs the command and returns the exit code. Build this with the templates `runs` or `asks` in
+  /// app/command_context.h.
   int (*run)(app::CommandContext& context) = nullptr;
 
   [[nodiscard]] constexpr std::string_view first_word() const { return name.substr(0, name.find(' ')); }
@@ -101,17 +105,17 @@ using CommandTable = std::span<const Command* const>;
 
 /// Returns the command with exactly this name, or null.
 [[nodiscard]] const Command* find_command(CommandTable commands, std::string_view name);
-/// Returns the command that begins with this word, which is the first of its group if there are several, or null.
+/// Returns the first command whose name begins with this word, or null.
 [[nodiscard]] const Command* find_by_first_word(CommandTable commands, std::string_view word);
 /// Returns the second words of the commands that begin with `word`.
 [[nodiscard]] std::vector<std::string_view> subcommands_of(CommandTable commands, std::string_view word);
 
-/// A command line that has been parsed.
+/// Holds a parsed command line.
 struct Invocation {
   const Command* command = nullptr;
-  std::optional<config::Role> role;  // The command line may leave the role to the settings.
+  std::optional<config::Role> role;  // This is empty if the command line names no role, so that the settings decide.
   std::string file;                  // This is the value of -c, or empty.
-  bool json = false;                 // This is true after -o json.
+  bool json = false;                 // This is true if -o json was given.
   std::vector<config::Given> flags;  // Each setting that was given as a flag has one entry, even if it was repeated.
   std::vector<std::string> operands;
   std::vector<std::string> program;  // See `Operands::takes_program`. This is empty if there was no `--`.
@@ -151,7 +155,8 @@ constexpr Flag switch_flag(std::string_view name) {
   return {name, false, read};
 }
 
-/// Declares a flag whose value `kRead(value, field)` stores in one field. cli/flag_values.h has common readers.
+/// Declares a flag with a value. `kRead(value, field)` parses the value into the field `kField`. cli/flag_values.h has
+/// common parsers.
 template <auto kField, auto kRead>
 constexpr Flag value_flag(std::string_view name) {
   const auto read = [](const std::string& value, std::any& options) {
@@ -160,7 +165,7 @@ constexpr Flag value_flag(std::string_view name) {
   return {name, true, read};
 }
 
-/// Declares a flag whose reader gets all the options: `kRead(value, options)`.
+/// Declares a flag with a value whose parser needs the whole options struct. It is called as `kRead(value, options)`.
 template <auto kRead>
 constexpr Flag value_flag(std::string_view name) {
   const auto read = [](const std::string& value, std::any& options) {
@@ -176,7 +181,7 @@ std::string first_operand(Invocation& invocation) {
   return {};
 }
 
-/// Leaves the operands to `kRead(invocation, options)`.
+/// Parses the operands by calling `kRead(invocation, options)`.
 template <auto kRead>
 std::string operands_by(Invocation& invocation) {
   return detail::read_into(invocation.options, kRead, invocation);

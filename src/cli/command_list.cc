@@ -32,7 +32,8 @@ std::vector<std::string_view> offered_flags(const Command& command) {
   return flags;
 }
 
-/// Returns true for the lists that zsh offers again after their first use: those with a short flag, and the proxy's.
+/// Returns true if zsh should keep offering the setting's flag after it has been used once. This applies to list
+/// settings that have a short flag or whose key starts with "proxy.".
 bool is_offered_again(const config::Setting& setting) {
   using config::Type;
   const bool is_list = setting.type == Type::kList || setting.type == Type::kTags || setting.type == Type::kServices;

@@ -1,4 +1,4 @@
-// The table of commands as JSON. packaging/generate makes the shell completions from it.
+// Exports the table of commands as JSON, from which packaging/generate builds the shell completions.
 #pragma once
 
 #include <string>
@@ -7,8 +7,8 @@
 
 namespace shoal::cli {
 
-/// Returns an array with one object for each first word of a listed command. It has the members `name`, `summary`,
-/// `operands`, `subcommands`, `flags`, and for a role `settings`.
+/// Returns an array with one object for each top-level command that is not hidden. Each object has the keys `name`,
+/// `summary`, `operands`, `subcommands` and `flags`. The commands task, proxy and sidecar also have `settings`.
 [[nodiscard]] std::string command_list_json(CommandTable commands);
 
 }  // namespace shoal::cli

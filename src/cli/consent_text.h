@@ -1,4 +1,5 @@
-// What `shoal drain` and `maint` say before they do what is likely to be a slip. `tasks` must be sorted.
+// Builds the warnings and confirmation prompts that `shoal drain` and `shoal maint` show when a command looks like a
+// mistake. In both functions, `tasks` holds the names of the selected tasks and must be sorted.
 #pragma once
 
 #include <string>
@@ -9,12 +10,13 @@
 
 namespace shoal::cli {
 
-/// Returns a line if a tag without --backend has chosen tasks of different backends, otherwise nothing.
+/// Returns a warning if --tag without --backend has selected tasks of different backends, or else an empty string.
 [[nodiscard]] std::string several_backends_warning(const SteerOptions& command,
                                                    const std::vector<admin::Server>& servers,
                                                    const std::vector<std::string>& tasks);
 
-/// Returns the question to ask if the command would empty a backend, or reach several by a tag, otherwise nothing.
+/// Returns a confirmation prompt if the command would leave a backend without servers, or if --tag has selected tasks
+/// of different backends. Otherwise returns an empty string.
 [[nodiscard]] std::string consent_question(const SteerOptions& command, const std::vector<admin::Server>& servers,
                                            const std::vector<std::string>& tasks);
 

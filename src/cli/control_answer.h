@@ -1,4 +1,4 @@
-// Turns a running shoal's response into a command's output and exit code.
+// Converts a response from a running shoal process into a command's output and exit code.
 #pragma once
 
 #include <string>
@@ -11,7 +11,7 @@ namespace shoal::cli {
 inline constexpr const char* kServersAreElsewhere =
     "gossip is off here; `shoal servers` at a sidecar lists the tasks in etcd";
 
-/// An HTTP response from the control socket.
+/// Holds an HTTP response from the control socket.
 struct ControlReply {
   int status = 0;
   std::string body;
@@ -25,21 +25,22 @@ struct MemberFilter {
   std::vector<std::string> tags;
 };
 
-/// Returns the outcome of a reply that is a refusal, or whose body cannot be read.
+/// Returns the outcome for an error response, or for a response whose body cannot be parsed.
 [[nodiscard]] Outcome tell_failure(const ControlReply& reply);
 
-/// Returns true if the reply is a success, and its body could be read into `out`.
+/// Returns true if the reply is a success and its body could be parsed into `out`.
 template <typename Answer>
 [[nodiscard]] bool read_answer(const ControlReply& reply, Answer& out) {
   return reply.status == 200 && from_json(reply.body, out);
 }
 
-/// Reports the reply to a request that returns no data.
+/// Returns the outcome of a request whose response carries no data.
 [[nodiscard]] Outcome tell_done(const ControlReply& reply, Format format);
 [[nodiscard]] Outcome tell_health(const ControlReply& reply, Format format, bool asks_ready);
 [[nodiscard]] Outcome tell_status(const ControlReply& reply, Format format);
 [[nodiscard]] Outcome tell_members(const ControlReply& reply, Format format, const MemberFilter& filter);
-/// Lists the servers that have all `tags`, and whose task, backend, address or state fits `pattern`, if there is one.
+/// Lists the servers that have all `tags`. If `pattern` is not empty, a server's task, backend, address or state must
+/// also match it.
 [[nodiscard]] Outcome tell_servers(const ControlReply& reply, Format format, const std::string& pattern,
                                    const std::vector<std::string>& tags);
 [[nodiscard]] Outcome tell_events(const ControlReply& reply, Format format);

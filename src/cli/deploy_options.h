@@ -1,4 +1,4 @@
-// The options of `shoal deploy`.
+// Defines the options of `shoal deploy`.
 #pragma once
 
 #include <cstdint>
@@ -10,12 +10,13 @@
 
 namespace shoal::cli {
 
-/// The backend, the new version's tag and --timeout are those of the base, whether or not there is a rollout.
+/// The backend, the new version's tag and --timeout are inherited from RolloutOptions. They apply even without a
+/// gradual rollout (--steps).
 struct DeployOptions : RolloutOptions {
   std::uint32_t count = 0;           // This is zero unless --count was given.
-  std::vector<std::string> command;  // This starts the new tasks. If it is empty, somebody else does.
+  std::vector<std::string> command;  // This command starts the new tasks. If it is empty, they are started externally.
   bool has_steps = false;
-  bool has_judging_flag = false;  // A flag was given that only has a meaning with --steps.
+  bool has_judging_flag = false;  // This is true if a flag was given that applies only with --steps.
   bool keeps_old = false;
   bool rolls_back = false;
 

@@ -32,7 +32,8 @@ class TaskMerger {
   }
 
  private:
-  /// Returns null for a task that still waits for the tag from ECS, since it may be old or new.
+  /// Creates or updates the task's entry. Returns null if the task has not yet received its version tag from ECS,
+  /// because it could belong to either the old or the new version.
   DeployTask* add(const std::string& name, const admin::TagPairs& tags) {
     const auto value_of = [&tags](std::string_view key) {
       const auto found = std::find_if(tags.begin(), tags.end(), [key](const auto& tag) { return tag.first == key; });
@@ -77,7 +78,7 @@ class TaskMerger {
     DeployTask* const task = member.role() == MemberRole::kTask ? add(member.name, member.tags) : nullptr;
     if (task == nullptr) return;
     task->is_member = true;
-    // A sidecar keeps a task that gossip wrongly calls failed.
+    // Gossip can wrongly declare a task failed, so the task counts as running while a sidecar finds it healthy.
     task->runs = member.status == admin::MemberState::kAlive ||
                  (member.status == admin::MemberState::kFailed && task->is_healthy);
     std::string_view listed = tag_of(member, admin::kBackendsTag);
@@ -86,7 +87,7 @@ class TaskMerger {
     }
   }
 
-  /// Sidecars may differ in their default backend. The deployed one is preferred then.
+  /// Returns the backend of tasks that name none. If the sidecars' defaults differ, prefers the backend being deployed.
   [[nodiscard]] std::string default_backend() const {
     std::string name(admin::kDefaultBackend);
     for (const admin::SidecarShares& sidecar : look_.shares.sidecars) {
@@ -100,7 +101,7 @@ class TaskMerger {
   const share::Share& tag_;
   const share::Rule rule_;
   DeployTasks tasks_;
-  std::set<std::string> accepted_;  // Some sidecar does not refuse these tasks.
+  std::set<std::string> accepted_;  // Each of these tasks is accepted by at least one sidecar.
 };
 
 }  // namespace
@@ -112,7 +113,7 @@ void name_tasks_of_keys(ClusterLook& look) {
     for (admin::Server& server : sidecar.servers) {
       if (!server.node.empty()) continue;
       server.node = server.key;
-      // A task's first key is NODE, and its others are NODE.BACKEND.
+      // A task's first etcd key is named NODE, and its other keys are named NODE.BACKEND.
       for (const std::string& suffix : {"." + server.pool, std::string(".default")}) {
         if (!server.key.ends_with(suffix)) continue;
         const std::string node = server.key.substr(0, server.key.size() - suffix.size());

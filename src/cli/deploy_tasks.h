@@ -1,4 +1,5 @@
-// The tasks as `shoal deploy` sees them. Members and the servers of all sidecars are merged into one entry per task.
+// Builds the list of tasks that `shoal deploy` works with, by merging the gossip member list and the server lists of
+// all sidecars into one entry per task. A "share rule" splits a backend's requests between versions.
 #pragma once
 
 #include <cstdint>
@@ -14,29 +15,32 @@ namespace shoal::cli {
 
 struct DeployLook {
   ClusterLook cluster;
-  admin::ShareAnswer shares;  // This answer is about the backend that is being deployed.
-  /// The rules of these backends name the new version, so a deployment of another service may have started its tasks.
+  admin::ShareAnswer shares;  // This holds the sidecars' reports on the share rule of the backend being deployed.
+  /// These backends have share rules that name the new version too. A task of that version in one of them may belong to
+  /// another service's deployment.
   std::set<std::string> backends_with_version;
 };
 
 struct DeployTask {
   std::string name;
-  std::string version;  // This is the task's value of the deployed tag, or empty.
+  std::string version;  // When deploying NAME=VALUE, this is the task's own value for the tag NAME, or empty.
   std::set<std::string> backends;
-  std::set<std::string> served_backends;  // The task is in rotation in these, or is a backup there.
+  std::set<std::string> served_backends;  // In these backends the task is in rotation or is a backup.
   std::string failure;                    // This is the value of admin::kFailureTag.
   std::string crashes;                    // This is the value of share::kCrashesTag.
   bool is_member = false;
   bool runs = false;
   bool has_new_tag = false;
 
-  // The rest is about the deployed backend.
-  std::string refusal;  // This says why every sidecar refuses the task.
+  // The remaining fields apply only to the backend being deployed.
+  std::string refusal;  // If every sidecar rejects the task, this is the reason. Otherwise it is empty.
   bool is_in_backend = false;
   bool is_backup = false;
-  bool is_healthy = false;  // It serves or stands by at some sidecar.
+  bool is_healthy = false;  // This is true if some sidecar has the task serving, or ready but with 0% of the requests.
   bool gets_requests = false;
-  bool has_share = false;  // The rule gives its version more than 0%, and no operator has taken the task out.
+  // This is true if the share rule gives the task's version more than 0%, and no operator has taken the task out of
+  // rotation.
+  bool has_share = false;
 
   [[nodiscard]] bool is_active() const { return runs && is_in_backend && !is_backup; }
   [[nodiscard]] bool is_new() const { return is_active() && has_new_tag; }
@@ -46,10 +50,11 @@ struct DeployTask {
 };
 using DeployTasks = std::vector<DeployTask>;
 
-/// Gives each server that is known only by a key in etcd the node name of the task that has written the key.
+/// Fills in the node name of each server that is known only from etcd, by deriving it from the server's key.
 void name_tasks_of_keys(ClusterLook& look);
 
-/// Returns the tasks of all backends, sorted by name, including those that have left and are still remembered.
+/// Returns the tasks of all backends, sorted by name. This includes tasks that have left but are still in the member
+/// list.
 [[nodiscard]] DeployTasks deploy_tasks(const DeployLook& look, const std::string& backend, const share::Share& tag);
 /// Returns null if there is no such task.
 [[nodiscard]] const DeployTask* find_task(const DeployTasks& tasks, const std::string& name);
@@ -58,7 +63,7 @@ void name_tasks_of_keys(ClusterLook& look);
 
 /// Returns "1 task" or "2 tasks".
 [[nodiscard]] std::string tasks_text(std::size_t count);
-/// Joins the first few items with `separator`, and says how many more there are.
+/// Joins the first few items with `separator`, and appends "and N more" if any are omitted.
 [[nodiscard]] std::string first_few_text(const std::vector<std::string>& items, const char* separator = ", ");
 
 }  // namespace shoal::cli

@@ -10,6 +10,7 @@ namespace shoal::cli {
 namespace {
 
 constexpr Duration kDeployProgressEvery = 15s;
+/// An automatic rollback needs at least this many failed requests, so that a stray error cannot trigger it.
 constexpr std::uint64_t kFailedRequestsLeast = 5;
 
 bool is_viable_task(const DeployTask& task) { return task.is_viable(); }
@@ -19,7 +20,8 @@ bool is_chosen_old_task(const DeployTask& task) {
   return task.is_old() && (task.gets_requests || (task.has_share && task.failure.empty() && task.refusal.empty()));
 }
 
-/// Returns true if the backend has failed most of its recent requests under the present rule, and at least `least`.
+/// Returns true if more than half of the backend's recent requests failed, and there were at least `least` failures.
+/// Versions that are set to get 0% of the requests are ignored.
 bool fails_most_requests(const admin::ShareAnswer& answer, const std::string& backend, std::uint64_t least) {
   std::uint64_t requests = 0;
   std::uint64_t failures = 0;
@@ -35,7 +37,8 @@ bool fails_most_requests(const admin::ShareAnswer& answer, const std::string& ba
   return failures >= least && 2 * failures > requests;
 }
 
-/// Returns a sidecar that has failed lately, unless another one has taken its address, as after a restart.
+/// Returns the name of a recently failed sidecar, or an empty string. A failed sidecar is ignored if a live sidecar has
+/// the same address, as after a restart.
 std::string find_lost_sidecar(const DeployLook& look) {
   const std::vector<admin::Member>& members = look.cluster.members;
   for (const admin::Member& lost : members) {
@@ -49,7 +52,7 @@ std::string find_lost_sidecar(const DeployLook& look) {
   return {};
 }
 
-/// Returns why the new version could not get 100% at every sidecar, or nothing.
+/// Returns the reason why the new version could not get all requests at every sidecar, or an empty string if it could.
 std::string find_obstacle(const DeployOptions& options, const admin::ShareAnswer& answer, const share::Rule& rule) {
   for (const PendingSidecar& sidecar : pending_sidecars(answer, options.backend, 0)) {
     if (sidecar.is_final) return "a deployment needs all sidecars (" + to_text(sidecar) + ")";
@@ -110,7 +113,7 @@ void Deployment::on_command_ended(int status) {
 
 std::vector<std::string> Deployment::serving() const {
   if (!rule_.empty()) return serving_tags(look_.shares, options_.backend);
-  // Sidecars name the versions only under a rule.
+  // Sidecars report versions only for a backend with a traffic-splitting rule, so derive the versions from the tasks.
   std::set<std::string> tags;
   for (const DeployTask& task : tasks_) {
     if (!task.gets_requests) continue;
@@ -120,13 +123,13 @@ std::vector<std::string> Deployment::serving() const {
   return {tags.begin(), tags.end()};
 }
 
-// ---- before the switch
+// ---- Before requests are switched to the new version
 
 DeployStep Deployment::begin() {
   if (look_.shares.sidecars.empty()) return refuse("no sidecar or proxy is known; start one first");
   if (options_.rolls_back) return roll_back();
   if (const std::string why = find_obstacle(options_, look_.shares, rule_); !why.empty()) return refuse(why);
-  // A missing list would make the backend look empty.
+  // Wait for every sidecar's server list, because a missing list could make the backend look empty.
   for (const admin::SidecarServers& sidecar : look_.cluster.sidecars) {
     if (sidecar.error.empty()) continue;
     if (!has_held(true, kServingTime)) return {};
@@ -147,7 +150,8 @@ DeployStep Deployment::begin() {
 
 std::uint32_t Deployment::count_replaced_tasks() const {
   if (!has_amount(share::kWhole)) return count_where(tasks_, is_chosen_old_task);
-  // An earlier run has switched already, so the tasks that it has replaced are those that a rollback would return to.
+  // An earlier run has already given the new version 100%, so count the tasks of the version that a rollback would
+  // restore.
   const Result<share::Rule> back = plan_rollback(look_, options_.backend);
   if (!back.ok()) return count_where(tasks_, is_chosen_old_task);
   const share::Share* const previous = back.value().whole();
@@ -157,7 +161,7 @@ std::uint32_t Deployment::count_replaced_tasks() const {
 }
 
 DeployStep Deployment::stage() {
-  // With 100% for the old version, a task that is started with the wrong tag stands by too.
+  // Pin the old version at 100%, so that a new task that is started with the wrong tag gets no requests either.
   share::Share old;
   if (rule_.whole() == nullptr && old_versions_.size() == 1 &&
       share::parse_tag(std::string(options_.tag.tag.view()) + "=" + *old_versions_.begin(), old).empty() &&
@@ -177,7 +181,9 @@ DeployStep Deployment::start_tasks() {
   if (is_overtaken()) return give_way();
   const std::uint32_t running = count_where(tasks_, is_viable_task);
   const bool starts = running < count_ && !options_.command.empty();
-  // An interrupted run may have started tasks that have not joined yet. For a first version, no rule tells of that run.
+  // An interrupted earlier run may have started tasks that have not joined yet, so wait before starting more. Such a
+  // run normally shows in the traffic-splitting rule. A backend's first deployment leaves no such trace, so it always
+  // waits.
   const bool may_be_rerun = first_rule_.find(options_.tag) != nullptr || old_versions_.empty();
   if (starts && may_be_rerun && now_ - entered_at_ < StartWatch::kJoinTime) return {};
   enter(Phase::kStarting);
@@ -245,7 +251,7 @@ bool Deployment::is_overtaken() const {
   return !staged_.empty() || first_rule_.find(last) == nullptr;
 }
 
-// ---- the switch
+// ---- Switching requests to the new version
 
 DeployStep Deployment::switch_over() {
   const bool has_old = count_where(tasks_, is_healthy_old_task) > 0;
@@ -278,7 +284,8 @@ DeployStep Deployment::after_switch() {
 DeployStep Deployment::after_rollout() {
   const bool is_rolled_back = has_amount(0) && look_.shares.version != version_before_switch_;
   if (step_error_.code == kExitFailed && is_rolled_back) return fail(step_error_.message);
-  if (watch_) watch_->forget_failures(tasks_);  // The rollout has judged the crashes so far.
+  // The gradual rollout has already evaluated the crashes up to this point.
+  if (watch_) watch_->forget_failures(tasks_);
   return after_switch();
 }
 
@@ -300,7 +307,8 @@ DeployStep Deployment::confirm() {
 
 DeployStep Deployment::switch_back(const std::string& why) {
   if (count_where(tasks_, is_healthy_old_task) == 0) return leave_unfinished(why);
-  // A version that may have served for days is not taken back on so little evidence.
+  // If this run did not make the switch, the new version may have been serving for days. A few seconds of observation
+  // do not justify an automatic rollback.
   if (way_back_.empty()) {
     return leave_unfinished(why + "; `shoal deploy " + options_.backend + " --rollback` returns to the old version");
   }
@@ -309,7 +317,7 @@ DeployStep Deployment::switch_back(const std::string& why) {
   return {DeployStep::Kind::kSetShares, way_back_};
 }
 
-// ---- after the switch
+// ---- Stopping the old version
 
 DeployStep Deployment::stop_old() {
   enter(Phase::kStoppingOld);
@@ -327,7 +335,8 @@ DeployStep Deployment::stop_old() {
       tell("note", task.name + " keeps running, because it is a backup");
     } else if (needed != task.backends.end()) {
       tell("note", task.name + " keeps running, because no new task serves its other backend " + *needed);
-    } else if (old_versions_.contains(task.version)) {  // A version that came later belongs to the next deployment.
+    } else if (old_versions_.contains(task.version)) {
+      // Stop only versions that existed when this deployment began. A later version belongs to the next deployment.
       step.tasks.push_back(task.name);
     }
   }
@@ -363,7 +372,7 @@ DeployStep Deployment::after_stop() {
   return finish(0, "done", "deployed " + tag() + " on " + tasks_text(count_where(tasks_, is_serving_new_task)));
 }
 
-// ---- --rollback
+// ---- `shoal deploy --rollback`
 
 DeployStep Deployment::roll_back() {
   const Result<share::Rule> change = plan_rollback(look_, options_.backend);
@@ -382,7 +391,7 @@ DeployStep Deployment::after_rollback() {
   return finish(0, "done", "rolled back " + bad);
 }
 
-// ---- failures
+// ---- Handling failures
 
 DeployStep Deployment::fail(const std::string& why) {
   tell("failure", why);
@@ -391,7 +400,8 @@ DeployStep Deployment::fail(const std::string& why) {
   return {};
 }
 
-/// The next attempt would take tasks that are left over for its own, and would not run its command.
+/// Stops the new tasks after a failure. Otherwise the next attempt would count them as already started, and would not
+/// run the user's command.
 DeployStep Deployment::stop_new() {
   enter(Phase::kStoppingNew);
   DeployStep step{DeployStep::Kind::kStopTasks};
@@ -411,8 +421,8 @@ DeployStep Deployment::stop_new() {
   return step;
 }
 
-/// The new version keeps its 0%, since a service manager may start it again. If the deployment has given the old
-/// version 100%, it takes that back, unless it keeps a task with the wrong tag from serving.
+/// Removes the 100% that stage() gave to the old version, after a failure. The 100% stays if it is keeping requests
+/// away from a wrongly tagged task. The new version stays at 0%, because a service manager may restart its tasks.
 DeployStep Deployment::unpin() {
   enter(Phase::kEnded);
   const bool is_pinned = staged_.shares.size() == 2 && rule_.has_whole_of(staged_) && !is_overtaken();
@@ -446,7 +456,7 @@ DeployStep Deployment::finish(int exit_code, std::string_view result, std::strin
   return {DeployStep::Kind::kEnd};
 }
 
-// ---- helpers
+// ---- Helpers
 
 void Deployment::enter(Phase phase) {
   phase_ = phase;

@@ -1,14 +1,17 @@
-// The decisions of `shoal deploy`. Its driver looks at the cluster, asks for the next step, and carries that out.
+// Deployment is the state machine of `shoal deploy`. Its caller repeatedly takes a snapshot of the cluster (a "look"),
+// asks for the next step, and executes that step.
 //
-// With v1 running, a deployment of v2 takes these steps:
+// Requests are moved by editing the backend's rule, which is a list of "shares" such as `version=v1 100%`. With v1
+// running, a deployment of v2 takes these steps:
 //
-//   share    version=v1 100% version=v2 0%
-//   start    the user's command, and then waits until enough new tasks have stood by for a moment
-//   share    version=v2 100%, or a rollout; and then waits until the new tasks have served for a moment
-//   stop     the old tasks
+//   1. Set the shares `version=v1 100% version=v2 0%`.
+//   2. Run the user's command, and wait until enough new tasks have been ready for a moment.
+//   3. Switch to `version=v2 100%`, at once or gradually, and wait until the new tasks have served for a moment.
+//   4. Stop the old tasks.
 //
-// All state is in the rule and the tasks, so a second run skips what the first has done. Each change moves its share to
-// the end of the rule. Of two deployments at once, the one whose share is not the last gives up.
+// Progress can be read from the rule and the tasks, so a second run skips the steps that the first run completed.
+// Setting a share moves it to the end of the rule. If two deployments run at once, the deployment whose share is not
+// last gives up.
 #pragma once
 
 #include <cstdint>
@@ -44,46 +47,49 @@ struct DeployStep {
 };
 
 struct DeployNews {
-  std::string_view event;  // This is standby, start, wait, switch, rollback, failure, stop or note.
+  std::string_view event;  // This is "standby", "start", "wait", "switch", "rollback", "failure", "stop" or "note".
   std::string message;
 };
 
 struct DeployEnd {
   int exit_code = 0;
-  /// This is done, refused, failed, replaced, unfinished or interrupted.
+  /// This is "done", "refused", "failed", "replaced", "unfinished" or "interrupted".
   std::string_view result;
   std::string message;
-  bool ends_command = false;  // If the user's command still runs, nothing of value depends on it.
+  // This is true if the user's command may be terminated, because no needed task depends on it.
+  bool ends_command = false;
 };
 
 class Deployment {
  public:
-  /// The new tasks stand by for this long before the switch, because many broken programs listen before they crash.
+  /// The new tasks must stay ready for this long before they get requests, because many broken programs open their port
+  /// and then crash.
   static constexpr Duration kStandbyTime = 2s;
-  /// A command that runs on for this long beside the ready tasks is taken to stay in the foreground.
+  /// If the user's command is still running this long after the new tasks became ready, assume that it stays in the
+  /// foreground, and proceed without waiting for it to exit.
   static constexpr Duration kForegroundTime = 5s;
-  /// The new tasks serve for this long before the old ones are stopped.
+  /// The new tasks must serve for this long before the old tasks are stopped, so that an early failure can be undone.
   static constexpr Duration kServingTime = 3s;
   static constexpr Duration kServingTimeout = 20s;
 
-  /// `unix_ms` is the wall clock's time.
+  /// `unix_ms` is the current wall-clock time.
   Deployment(const DeployOptions& options, std::int64_t unix_ms) : options_(options), unix_ms_(unix_ms) {}
 
   void on_look(DeployLook look);
-  /// REQUIRES: there has been a look since the last step.
+  /// REQUIRES: on_look() has been called since the last step.
   [[nodiscard]] DeployStep next(Instant now);
-  /// Takes the outcome of the last step, if that has failed.
+  /// Call this if the last step failed.
   void on_step_failed(const Outcome& outcome);
-  /// `status` is a shell's.
+  /// `status` is the exit status as a shell reports it, which is 128 + N for signal N.
   void on_command_ended(int status);
 
   [[nodiscard]] std::vector<DeployNews> take_news() { return std::exchange(news_, {}); }
   /// REQUIRES: the last step was kEnd.
   [[nodiscard]] const DeployEnd& end() const { return end_; }
   [[nodiscard]] std::uint32_t count() const { return count_; }
-  /// Returns true while DeployLook::backends_with_version matters.
+  /// Returns true while the caller has to fill in DeployLook::backends_with_version.
   [[nodiscard]] bool needs_other_rules() const { return phase_ == Phase::kStarting; }
-  /// Returns the versions that got requests at the last look, in the form of `serving_tags`.
+  /// Returns the versions that receive requests in the latest snapshot, such as "version=v2" (see serving_tags()).
   [[nodiscard]] std::vector<std::string> serving() const;
 
  private:
@@ -101,7 +107,7 @@ class Deployment {
     kEnded,
   };
 
-  // Each of these handles a look in one phase.
+  // next() calls one of the following methods, depending on the phase.
   DeployStep begin();
   DeployStep start_tasks();
   DeployStep await_tasks();
@@ -130,7 +136,7 @@ class Deployment {
   /// Returns true once `condition` has been true at every call for `time`.
   [[nodiscard]] bool has_held(bool condition, Duration time);
   [[nodiscard]] std::string find_failure();
-  /// Returns what keeps the new tasks from being ready at every sidecar, or nothing.
+  /// Returns the reason why the new tasks are not yet ready at every sidecar, or an empty string if they are.
   [[nodiscard]] std::string why_not_ready() const;
   [[nodiscard]] std::uint32_t count_replaced_tasks() const;
   [[nodiscard]] bool is_overtaken() const;
@@ -140,33 +146,35 @@ class Deployment {
   const DeployOptions& options_;
   const std::int64_t unix_ms_;
 
-  // These describe the present look.
+  // These fields describe the latest snapshot.
   Instant now_{};
   DeployLook look_;
   DeployTasks tasks_;
   share::Rule rule_;
 
-  // These describe what the deployment found at its start.
+  // These fields describe the cluster at the start of the deployment.
   share::Rule first_rule_;
   std::set<std::string> old_versions_;
   std::uint32_t count_ = 0;
-  bool was_serving_ = false;  // The new version had requests already.
+  bool was_serving_ = false;  // This is true if the new version was already receiving requests.
 
   Phase phase_ = Phase::kBeginning;
   Instant entered_at_{};
   Instant holds_since_ = kNever;
   Instant told_at_{};
   std::optional<StartWatch> watch_;
-  share::Rule staged_;    // The deployment has set these shares first. The last is its own, or the one it rolls back.
-  share::Rule way_back_;  // This change undoes the switch, if this run has made it.
+  // These are the shares that the first step set. The last share names the version being deployed or rolled back.
+  share::Rule staged_;
+  share::Rule way_back_;  // Setting these shares undoes the switch. This is empty unless this run made the switch.
   std::uint64_t version_before_switch_ = 0;
-  bool old_tasks_failed_ = false;     // They failed most of their requests before the switch.
+  bool old_tasks_failed_ = false;     // This is true if the old tasks failed most requests before the switch.
   std::vector<std::string> stopped_;  // These old tasks were told to stop.
   bool has_run_command_ = false;
   bool command_runs_ = false;
   int command_status_ = 0;
-  bool keeps_healthy_ = false;  // The deployment has failed through no fault of the healthy new tasks.
-  Error step_error_;            // Its code is 0 unless the last step has failed.
+  // This is true if healthy new tasks should keep running, because they did not cause the deployment's failure.
+  bool keeps_healthy_ = false;
+  Error step_error_;  // The error code is 0 unless the last step failed.
   std::vector<DeployNews> news_;
   DeployEnd end_;
 };

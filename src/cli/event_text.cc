@@ -9,7 +9,7 @@
 namespace shoal::cli {
 namespace {
 
-/// Those whose value names what an event is about.
+/// These log fields name the subject of an event.
 constexpr std::array<std::string_view, 5> kNameKeys = {"node", "server", "key", "sidecar", "name"};
 
 bool is_about(const ShownEvent& event, const std::vector<std::string>& names) {

@@ -1,4 +1,4 @@
-// What `shoal events` and `shoal explain` show: the events of a running shoal, which are the lines of its log.
+// Parses, filters and formats the log events of a running shoal process, for `shoal events` and `shoal explain`.
 #pragma once
 
 #include <cstdint>
@@ -12,28 +12,28 @@ struct ShownEvent {
   struct Field {
     std::string key;
     std::string value;
-    bool is_text = false;  // Of JSON's types.
+    bool is_text = false;  // This is true for a JSON string, and false for other scalars such as numbers.
   };
-  std::vector<Field> fields;  // time, level and event first.
+  std::vector<Field> fields;  // The fields "time", "level" and "event" come first.
 
-  /// Empty: it has none.
+  /// Returns the field's value, or an empty string if the event has no such field.
   [[nodiscard]] std::string_view value_of(std::string_view key) const;
 };
 
 struct ShownEvents {
   std::vector<ShownEvent> events;
-  std::uint64_t next = 0;    // Its number, for the next question.
-  std::uint64_t missed = 0;  // Forgotten before they were asked for.
+  std::uint64_t next = 0;    // This is the number of the next event, from which the next request should continue.
+  std::uint64_t missed = 0;  // This counts the events that were discarded before they could be fetched.
 };
 [[nodiscard]] bool from_json(std::string_view text, ShownEvents& out);
 
-/// One line, as a log of format text has it.
+/// Formats the event as a line of the text log, including the newline.
 [[nodiscard]] std::string event_text(const ShownEvent& event, bool has_colours);
-/// One line, as a log of format JSON has it, without its end.
+/// Formats the event as a line of the JSON log, without the newline.
 [[nodiscard]] std::string event_json(const ShownEvent& event);
 
-/// Those that tell of any of these names: nodes, servers, keys. Servers that such an event gives a node are looked for
-/// too.
+/// Returns the events that mention any of `names`, which may name nodes, servers or etcd keys. If an event links one of
+/// these nodes to a server, the events of that server are included too.
 [[nodiscard]] std::vector<ShownEvent> events_about(const std::vector<ShownEvent>& events,
                                                    std::vector<std::string> names);
 

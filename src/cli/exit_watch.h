@@ -1,8 +1,9 @@
-// Decides when the tasks that were told to stop have exited.
+// ExitWatch decides when tasks that were told to stop have exited.
 //
-// A task leaves the cluster while its worker is still stopping, and answers pings for a second after that. So for a
-// task on this host the process decides, and one on another host gets that second. A task that a service manager starts
-// again under the same name has exited all the same.
+// Leaving the cluster does not mean that a task has exited: it leaves while its worker is still stopping, and answers
+// pings for another second. For a task on this host, the watch therefore waits for the process to end. A task on
+// another host is assumed to exit kExitAfterLeave after leaving. A task also counts as exited if a service manager has
+// restarted it under the same name.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +22,7 @@ class ExitWatch {
   /// REQUIRES: `names` are sorted.
   explicit ExitWatch(const std::vector<std::string>& names);
 
-  /// Tells the watch whether the process of a task on this host is still there. Other names are ignored.
+  /// Reports whether the process of a task on this host is still running. Names that are not being watched are ignored.
   void on_process(const std::string& name, bool runs);
   [[nodiscard]] WaitVerdict judge(Instant now, const ClusterLook& look);
 
@@ -32,7 +33,7 @@ class ExitWatch {
     Process process = Process::kUnseen;
     bool has_begun_leave = false;
     bool is_restarted = false;
-    Instant exits_at = kNever;  // This is set once its member has left.
+    Instant exits_at = kNever;  // This is the assumed exit time. It is set when the task leaves the cluster or fails.
   };
 
   std::vector<Task> tasks_;

@@ -1,4 +1,4 @@
-// What `shoal explain` says about a task or a server.
+// Builds the output of `shoal explain` for a task or a server.
 #pragma once
 
 #include <string>
@@ -12,10 +12,12 @@
 
 namespace shoal::cli {
 
-/// Why a task has no server, or why it is not ready.
+/// Explains why a task has no server in HAProxy, or why it is not ready.
 struct TaskReason {
   std::string text{};
-  bool may_have_server = false;  // The shoal that was asked cannot know, because it hears from no sidecar.
+  // This is true if the queried shoal process cannot tell whether the task has a server, because it gets no status from
+  // sidecars.
+  bool may_have_server = false;
 };
 
 struct Explanation {
@@ -27,18 +29,18 @@ struct Explanation {
   [[nodiscard]] bool is_empty() const { return servers.empty() && events.empty() && why.text.empty(); }
 };
 
-/// Picks the servers and events that belong to `name`, which may be a node, a server, a key or an address.
+/// Selects the servers and events that belong to `name`, which may be a node, a server, an etcd key or an address.
 [[nodiscard]] Explanation explanation_of(const std::string& name, const std::vector<admin::Server>& all,
                                          const std::vector<ShownEvent>& events);
 
-/// Returns why the member of this name has no server, or nothing if there is no such member. A task announces itself
-/// only once its worker is ready, and until then only gossip knows it.
+/// Returns the reason why the named member has no server, or an empty reason if there is no such member. This uses the
+/// gossip member list, because a task does not announce itself to the sidecars until its worker is ready.
 [[nodiscard]] TaskReason why_no_server(const std::string& name, const std::vector<admin::Member>& members);
 
-/// Returns the error for a name whose explanation is empty.
+/// Returns the error to print when nothing is known about `name`.
 [[nodiscard]] Outcome nothing_to_explain(const std::string& name, const std::vector<admin::Server>& all);
 
-/// Formats the explanation, together with those of `routes` that lead to its servers.
+/// Formats the explanation, including the routes that lead to its servers.
 [[nodiscard]] Outcome tell_explanation(Explanation found, admin::RouteList routes, Format format);
 
 }  // namespace shoal::cli

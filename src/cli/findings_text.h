@@ -1,4 +1,4 @@
-// How `shoal doctor` prints its findings.
+// Formats the findings of `shoal doctor`.
 #pragma once
 
 #include <string>
@@ -9,8 +9,9 @@
 
 namespace shoal::cli {
 
-/// The exit code is 1 if there is an error or a warning. `asked` ends the last line of the text. With `names_nodes`,
-/// each finding says which shoal has made it.
+/// Returns the output and the exit code, which is 1 if any finding is an error or a warning. `asked` describes what was
+/// checked, and is appended to the summary line. If `names_nodes` is true, each finding names the node that reported
+/// it.
 [[nodiscard]] Outcome tell_findings(const std::vector<admin::Finding>& found, const std::string& asked,
                                     bool names_nodes, Format format);
 

@@ -1,5 +1,5 @@
-// Readers for the values of flags. Those that return a text return nothing for a good value, and otherwise the words
-// that follow `--flag "value"` in the error.
+// Parses the values of command-line flags. The functions that return a string return an empty string on success. On
+// failure they return the rest of an error message that begins with `--flag "value"`.
 #pragma once
 
 #include <cstdint>
@@ -19,17 +19,18 @@ namespace shoal::cli {
 [[nodiscard]] std::string read_text(const std::string& value, std::string& out);
 [[nodiscard]] std::string read_up_to_a_minute(const std::string& value, Duration& out);
 [[nodiscard]] std::string read_up_to_a_day(const std::string& value, Duration& out);
-/// Refuses a second --backend.
+/// Stores the value of --backend, and fails if the flag is given twice.
 [[nodiscard]] std::string read_one_backend(const std::string& value, std::string& out);
-/// Adds NAME=VALUE for a command that only lists. An empty VALUE matches whatever lacks the tag.
+/// Appends NAME=VALUE to `tags`, for read-only commands. An empty VALUE is allowed, and matches anything without the
+/// tag.
 [[nodiscard]] std::string read_tag_filter(const std::string& value, std::vector<std::string>& tags);
-/// Adds NAME=VALUE, and refuses an empty VALUE: `--tag version=$VERSION` with the variable unset would choose all tasks
-/// without that tag.
+/// Appends NAME=VALUE to `tags`, but rejects an empty VALUE. Otherwise `--tag version=$VERSION` with the variable unset
+/// would select all tasks that lack the tag.
 [[nodiscard]] std::string read_tag_choice(const std::string& value, std::vector<std::string>& tags);
 
-/// Stores the first operand of `share` and `rollout`. Returns a whole error text, or nothing.
+/// Stores the backend argument of `shoal share` and `shoal rollout`. On failure, this returns a complete error message.
 [[nodiscard]] std::string read_backend_operand(const std::string& word, std::string& out);
-/// Adds a note if an amount such as 0.5, which means 0.5%, may have been meant as a fraction.
+/// Adds a note if a percentage may have been meant as a fraction. For example, 0.5 means 0.5%, not 50%.
 void note_fraction(std::string_view amount, std::vector<std::string>& notes);
 
 }  // namespace shoal::cli

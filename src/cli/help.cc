@@ -49,13 +49,14 @@ std::string help_line(const std::string& left, std::string_view right) {
   return start + gap + std::string(right) + "\n";
 }
 
-/// A Subject is a section of a role's help.
+/// A Subject is a section of the help for `shoal task`, `shoal proxy` or `shoal sidecar`.
 struct Subject {
   std::string_view heading;
-  std::string_view prefixes;  // A setting belongs to the subject with the longest prefix of its key.
+  // These key prefixes are separated by spaces. A setting is listed under the subject with the longest matching prefix.
+  std::string_view prefixes;
 };
 
-// The last subject takes the settings that no other one claims.
+// Settings that match no prefix are listed under the last subject.
 constexpr std::array kSubjects = {
     Subject{"The service", "task."},
     Subject{"The worker", "worker. task.attach"},
@@ -86,9 +87,9 @@ const Subject* subject_of(const config::Setting& setting) {
   return best;
 }
 
-/// `defaults` are the settings of a role that was given none.
+/// `defaults` is the configuration that results when the user sets nothing.
 std::string default_text(const config::Setting& setting, const config::Loaded& defaults) {
-  constexpr std::size_t kShownMax = 90;  // The default of server options is longer.
+  constexpr std::size_t kShownMax = 90;  // Longer defaults, such as that of haproxy.server_options, are not shown.
   if (setting.fallback.empty()) return unset_text(setting, defaults);
   const config::Given* const value = defaults.value_of(setting.key);
   std::string text = value != nullptr && value->words.size() == 1 ? value->words[0] : std::string(setting.fallback);
@@ -118,7 +119,8 @@ std::string role_flags_help(config::Role role) {
     std::string lines;
     for (const config::Setting& setting : config::settings()) {
       if (!concerns_role(setting, role) || flag_of(setting).empty() || subject_of(setting) != &subject) continue;
-      // Few people change the timings, so only the reference lists them. The usage line shows the worker's command.
+      // Omit the rarely changed gossip timings, which `shoal config reference` lists. Also omit worker.command, which
+      // the usage line shows.
       if (!setting.key.starts_with("gossip.timing.") && setting.key != "worker.command")
         lines += setting_help(setting, defaults);
     }

@@ -1,4 +1,4 @@
-// The texts of `shoal --help` and `shoal COMMAND --help`.
+// Generates the output of `shoal --help` and `shoal COMMAND --help`.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// What the member lists of the shoals on one host say about their clusters.
+// Inspects the member lists of the shoal processes on one host, to tell whether they use gossip and share a cluster.
 #pragma once
 
 #include <vector>
@@ -7,7 +7,8 @@
 
 namespace shoal::cli {
 
-/// Returns true for the list of a shoal with `gossip.enabled = false`, which has only that shoal, without a port.
+/// Returns true if the list comes from a process with `gossip.enabled = false`. Such a list contains only that process,
+/// with port 0.
 [[nodiscard]] bool is_without_gossip(const std::vector<admin::Member>& members);
 
 /// Returns true if each list shares a living member with the first one. REQUIRES: `views` is not empty.

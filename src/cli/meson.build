@@ -1,4 +1,5 @@
-# cli: the parser of the command line, the help, and what the commands decide and print. It does no I/O.
+# Builds the cli library, which holds the command-line parser, the help, and the commands' logic and output formatting.
+# The library does no I/O.
 cli_sources = files(
   'cluster_findings.cc',
   'command.cc',

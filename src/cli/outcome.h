@@ -1,4 +1,4 @@
-// What a command prints, and what it exits with.
+// Outcome holds a command's output and exit code.
 #pragma once
 
 #include <string>
@@ -7,10 +7,10 @@
 
 namespace shoal::cli {
 
-inline constexpr int kExitFailed = 1;      // The command was refused, or not carried out everywhere.
-inline constexpr int kExitTemporary = 75;  // No answer, or no verdict, came in time.
+inline constexpr int kExitFailed = 1;      // The command was rejected, or succeeded on only some members.
+inline constexpr int kExitTemporary = 75;  // The command timed out while waiting for a response or a result.
 
-/// This is the error for an answer that cannot be read.
+/// This is the error message for a response that cannot be parsed.
 inline constexpr const char* kNoShoalAnswers = "the program on this socket is not shoal, or an incompatible version";
 
 struct Format {
@@ -26,7 +26,7 @@ struct Outcome {
 
 [[nodiscard]] Outcome failed(int exit_code, std::string error);
 
-/// Returns a line with a JSON object that has only this member.
+/// Returns `{"key":"value"}` followed by a newline.
 [[nodiscard]] std::string json_line(std::string_view key, std::string_view value);
 
 }  // namespace shoal::cli

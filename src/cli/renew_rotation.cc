@@ -17,14 +17,15 @@ std::uint32_t proxies_using(const admin::Server& server) {
   return server.proxies_in_rotation + server.proxies_standby + server.proxies_excused;
 }
 
-/// A sidecar that has the task only from etcd knows it by its keys, which are NODE and NODE.BACKEND.
+/// A server discovered only through etcd has no node name, so match its key, which is NODE or NODE.BACKEND.
 bool is_server_of(const std::string& task, const admin::Server& server) {
   if (server.state == admin::ServerState::kGone) return false;
   if (!server.node.empty()) return server.node == task;
   return server.key == task || server.key == task + ".default" || server.key == task + "." + server.pool;
 }
 
-/// Returns the task's best server in that backend at one of `ports`, or at any port if there are none.
+/// Returns the task's server in `backend` that the most HAProxies use, or null. If `ports` is not empty, only servers
+/// on those ports are considered.
 const admin::Server* best_server_of(const std::string& task, const admin::SidecarServers& sidecar,
                                     const std::string& backend, std::span<const std::uint32_t> ports) {
   const admin::Server* best = nullptr;

@@ -1,5 +1,6 @@
-// Decides whether HAProxy uses a task's new worker. The standard is what the old worker had: wherever that one served
-// or stood by, the new one must do so too before the next task is renewed.
+// Checks, for `shoal renew`, whether HAProxy uses the worker that has replaced a task's old worker. Every HAProxy that
+// used the old worker must use the new worker before the next task is renewed. A healthy worker whose version is set to
+// get 0% of the requests counts as used.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +14,7 @@ namespace shoal::cli {
 struct RenewedRotation {
   /// The values go from best to worst.
   enum class Kind : std::uint8_t {
-    kSettled,  // Waiting would change nothing.
+    kSettled,  // Every HAProxy uses the new worker, or waiting would not help.
     kAbsent,   // Some HAProxy does not use the new worker, and did not use the old one either.
     kLost,     // Some HAProxy used the old worker, and does not use the new one.
   };
@@ -23,7 +24,7 @@ struct RenewedRotation {
 
 [[nodiscard]] bool has_answering_sidecar(const ClusterLook& look);
 
-/// `ports` are those of the new worker.
+/// Compares the cluster's state `before` the renewal with its state `now`. `ports` lists the new worker's ports.
 [[nodiscard]] RenewedRotation judge_renewed(const std::string& task, std::span<const std::uint32_t> ports,
                                             const ClusterLook& before, const ClusterLook& now);
 

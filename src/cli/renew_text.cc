@@ -72,8 +72,9 @@ void tell_renewal_problem(const TaskRenewal& task, std::vector<std::string>& lin
                   task.name + "`, or start the task again if it has exited");
 }
 
-/// A match must begin a word, unlike "lock" in "block" or "package-lock.json". It must not follow a quotation mark,
-/// because shoal's own advice quotes such errors.
+/// Returns true if `output` contains one of `phrases` at the start of a word, so "lock" does not match "block" or
+/// "package-lock.json". A match right after a quotation mark is ignored, because shoal's own advice quotes these
+/// errors.
 bool speaks_of(std::string_view output, std::initializer_list<std::string_view> phrases) {
   const std::string text = " " + config::lowered(output);
   for (const std::string_view phrase : phrases) {

@@ -1,4 +1,4 @@
-// What `shoal renew` prints at its end.
+// Formats the final report of `shoal renew`, the command that replaces tasks' workers with new ones.
 #pragma once
 
 #include <cstdint>
@@ -11,19 +11,19 @@
 
 namespace shoal::cli {
 
-/// One task that the command is about.
+/// Holds the result of the command for one task.
 struct TaskRenewal {
   enum class Result : std::uint8_t {
     kUntouched,
     kRenewed,
-    kReloaded,  // See admin::RenewState::kReloaded.
-    kSkipped,   // The task is stopping or on standby, and was not chosen by its name.
+    kReloaded,  // The task reloaded its settings without starting a new worker.
+    kSkipped,   // The task is stopping or is set to get 0% of the requests, and the user did not select it by name.
     kRefused,
     kFailed,
-    kUnknown,  // The command has lost track of the renewal, which may go on.
+    kUnknown,  // The command has lost track of the renewal, which may still be in progress.
   };
   std::string name;
-  std::string socket;  // This control socket leads to the task. It is empty if the task is out of reach.
+  std::string socket;  // The task is reached through this control socket. It is empty if the task is unreachable.
   Result result = Result::kUntouched;
   admin::RenewReport report{};
 
@@ -32,16 +32,18 @@ struct TaskRenewal {
   }
 };
 
-/// Returns true if a program's output says that its port is taken.
+/// Returns true if a program's output contains an error such as "address already in use".
 [[nodiscard]] bool speaks_of_taken_port(std::string_view output);
 
-/// A task guesses at a lock whenever its new worker fails beside the old one. This checks the guess against the
-/// worker's output, which the task itself cannot always read.
+/// Adjusts the advice in report.fix. When a new worker fails while the old worker is running, the task suggests that a
+/// lock or pid file is the cause. This removes that suggestion if the worker's output does not support it. The task
+/// cannot do so itself, because it cannot always read the output.
 void fit_fix_to_output(admin::RenewReport& report);
 
 [[nodiscard]] Outcome tell_renewals(const std::vector<TaskRenewal>& tasks, Format format);
 
-/// Returns the words of a command that prints the journal of the failed worker, or none if that is not in a journal.
+/// Returns the argv of a journalctl command that prints the failed worker's output, or an empty vector if the output
+/// did not go to the systemd journal.
 [[nodiscard]] std::vector<std::string> journal_command(const admin::LastOutput& output);
 
 }  // namespace shoal::cli

@@ -16,7 +16,7 @@ void name_proxy_files(config::Loaded& loaded);
 /// Finds HAProxy, and sets haproxy.command.
 [[nodiscard]] Result<void> find_haproxy(config::Config& config);
 
-// The next three functions and proxy_config_text() require that name_proxy_files() and find_haproxy() have run.
+// The next four functions require that name_proxy_files() and find_haproxy() have run.
 /// Calls `take_lock` with the path of the lock file in proxy.dir. Then writes the files that HAProxy needs for its
 /// first start: the route map, the certificates and the template of haproxy.cfg.
 [[nodiscard]] Result<void> prepare_proxy(const config::Config& config,

@@ -19,7 +19,7 @@ namespace {
 using reactor::Holds;
 using reactor::ListeningSocket;
 
-/// Returns the sockets that the worker has opened itself, apart from the one where it should listen.
+/// Returns the worker's listening sockets, except for the socket on which it is expected to listen.
 std::vector<ListeningSocket> other_listeners(const reactor::WorkerSockets& sockets, const WatchedWorker& worker) {
   std::vector<ListeningSocket> out = sockets.listeners(reactor::inode_of(worker.listener_fd));
   if (worker.listener_fd < 0) {
@@ -30,8 +30,9 @@ std::vector<ListeningSocket> other_listeners(const reactor::WorkerSockets& socke
   return out;
 }
 
-/// A launcher has the socket and closes it for what it starts. Nobody can know that of processes that listen nowhere: a
-/// server's helpers look the same while it comes up.
+/// Returns true if a launcher seems to have inherited shoal's socket without passing it on to the real server. If no
+/// process listens anywhere else, this is only a guess, because a starting server's helper processes lack the socket
+/// too.
 bool is_closed_on_the_way(const reactor::WorkerSockets& sockets, const WatchedWorker& worker,
                           const std::vector<ListeningSocket>& elsewhere) {
   const std::uint64_t ours = reactor::inode_of(worker.listener_fd);
@@ -39,7 +40,7 @@ bool is_closed_on_the_way(const reactor::WorkerSockets& sockets, const WatchedWo
                            : sockets.holds(elsewhere[0].pid, ours) == Holds::kNo;
 }
 
-/// Its port was reserved for IPv6, and it has bound 0.0.0.0.
+/// Returns true if the worker should listen on IPv6 but has bound only IPv4 addresses, such as 0.0.0.0.
 bool listens_for_ipv4_alone(const reactor::WorkerSockets& sockets, const WatchedWorker& worker) {
   if (worker.listener_fd >= 0 || worker.port.addr.is_v4()) return false;
   std::vector<ListeningSocket> all = sockets.listeners(0);
@@ -47,16 +48,18 @@ bool listens_for_ipv4_alone(const reactor::WorkerSockets& sockets, const Watched
   return !all.empty() && std::all_of(all.begin(), all.end(), [](const auto& s) { return s.at.addr.is_v4(); });
 }
 
+/// These two limits bound the time spent searching the files named on the worker's command line.
 constexpr std::uint64_t kScriptBytesMax = 1U << 20;
 constexpr std::size_t kArgumentsMax = 8;
 
 bool file_mentions(const std::string& path, std::uint64_t bytes_max, std::initializer_list<std::string_view> words) {
   return reactor::guarded_value(path, false, [&] {
-    if (reactor::mark_of(path).size_bytes == 0) return false;  // Devices and FIFOs have no size, and are never opened.
+    // This avoids opening devices and FIFOs, which have size 0.
+    if (reactor::mark_of(path).size_bytes == 0) return false;
     bool is_found = false;
     std::string text;
     static_cast<void>(reactor::read_file_pieces(path, bytes_max, [&](Bytes piece) {
-      constexpr std::size_t kOverlap = 32;  // A word may span two pieces.
+      constexpr std::size_t kOverlap = 32;  // Keep the end of the previous piece, because a match may span two pieces.
       text.erase(0, text.size() - std::min(text.size(), kOverlap)).append(as_text(piece));
       for (const std::string_view word : words) is_found = is_found || text.find(word) != std::string::npos;
     }));
@@ -82,7 +85,8 @@ bool has_code_for_passed_socket(pid_t pid) {
     if (!path.starts_with('/')) path.insert(0, folder + "/cwd/");
     if (file_mentions(path, kScriptBytesMax, signs)) return true;
   }
-  // General servers and runtimes contain LISTEN_FDS whether or not they are set up to use it.
+  // Do not search the executable for LISTEN_FDS. General-purpose servers and runtimes contain that string whether or
+  // not they are configured to use it.
   return file_mentions(folder + "/exe", kProgramBytesMax, {"SHOAL_LISTENER_FD"});
 }
 
@@ -131,7 +135,7 @@ diagnosis::ListenerSurvey survey_listeners(const WatchedWorker& worker) {
 }
 
 std::string wildcard_listeners_at(std::uint16_t port) {
-  std::set<std::string> places;  // With SO_REUSEPORT, each process of a server has its own socket.
+  std::set<std::string> places;  // The set removes the duplicates that SO_REUSEPORT causes.
   static_cast<void>(reactor::each_listener_at(port, [&](const reactor::PortListener& listener) {
     if (listener.address.unmapped().is_unspecified()) places.emplace(to_text(Endpoint{listener.address, port}).view());
   }));

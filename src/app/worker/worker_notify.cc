@@ -11,9 +11,10 @@
 namespace shoal::app {
 namespace {
 
-// At the family's users: anybody who sends can ask for one.
+// Looking up the user IDs of the worker's processes is rate-limited, because any local process can trigger the lookup
+// by sending a message.
 constexpr Duration kBetweenLooks = 200ms;
-// A worker that serves, one that comes, and some that were given up and may still speak.
+// This allows for the serving worker, its replacement, and two abandoned workers that may still send messages.
 constexpr std::size_t kSockets = 4;
 
 bool has_ended(pid_t pid) { return ::getpgid(pid) < 0 && errno == ESRCH; }

@@ -1,8 +1,9 @@
-// What workers say on NOTIFY_SOCKET. Each worker has a name of its own, so that its words are told from those of the
-// worker beside it even when the process that said them (`systemd-notify --ready`, say) has ended before they are read.
+// WorkerNotify receives the sd_notify messages that workers send to NOTIFY_SOCKET. Each worker gets its own socket, so
+// a message can be attributed to the right worker even if its sender (such as `systemd-notify --ready`) has exited.
 //
-// Anybody in the network namespace can see the name and send there. Believed are the processes of the worker, and of
-// those that have ended the ones whose user the worker's processes run as, or shoal, or root.
+// Any process in the network namespace can send to these sockets, so the sender is checked. A sender that is still
+// running must be one of the worker's processes. A sender that has exited must have run as root, as shoal's user, or as
+// the user of one of the worker's processes.
 #pragma once
 
 #include <functional>
@@ -15,23 +16,26 @@
 
 namespace shoal::app {
 
-/// Whose words count: the worker and all that it has started (reactor::family_of).
+/// Identifies a worker's main process and all its descendants (see reactor::family_of).
 struct WorkerFamily {
-  pid_t leader = 0;  // 0 = there is none.
-  std::string mark;  // Empty: there is no other worker.
+  pid_t leader = 0;  // This is the main process, or 0 if no worker is running.
+  // This environment entry distinguishes the worker's processes from another worker's. It is empty if no other worker
+  // is running.
+  std::string mark;
   [[nodiscard]] std::vector<pid_t> processes() const;
 };
 
 class WorkerNotify {
  public:
-  /// `on_ready`: the present worker says READY=1.
+  /// `on_ready` is called when the current worker sends READY=1.
   WorkerNotify(reactor::Loop& loop, std::function<void()> on_ready);
 
-  /// All sockets that are ever used.
+  /// Opens the fixed pool of sockets, which successive workers use in turn.
   [[nodiscard]] Result<void> open();
-  /// The value of NOTIFY_SOCKET for a new worker, which is the present one from now on. None of the last few had it.
+  /// Returns the value of NOTIFY_SOCKET for a new worker, which becomes the current worker. The value differs from
+  /// those of the last few workers.
   [[nodiscard]] const std::string& begin_worker();
-  /// It has been started.
+  /// Call this once the current worker has been spawned.
   void worker_started(const WorkerFamily& family) { family_ = family; }
 
  private:

@@ -55,7 +55,7 @@ void WorkerRequests::count(Instant now, task::Evidence strictest, const Evidence
   });
   std::erase_if(waiting_, [](const Waiting& one) { return !one.is_there; });
   if (is_told) return;
-  // gVisor's table lacks the connections that wait to be accepted.
+  // Check the listener too, because gVisor's connection table omits connections that have not been accepted yet.
   const bool is_waited_at = listener_ >= 0 && reactor::has_waiting_connection(listener_);
   if (!is_waited_at && reactor::connections_at(port_, binds_) == reactor::Connections::kNone) return;
   traffic.has_connection = true;
@@ -67,7 +67,8 @@ void WorkerRequests::count(Instant now, task::Evidence strictest, const Evidence
 bool WorkerRequests::is_in_doubt(Instant now, reactor::ConnectionBlock& block) {
   if (!idle_at_ || speaks_http2_.has_value()) return false;
   if (probe_.was_started()) return true;
-  block.suspend(true);  // A connection to this host is made within the call.
+  // Unblock new connections just for the probe. A local connection is established before start() returns.
+  block.suspend(true);
   probe_.start(now, *idle_at_);
   block.suspend(false);
   probe_.poll(now);

@@ -1,4 +1,5 @@
-// Counts the requests in flight at one service port, from what the kernel says of each connection (task/in_flight.h).
+// WorkerRequests estimates the requests in flight on one service port from the kernel's TCP statistics for each
+// connection (see task/in_flight.h).
 #pragma once
 
 #include <cstdint>
@@ -16,30 +17,33 @@
 
 namespace shoal::app {
 
-/// For one drain.
+/// Create a new instance for each drain.
 class WorkerRequests {
  public:
-  static constexpr std::size_t kFollowed = 256;  // Of more that wait at once the others count as in flight for longer.
+  // History is kept for at most this many connections. Any others count as busy for longer than necessary.
+  static constexpr std::size_t kFollowed = 256;
 
-  /// What makes this connection count; nothing if it is another worker's.
+  /// Returns the evidence needed to count the connection as a request, or nullopt if it belongs to another worker.
   using EvidenceOf = std::function<std::optional<task::Evidence>(const reactor::TcpConnection&)>;
 
-  /// `listener`: -1 where it is not shoal's.
+  /// `listener` is shoal's file descriptor for the listening socket, or -1 if the worker bound the port itself.
   WorkerRequests(std::uint16_t port, reactor::Binds binds, int listener)
       : port_(port), binds_(std::move(binds)), listener_(listener) {}
 
-  /// Adds this port to `traffic`. Where the kernel does not tell of single connections, any counts as one request,
-  /// unless `strictest` asks for clear evidence. The connections are appended to `open`, if that is given.
+  /// Adds this port's requests to `traffic`, and appends its connections to `open` if given. If the kernel provides no
+  /// per-connection statistics, a port with any connection counts as one request, or as none if `strictest` is
+  /// Evidence::kClear.
   void count(Instant now, task::Evidence strictest, const EvidenceOf& evidence_of, task::Drain::Traffic& traffic,
              std::vector<task::LongRequests::Connection>* open = nullptr);
-  /// Whether the last count has taken a connection for idle that may not be if the worker speaks HTTP/2. Asks the
-  /// worker, once, and is true until the count after its answer.
+  /// Returns true if the last count() saw a seemingly idle connection and it is not yet known whether the worker speaks
+  /// HTTP/2, where such a connection may still carry a request. The first such call probes the worker for HTTP/2, and a
+  /// later count() picks up the result.
   [[nodiscard]] bool is_in_doubt(Instant now, reactor::ConnectionBlock& block);
 
  private:
   struct Waiting {
     std::uint64_t connection = 0;
-    Instant seen_at;  // The last check that found its client waiting.
+    Instant seen_at;  // This is when the client was last seen waiting for a response.
     bool is_there = true;
   };
 
@@ -49,7 +53,8 @@ class WorkerRequests {
   reactor::Binds binds_;
   int listener_;
   std::vector<Waiting> waiting_;
-  std::optional<Endpoint> idle_at_;  // Our end of such a connection.
+  // This is the local address of a seemingly idle connection. The HTTP/2 probe connects to it.
+  std::optional<Endpoint> idle_at_;
   reactor::Http2Probe probe_;
   std::optional<bool> speaks_http2_;
 };
