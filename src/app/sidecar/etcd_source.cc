@@ -260,10 +260,10 @@ void EtcdSource::take(const etcd::Watcher::Change& change) {
       log_.info("backend gone from etcd", {{"key", shown(change.key)}, {"reason", "server key deleted"}});
     return;
   }
-  if (change.too_long) return tell_unreadable(change.key, {}, "is too long for an address, or for JSON with one");
+  if (change.too_long) return log_unreadable(change.key, {}, "is too long for an address, or for JSON with one");
   etcd::BackendValue value;
   const std::string wrong = etcd::read_backend_value(change.value, value);
-  if (!wrong.empty()) return tell_unreadable(change.key, change.value, wrong);
+  if (!wrong.empty()) return log_unreadable(change.key, change.value, wrong);
   unreadable_.erase(hash64(as_bytes(change.key)));
   if (std::string_view routes = value.routes.routes; routing_ != nullptr && value.pool.empty() && !routes.empty()) {
     // Name the backend after the first route. An invalid route is skipped here, and rejected with an error later.
@@ -303,7 +303,7 @@ void EtcdSource::tell_value(std::string_view key, const sidecar::KeyValue& value
 }
 
 /// Logs a warning about an invalid value. Each pair of key and value is logged only once, and the rate is limited.
-void EtcdSource::tell_unreadable(std::string_view key, std::string_view value, std::string_view why) {
+void EtcdSource::log_unreadable(std::string_view key, std::string_view value, std::string_view why) {
   const std::uint64_t mark = hash64(as_bytes(value), 1);
   const auto [told, is_new] = unreadable_.try_emplace(hash64(as_bytes(key)), mark);
   if (!is_new && std::exchange(told->second, mark) == mark) return;

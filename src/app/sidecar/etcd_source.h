@@ -81,7 +81,7 @@ class EtcdSource {
   void follow_departures();
   void follow_renewals();
   [[nodiscard]] etcd::Departures::Rotation rotation_of(std::string_view node) const;
-  void tell_unreadable(std::string_view key, std::string_view value, std::string_view why);
+  void log_unreadable(std::string_view key, std::string_view value, std::string_view why);
   void drain();
   void update_outage();
   void check_leases();

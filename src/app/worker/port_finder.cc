@@ -41,7 +41,7 @@ PortReach reach_at(const Endpoint& wanted, const reactor::WorkerSockets& sockets
 
 /// Returns the process's command line and environment as one string. A server that sets its process title overwrites
 /// both in /proc, so the command and variables with which shoal started the worker are appended.
-std::string words_of_server(const config::Worker& settings, pid_t pid) {
+std::string arguments_and_environment(const config::Worker& settings, pid_t pid) {
   std::string words = reactor::text_of(pid, "cmdline") + " - " + reactor::text_of(pid, "environ");
   words.append(" PORT=").append(reactor::environment_variable("PORT").value_or(""));
   for (const std::string& word : settings.env) words.append(" ").append(word);
@@ -153,7 +153,7 @@ task::PortLook PortFinder::survey(const Search& search) const {
     const std::uint16_t port = listener.at.port;
     if (!listener.path.empty() || is_known(port)) continue;
     const PortReach reach = reach_at({search.wanted, port}, sockets);
-    task::PortHint hint = task::hint_about(port, words_of_server(config_.worker, listener.pid));
+    task::PortHint hint = task::hint_about(port, arguments_and_environment(config_.worker, listener.pid));
     if (port == search.asked_port && (search.has_doubt || task::looks_like_metrics(metrics_.response()))) {
       hint = std::max(hint, task::PortHint::kSidePort);
     }

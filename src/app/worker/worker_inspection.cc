@@ -33,8 +33,8 @@ std::vector<ListeningSocket> other_listeners(const reactor::WorkerSockets& socke
 /// Returns true if a launcher seems to have inherited shoal's socket without passing it on to the real server. If no
 /// process listens anywhere else, this is only a guess, because a starting server's helper processes lack the socket
 /// too.
-bool is_closed_on_the_way(const reactor::WorkerSockets& sockets, const WatchedWorker& worker,
-                          const std::vector<ListeningSocket>& elsewhere) {
+bool is_closed_by_launcher(const reactor::WorkerSockets& sockets, const WatchedWorker& worker,
+                           const std::vector<ListeningSocket>& elsewhere) {
   const std::uint64_t ours = reactor::inode_of(worker.listener_fd);
   return elsewhere.empty() ? sockets.holds_alone(worker.family.leader, ours)
                            : sockets.holds(elsewhere[0].pid, ours) == Holds::kNo;
@@ -130,7 +130,7 @@ diagnosis::ListenerSurvey survey_listeners(const WatchedWorker& worker) {
   if (!others.empty()) survey.pid = others[0].pid;
   survey.has_tcp_port = !others.empty() && others[0].path.empty();
   survey.is_ipv4_only = listens_for_ipv4_alone(sockets, worker);
-  survey.is_closed_by_launcher = worker.listener_fd >= 0 && is_closed_on_the_way(sockets, worker, others);
+  survey.is_closed_by_launcher = worker.listener_fd >= 0 && is_closed_by_launcher(sockets, worker, others);
   return survey;
 }
 
