@@ -3,7 +3,9 @@
 namespace shoal::sidecar {
 namespace {
 
-constexpr Duration kLeaseRenewalGap = 1s;  // Half of the lease, as is the next.
+// The "lease" (proc.shoal_serve_until) is the deadline up to which a HAProxy process may keep using its own servers
+// after a reload. It lasts 2 s, or 1 h for a long lease, and is renewed after half that time.
+constexpr Duration kLeaseRenewalGap = 1s;
 constexpr Duration kLongLeaseRenewalGap = 30min;
 
 bool leaks_at_set_var(std::string_view version) {
@@ -36,7 +38,8 @@ void ProcessVariables::on_pass(const Pass& pass) {
   if (stage_ == Stage::kUnused || stage_ == Stage::kFilled || pass.restores || pass.waits) return;
   const bool was_held = stage_ == Stage::kHeld;
   stage_ = Stage::kFilled;
-  // Only a predecessor tells which servers there are: the first process may still wait for tasks to answer.
+  // Declare the servers restored only if we know their list from a previous HAProxy process. In the first process, more
+  // tasks may still announce themselves.
   if (has_predecessor_ || was_held)
     set(has_predecessor_ ? haproxy::Assignment::kRestored : haproxy::Assignment::kEndHold);
 }

@@ -1,13 +1,15 @@
-// Sets the variables that the hold and the hand-over of packaging/haproxy.cfg read. All are deadlines, so HAProxy
-// goes on by itself when the sidecar dies.
+// ProcessVariables sets the HAProxy variables that packaging/haproxy.cfg uses to make reloads seamless. Each variable
+// is a deadline, so HAProxy recovers by itself if the sidecar dies.
 //
-//   proc.shoal_hold_until    Requests wait until then. Servers are restored one by one, and a hash, a cookie or a stick
-//                            table has to find all of them.
-//   proc.shoal_serve_until   A lease: if the process is told to stop, it uses its own servers until then, and the next
-//                            process after that. RetiredProcess goes on with it.
-//   proc.shoal_await_HEX     Until then requests may wait longer for the backend with this name (long_holds.h).
+//   proc.shoal_hold_until    Requests wait until this time, while servers are being restored one by one. Hashes,
+//                            cookies and stick tables need all servers to be present.
+//   proc.shoal_serve_until   This is the "lease". A process that a reload has replaced uses its own servers until this
+//                            time, and afterwards forwards requests to the new process. After the reload,
+//                            RetiredProcess renews the lease.
+//   proc.shoal_await_HEX     Until this time, requests may wait longer than usual for the backend whose hex-encoded
+//                            name is HEX (long_holds.h).
 //
-// A HAProxy whose configuration does not set the first one is told nothing.
+// No variable is set unless HAProxy's configuration defines proc.shoal_hold_until.
 #pragma once
 
 #include <cstdint>
@@ -19,24 +21,25 @@ namespace shoal::sidecar {
 
 class ProcessVariables {
  public:
-  /// What a planning pass has found.
+  /// Summarizes one pass in which the sidecar has planned commands for HAProxy's servers.
   struct Pass {
-    bool adds = false;      // It brings servers in.
-    bool restores = false;  // Some of them were the previous process's.
-    bool waits = false;     // Others have to wait for a later pass.
+    bool adds = false;      // The pass brings servers into rotation.
+    bool restores = false;  // The pass restores servers that the previous process had.
+    bool waits = false;     // Some servers have to wait for a later pass.
   };
 
-  /// HAProxy 3.4 loses 32 bytes at each `set var`. After a day of short leases, which is 3 MB, it gets long ones.
+  /// HAProxy 3.4 leaks 32 bytes per `set var`. After this many renewals of the lease (one day, or 3 MB), we switch to
+  /// long leases.
   static constexpr std::uint32_t kShortLeasesMax = 86400;
 
   explicit ProcessVariables(haproxy::RuntimeSession& session) : session_(session) {}
 
   void on_up(bool is_replaced);
-  /// Asks whether the process has the variables. REQUIRES: the batch has room.
+  /// Queries whether the process defines the variables. REQUIRES: the session's batch of commands has room.
   void query();
   void on_answer(bool has_variables) { stage_ = has_variables ? Stage::kNew : Stage::kUnused; }
 
-  /// Before the pass's commands join the batch.
+  /// Call this before the pass's own commands are added to the batch.
   void on_pass(const Pass& pass);
   void renew_lease(Instant now);
   /// Returns false if the batch is full.
@@ -44,7 +47,7 @@ class ProcessVariables {
   [[nodiscard]] Instant next_deadline() const;
 
   [[nodiscard]] bool exist() const { return stage_ != Stage::kUnused; }
-  /// The process has the variables and all its servers.
+  /// Returns true if the process defines the variables, and all its servers have been restored.
   [[nodiscard]] bool may_lease() const { return stage_ == Stage::kFilled; }
 
  private:
@@ -55,8 +58,8 @@ class ProcessVariables {
   haproxy::RuntimeSession& session_;
   Stage stage_ = Stage::kUnused;
   bool has_predecessor_ = false;
-  bool is_unlocked_ = false;    // This connection may use `set var`.
-  std::uint32_t renewals_ = 0;  // In the present process.
+  bool is_unlocked_ = false;    // `set var` has been enabled on this connection.
+  std::uint32_t renewals_ = 0;  // Counts the lease renewals in the current process.
   Instant renew_at_{};
 };
 

@@ -6,7 +6,8 @@ namespace shoal::sidecar {
 namespace {
 
 constexpr Duration kQueuePollGap = 50ms;
-constexpr Duration kQueueDrainMax = 1min;  // A stopping task ends it sooner, by its own timeout.
+// A backend's last server stays at most this long to work off the queue. A stopping task normally times out sooner.
+constexpr Duration kQueueDrainMax = 1min;
 
 struct QueueCounts {
   std::uint64_t queued = 0;
@@ -15,7 +16,7 @@ struct QueueCounts {
   std::uint64_t failures = 0;
 };
 
-/// The backend has a queue, and so has each server, for requests that a cookie or a hash binds to it.
+/// Sums over the backend's queue and each server's own queue, which holds requests bound to it by a cookie or a hash.
 QueueCounts count_queues(std::string_view reply) {
   QueueCounts counts;
   haproxy::CountReader reader(reply);
@@ -61,7 +62,8 @@ bool QueueDrains::delays(Instant now, const Server& server, Step step) {
   const std::uint32_t backend = server.backend_number;
   const auto* const found = find_drain(drains_, backend);
   if (found != drains_.end()) return found->poll_at != kNever;
-  // Its `maxconn` may come from a file, from earlier settings or from an operator, so HAProxy is asked in any case.
+  // Poll the queue even if our settings have no `maxconn`. The server may have got that limit from a file, from earlier
+  // settings or from an operator.
   const bool has_id = backend < ServerTable::kBackendsMax && backends_.id_of(server.backend.view()) != 0;
   const bool is_last = has_id && !has_staying_server(backend);
   drains_.push_back({.backend = backend, .poll_at = is_last ? now : kNever, .ends_at = now + kQueueDrainMax});

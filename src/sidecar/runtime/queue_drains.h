@@ -1,9 +1,10 @@
-// Keeps the last servers of a backend in rotation until they have taken the requests that were queued when they began
-// to leave. HAProxy gives a backend's queue only to a server in rotation, and answers 503 if there is none.
+// QueueDrains keeps the last servers of a backend in rotation until they have taken the requests that were queued when
+// they began to leave. HAProxy gives queued requests only to a server in rotation, and responds with 503 if there is
+// none.
 //
-//   the last one is to leave -> the queues are counted -> as many more have been started, or none is left -> it leaves
-//
-// It leaves at once when another server can take the queue, or when connections to it fail.
+// When the last server is about to leave, the queued requests are counted. The server leaves once that many more
+// requests have started, or the queues are empty. It leaves at once if another server can take the queue, or if
+// connections to it fail.
 #pragma once
 
 #include <cstdint>
@@ -27,27 +28,29 @@ class QueueDrains {
               const TableReader& reader, PlanSchedule& schedule)
       : inputs_(inputs), table_(table), backends_(backends), reader_(reader), schedule_(schedule) {}
 
-  /// Whether the server's step has to wait. It is planned again when that ends.
+  /// Returns true if `step` would take the server out of rotation and must wait for the queue. The server is
+  /// rescheduled when the wait ends.
   [[nodiscard]] bool delays(Instant now, const Server& server, Step step);
-  /// After each planning pass that has looked at all the servers that were due.
+  /// Forgets the finished drains. Call this after commands have been planned for all servers that were due.
   void end_pass();
   void add_polls(Instant now, haproxy::RuntimeSession& session);
   void on_reply(Instant now, std::uint32_t backend, std::string_view reply, Reporter& report);
-  /// An old process serves its queue by itself.
+  /// Call this after a reload. The old HAProxy process works off its queues without our help.
   void on_replaced() { drains_.clear(); }
   [[nodiscard]] Instant next_deadline() const;
 
-  /// How many requests the server stays for, with those in flight; 0 if it does not stay.
+  /// Returns the backend's queued and in-flight requests if the server is being kept in rotation for them, and
+  /// otherwise 0.
   [[nodiscard]] std::uint64_t requests_left(const Server& server) const;
 
  private:
   struct Drain {
     std::uint32_t backend = 0;
-    Instant poll_at;  // kNever = it is over.
+    Instant poll_at;  // kNever means that the drain has finished.
     Instant ends_at;
-    std::uint64_t requests = 0;  // 0 = not counted yet.
+    std::uint64_t requests = 0;  // This is 0 until the first poll returns.
     std::uint64_t started_goal = 0;
-    std::uint64_t failures = 0;  // At the first count.
+    std::uint64_t failures = 0;  // This is the count of failed connections and retries at the first poll.
   };
 
   [[nodiscard]] bool leaves_in_good_order(const Server& server) const;

@@ -6,9 +6,12 @@
 namespace shoal::sidecar {
 namespace {
 
+// These are the base polling intervals. The shorter applies when the sidecar must react quickly to the counters, for
+// example to take a failing server out of rotation (haproxy.eject).
 constexpr Duration kCountPause = 1s;
 constexpr Duration kCountPauseToEject = 200ms;
-// A row costs HAProxy 10 µs and the sidecar 1 µs; a command as much as several rows.
+// The polling interval grows with the number of `show stat` rows. A row costs HAProxy 10 µs and the sidecar 1 µs, so 5
+// ms per row takes about 0.2% of a core. Each command costs as much as several rows.
 constexpr Duration kPausePerRow = 5ms;
 constexpr Duration kPausePerFailingRow = 2ms;
 constexpr std::size_t kRowsPerCommand = 8;
@@ -25,7 +28,7 @@ void RequestCounter::set_alert(Instant now, bool is_alert) {
 }
 
 void RequestCounter::on_info(const haproxy::Info& info) {
-  // Connections to runtime sockets are streams too, but no clients.
+  // New streams alone do not prove that there are clients, because connections to runtime sockets count as streams too.
   const bool has_new_streams = std::exchange(streams_, info.streams) != info.streams;
   const bool has_clients = info.connections.value_or(0) > 0 || info.connection_rate > 0;
   may_have_traffic_ = may_have_traffic_ || has_new_streams;
@@ -39,7 +42,7 @@ Instant RequestCounter::next_deadline() const {
 
 bool RequestCounter::add_queries(Instant now, bool reads_table, const BackendCatalog& backends,
                                  haproxy::RuntimeSession& session) {
-  awaited_ = 0;  // The last batch may have broken off.
+  awaited_ = 0;  // Replies to the previous batch may have been lost with the connection.
   if (!has_counts() || table_.used() == 0) {
     if (std::exchange(is_wanted_, false)) counted_at_ = now;
     backends_poll_ = traffic_poll_ = failures_poll_ = {};
@@ -97,7 +100,7 @@ void RequestCounter::on_backends(Instant now, std::string_view reply) {
       backend.has_failures = failures_poll_.is_needed = true;
     }
   }
-  // HAProxy's clients may all be other backends'.
+  // Poll less often if none of shoal's backends has traffic. HAProxy's clients may all be using other backends.
   if (!backends_poll_.is_needed && !traffic_poll_.is_needed) {
     backends_poll_.not_before = std::max(backends_poll_.not_before, now + kCountPause / 2);
   }
@@ -120,7 +123,7 @@ RequestCounter::Reading RequestCounter::on_servers(Instant now, std::string_view
     backend.totals.requests += traffic.last().requests;
     backend.totals.errors += traffic.last().errors;
     backend.totals.retries += traffic.last().retries;
-    // A stall changes no counter.
+    // Keep polling a server that may be hung, because a hang changes none of the backend's counters.
     if (traffic.waiting_since() != kNever) backend.has_traffic = traffic_poll_.is_needed = true;
     if ((traffic.latest().failures > 0.7 && options_.eject.is_on(counts.backend)) ||
         (traffic.has_backlog() && traffic.last().started > 0 && options_.eject.is_on_for_slow(counts.backend))) {

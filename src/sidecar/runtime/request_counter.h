@@ -1,10 +1,10 @@
-// Reads HAProxy's request counters, as seldom as the traffic allows:
+// RequestCounter reads HAProxy's request counters as rarely as the traffic allows. It works in three stages:
 //
-//   `show info`, which the session asks anyway   shows that HAProxy has clients
-//   the backends' rows                           show which of them have traffic, and which have failures
-//   the servers' rows of those backends          go to each ServerTraffic
+//   1. `show info`, which the session polls anyway, shows whether HAProxy has clients.
+//   2. If it does, the backend rows of `show stat` show which backends have traffic or failures.
+//   3. The server rows of only those backends are read, and passed to each server's ServerTraffic.
 //
-// A HAProxy without traffic is asked nothing. The pauses grow with the number of rows, so that the cost has a bound.
+// An idle HAProxy thus gets no extra queries. The polling intervals grow with the number of rows, to bound the cost.
 #pragma once
 
 #include <span>
@@ -19,7 +19,7 @@
 
 namespace shoal::sidecar {
 
-/// Of shoal's servers in one backend, since the sidecar started.
+/// Holds the totals for shoal's servers in one backend since the sidecar started.
 struct BackendTotals {
   std::uint64_t requests;
   std::uint64_t errors;
@@ -33,28 +33,29 @@ class RequestCounter {
   RequestCounter(const Options& options, ServerTable& table, const SlotTable& slots)
       : options_(options), table_(table), slots_(slots), rows_(table.capacity()) {}
 
-  /// Somebody wants to see all servers' counters.
+  /// Requests one reading of all servers' counters, whether or not they have traffic.
   void set_wanted(bool is_wanted) { is_wanted_ = is_wanted; }
-  /// The counters are read as often as for ejection.
+  /// While `is_alert` is true, the counters are polled at the shorter interval that haproxy.eject also uses.
   void set_alert(Instant now, bool is_alert);
-  /// What `show info` has said last.
+  /// Call this with the latest result of `show info`.
   void on_info(const haproxy::Info& info);
-  /// Adds the queries that are due. True if there are any. `reads_table`: the batch is sent anyway.
+  /// Adds the queries that are due to the session's batch, and returns true if there are any. `reads_table` is true if
+  /// the batch will be sent anyway to read the server table, which makes an extra query cheap.
   [[nodiscard]] bool add_queries(Instant now, bool reads_table, const BackendCatalog& backends,
                                  haproxy::RuntimeSession& session);
   void on_backends(Instant now, std::string_view reply);
   struct Reading {
-    std::span<const std::uint32_t> rows;  // Valid until the next one.
-    std::uint64_t queued = 0;             // In the backend's own queue.
+    std::span<const std::uint32_t> rows;  // The span is valid until the next call of on_servers().
+    std::uint64_t queued = 0;             // Counts the requests in the backend's own queue.
   };
-  /// The reply for one backend's servers.
+  /// Handles the `show stat` reply for one backend's servers.
   Reading on_servers(Instant now, std::string_view reply);
-  /// kNever while there is no traffic.
+  /// Returns kNever while there is no traffic.
   [[nodiscard]] Instant next_deadline() const;
 
-  /// When HAProxy last replied for all servers, or there was nothing to ask; kNever = not yet.
+  /// Returns when the last reading requested by set_wanted() was completed, or kNever.
   [[nodiscard]] Instant counted_at() const { return counted_at_; }
-  /// False if there are too many servers.
+  /// Returns false if counting is off because there are too many servers.
   [[nodiscard]] bool has_counts() const { return table_.used() <= kServersMax; }
   [[nodiscard]] const BackendTotals& totals(std::uint32_t backend_number) const {
     return backends_[backend_number].totals;
@@ -63,14 +64,15 @@ class RequestCounter {
  private:
   struct Backend {
     BackendTotals totals;
-    std::uint64_t activity;  // Sums of its own row's counters, to see that they change.
+    // `activity` and `failures` are sums of the backend's counters, used only to detect changes.
+    std::uint64_t activity;
     std::uint64_t failures;
     std::uint64_t queued;
-    std::uint32_t rows;  // In its last reply, with free slots and others' servers.
-    bool has_traffic;    // Since its servers were last asked for.
+    std::uint32_t rows;  // Counts the rows of the last reply, including servers that have no task.
+    bool has_traffic;    // The backend has had traffic since its servers were last queried.
     bool has_failures;
   };
-  /// One kind of query.
+  /// Holds the schedule for one kind of query.
   struct Poll {
     bool is_needed = false;
     Instant not_before{};
@@ -88,11 +90,12 @@ class RequestCounter {
   Poll backends_poll_;
   Poll traffic_poll_;
   Poll failures_poll_;
-  std::uint32_t streams_ = 0;      // Of `show info`.
-  bool may_have_traffic_ = false;  // Too little to be sure of, or requests that began long ago.
+  std::uint32_t streams_ = 0;  // This is CumReq from the last `show info`.
+  // There is a weak sign of traffic: new streams that may not be from clients, or old requests still in flight.
+  bool may_have_traffic_ = false;
   bool is_wanted_ = false;
   bool is_alert_ = false;
-  std::uint32_t awaited_ = 0;  // Replies until all servers have been counted.
+  std::uint32_t awaited_ = 0;  // Counts the outstanding replies of the reading requested by set_wanted().
   Instant counted_at_ = kNever;
 };
 

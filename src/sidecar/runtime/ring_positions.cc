@@ -7,7 +7,7 @@
 namespace shoal::sidecar {
 namespace {
 
-/// Different for each backend and position, and never 0.
+/// Returns a nonzero key that is unique for each backend and position on its consistent hash ring.
 std::uint64_t position_hash(const Server& server, std::uint32_t id) {
   return mix64(std::uint64_t{server.backend_number + 1} << 32U | haproxy::ring_position(id));
 }
@@ -20,14 +20,16 @@ void RingPositions::choose_id(std::uint32_t row) {
   const Endpoint endpoint = endpoint_of(server, registry_);
   haproxy::ServerId id = server.retry.id();
   id.set_endpoint(endpoint);
-  for (; !server.is_in_haproxy(); id.on_taken(false)) {  // A slot has an id of its own.
+  // The loop is skipped for a `server-template` slot, which already has an id.
+  for (; !server.is_in_haproxy(); id.on_taken(false)) {
     const std::uint64_t position = position_hash(server, id.value());
     const std::uint32_t holder = rows_.find(position, [&](std::uint32_t i) { return position_of(i) == position; });
     const Server& other = holder == ServerTable::kNone ? server : table_[holder];
     if (&other != &server && !same_place(endpoint_of(other, registry_), endpoint)) continue;
-    // Itself, or its predecessor, which it will outlast. HAProxy logs an alert for each id that is in use.
+    // `other` is either this server, or an older server at the same address that will be deleted. Share its position
+    // but not its id, because HAProxy logs an alert for a duplicate id.
     if (other.observed().present) id.follow(other.id());
-    rows_.set(row, 0);  // The latest is found first.
+    rows_.set(row, 0);  // Remove and reinsert the row, so that find() returns it first.
     rows_.set(row, position);
     break;
   }
@@ -46,14 +48,16 @@ bool RingPositions::is_id_taken_at_same_endpoint(const Server& server) const {
 std::uint64_t RingPositions::position_of(std::uint32_t row) const {
   const Server& server = table_[row];
   if (server.observed().present) return position_hash(server, server.id());
-  // Not one whose task has moved or ended: its row may outlast a reload.
+  // A server that is absent from HAProxy keeps its position only while its address is unchanged. The row of a task that
+  // has moved or ended can survive a reload, and must not block the position.
   const bool may_return = server.retry.id().is_for(endpoint_of(server, registry_));
   return may_return ? position_hash(server, server.preferred_id()) : 0;
 }
 
 void RingPositions::rebuild() {
   for (std::uint32_t row = 0; row < table_.size(); ++row) rows_.set(row, 0);
-  for (const bool is_present : {false, true}) {  // One that HAProxy has cannot give way, so it is to be found first.
+  // Insert the servers that exist in HAProxy last, so that find() returns them first. Their ids cannot change.
+  for (const bool is_present : {false, true}) {
     for (std::uint32_t row = table_.size(); row-- > 0;) {
       if (table_[row].observed().present == is_present) rows_.set(row, position_of(row));
     }

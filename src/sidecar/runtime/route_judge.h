@@ -1,4 +1,5 @@
-// What a sidecar that keeps routes says about each task, beside what HAProxy shows of its server.
+// RouteJudge lets a sidecar that manages routes reject a task because of its routes, and add the state of those routes
+// to the task's status.
 #pragma once
 
 #include "announce/messages.h"
@@ -6,13 +7,14 @@
 
 namespace shoal::sidecar {
 
-/// Calls nothing that changes the core.
+/// Implementations must not modify the sidecar's Core from these methods.
 class RouteJudge {
  public:
-  /// Before anything is decided about a record that has changed. False keeps the task out of its backend.
-  /// `is_allowed`: nothing else does. `is_ready`: it could take requests now.
+  /// Returns false to keep the task out of its backend. It is called when the task's record has changed, before any
+  /// decision about its server. `is_allowed` is true if nothing else keeps the task out. `is_ready` is true if the task
+  /// could take requests immediately.
   [[nodiscard]] virtual bool admits(const TaskRecord& record, bool is_allowed, bool is_ready) = 0;
-  /// A task that wants requests does not have them until its routes work.
+  /// Adjusts the task's status (`standing`), so that the task is not reported as serving until its routes work.
   virtual void amend(const TaskRecord& record, announce::Standing& standing) const = 0;
 
  protected:

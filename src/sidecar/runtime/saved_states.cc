@@ -1,3 +1,27 @@
+// SavedStates restores shoal's servers after HAProxy reloads or restarts, which loses all servers added at run time.
+//
+// For example, a roundrobin backend has three servers with health checks. Their tasks are running, with weight 100:
+//
+//   shoal-a   10.0.0.1:8000   is up.
+//   shoal-b   10.0.0.2:8000   is down, because its health check gets a 500.
+//   shoal-c   10.0.0.3:8000   was just put into maintenance by an operator. The sidecar has not seen that yet.
+//
+//   1. HAProxy reloads. on_retired() saves the last known states: shoal-a up, shoal-b down, and shoal-c (wrongly) up.
+//      It also requests the old process's server table, and delays the restoring by up to 100 ms for the reply.
+//   2. The reply arrives, and on_old_table() corrects the saved state of shoal-c to maintenance.
+//   3. The new process has none of the servers, so next_step() returns Step::kAdd for each. step_commands.cc adds
+//      them with weight 0, sets their states, and only then gives each its weight of 100:
+//        shoal-a is enabled and set to `health up`, so it gets requests at once.
+//        shoal-b is enabled and set to `health down`, so it gets none until its check passes.
+//        shoal-c stays in maintenance, where every added server starts.
+//   4. The sidecar reads the new process's table. next_step() finds each server in its saved state, discards that
+//      state, and returns nullopt. From here on, the reconciler manages the servers as usual.
+//
+// If HAProxy reloads again before step 4, the saved states are kept, and step 3 is repeated. If HAProxy had crashed
+// instead, on_up() would save the states and step 2 would be skipped, so shoal-c would return to rotation.
+//
+// Below, a "mark" is a drain or maintenance set by an operator, as on shoal-c. It is recognized by a weight above 0,
+// because shoal sets weight 0 when it takes a server out. A "slot" is a placeholder server from `server-template`.
 #include "sidecar/runtime/saved_states.h"
 
 #include "sidecar/table/former_servers.h"
@@ -6,8 +30,11 @@
 namespace shoal::sidecar {
 namespace {
 
+// Restoring waits at most this long for the old process's table, because the new process has no servers meanwhile.
 constexpr Duration kOldTableWait = 100ms;
+// We assume that a reload completes within this time, so a state saved more recently still counts as current.
 constexpr Duration kReloadTakesAtMost = 5s;
+// A server without a task is not restored from a state older than this, because its address may have been reused.
 constexpr Duration kUnclaimedValidFor = 60s;
 
 std::uint32_t mark_of(const Observed& observed) { return observed.is_operators() ? observed.admin : 0; }
@@ -31,7 +58,8 @@ bool SavedStates::save_all(Instant now, std::uint8_t process) {
   bool has_saved = false;
   for (Server& server : table_.rows()) {
     SavedState& saved = server.saved;
-    if (saved.old_process_ == process) saved.old_process_ = SavedState::kNoProcess;  // That number was another's.
+    // Process indexes are reused, so drop any reference to the earlier process with this index.
+    if (saved.old_process_ == process) saved.old_process_ = SavedState::kNoProcess;
     saved.is_added_ = false;
     if (saved.exists() || !server.observed().present || server.adoption.is_foreign()) continue;
     saved.observed_ = server.observed();
@@ -102,23 +130,26 @@ void SavedStates::update(Instant now, Server& server, const haproxy::ServerRow& 
   Observed last = server.last_known();
   last.copy_from(shown);
   last.is_check_disabled = last.is_check_disabled && last.weight > 0 && !server.check.is_withheld();
-  if (mark_of(last) != saved.mark_) saved.is_added_ = false;  // The mark that it shows may be the restored one.
+  // The operator changed the mark in the old process. A mark in the new process may thus be the outdated one that we
+  // restored, and must not count as a new action of the operator.
+  if (mark_of(last) != saved.mark_) saved.is_added_ = false;
   if (saved.exists()) {
     SlowStart::on_row(now, server, shown);
     saved.observed_ = last;
   } else if (mark_of(last) != saved.mark_ && mark_of(server.observed()) == saved.mark_ &&
              now - saved.valid_at_ < kReloadTakesAtMost) {
-    saved.observed_ = last;  // It has been restored without an operator's last change.
+    saved.observed_ = last;  // The server was restored before we saw the operator's last change, so restore it again.
   }
 }
 
-/// Nobody vouches for the address of a server that no task claims.
+/// Returns true if the saved state is unsafe to restore. This applies only to a server without a task, because nothing
+/// confirms who is listening at its address.
 bool SavedStates::is_outdated(Instant now, const Server& server) const {
   if (task_of(server, inputs_.registry) != nullptr) return false;
   if (now - server.saved.valid_at_ > kUnclaimedValidFor) return true;
   const Endpoint& address = server.saved.observed().address;
   if (server.slot.exists() && inputs_.registry.find_place(server.backend.view(), address) != Registry::kNone) {
-    return false;  // That task is about to take the slot over.
+    return false;  // A task has this address, and is about to take over the slot.
   }
   const bool was_slot = server.saved.observed().is_slot;
   return was_slot != server.slot.exists() || address.addr.empty() || server.gaps.evidence().taken_at != kNever;
@@ -129,7 +160,8 @@ std::optional<PlannedStep> SavedStates::restoring_step(Instant now, const Server
   const ServerState state =
       state_to_restore(goal, endpoint, server.saved.observed().state(), server.observed().state());
   if (!state.exists || is_outdated(now, server)) return std::nullopt;
-  // The next sidecar would take a stopped check that has been restored for an operator's doing.
+  // Do not restore a server whose health check shoal itself has stopped. A later sidecar would think that an operator
+  // had disabled the check.
   if (server.gaps.is_check_stopped() && !state.has_mark()) return std::nullopt;
   return restore_as(state.admin, state.weight);
 }
@@ -140,15 +172,17 @@ std::optional<PlannedStep> SavedStates::next_step(Instant now, std::uint32_t row
   if (!server.saved.exists()) return std::nullopt;
   const Observed& observed = server.observed();
   auto step = restoring_step(now, server, goal, endpoint);
-  // Whatever a state file has made of a slot, it ends up out of rotation before it is given up.
+  // Put a slot with nothing to restore into maintenance, because HAProxy's state file may have enabled it.
   if (!step && server.slot.exists()) {
     step = restore_as(haproxy::AdminState::kMaint, 0);
-    // For good: the reason may be forgotten before that is done, with its task's record.
+    // Overwrite the saved state too. The reason for not restoring the slot may vanish with the task's record before the
+    // slot has reached maintenance.
     server.saved.observed_.admin = haproxy::kAdminForcedMaint;
     server.saved.observed_.weight = 0;
   }
   if (step && !inputs_.options.may_change_haproxy()) {
-    // Only the written file can restore it, and of an operator's marks only maintenance.
+    // If the sidecar may not send changes, only the haproxy.cfg that it writes can restore the server. That file can
+    // express an operator's maintenance but not a drain, so wait only until the maintenance matches.
     if ((observed.present || server.saved.is_inherited_) &&
         observed.is_in_maintenance_by_hand() != server.saved.observed().is_in_maintenance_by_hand())
       return PlannedStep{row};
@@ -166,7 +200,8 @@ std::optional<PlannedStep> SavedStates::next_step(Instant now, std::uint32_t row
   }
   step->row = row;
   if (!observed.present) step->step = Step::kAdd;
-  // After a crash or a restart, one that the removal floor keeps returns only once it has accepted a connection.
+  // is_kept() means that the task may have failed, but its server stays in rotation, usually because too few others are
+  // healthy. After HAProxy crashes or restarts, such a server returns only once it has accepted a probe.
   const bool was_serving = server.saved.is_from_reload_ && now - server.saved.valid_at_ < kReloadTakesAtMost;
   const bool awaits_probe = !server.is_in_haproxy() && goal.is_kept() && !server.probe.connected() && !was_serving;
   if (awaits_probe || (are_addresses_pending_ && server.slot.exists() && observed.present)) step->step = Step::kNone;

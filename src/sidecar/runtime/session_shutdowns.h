@@ -1,7 +1,9 @@
-// `shutdown sessions server` for the servers of silent hosts (silent_hosts.h), in one HAProxy and its old processes.
+// SessionShutdowns sends `shutdown sessions server` for servers whose host has stopped responding (silent_hosts.h), so
+// that HAProxy retries their requests elsewhere. It covers one HAProxy and its old processes.
 //
-// It would also end the requests that are still connecting, and HAProxy does not repeat those. So the sessions are
-// listed first, and a server waits until its last connect has timed out. Being out of rotation, it gets no new one.
+// The command would also abort requests that are still connecting, which HAProxy does not retry. So the sessions are
+// listed first, and the command is delayed until the server's last connection attempt has timed out. No new attempts
+// start, because the server is out of rotation.
 #pragma once
 
 #include "base/index_set.h"
@@ -19,11 +21,13 @@ class SessionShutdowns {
   SessionShutdowns(const ServerTable& table, const SlotTable& slots, const Registry& registry)
       : table_(table), slots_(slots), registry_(registry), waiting_(table.capacity()), due_(table.capacity()) {}
 
-  /// False if no process of this HAProxy would retry the requests.
+  /// Schedules the shutdown for the task's server. Returns false if no process of this HAProxy would retry the
+  /// requests.
   bool request(const TaskRecord& task, haproxy::RuntimeSession& session);
-  /// When `add_commands` has something to add.
+  /// Returns when add_commands() next has work to do.
   [[nodiscard]] Instant next_deadline() const;
-  /// For those that are still silent and out of rotation. True if it added a command to the batch.
+  /// Queues the commands for the requested servers that are still unresponsive and out of rotation. Returns true if it
+  /// queued any.
   bool add_commands(Instant now, haproxy::RuntimeSession& session);
   void on_sessions(std::string_view reply);
 
@@ -33,7 +37,7 @@ class SessionShutdowns {
   const ServerTable& table_;
   const SlotTable& slots_;
   const Registry& registry_;
-  IndexSet waiting_;  // Rows that may have a connect under way.
+  IndexSet waiting_;  // Holds the servers to which HAProxy may still be connecting.
   IndexSet due_;
   Instant list_at_{};
 };

@@ -1,4 +1,5 @@
-// What the core shares with each HaproxyInstance. An instance hands its parts only what they need of it.
+// Shared holds the state that the sidecar's Core shares with every HaproxyInstance. An instance passes each of its
+// components only the fields that the component needs.
 #pragma once
 
 #include "base/rng.h"
@@ -27,13 +28,13 @@ struct Shared {
 
   Options options;
   Rng rng;
-  Instant now;  // Of the last input.
+  Instant now;  // This is the time of the last input event.
   Startup startup;
   Registry registry;
   Connects connects;
   ShareRules shares;
   Changes changes;
-  RouteJudge* routes = nullptr;  // Null unless the sidecar keeps routes.
+  RouteJudge* routes = nullptr;  // This is null unless the sidecar manages routes.
 };
 
 }  // namespace shoal::sidecar

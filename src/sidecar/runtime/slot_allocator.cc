@@ -1,3 +1,4 @@
+// Assigns slots to shoal's servers. A slot is a placeholder server from a `server-template` line.
 #include "sidecar/runtime/slot_allocator.h"
 
 #include <utility>
@@ -8,7 +9,8 @@
 namespace shoal::sidecar {
 namespace {
 
-constexpr Duration kAddressTimeout = 1s;  // From HAProxy's reply until its table shows a slot's new address.
+// After HAProxy has accepted a slot's new address, we wait this long for its server table to show the address.
+constexpr Duration kAddressTimeout = 1s;
 
 void retry_differently(Server& server) {
   server.retry.on_progress();
@@ -56,7 +58,8 @@ void SlotAllocator::reset() {
   }
 }
 
-/// Until it has that address again, the slot does not count as its server, even if a state file has enabled it.
+/// Returns true if the slot is being restored after a reload, and does not have its server's address back yet. Until it
+/// does, the server counts as absent, even if HAProxy's state file has enabled the slot.
 bool SlotAllocator::lacks_saved_address(const Slot& slot) const {
   if (slot.server == Slot::kNone) return false;
   const Server& server = table_[slot.server];
@@ -78,7 +81,7 @@ bool SlotAllocator::on_row(const haproxy::BackendName& backend, const haproxy::S
   Slot& slot = slots_[index];
   slot.seen = true;
   slot.row = row;
-  slot.row.backend = slot.row.server = {};  // Views into the reply.
+  slot.row.backend = slot.row.server = {};  // These views point into the reply, and would dangle.
   slot.row.admin &= ~haproxy::kAdminConfigured;
   slot.is_clean = slot.in_maintenance() && (slot.is_clean || slot.is_fresh());
   return true;
@@ -102,7 +105,7 @@ SlotAllocator::Match SlotAllocator::match(Instant now, std::uint32_t index) {
     Server& server = table_[slot.server];
     const TaskRecord* const task = task_of(server, registry_);
     const bool has_address = task != nullptr && same_place(slot.row.address, task->endpoint());
-    // The address is still on its way, or the batch broke off, or HAProxy refused it.
+    // The slot lacks the task's address. Either HAProxy has yet to apply it, or the command was lost or refused.
     if (!server.observed().present && slot.in_maintenance() && !has_address) {
       const bool is_pending = now < slot.address_due;
       server.set_listed(is_pending);
@@ -120,8 +123,8 @@ SlotAllocator::Match SlotAllocator::match(Instant now, std::uint32_t index) {
   return {slot.server, false};
 }
 
-/// The row that a slot without a task belongs to; kNone if the slot is free. One in maintenance that may have requests
-/// gets a row too, until it is drained.
+/// Returns the ServerTable row for a slot that has no task yet, or kNone if the slot is free. A slot in maintenance
+/// gets a row too, as long as it may have requests in flight.
 std::uint32_t SlotAllocator::find_row_by_address(Instant now, const Slot& slot) {
   if (slot.is_free() && (slot.row.weight == 0 || slot.is_fresh())) return ServerTable::kNone;
   const haproxy::BackendName& backend = table_.backend_name(slot.pool);
@@ -134,11 +137,12 @@ std::uint32_t SlotAllocator::find_row_by_address(Instant now, const Slot& slot) 
   if (slot.is_free()) return ServerTable::kNone;
   if (slot.server != Slot::kNone) return slot.server;
   const std::uint32_t row = table_.find_or_add(backend, slot_name(slot.number, registry_.server_prefix()));
-  if (row != ServerTable::kNone && knows_all_used_) table_[row].task.abandon(now, true);  // No task is waited for.
+  // We know all valid slots from the previous process, so do not wait for a task to claim this slot.
+  if (row != ServerTable::kNone && knows_all_used_) table_[row].task.abandon(now, true);
   return row;
 }
 
-/// If another row had the slot, what was known of it moves to this one.
+/// Assigns the slot to `row`. If another row owned the slot, that row's state moves to `row`, and it is erased.
 void SlotAllocator::bind(std::uint32_t index, std::uint32_t row) {
   Slot& slot = slots_[index];
   const std::uint32_t previous = std::exchange(slot.server, row);
@@ -173,7 +177,9 @@ std::uint32_t SlotAllocator::find_orphan(std::uint32_t record) const {
   const std::uint32_t backend_number = table_.backend_number(registry_[record].announcement->pool);
   if (slots_.pool(backend_number).slots == 0) return SlotTable::kNone;
   const Endpoint endpoint = registry_[record].endpoint();
-  const bool is_found_key = registry_.endpoints()[record].is_only_found();  // The last sidecar may have closed it.
+  // If the task's etcd key predates this sidecar, match free slots too. The previous sidecar may have disabled its
+  // slot.
+  const bool is_found_key = registry_.endpoints()[record].is_only_found();
   const auto is_orphan = [&](const Slot& slot) {
     if (slot.server == Slot::kNone) return !slot.is_free() || slot.row.weight > 0 || is_found_key;
     const Server& server = table_[slot.server];
@@ -213,10 +219,11 @@ bool SlotAllocator::may_be_in_unclaimed_slot(const TaskRecord& task, bool is_run
   const std::uint16_t port = task.announcement->port;
   for (const Server& server : table_.rows()) {
     if (!server.used || server.backend_number != backend_number || server.task.has_record()) continue;
-    // A row has the slot's name until a task is seen at its address. Any other name says whose it was.
+    // A row is named after its slot until a task is matched to it. Skip other names, because their task is known.
     if (!slot_number(server.name.view(), registry_.server_prefix())) continue;
     if (server.old.may_exist() && server.old.address().port == port) return true;
-    // One with an operator's mark gets no new requests, and would keep tasks waiting until it is forgotten.
+    // Ignore a slot that an operator has drained or disabled. It gets no new requests, and would delay the drains of
+    // tasks until the sidecar forgets it.
     const Observed& observed = server.last_known();
     const bool is_in_use = is_running && observed.present && !observed.drained && !observed.is_operators();
     if (is_in_use && observed.address.port == port) return true;
@@ -239,7 +246,7 @@ SlotAllocator::Assignment SlotAllocator::assign(Instant now, std::uint32_t row) 
   if (server.retry.must_wait(now) || !server.task.has_record()) return Assignment::kLater;
   if (const std::uint32_t orphan = find_orphan(server.task.record()); orphan != SlotTable::kNone) {
     adopt(now, orphan, row);
-    return Assignment::kLater;  // It has its address already, and needs another step than `add`.
+    return Assignment::kLater;  // The slot already has the address, so the planned Step::kAdd is obsolete.
   }
   const std::uint32_t free = slots_.find_free(server.backend_number, registry_[server.task.record()].endpoint());
   if (free != SlotTable::kNone) {
@@ -251,7 +258,7 @@ SlotAllocator::Assignment SlotAllocator::assign(Instant now, std::uint32_t row) 
     const Slot& slot = slots_[i];
     const bool is_draining =
         slot.server != Slot::kNone && slot.in_maintenance() && !table_[slot.server].task.has_record();
-    if (is_draining && slot.pool == server.backend_number) return Assignment::kLater;  // That one is about to be free.
+    if (is_draining && slot.pool == server.backend_number) return Assignment::kLater;  // This slot will soon be free.
   }
   return Assignment::kNoSlot;
 }
@@ -288,7 +295,8 @@ bool SlotAllocator::on_fixed_weights(Server& server, std::uint64_t batch) {
   if (!server.slot.exists()) return false;
   PoolNote& backend = slots_.pool(server.backend_number);
   if (!std::exchange(backend.fixed_weights, true)) backend.fixed_batch = batch;
-  if (server.retry.last_batch() > backend.fixed_batch) return false;  // It was sent the allowed weight already.
+  // A retry cannot help, because the refused command already had the allowed weight.
+  if (server.retry.last_batch() > backend.fixed_batch) return false;
   retry_differently(server);
   return true;
 }

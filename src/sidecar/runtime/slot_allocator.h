@@ -1,7 +1,10 @@
-// Gives the slots of `server-template` (slots.h) to servers, and takes them back.
+// SlotAllocator assigns slots to shoal's servers, and frees them again. A slot (slots.h) is a placeholder server from a
+// `server-template` line, used where HAProxy cannot add servers at run time.
 //
-// A server has a slot from the moment its address is to be written. From then on the slot's row in HAProxy is the
-// server's, and everything else goes as for a dynamic server.
+// A server owns its slot from just before its address is written to the slot. After that, whatever HAProxy reports
+// about the slot applies to the server, which is managed like a dynamically added server.
+//
+// A "mark" is a drain or maintenance that an operator has set on HAProxy's socket.
 #pragma once
 
 #include <cstdint>
@@ -24,55 +27,60 @@ class SlotAllocator {
 
   [[nodiscard]] const SlotTable& slots() const { return slots_; }
   [[nodiscard]] bool uses_slots(std::uint32_t backend_number, const haproxy::Traits& traits) const;
-  /// False if it is certain that the backend has neither slots nor dynamic servers to offer.
+  /// Returns false only if the backend is known to have no slots and to take no dynamic servers.
   [[nodiscard]] bool may_take_servers(std::string_view backend) const;
-  /// Before states are saved: a free slot with an operator's mark gets a server, since its task may yet be heard of.
+  /// Creates a server for each free slot that has a mark, so that the mark survives a reload in case the slot's task
+  /// announces itself later. Call this before the servers' states are saved.
   void bind_marked_slots(Instant now);
-  /// Another process answers, whose slots are all unknown. A server with a saved state keeps its slot.
+  /// Forgets all slots when a new HAProxy process appears. A server whose state was saved keeps its slot.
   void reset();
 
-  // Reading HAProxy's table: begin, each row, end, and then `match` for each slot.
+  // To read HAProxy's server table, call begin_table(), on_row() for each row, end_table(), and match() for each slot.
   void begin_table();
-  /// False if the row is no slot's.
+  /// Returns false if the row does not describe a slot.
   [[nodiscard]] bool on_row(const haproxy::BackendName& backend, const haproxy::ServerRow& row);
   void end_table(Reporter& report);
   struct Match {
-    std::uint32_t row = ServerTable::kNone;  // The server that the slot's row describes.
+    std::uint32_t row = ServerTable::kNone;  // This is the ServerTable row of the server that owns the slot.
     bool is_address_pending = false;         // HAProxy has accepted a new address, and does not show it yet.
   };
   [[nodiscard]] Match match(Instant now, std::uint32_t slot);
 
-  /// A slot at the task's endpoint that no current task has: unclaimed, marked by an operator, not known to be drained,
-  /// or left by an earlier start or a displaced task. SlotTable::kNone if there is none.
+  /// Returns a slot that already has the task's address but belongs to no current task, or SlotTable::kNone. Such a
+  /// slot may be enabled, have a mark or still be draining. It may also be left over from an earlier run of the task,
+  /// or from a task that lost the address.
   [[nodiscard]] std::uint32_t find_orphan(std::uint32_t record) const;
   void adopt(Instant now, std::uint32_t slot, std::uint32_t row);
-  /// An operator's mark that the slot had before the task got it holds for that address alone, and the task has left
-  /// it. The mark may have been meant for an earlier start, since the next one can announce itself before gossip says
-  /// that the member has moved.
+  /// Returns true if the slot already had its mark when the task got it, and the task has since changed its address.
+  /// Such a mark applies only to the old address. It may have been meant for the task's previous run, because a
+  /// restarted task can announce itself before gossip reports its new address.
   [[nodiscard]] bool has_left_inherited_mark(const Server& server) const;
 
-  /// A task that moved before this sidecar heard of it is not matched to the slot that it had then. So any unclaimed
-  /// slot of its backend with its port may have requests for it. `is_running`: HAProxy's present process is.
+  /// Returns true if a slot without a task may still have requests for `task`. If the task changed its IP address
+  /// before this sidecar knew it, its old slot cannot be identified, so any such slot with the same backend and port
+  /// counts. `is_running` is true if the current HAProxy process is running.
   [[nodiscard]] bool may_be_in_unclaimed_slot(const TaskRecord& task, bool is_running) const;
-  /// Returns true if an open slot on the task's host has no task. After a restart of the sidecar, nothing else shows
-  /// that a slot is at a port which the task has left.
+  /// Returns true if an enabled slot has the task's IP address but no task. After a restart of the sidecar, this is the
+  /// only sign that a slot still points to the task's previous port.
   [[nodiscard]] bool has_unclaimed_slot_on_host(const TaskRecord& task) const;
 
   enum class Assignment : std::uint8_t { kAssigned, kLater, kNoSlot };
-  /// For a server whose address is about to be written.
+  /// Finds a slot for the server in `row`. Call this before its address is sent to HAProxy.
   [[nodiscard]] Assignment assign(Instant now, std::uint32_t row);
-  /// Why `assign` found none, with the fix.
+  /// Returns a message that says why assign() found no slot, and how to fix that.
   [[nodiscard]] FixedString<255> why_no_slot(const Server& server) const;
   void release(Instant now, Server& server);
 
-  // HAProxy's replies to batch number `batch`. True = handled: the step is tried again at once, in another way.
-  /// A backend that has refused servers can be replaced at run time by one that takes them.
+  // The next four methods handle HAProxy's replies. `batch` is the number of the batch of commands being answered. A
+  // result of true means that the error is handled, and the change will be retried at once in a different way.
+  /// Records that the backend accepts `add server`. It may have refused earlier, and been replaced at run time since.
   void on_added(const Server& server, Reporter& report);
   void on_address_accepted(Instant now, const Server& server);
   [[nodiscard]] bool on_static_balance(Server& server, std::uint64_t batch, const haproxy::Traits& traits,
                                        std::string_view reply, Reporter& report);
   [[nodiscard]] bool on_fixed_weights(Server& server, std::uint64_t batch);
-  /// A static algorithm allows only 0 and the configured weight.
+  /// Returns the weight to send in place of `weight`. A static `balance` algorithm allows only 0 and the configured
+  /// weight.
   [[nodiscard]] std::uint16_t allowed_weight(const Server& server, std::uint16_t weight) const;
 
  private:
@@ -87,7 +95,8 @@ class SlotAllocator {
   PlanSchedule& schedule_;
   SlotTable slots_{ServerTable::kBackendsMax};
   bool has_read_ = false;
-  bool knows_all_used_ = false;  // It has seen an earlier process, so each slot that is rightly in use has a server.
+  // The sidecar also managed the previous HAProxy process, so it knows every slot that should be in use.
+  bool knows_all_used_ = false;
 };
 
 }  // namespace shoal::sidecar

@@ -56,7 +56,8 @@ class StepWriter {
   }
 
  private:
-  /// Enabling is a step of its own: 3.0 changes the address a moment after its reply, so the table has to show it.
+  /// Sets the address of a `server-template` slot. The slot is enabled later, once the server table shows the address,
+  /// because HAProxy 3.0 applies the change only a moment after it replies.
   void fill_slot() {
     command_.address = context_.endpoint;
     if (slot_->row.weight > 0) set_weight(0);
@@ -77,22 +78,23 @@ class StepWriter {
   }
 
   void restore() {
-    // With a weight it would get requests on its way to the saved state, or look like an operator's.
+    // Set weight 0 first. Otherwise the server could get requests before it reaches its saved state, or shoal's own
+    // maintenance would look like an operator's, which is recognized by a weight above 0.
     const bool keeps_weight = planned_.weight > 0 && planned_.state != AdminState::kReady;
     if (server_.observed().weight > 0 && !keeps_weight) set_weight(0);
     enable();
   }
 
-  /// Brings it into the planned state. The weight stays 0 until the end, so that no request comes in between.
+  /// Brings the server into the planned state. The weight is set last, so that no request arrives in between.
   void enable() {
-    // A slot's checks are the configuration's, or an operator's.
+    // Leave a slot's health check as haproxy.cfg or an operator has set it.
     if (slot_ == nullptr && has_check_ && !saved_.is_check_disabled) add(CommandKind::kEnableHealth);
     if (planned_.state != AdminState::kMaint) {
       leave_maintenance();
     } else if (!is_new_) {
       set_state(AdminState::kMaint);
     }
-    // HAProxy does not show whether a backend's cookies are dynamic; these commands do not change other cookies.
+    // HAProxy does not report whether a backend's cookies are dynamic. These commands are harmless if they are not.
     if (is_new_ && (context_.backend == nullptr || context_.backend->has_cookie)) {
       phase_ = Phase::kCookies;
       if (context_.needs_cookie_key) add(CommandKind::kSetCookieKey);
@@ -101,13 +103,15 @@ class StepWriter {
     if (planned_.weight == 0) return;
     if (planned_.state == AdminState::kReady) return serve();
     phase_ = Phase::kAdd;
-    set_weight(planned_.weight);  // An operator's mark.
+    set_weight(planned_.weight);  // The weight identifies this drain or maintenance as an operator's.
   }
 
   void leave_maintenance() {
     const bool drains = planned_.state == AdminState::kDrain;
     const bool may_be_leastconn = context_.backend == nullptr || context_.backend->algorithm.view() == "leastconn";
-    // See CommandKind::kAddServer. One that is down gets its weight before a cookie can lead to it, unless it drains.
+    // Before 3.2, HAProxy with leastconn can hang or crash if a cookie sends a request to a server that has never had a
+    // weight. So give a new server weight 1 for a moment. A server that starts as down gets its real weight before any
+    // request, and needs this workaround only if it is added in drain.
     const bool needs_weight_once =
         is_new_ && (!is_gated_ || drains) && context_.traits.serves_first && may_be_leastconn;
     if (!drains || needs_weight_once) {
@@ -120,9 +124,10 @@ class StepWriter {
     }
     if (drains) set_state(AdminState::kDrain);
     close_gate();
-    // A slot's check may have failed at the template's address.
+    // A slot may be down only because its check ran against the template's placeholder address.
     const bool is_wrongly_down = slot_ != nullptr && saved_.is_up() && server_.observed().is_down();
-    // HAProxy enables a server one failed check away from down, whatever its `fall`.
+    // HAProxy marks a newly enabled server down at its first failed check, regardless of `fall`. `health up` prevents
+    // that.
     const bool had_full_health = has_check_ && saved_.has_full_health() && !server_.observed().is_down();
     if (is_wrongly_down || had_full_health) set_health(haproxy::Health::kUp);
   }
@@ -134,26 +139,28 @@ class StepWriter {
   }
 
   void change_weight() {
-    if (planned_.weight == 0) {  // To standby.
+    if (planned_.weight == 0) {  // The server goes on standby.
       phase_ = Phase::kRemove;
       return set_weight(0);
     }
-    if (is_gated_ && server_.observed().weight == 0) {  // An earlier batch broke off before it had closed the gate.
+    // The server must wait for its health check, but an earlier batch was interrupted before marking it down.
+    if (is_gated_ && server_.observed().weight == 0) {
       if (slot_ == nullptr) add(CommandKind::kEnableHealth);
       close_gate();
     }
     serve();
   }
 
-  /// HAProxy gives a backend's queue to a server that ends a request or comes up with a weight. One that gets its
-  /// weight later would see none of it, and with roundrobin no new request either; `set maxconn` makes it look at the
-  /// queue.
+  /// Gives the server its weight, and makes it take queued requests. HAProxy dequeues only when a server finishes a
+  /// request or comes up with a weight. A server that gets its weight later would get no queued request, and with
+  /// roundrobin no new request either. `set maxconn` triggers the dequeuing.
   void serve() {
     phase_ = Phase::kServe;
     const haproxy::ServerOptions& options = context_.server_options;
     const bool had_weight = server_.observed().weight > 0 && planned_.step != Step::kRestore;
     command_.maxconn = slot_ == nullptr ? options.connections_max() : 0;
-    // shoal's own ramp (slow_start.h), which an earlier sidecar may have begun. Before the weight: that is read back.
+    // When shoal emulates `slowstart` (slow_start.h), `maxconn` rises with the weight. An earlier sidecar may have
+    // begun that ramp. Set `maxconn` first, because only the weight is read back to confirm the change.
     if (command_.maxconn > 0 && options.slowstart() > Duration{} && !options.has_minconn()) {
       const std::uint64_t full_weight = std::max(planned_.weight, planned_.full_weight);
       command_.maxconn = static_cast<std::uint32_t>(

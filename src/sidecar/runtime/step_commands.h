@@ -1,4 +1,5 @@
-// The runtime commands that make up one step of a server (reconciler.h). Pure.
+// Translates a "step" (reconciler.h), which is one change to a server such as adding or draining it, into HAProxy
+// runtime commands. These functions do no I/O.
 #pragma once
 
 #include <cstdint>
@@ -13,9 +14,9 @@
 
 namespace shoal::sidecar {
 
-/// A batch sends its steps' commands in this order. All new servers are added, with weight 0, before the first gets its
-/// weight: that one gets the requests that packaging/hold.lua has kept waiting, and a request whose cookie names a
-/// server that is not there yet would go to another. Servers leave last, when their successors serve.
+/// A batch sends its commands in the order of these phases. All new servers are added with weight 0 before any gets its
+/// real weight. The first weight releases the requests that packaging/hold.lua has kept waiting, and a request whose
+/// cookie names a missing server would go to the wrong server. Servers are removed last, once their replacements serve.
 enum class Phase : std::uint8_t { kAdd, kCookies, kServe, kRemove };
 
 struct StepCommand {
@@ -25,30 +26,34 @@ struct StepCommand {
 inline constexpr std::size_t kStepCommandsMax = 12;
 using StepCommands = InlineVector<StepCommand, kStepCommandsMax>;
 
-/// What the commands depend on beside the server.
+/// Holds the inputs that the commands depend on, other than the server itself.
 struct StepContext {
   const haproxy::Traits& traits;
-  const haproxy::ServerOptions& server_options;  // Borrowed until HAProxy has replied.
-  haproxy::ServerName name;                      // In HAProxy.
-  Endpoint endpoint;                             // Needed for Step::kAdd.
-  const PoolFact* backend = nullptr;             // Null = not known.
+  const haproxy::ServerOptions& server_options;  // The options must stay valid until HAProxy has replied.
+  haproxy::ServerName name;                      // This is the server's name in HAProxy.
+  Endpoint endpoint;                             // Only Step::kAdd uses the endpoint.
+  const PoolFact* backend = nullptr;             // This is null if the backend is unknown.
   const Slot* slot = nullptr;
-  bool check_first = false;  // No request before HAProxy's own check has passed.
-  bool may_check = true;     // HAProxy may start its check now.
-  bool omits_check = false;  // HAProxy has crashed of this backend's checks; 3.0 can of the keyword alone.
+  bool check_first = false;  // The server must pass HAProxy's health check before it gets requests.
+  bool may_check = true;     // The health check may be enabled immediately.
+  // Omit the `check` keyword, because this backend's checks have crashed HAProxy. In 3.0 the keyword can cause the
+  // crash even if the check is never enabled.
+  bool omits_check = false;
   bool needs_cookie_key = false;
   bool speaks_http2 = false;
-  std::string_view default_options = {};  // What this release needs for it to behave like a `server` line.
+  // This HAProxy version needs these extra options to make an added server behave like a static server.
+  std::string_view default_options = {};
 };
 
-/// Whether the server is to be down when it is enabled, until its check passes: it was down in the previous process, or
-/// `check_first` holds and it has not passed its check since it was last out.
+/// Returns true if the server must start as down, until its health check passes. That applies if it was down in the
+/// previous HAProxy process, or if `check_first` is set and it has not passed a check since it was last out of
+/// rotation.
 [[nodiscard]] bool waits_for_check(const Server& server, bool check_first);
 
 [[nodiscard]] StepCommands commands_of(const PlannedStep& planned, const Server& server, const StepContext& context);
 
-/// For haproxy.dry_run: appends the commands to `lines`, unless they are the ones that `last_hash` stands for. False if
-/// there is no room.
+/// Implements haproxy.dry_run. Appends the commands to `lines`, unless `last_hash` shows that the same commands were
+/// logged last time. Returns false if `lines` has no room.
 [[nodiscard]] bool log_dry_run(const StepCommands& commands, std::uint8_t instance, std::uint64_t& last_hash,
                                FixedVector<WouldSend>& lines);
 

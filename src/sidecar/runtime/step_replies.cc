@@ -3,7 +3,7 @@
 namespace shoal::sidecar {
 namespace {
 
-/// One line of printable ASCII.
+/// Returns the reply as one line of printable ASCII.
 ServerRetry::Text printable(std::string_view reply) {
   const auto is_blank = [](char c) { return c <= ' ' || c > '~'; };
   reply = reply.substr(0, ServerRetry::Text::capacity());
@@ -28,10 +28,10 @@ void StepReplies::on_reply(Instant now, const haproxy::SessionEvent& event, Repo
       if (event.command == haproxy::CommandKind::kDelServer) report.log(EventKind::kServerDeleted, server);
       if (event.command == haproxy::CommandKind::kSetAddress) slots_.on_address_accepted(now, server);
       return;
-    case Outcome::kNoCheck:  // Nothing to enable: it was added with other options.
+    case Outcome::kNoCheck:  // The server was added without `check`, so there is no check to enable.
     case Outcome::kAlreadyThere:
     case Outcome::kNoSuchServer:
-    case Outcome::kNotInMaintenance: return;  // The table will show what is there.
+    case Outcome::kNotInMaintenance: return;  // The next read of the server table will show the actual state.
     case Outcome::kIdTaken: return server.retry.on_id_taken(positions_.is_id_taken_at_same_endpoint(server));
     case Outcome::kStillUsed: server.count_delete_refusal(); return server.retry.on_still_in_use(now, retry_policy_);
     case Outcome::kFixedWeights:

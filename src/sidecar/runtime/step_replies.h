@@ -1,4 +1,5 @@
-// What HAProxy answers to the commands of a step: done, to be tried again, or refused.
+// StepReplies handles HAProxy's replies to the commands that change a server. Each reply means that the command
+// succeeded, should be retried, or was refused.
 #pragma once
 
 #include <string_view>
@@ -27,7 +28,8 @@ class StepReplies {
         counts_(counts) {}
 
   void on_reply(Instant now, const haproxy::SessionEvent& event, Reporter& report);
-  /// The server's step cannot be taken now. It is tried again after a pause, and a new reason is logged.
+  /// Records that a change to the server was refused, and schedules a retry after a backoff. Logs the reason if it
+  /// differs from the previous reason.
   void refuse(Instant now, Server& server, haproxy::Outcome why, std::string_view text, Reporter& report) const;
 
  private:

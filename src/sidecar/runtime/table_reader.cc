@@ -83,7 +83,8 @@ void TableReader::on_present(Instant now, std::uint32_t row, const haproxy::Serv
     const std::uint32_t record = inputs_.registry.find_server(server.backend.view(), server.name.view());
     if (record == Registry::kNone) {
       abandon(now, server, inputs_.registry);
-      // Without its record, a former server's slot could be taken for that of a key at the same address.
+      // Keep the link to a task that has moved to another port. Otherwise this server's `server-template` slot could be
+      // wrongly matched to an etcd key that still has the old address.
       if (moved_task_of(server, inputs_.registry) == nullptr) server.task.release(now);
     } else {
       table_.claim(row, record);
@@ -101,7 +102,8 @@ void TableReader::on_present(Instant now, std::uint32_t row, const haproxy::Serv
     report.file_changed();
     server.retry.on_progress();
   }
-  // The refusal stays for one that is to leave and still serves: that is what HAProxy has refused.
+  // Clear a recorded refusal once the server is in rotation. Keep it if the server should be leaving, because in that
+  // case HAProxy has refused to take it out.
   if (server.retry.is_refused() && after.in_rotation() && !is_leaving(server.decision().goal)) {
     server.retry.clear_refusal();
   }
@@ -121,7 +123,9 @@ void TableReader::on_transition(Instant now, Server& server, const Observed& bef
     }
     report.log(EventKind::kServerInRotation, server);
   }
-  if (server.saved.exists()) return;  // What follows is no news, or is about to be undone.
+  // Skip the events below while the server is being restored after a reload. Its state is either temporary or already
+  // logged.
+  if (server.saved.exists()) return;
   const bool was_idle = before.present && before.admin == 0 && before.weight == 0 && before.is_up();
   if (server.is_on_standby() && after.admin == 0 && !was_idle) report.log(EventKind::kServerOnStandby, server);
   if (after.is_operators() && !before.is_operators()) report.log(EventKind::kServerHeldByOperator, server);
@@ -143,7 +147,7 @@ void TableReader::on_absent(Instant now, std::uint32_t row, Reporter& report) {
     report.status_changed(server);
   }
   if (server.saved.exists()) return;
-  // A wanted server keeps its row even while it cannot be added: the row holds the reason.
+  // A server that cannot be added keeps its row, because the row stores the reason for the failure.
   if (!rotation_.needs_row(now, server) && !server.old.may_exist()) table_.erase(row);
 }
 

@@ -1,5 +1,5 @@
-// Brings the server table up to date with what HAProxy shows, and reports each server's transitions. Nothing counts as
-// done before it has been seen here.
+// TableReader updates the sidecar's ServerTable from HAProxy's replies, and reports each server's state changes. A
+// change counts as applied only once this class has read it back from HAProxy.
 #pragma once
 
 #include <cstdint>
@@ -33,36 +33,40 @@ class TableReader {
         old_(old) {}
 
   enum class Result : std::uint8_t {
-    kMalformed,  // Nothing has changed.
+    kMalformed,  // The reply could not be parsed, and was ignored.
     kRead,
-    kAddressPending,  // Read, but HAProxy does not show a slot's new address yet.
+    kAddressPending,  // The reply was read, but a `server-template` slot does not show its new address yet.
   };
-  /// The reply to `show servers state`.
+  /// Handles the reply to `show servers state`.
   [[nodiscard]] Result read_table(Instant now, std::string_view reply, Reporter& report);
-  /// The reply to `show stat` for one server. False if it is malformed.
+  /// Handles the reply to `show stat` for one server. Returns false if the reply is malformed.
   [[nodiscard]] bool read_row(Instant now, std::uint32_t row, std::string_view reply, Reporter& report);
-  /// HAProxy does not have the server, or its slot is given up. The row is erased unless somebody needs it.
+  /// Records that HAProxy does not have the server, or that its slot is being freed. Erases the server's row unless it
+  /// is still needed.
   void on_absent(Instant now, std::uint32_t row, Reporter& report);
-  /// Enabled servers of the backend that are not shoal's, in the last table.
+  /// Returns the number of enabled "foreign" servers (not managed by shoal) in the backend, as of the last
+  /// read_table().
   [[nodiscard]] std::uint32_t foreign_servers(std::string_view backend) const {
     const std::uint32_t number = table_.backend_number(backend);
     return number == ServerTable::kBackendsMax ? 0 : foreign_[number];
   }
-  /// Whether a backend of the last table has both the hand-over and an enabled server that is not shoal's.
+  /// Returns true if some backend has both an enabled foreign server and a "hand-over" server, through which an old
+  /// HAProxy process forwards requests to the new process after a reload.
   [[nodiscard]] bool has_foreign_beside_hand_over() const { return hand_overs_.has_foreign_beside; }
 
  private:
-  /// Follows the servers that are not shoal's through a table, which lists one backend after the other.
+  /// Computes has_foreign_beside_hand_over(). It relies on HAProxy listing the servers grouped by backend.
   struct HandOverScan {
     void add(const haproxy::ServerRow& shown, bool is_enabled);
 
-    std::string_view backend;  // It points into the table that is being read.
+    std::string_view backend;  // This view points into the reply that is being read.
     bool has_enabled = false;
     bool has_hand_over = false;
     bool has_foreign_beside = false;
   };
 
-  /// The row that this line of the table describes; kNone for slots, which are matched later, and for others' servers.
+  /// Returns the ServerTable row for a line of the reply. Returns kNone for slots, which are matched later, and for
+  /// foreign servers that shoal leaves alone.
   [[nodiscard]] std::uint32_t find_or_add_row(const haproxy::ServerRow& shown, Reporter& report);
   void on_present(Instant now, std::uint32_t row, const haproxy::ServerRow& shown, Reporter& report);
   void on_transition(Instant now, Server& server, const Observed& before, Reporter& report);
@@ -75,7 +79,7 @@ class TableReader {
   DrainPoller& drains_;
   const Rotation& rotation_;
   const OldProcesses& old_;
-  ZeroedArray<std::uint32_t> foreign_{ServerTable::kBackendsMax + 1};  // By backend.
+  ZeroedArray<std::uint32_t> foreign_{ServerTable::kBackendsMax + 1};  // The index is the backend's number.
   bool has_foreign_ = false;
   HandOverScan hand_overs_;
 };

@@ -23,11 +23,12 @@ std::string_view fix_for_algorithm(std::string_view algorithm) {
   return "add `hash-type consistent` below its `balance`";
 }
 
-/// The files that server options name, by kind. `visit(kind, path)`; what begins with no `/` depends on HAProxy's own
-/// base folders and is left out.
+/// Calls `visit(kind, path)` for each TLS file in the server options. Skips relative paths, because they depend on
+/// HAProxy's `ca-base` and `crt-base`.
 template <typename Visit>
 void each_tls_file(std::string_view options, Visit&& visit) {
-  constexpr std::array<std::string_view, 3> kWords = {"ca-file", "crl-file", "crt"};  // In the order of TlsFiles.
+  // The order must match the enum TlsFiles.
+  constexpr std::array<std::string_view, 3> kWords = {"ca-file", "crl-file", "crt"};
   for (std::string_view before; !options.empty();) {
     const std::string_view word = options.substr(0, options.find(' '));
     options.remove_prefix(std::min(options.size(), word.size() + 1));
@@ -48,7 +49,7 @@ void each_tls_file(const Options& options, Visit&& visit) {
 
 void BackendCatalog::query_names() {
   SHOAL_ASSERT(session_.add({haproxy::CommandKind::kShowBackend}));
-  // The names do not show that a backend was unpublished, or deleted and added again.
+  // Query the configuration too, because the names do not show that a backend was unpublished, or deleted and re-added.
   if (session_.traits().adds_backends) SHOAL_ASSERT(session_.add({haproxy::CommandKind::kShowPools}));
 }
 
@@ -58,7 +59,7 @@ void BackendCatalog::on_names(std::string_view reply, Reporter& report) {
   const std::uint64_t hash = hash64(as_bytes(reply));
   if (std::exchange(names_hash_, hash) == hash) return;
   report.backends_changed();
-  has_facts_ = false;  // Until they are read again, a backend without them is new, not disabled.
+  has_facts_ = false;  // Until `facts_` is refreshed, a backend that it lacks may be new rather than disabled.
   names_.clear();
   has_more_names_ = false;
   for (std::string_view text; reader.next(text);) {
@@ -86,7 +87,8 @@ void BackendCatalog::query_missing_files() {
   if (!missing_files_.empty()) query_tls_files();
 }
 
-/// A batch is full only with steps, and the first one has none.
+/// A full batch of commands can be ignored here. Only server changes fill a batch, and the first batch of a connection
+/// has none.
 void BackendCatalog::query_tls_files() {
   std::array<bool, 3> is_asked{};
   each_tls_file(options_, [&](haproxy::TlsFiles files, std::string_view) {
@@ -96,7 +98,7 @@ void BackendCatalog::query_tls_files() {
   });
 }
 
-/// Looks at every backend, not only shoal's: a crash of HAProxy ends them all.
+/// Checks every backend for known `balance` bugs, not only shoal's backends, because a crash of HAProxy affects all.
 void BackendCatalog::on_configuration(std::string_view reply, Reporter& report) {
   if (std::exchange(is_new_connection_, false)) {
     facts_.clear();
@@ -108,7 +110,7 @@ void BackendCatalog::on_configuration(std::string_view reply, Reporter& report) 
   for (haproxy::PoolRow row; count < facts_.capacity() && reader.next(row);) {
     const auto name = haproxy::BackendName::parse(row.name);
     if (!name) continue;
-    // HAProxy adds backends at the end, so those that this one has overtaken were deleted.
+    // HAProxy keeps its backends in order and appends new ones, so any known backend that the reply skips was deleted.
     while (count < facts_.size() && (facts_[count].name != *name || facts_[count].id != row.id)) facts_.erase(count);
     if (count == facts_.size()) facts_.push_back({*name, row.id, {}});
     PoolFact& fact = facts_[count++];
@@ -117,7 +119,8 @@ void BackendCatalog::on_configuration(std::string_view reply, Reporter& report) 
     fact.is_published = row.is_published;
   }
   while (facts_.size() > count) facts_.pop_back();
-  // The written file has no `hash-key`, and its servers must be where the added ones were.
+  // Do not add `hash-key` if shoal writes haproxy.cfg. The file's servers lack that option, and must hash the same way
+  // as the servers added at run time.
   needs_hash_key_ = haproxy::hashes_ids_twice(session_.info().version) && !options_.writes_file;
   std::string_view fault;
   for (const PoolFact& fact : facts_) {
@@ -164,7 +167,8 @@ ReasonText BackendCatalog::missing_backend_fault(std::string_view backend, std::
                                       " to one that exists");
   const char* separator = ": ";
   for (const haproxy::BackendName& name : names_) {
-    if (!out.append(joined<ReasonText>(std::exchange(separator, ", "), name.view()))) break;  // Never half a name.
+    // Stop at the first name that does not fit completely.
+    if (!out.append(joined<ReasonText>(std::exchange(separator, ", "), name.view()))) break;
   }
   return out;
 }
@@ -173,13 +177,14 @@ ReasonText BackendCatalog::fault_of(std::string_view backend, std::string_view s
   const haproxy::Level level = session_.level();
   const bool is_low = level == haproxy::Level::kUser || level == haproxy::Level::kOperator;
   if (is_low && !options_.reads_only) return needs_admin_level_text(socket_);
-  // Debian's own haproxy.cfg has no backend at all.
+  // The list can really be empty: Debian's default haproxy.cfg has no backend.
   if (names_.empty() || !may_be_listed(backend)) return missing_backend_fault(backend, setting);
   const PoolFact* const fact = find(backend);
   if (!may_exist(backend)) {
     return joined<ReasonText>("the backend `", backend, "` is `disabled` in haproxy.cfg; remove that line");
   }
-  if (options_.reads_only) return {};  // The written file can give any backend servers.
+  // In this mode shoal writes the servers into haproxy.cfg, which works for any backend.
+  if (options_.reads_only) return {};
   const PoolNote& slots = slots_.pool(table_.backend_number(backend));
   const Method method = options_.method_of(backend);
   if (slots.slots > 0 && method != Method::kDynamic) return {};
@@ -205,7 +210,7 @@ ReasonText BackendCatalog::fault_of(std::string_view backend, std::string_view s
 
 ReasonText BackendCatalog::configured_fault() const {
   const std::string_view backend = options_.registry.default_pool.view();
-  // A sidecar whose tasks all name their backend needs no default one.
+  // The default backend may be missing if all tasks name their backend explicitly.
   const bool is_needed = options_.needs_default_pool || may_be_listed(backend);
   ReasonText out = is_needed ? fault_of(backend, "haproxy.backend") : ReasonText();
   for (std::size_t i = 0; i < options_.policy.pools.size() && out.empty(); ++i) {
@@ -249,7 +254,7 @@ void BackendCatalog::on_cookie_row(const Server& server, std::string_view reply,
   if (!cookie || fact == nullptr) return;
   if (cookie->empty() && options_.may_change_haproxy()) {
     needs_cookie_key_[server.backend_number] = true;
-    if (!fact->was_given_key) return;  // It gets one, and is tested again.
+    if (!fact->was_given_key) return;  // begin_cookie_test() will set a cookie key and repeat the test.
   }
   fact->is_tried = true;
   if (cookie->empty()) report.log(EventKind::kNoPersistence, server);

@@ -1,5 +1,5 @@
-// The backends of one HAProxy: which exist, how they are configured, and why one cannot take tasks. Faults are found
-// when HAProxy is connected, not when the first task comes.
+// BackendCatalog knows the backends of one HAProxy: which exist, how they are configured, and why a backend cannot take
+// tasks. It finds such faults as soon as the sidecar connects to HAProxy, before the first task arrives.
 #pragma once
 
 #include <cstdint>
@@ -15,70 +15,72 @@
 
 namespace shoal::sidecar {
 
-/// What the runtime socket shows of a backend's configuration.
+/// Holds what the runtime socket reports about the configuration of a backend ("pool").
 struct PoolFact {
   haproxy::BackendName name;
-  std::uint32_t id = 0;        // See haproxy::Command::backend_id.
-  FixedString<15> algorithm;   // As `balance` has it, without `hash-type`.
-  bool has_cookie = false;     // Of persistence.
-  bool is_published = true;    // Otherwise frontends pass it over.
-  bool is_tried = false;       // It has been seen whether that keeps clients.
-  bool was_given_key = false;  // Before the look that follows.
+  std::uint32_t id = 0;        // This is HAProxy's numeric id of the backend.
+  FixedString<15> algorithm;   // This is the `balance` algorithm, without the `hash-type`.
+  bool has_cookie = false;     // The backend uses a persistence cookie.
+  bool is_published = true;    // Frontends skip a backend that is not published.
+  bool is_tried = false;       // We have tested whether added servers get a cookie value.
+  bool was_given_key = false;  // We have set a dynamic-cookie-key for the cookie test.
 
   [[nodiscard]] bool has_untried_cookie() const { return has_cookie && !is_tried; }
 };
 
 class BackendCatalog {
  public:
-  /// `socket` is for the texts of faults.
+  /// `socket` is used only in error messages.
   BackendCatalog(const Options& options, std::string_view socket, haproxy::RuntimeSession& session,
                  const ServerTable& table, const SlotTable& slots)
       : options_(options), socket_(socket), session_(session), table_(table), slots_(slots) {}
 
-  // Queries, which join the session's next batch, and their replies.
-  /// Also for their configuration, if this HAProxy can add backends at run time.
+  // Each query_*() method adds commands to the session's next batch, and an on_*() method handles the reply.
+  /// Queries the backends' names, and also their configuration if this HAProxy can add backends at run time.
   void query_names();
   void on_names(std::string_view reply, Reporter& report);
-  /// Once for each connection, after `query_names`.
+  /// Call this once per connection, after query_names().
   void query_configuration();
   void on_configuration(std::string_view reply, Reporter& report);
-  /// An operator can load them through the runtime socket.
+  /// Checks again for TLS files that were missing, because an operator can load them through the runtime socket.
   void query_missing_files();
   void on_tls_files(haproxy::TlsFiles files, std::string_view reply);
 
-  /// Also true when nothing is known yet, or the list was too long: then HAProxy's reply decides. False for one that
-  /// is `disabled`: adding a server to that can crash HAProxy.
+  /// Returns true if the backend exists, or if we cannot tell because the list is unread or too long. Returns false for
+  /// a `disabled` backend, because adding a server to it can crash HAProxy.
   [[nodiscard]] bool may_exist(std::string_view backend) const;
-  /// Null if it is not known.
+  /// Returns null if the backend is unknown.
   [[nodiscard]] const PoolFact* find(std::string_view backend) const;
-  /// HAProxy's id of it; 0 = not known.
+  /// Returns HAProxy's id of the backend, or 0 if it is unknown.
   [[nodiscard]] std::uint32_t id_of(std::string_view backend) const;
   [[nodiscard]] const FixedVector<PoolFact>& all() const { return facts_; }
-  /// With which a server is added to it.
+  /// Returns the options for `add server` in this backend.
   [[nodiscard]] const haproxy::ServerOptions& server_options(std::string_view backend) const {
     return backend_options_.server_options(backend);
   }
-  /// A drained task gets a server in a HAProxy that never had one for it: a cookie or a peer's stick table may lead
-  /// there.
+  /// Returns true if a drained task should still be added to this backend, in the drain state. Clients may be bound to
+  /// the task by a cookie or by a peer's stick table, even if this HAProxy never had its server.
   [[nodiscard]] bool adds_in_drain(std::string_view backend) const;
-  /// What this release needs besides, unless those say otherwise.
+  /// Returns the extra server options that this HAProxy version needs. server_options() overrides them.
   [[nodiscard]] std::string_view default_options(std::string_view backend) const;
   [[nodiscard]] const BackendOptions& options() const { return backend_options_; }
   [[nodiscard]] BackendOptions& options() { return backend_options_; }
 
-  // Faults, each with its fix; empty = none is known. REQUIRES: this connection's table has been read.
-  /// `setting` is the one that names the backend.
+  // The fault methods return a message with the problem and its fix, or an empty text if no problem is known.
+  // REQUIRES: the server table has been read on the current connection.
+  /// `setting` is the name of the shoal setting that selected the backend, for use in the message.
   [[nodiscard]] announce::ReasonText fault_of(std::string_view backend, std::string_view setting) const;
-  /// Of the backends that the settings name.
+  /// Returns the first fault among the backends that the sidecar's settings name.
   [[nodiscard]] announce::ReasonText configured_fault() const;
-  /// Logs that one when it has changed.
+  /// Logs configured_fault() if it has changed.
   void report_configured_fault(Reporter& report);
-  /// A `balance` that this HAProxy release gets wrong.
+  /// Returns a warning if this HAProxy version has a known bug in a `balance` algorithm that is in use.
   [[nodiscard]] std::string_view balance_fault() const { return balance_fault_; }
 
-  // Cookies. HAProxy does not show whether added servers get a value, so one server of each backend is tested.
+  // HAProxy does not report whether a backend gives added servers a cookie value, so we test one server per backend.
   [[nodiscard]] bool has_untested_cookies() const;
-  /// True if this server's `show stat` row has to be asked for. Adds the commands that give its backend a key, once.
+  /// Returns true if the caller should fetch this server's `show stat` row for on_cookie_row(). If the backend needs a
+  /// dynamic-cookie-key, also queues the commands that set it, once.
   [[nodiscard]] bool begin_cookie_test(std::uint32_t row);
   void on_cookie_row(const Server& server, std::string_view reply, Reporter& report);
   [[nodiscard]] bool needs_cookie_key(const Server& server) const {
@@ -104,13 +106,15 @@ class BackendCatalog {
   FixedVector<haproxy::BackendName> names_{ServerTable::kBackendsMax};
   bool has_more_names_ = false;
   std::uint64_t names_hash_ = 0;
-  FixedVector<PoolFact> facts_{ServerTable::kBackendsMax};  // Without those that are `disabled`.
+  FixedVector<PoolFact> facts_{ServerTable::kBackendsMax};  // This list omits `disabled` backends.
   bool has_facts_ = false;
-  bool is_new_connection_ = true;           // Its facts have not come yet.
-  FixedVector<TlsFile> missing_files_{16};  // That server options name, and HAProxy has not loaded.
+  bool is_new_connection_ = true;  // The backends' configuration has not been read on this connection yet.
+  // Lists the TLS files that server options refer to, but that HAProxy has not loaded.
+  FixedVector<TlsFile> missing_files_{16};
   BackendOptions backend_options_{options_};
-  bool needs_hash_key_ = false;  // In backends that hash.
-  // Outlives a reload: the next process has the same configuration, as a rule, and clients keep their cookies.
+  bool needs_hash_key_ = false;  // Servers need `hash-key addr-port` if their backend balances by a hash.
+  // These flags survive a reload, because the new process usually has the same configuration, and clients keep their
+  // cookies.
   ZeroedArray<bool> needs_cookie_key_{ServerTable::kBackendsMax + 1};
   std::uint64_t reported_fault_hash_ = 0;
   std::string_view balance_fault_;

@@ -33,7 +33,8 @@ BackendConfigs backend_configs_in(const haproxy::Configuration& config, bool is_
     backend.has_stick_rule = config.find(section, "stick") != nullptr;
     backend.uses_all_backups = config.find(section, "option allbackups") != nullptr;
     backend.lacks_hold = has_any_hold && !has_hold_rule(config, section);
-    // A guess must not replace the operator's key.
+    // This flag makes shoal set its own dynamic-cookie-key. Require certainty, so that we never overwrite the
+    // operator's key.
     backend.lacks_cookie_key = is_certain && config.unresolved().empty() && config.find(section, "cookie") != nullptr &&
                                !haproxy::has_dynamic_cookie(config, section);
     if (backend.has_application_check || backend.lacks_cookie_key || backend.has_stick_rule ||

@@ -1,5 +1,5 @@
-// What one HAProxy's configuration file says about the servers of its backends, and the options with which they are
-// added as a result.
+// BackendOptions stores the relevant settings of each backend in one HAProxy's configuration file, and derives the
+// options for `add server` from them.
 #pragma once
 
 #include <map>
@@ -14,34 +14,36 @@
 namespace shoal::sidecar {
 
 struct BackendConfig {
-  haproxy::ServerWords default_server;  // Empty unless haproxy.inherit_default_server is set.
-  bool has_application_check = false;   // Its check does more than connect: `option httpchk` and the like.
-  bool lacks_cookie_key = false;        // It has a `cookie`, which gives added servers no value.
+  haproxy::ServerWords default_server;  // This is empty unless haproxy.inherit_default_server is set.
+  bool has_application_check = false;   // The health check does more than connect, as with `option httpchk`.
+  bool lacks_cookie_key = false;        // The backend has a `cookie` line, but added servers would get no cookie value.
   bool has_stick_rule = false;
-  bool has_external_check = false;  // HAProxy crashes if a server with `check` is added.
-  bool uses_all_backups = false;    // `option allbackups`
-  bool lacks_hold = false;          // Other backends have the rule that lets requests wait, and this one does not.
+  bool has_external_check = false;  // With `option external-check`, adding a server with `check` crashes HAProxy.
+  bool uses_all_backups = false;    // The backend has `option allbackups`.
+  // The backend lacks the rule that lets requests wait for a server (lua.shoal_hold), although other sections have it.
+  bool lacks_hold = false;
 };
-/// By backend, for those of which there is something to say.
+/// Maps backend names to their settings. Backends that have only default values are omitted.
 using BackendConfigs = std::map<std::string, BackendConfig, std::less<>>;
 
 class BackendOptions {
  public:
   explicit BackendOptions(const Options& options) : options_(options) {}
 
-  /// In force from the next batch on, since the commands under way borrow their options.
+  /// The new settings take effect at the next begin_batch(), because commands in flight point to the current options.
   void set_configs(BackendConfigs configs) { next_configs_ = std::move(configs); }
-  /// REQUIRES: no command is under way.
+  /// REQUIRES: no command to HAProxy is in flight.
   void begin_batch();
-  /// REQUIRES: no command is under way.
+  /// REQUIRES: no command to HAProxy is in flight.
   void on_settings_changed() { merged_.clear(); }
-  /// The configuration of the present process is still being read: what is known may be that of the previous one.
+  /// Sets whether the current HAProxy process's configuration is still being read. In the meantime, the stored settings
+  /// may be those of the previous process.
   void set_awaited(bool is_awaited) { is_awaited_ = is_awaited; }
   [[nodiscard]] bool is_awaited() const { return is_awaited_; }
 
-  /// Valid until one of the two above.
+  /// The result is valid until the next begin_batch() or on_settings_changed().
   [[nodiscard]] const haproxy::ServerOptions& server_options(std::string_view backend) const;
-  /// An empty one if the file says nothing of it.
+  /// Returns default values if nothing is stored for the backend.
   [[nodiscard]] const BackendConfig& config(std::string_view backend) const;
 
  private:
@@ -50,7 +52,7 @@ class BackendOptions {
   BackendConfigs configs_;
   std::optional<BackendConfigs> next_configs_;
   bool is_awaited_ = false;
-  // Made when they are first needed: a file may have thousands of backends that never get a task.
+  // This cache is filled on demand, because a file may have thousands of backends that never get a task.
   mutable std::map<std::string, haproxy::ServerOptions, std::less<>> merged_;
 };
 

@@ -8,14 +8,17 @@
 namespace shoal::sidecar {
 namespace {
 
-constexpr Duration kMargin = 1s;  // HAProxy's own delays, and until its end is seen.
+// A crash is still blamed on a backend's first health check this long after the check was due. The margin covers delays
+// in HAProxy, and the time that the sidecar needs to notice the crash.
+constexpr Duration kMargin = 1s;
 
 }  // namespace
 
 void Crashes::comes(std::uint64_t batch, std::uint32_t pool) { pools_[pool].batch = batch; }
 
 void Crashes::checks_begin(Instant now, std::uint32_t pool, Duration first_within) {
-  if (pools_[pool].checks_from != kNever) return;  // That process has others already, and lives or not.
+  // Only a backend's first checks in each HAProxy process can be blamed for a crash.
+  if (pools_[pool].checks_from != kNever) return;
   pools_[pool].checks_from = now;
   pools_[pool].checks_until = turn_until_ = now + first_within + kMargin;
 }
@@ -52,7 +55,7 @@ Crashes::Suspects Crashes::up_again(Instant now) {
   }
   for (Pool& pool : pools_) {
     const bool had_checks = pool.checks_from != kNever && pool.checks_until < lost_at;
-    if (had_checks) pool.fatal_checks = 0;  // That process has lived on with them.
+    if (had_checks) pool.fatal_checks = 0;  // The previous process survived this backend's checks.
     pool.checks_from = kNever;
   }
   is_careful_ = is_careful_ || suspects > 0;

@@ -1,14 +1,17 @@
-// What HAProxy does not survive, so that it does not die of the same again and again, with every pool.
+// Crashes works out which backend ("pool") makes HAProxy crash, so that the sidecar does not repeat the fatal commands
+// and take all other backends down each time.
 //
-// A process that has died says nothing of why. Suspect is what it was told last: the pools whose changes were still
-// unanswered, else those in which HAProxy's checks had only just begun. One alone is to blame; several are told apart
-// by the next process, which is filled carefully: one pool after the other, and HAProxy's own checks begin when all
-// have served for a while, again one pool after the other. Who is to blame twice is left out of that: a pool whose
-// servers HAProxy does not survive gets none for a while, one whose checks it does not survive (`option
-// external-check`) has none any more.
+// After a crash, the suspects are the backends whose commands were still unanswered. If there are none, the suspects
+// are the backends whose health checks had just started. A backend is blamed only if it is the sole suspect.
 //
-// An operator who restarts HAProxy looks the same. The second time in a row nothing is suspect, since no check has
-// begun yet; and what has been done on suspicion costs nobody a request.
+// To separate the suspects, the next process is filled in "careful" mode. Servers are added one backend at a time.
+// After all have served for a while, health checks are started, again one backend at a time.
+//
+// If adding its servers is blamed twice, a backend gets no servers for a while. If its checks are blamed twice (as
+// happens with `option external-check`), it gets no more checks.
+//
+// A restart by an operator looks like a crash, but does no harm. Careful mode loses no requests, and a second restart
+// soon afterwards has no suspects, because no checks have started yet.
 #pragma once
 
 #include <cstdint>
@@ -22,11 +25,13 @@ class Crashes {
  public:
   static constexpr std::uint32_t kNone = 0xffffffff;
   static constexpr std::uint32_t kFatalTimes = 2;
-  static constexpr Duration kBeforeChecks = 10s;  // In a process that is filled carefully.
-  static constexpr Duration kPauseMin = 1min;     // Of a pool that is left out; doubled each time.
+  // In careful mode, health checks start this long after the new process appears.
+  static constexpr Duration kBeforeChecks = 10s;
+  // A blamed backend gets no servers for this long. The pause doubles each time, up to kPauseMax.
+  static constexpr Duration kPauseMin = 1min;
   static constexpr Duration kPauseMax = 1h;
 
-  /// What follows from a death: a pool, or kNone.
+  /// Names the backend that gets no servers, or no checks, as a result of a crash. Each field may be kNone.
   struct Suspects {
     std::uint32_t left_out = kNone;
     std::uint32_t without_checks = kNone;
@@ -34,35 +39,36 @@ class Crashes {
 
   explicit Crashes(std::size_t pools_max) : pools_(pools_max) {}
 
-  // ---- what HAProxy is told
-  void comes(std::uint64_t batch, std::uint32_t pool);  // Servers into rotation.
-  /// HAProxy makes the first of these checks within `first_within`.
+  // ---- commands sent to HAProxy
+  // Records that this batch of commands brings servers of `pool` into rotation.
+  void comes(std::uint64_t batch, std::uint32_t pool);
+  /// Records that health checks were enabled in `pool`. HAProxy runs the first check within `first_within`.
   void checks_begin(Instant now, std::uint32_t pool, Duration first_within);
   void answered(std::uint64_t batch);
 
-  // ---- what became of it
-  /// `batch`: the one with changes that were not answered; 0 = none.
+  // ---- events of the HAProxy process
+  /// Records that the connection was lost. `batch` is the batch whose commands were unanswered, or 0 if there is none.
   void lost(Instant now, std::uint64_t batch);
   void still_there() { lost_at_ = kNever; }
   void replaced_on_purpose() { is_on_purpose_ = true; }
-  /// Another process answers.
+  /// Call this when a new HAProxy process responds.
   [[nodiscard]] Suspects up_again(Instant now);
 
-  // ---- what may be told
+  // ---- restrictions on further commands
   [[nodiscard]] bool is_careful() const { return is_careful_; }
-  /// kNever when it is not left out.
+  /// Returns when the backend may get servers again, or kNever if it is not paused.
   [[nodiscard]] Instant left_out_until(Instant now, std::uint32_t pool) const;
   [[nodiscard]] bool has_checks(std::uint32_t pool) const { return !pools_[pool].has_no_checks; }
-  /// While it is careful: from then on the checks of another pool may begin.
+  /// Returns when the next backend's health checks may start in careful mode.
   [[nodiscard]] Instant turn_until() const { return turn_until_; }
-  /// All have their servers and, where they may, their checks.
+  /// Ends careful mode. Call this once all backends have their servers, and all permitted checks have started.
   void careful_no_more() { is_careful_ = false; }
 
  private:
   struct Pool {
-    std::uint64_t batch = 0;       // The last one that brought servers in.
-    Instant checks_from = kNever;  // The first in this process.
-    Instant checks_until{};        // By then its checks are seen to do no harm.
+    std::uint64_t batch = 0;       // This is the last batch that brought servers of this backend into rotation.
+    Instant checks_from = kNever;  // This is when the backend's checks were first enabled in the current process.
+    Instant checks_until{};        // If HAProxy survives until this time, the checks count as harmless.
     std::uint32_t fatal_servers = 0;
     std::uint32_t fatal_checks = 0;
     bool has_no_checks = false;

@@ -8,14 +8,14 @@ namespace {
 using announce::Reason;
 using announce::Standing;
 
-/// Of anything from the wire: what could disturb a log or a terminal becomes '?'.
+/// Sanitizes a name received from the network. Characters that could disturb a log or a terminal become '?'.
 FixedString<79> printable_name(std::string_view name) {
   FixedString<79> out;
   for (const char& c : name) append_cut(out, std::string_view(c > ' ' && c <= '~' ? &c : "?", 1));
   return out;
 }
 
-/// As many of them as there is room for.
+/// Returns as many of the comma-separated rules as fit, followed by "..." if some were cut.
 FixedString<140> some_of(std::string_view rules) {
   constexpr std::string_view kMore = "...";
   FixedString<140> out;
@@ -61,7 +61,7 @@ void explain_objection(const TaskRecord& record, const Policy& policy, Objection
       if (!record.by_key) return fix(address, " is not a valid server address", kLoopbackNeedsLocal);
       return fix(address, " is loopback, so HAProxy would connect to its own host; ",
                  "register one that HAProxy can reach");
-    case Objection::kRoutesRefused: return fix("its routes are refused");  // RouteJudge::amend says why.
+    case Objection::kRoutesRefused: return fix("its routes are refused");  // RouteJudge::amend() adds the details.
     case Objection::kNameTaken: return fix("another node's server has the same name in HAProxy; set another node.name");
     case Objection::kMemberNotAllowed:
       return fix(record.by_key ? "the address " : "the member at ", addr, " may not join the backend `", pool,
@@ -132,7 +132,8 @@ void explain_refusal(const Server& server, bool has_slots, std::string_view sock
                    "`; add it to haproxy.cfg or set task.backend to one that exists");
   }
   if (why == Outcome::kPermissionDenied) return because(standing, Reason::kFix, needs_admin_level_text(socket));
-  // These are shoal's own refusals. Another task's end frees a slot.
+  // The next three refusals come from shoal, not from HAProxy. If all `server-template` slots are taken, a retry can
+  // succeed, because a slot becomes free when another task stops.
   if (why == Outcome::kNoSlot) return because(standing, has_slots ? Reason::kRetry : Reason::kFix, text);
   if (why == Outcome::kLeftOut) return because(standing, Reason::kRetry, text);
   if (why == Outcome::kWouldCrash) return because(standing, Reason::kFix, text);

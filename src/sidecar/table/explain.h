@@ -1,4 +1,4 @@
-// Why a server is not where its task wants it, in words that name what to change.
+// Builds the messages that explain why a task's server is not in the desired state, and what the user should change.
 #pragma once
 
 #include <string_view>
@@ -11,24 +11,24 @@
 
 namespace shoal::sidecar {
 
-/// Sets the reason, with a text that is joined from `parts`.
+/// Sets the reason in a server's status (`standing`). The message is the concatenation of `parts`.
 template <typename... Parts>
 void because(announce::Standing& standing, announce::Reason reason, const Parts&... parts) {
   standing.reason = reason;
   standing.reason_text = joined<announce::ReasonText>(parts...);
   standing.by_operator = false;
 }
-/// Sets the reason that an operator has taken the server out. `parts` continue the sentence "an operator ...".
+/// Like because(), for a server that an operator has taken out. `parts` complete the sentence "an operator ...".
 template <typename... Parts>
 void because_an_operator(announce::Standing& standing, const Parts&... parts) {
   because(standing, announce::Reason::kFix, announce::kOperatorPrefix, parts...);
   standing.by_operator = true;
 }
-/// Where a pool is chosen.
+/// Returns the name of the setting that selects this task's backend, for use in messages.
 [[nodiscard]] const char* pool_setting(const TaskRecord& record);
 void explain_objection(const TaskRecord& record, const Policy& policy, Objection objection,
                        announce::Standing& standing);
-/// As the reason why a server has left rotation.
+/// Returns a phrase that explains why a server has left rotation.
 [[nodiscard]] std::string_view why_out(Cause cause);
 [[nodiscard]] announce::ReasonText needs_admin_level_text(std::string_view socket);
 void explain_reach(const TaskRecord& record, announce::Standing& standing);

@@ -16,7 +16,8 @@ bool has_new_occupant(const Endpoint& former, const TaskRecord& task, const Regi
   bool is_taken = false;
   registry.endpoints().each_at(former, [&](std::uint32_t index) {
     const TaskRecord& other = registry[index];
-    // The task's other backends and its keys in etcd move a moment later, or earlier.
+    // The task's own other records (for more backends, or in etcd) change their port slightly earlier or later. Do not
+    // mistake them for another task.
     const bool is_ahead =
         other.moved_from != Registry::kNone && same_place(registry[other.moved_from].endpoint(), task.endpoint());
     const bool is_own = other.by_key ? is_ahead || other.order < task.order : other.node == task.node;

@@ -1,10 +1,11 @@
-// The servers that a task leaves behind when it changes its port, as it does to renew a worker that binds its own.
+// Tracks "former servers", which a task leaves behind when it changes its port. A task does that to replace a worker
+// that binds its own port, since the old and the new worker run side by side.
 //
-//   shoal-web-k3x         10.0.0.7:41000   the former server: it serves until the next one does, then drains
-//   shoal-web-k3x_41873   10.0.0.7:41873   the task's server
+//   shoal-web-k3x         10.0.0.7:41000   The former server serves until the new one is in rotation, then drains.
+//   shoal-web-k3x_41873   10.0.0.7:41873   This is the task's new server.
 //
-// Changing the address of one server would not do. After `set server addr`, HAProxy 2.6 keeps sending requests over the
-// connections that were busy at that moment, and no counter tells the requests of the two ports apart.
+// Changing the address of a single server would not work. After `set server addr`, HAProxy 2.6 keeps sending requests
+// over the connections that were busy at that moment, and no counter distinguishes the requests of the two ports.
 #pragma once
 
 #include <cstdint>
@@ -29,7 +30,7 @@ void each_former_server(const TaskRecord& task, const ServerTable& table, const 
 /// Returns true if another task has announced the endpoint that `task` has left.
 [[nodiscard]] bool has_new_occupant(const Endpoint& former, const TaskRecord& task, const Registry& registry);
 
-/// Returns how far a former server is on its way out, as HAProxy last showed it.
+/// Returns whether a former server is still serving, is draining or is done, as HAProxy last reported.
 [[nodiscard]] announce::MoveStage move_stage_of(const Server& former);
 
 }  // namespace shoal::sidecar
