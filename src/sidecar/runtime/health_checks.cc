@@ -81,7 +81,7 @@ bool HealthChecks::start_withheld(Instant now, haproxy::RuntimeSession& session)
     on_command(now, server, command);
   }
   if (backend == Crashes::kNone) {
-    crashes_.careful_no_more();
+    crashes_.end_careful_mode();
     return false;
   }
   schedule_.plan_all_at(crashes_.turn_until());

@@ -99,7 +99,7 @@ void OldProcesses::expire_abandoned(Instant now, Server& server, Reporter& repor
   report.status_changed(server);
 }
 
-std::bitset<haproxy::kOldMax> OldProcesses::soon_let_go(Instant now, const haproxy::RuntimeSession& session) const {
+std::bitset<haproxy::kOldMax> OldProcesses::soon_abandoned(Instant now, const haproxy::RuntimeSession& session) const {
   std::bitset<haproxy::kOldMax> out;
   for (std::size_t process = 0; process < haproxy::kOldMax; ++process) {
     if (!hands_over_[process] || !session.has_old(process)) continue;
@@ -115,7 +115,7 @@ std::bitset<haproxy::kOldMax> OldProcesses::soon_let_go(Instant now, const hapro
 void OldProcesses::poll(Instant now, haproxy::RuntimeSession& session) {
   if (!session.has_old() || now < poll_at_) return;
   poll_at_ = now + kOldPollInterval;
-  const std::bitset<haproxy::kOldMax> polls_all = soon_let_go(now, session);
+  const std::bitset<haproxy::kOldMax> polls_all = soon_abandoned(now, session);
   for (std::uint32_t row = 0; row < table_.size(); ++row) {
     Server& server = table_[row];
     if (!server.used) continue;

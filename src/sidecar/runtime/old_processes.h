@@ -57,7 +57,7 @@ class OldProcesses {
   using State = OldRequests::State;
 
   /// Returns the old processes that support the hand-over, and that the sidecar may soon have to abandon.
-  [[nodiscard]] std::bitset<haproxy::kOldMax> soon_let_go(Instant now, const haproxy::RuntimeSession& session) const;
+  [[nodiscard]] std::bitset<haproxy::kOldMax> soon_abandoned(Instant now, const haproxy::RuntimeSession& session) const;
 
   GoalInputs inputs_;
   ServerTable& table_;

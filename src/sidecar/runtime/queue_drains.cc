@@ -37,7 +37,7 @@ auto* find_drain(Drains& drains, std::uint32_t backend) {
 
 }  // namespace
 
-bool QueueDrains::leaves_in_good_order(const Server& server) const {
+bool QueueDrains::leaves_gracefully(const Server& server) const {
   const TaskRecord* const task = task_of(server, inputs_.registry);
   if (task == nullptr || !server.observed().in_rotation() || !same_place(server.observed().address, task->endpoint()))
     return false;
@@ -58,7 +58,7 @@ bool QueueDrains::has_staying_server(std::uint32_t backend) const {
 }
 
 bool QueueDrains::delays(Instant now, const Server& server, Step step) {
-  if ((step != Step::kTakeOut && step != Step::kDrain) || !leaves_in_good_order(server)) return false;
+  if ((step != Step::kTakeOut && step != Step::kDrain) || !leaves_gracefully(server)) return false;
   const std::uint32_t backend = server.backend_number;
   const auto* const found = find_drain(drains_, backend);
   if (found != drains_.end()) return found->poll_at != kNever;
@@ -99,7 +99,7 @@ void QueueDrains::on_reply(Instant now, std::uint32_t backend, std::string_view 
   }
   bool has_leaving = false;
   for (const Server& server : table_.rows()) {
-    if (!server.used || server.backend_number != backend || !leaves_in_good_order(server)) continue;
+    if (!server.used || server.backend_number != backend || !leaves_gracefully(server)) continue;
     has_leaving = true;
     if (counts.queued > 0 && counts.requests != drain.requests) report.status_changed(server);
   }
@@ -119,7 +119,7 @@ Instant QueueDrains::next_deadline() const {
 
 std::uint64_t QueueDrains::requests_left(const Server& server) const {
   const auto* const found = find_drain(drains_, server.backend_number);
-  return found != drains_.end() && leaves_in_good_order(server) ? found->requests : 0;
+  return found != drains_.end() && leaves_gracefully(server) ? found->requests : 0;
 }
 
 }  // namespace shoal::sidecar

@@ -53,7 +53,7 @@ class QueueDrains {
     std::uint64_t failures = 0;  // This is the count of failed connections and retries at the first poll.
   };
 
-  [[nodiscard]] bool leaves_in_good_order(const Server& server) const;
+  [[nodiscard]] bool leaves_gracefully(const Server& server) const;
   [[nodiscard]] bool has_staying_server(std::uint32_t backend) const;
 
   GoalInputs inputs_;

@@ -62,7 +62,7 @@ class Crashes {
   /// Returns when the next backend's health checks may start in careful mode.
   [[nodiscard]] Instant turn_until() const { return turn_until_; }
   /// Ends careful mode. Call this once all backends have their servers, and all permitted checks have started.
-  void careful_no_more() { is_careful_ = false; }
+  void end_careful_mode() { is_careful_ = false; }
 
  private:
   struct Pool {
