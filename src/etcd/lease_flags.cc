@@ -9,6 +9,8 @@
 namespace shoal::etcd {
 namespace {
 
+// A new flag is polled every kPollGap so that drains finish quickly. After this time, the slower intervals below apply
+// to reduce the load on etcd.
 constexpr Duration kFlagIsNewFor = 10s;
 constexpr Duration kOldWatchGap = 600ms;
 constexpr Duration kOldRaiseGap = 3s;

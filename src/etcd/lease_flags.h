@@ -49,6 +49,7 @@ class LeaseFlags final : private CallHandler {
  public:
   // A flag stays raised for at most this long after the process that raised it dies.
   static constexpr Duration kTtl = 10s;
+  /// A new flag is polled this often. A shorter interval notices changes sooner, but puts more load on etcd.
   static constexpr Duration kPollGap = 250ms;
 
   struct Id {

@@ -12,6 +12,7 @@ namespace {
 constexpr Duration kPollGapMin = 300ms;
 constexpr Duration kPollGapMax = 2s;
 constexpr Duration kPollGapPerLease = 5ms;  // This limits polling to 200 calls a second, however many leases there are.
+// The expiry time must move by more than this margin for timing errors before we count it as a renewal.
 constexpr Duration kClockSlack = 250ms;
 constexpr Duration kElectionTimeout = 1s;  // This is etcd's default.
 constexpr Duration kPauseAfterFailure = 2s;

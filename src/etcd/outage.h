@@ -27,6 +27,7 @@ namespace shoal::etcd {
 
 class Outage {
  public:
+  /// A longer period gives tasks more time to register again, but keeps the servers of dead tasks longer.
   static constexpr Duration kGrace = 8s;
 
   /// `prefix` is the watched key prefix. `calls` must outlive this object.

@@ -7,6 +7,7 @@ namespace shoal::etcd {
 namespace {
 
 constexpr Flag kMoveFlags[] = {Flag::kPortUnreachable, Flag::kOldPortOpen, Flag::kOldPortBusy, Flag::kPortMoved};
+// These two limits stop the polling for a port change or a drain that never finishes.
 constexpr Duration kRenewalFollowedFor = 10min;
 constexpr Duration kWithdrawalFollowedFor = 1min;
 constexpr Duration kRenewalLookGap = 100ms;

@@ -58,6 +58,7 @@ class ServiceKey {
   static constexpr Duration kControllersAct = 1s;
   static constexpr Duration kDrainingFor = 500ms;
   static constexpr Duration kRemovalTimeout = 5s;
+  /// This limits how long a sidecar that still has the server in rotation can delay the drain.
   static constexpr Duration kSidecarsWaitMax = 8s;
   static constexpr Duration kPollInterval = 100ms;
   static constexpr std::size_t kFlagCallsMax = 2;

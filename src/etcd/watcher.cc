@@ -20,6 +20,7 @@ constexpr Duration kSteadyAfter = 10s;
 // have been restarted from a snapshot, and after enough new writes its revision would not reveal that.
 constexpr Duration kReadAfterLoss = 5s;
 constexpr Duration kReadAfterLossSpread = 25s;
+// If keys were left out of a full table and space has since been freed, we reread all keys after about this time.
 constexpr Duration kReadForRoom = 10s;
 
 }  // namespace

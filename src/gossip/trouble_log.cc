@@ -6,6 +6,8 @@
 namespace shoal::gossip {
 namespace {
 
+// These are the minimum intervals between repeated warnings. The problems usually last until an operator fixes them,
+// and would otherwise flood the log.
 constexpr Duration kConflictPause = 30s;
 constexpr Duration kBlockedPause = 1h;
 constexpr Duration kForeignPause = 10min;

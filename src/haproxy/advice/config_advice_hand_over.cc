@@ -1,5 +1,6 @@
-// Findings about the hand-over: a `server` that leads from a stopping process to the same backend of the next one.
-// Its frontend either leads to one backend, or chooses by a header that the old process has set.
+// Checks the hand-overs in haproxy.cfg. In a hand-over, an old HAProxy process forwards requests to the new process
+// after a reload. The backend has a special `server` for this, which connects to a frontend of the new process. That
+// frontend must lead back to the same backend, either directly or by reading a header that the old process sets.
 #include <algorithm>
 #include <utility>
 
@@ -60,19 +61,19 @@ constexpr AdviceText kHandOverBySocks = {
 struct Listener {
   const ConfigSection* frontend = nullptr;
   const ConfigLine* bind = nullptr;
-  const ConfigSection* rival = nullptr;  // Another frontend on the same socket.
+  const ConfigSection* rival = nullptr;  // This is another frontend that binds the same socket, or null.
 };
 
-/// Where a frontend sends requests.
+/// FrontendRoutes describes where a frontend sends requests.
 struct FrontendRoutes {
   bool reads_header = false;
   bool reads_bind_name = false;
   bool is_computed = false;
-  bool expects_proxy = false;  // By a rule instead of `accept-proxy`.
+  bool expects_proxy = false;  // True if the frontend accepts the PROXY protocol through an `expect-proxy` rule.
   std::set<std::string_view> backends;
 };
 
-/// On a UNIX socket or on loopback.
+/// Returns true if the `bind` is on a UNIX socket or a loopback address.
 bool is_private(const ConfigLine& bind) {
   const std::string_view address = bind.word(1);
   const auto has = [&](std::string_view text) { return address.find(text) != std::string_view::npos; };
@@ -163,7 +164,9 @@ class HandOverReview {
     undo(kHandOverHasNoKey, "hash-key", "addr", "hash-key id");
   }
 
-  /// No keyword takes `socks4` back, so it moves to the other servers' lines, once shoal's have one.
+  /// Reports a hand-over server that inherits `socks4`. No keyword turns `socks4` off again, so the fix moves it from
+  /// `default-server` to the other `server` lines. The check applies only once shoal's own servers have a line in the
+  /// file to carry the option.
   void check_socks(const ReviewedBackend& backend, const ServerLine& server) {
     const auto inherits = [](const ServerLine& one) {
       return one.words.has("socks4") && word_after(*one.line, "socks4").empty();
@@ -193,7 +196,8 @@ class HandOverReview {
     }
   }
 
-  /// HAProxy creates the socket as root, before it changes its user.
+  /// Returns true if HAProxy's configured user may connect to the UNIX socket. HAProxy creates the socket as root,
+  /// before it drops privileges.
   [[nodiscard]] bool user_may_connect(const ConfigLine& bind) const {
     if (user_ == nullptr || is_one_of(user_->word(1), "root 0")) return true;
     const auto option = [&](std::string_view keyword) {
@@ -201,7 +205,8 @@ class HandOverReview {
       return own.empty() && unix_bind_ != nullptr ? word_after(*unix_bind_, keyword) : own;
     };
     if (!option("user").empty() || !option("uid").empty()) return true;
-    const std::uint32_t mode = leading_number(option("mode"));  // Its decimal digits are the octal ones.
+    // The octal mode is parsed as a decimal number, so `% 10` extracts one permission digit.
+    const std::uint32_t mode = leading_number(option("mode"));
     const bool has_group = !option("group").empty() || !option("gid").empty();
     return (mode % 10 & 2) != 0 || (has_group && (mode / 10 % 10 & 2) != 0);
   }
@@ -234,7 +239,9 @@ class HandOverReview {
     return routes;
   }
 
-  /// The rule has to test the variable: with another condition a request could pass with the client's header.
+  /// Returns true if the backend sets Shoal-Backend on every request that it hands over. Either the rule must be
+  /// unconditional, or `use-server` must test txn.shoal_next as shoal's rule does. Otherwise a request could be handed
+  /// over with a header that the client supplied.
   [[nodiscard]] bool sets_header(const ReviewedBackend& backend, const ConfigLine& use_server) const {
     for (const ConfigLine* line : review_.config.find_all(*backend.section, "http-request set-header")) {
       if (line->word(2) != kBackendHeader) continue;
@@ -243,7 +250,8 @@ class HandOverReview {
     return false;
   }
 
-  /// Most of these come from `default-server`, which applies to this server too.
+  /// Reports options of the hand-over server that the receiving frontend cannot handle. They are usually inherited from
+  /// `default-server`.
   void check_protocol(const ReviewedBackend& backend, const ServerLine& server, const Listener& listener,
                       const FrontendRoutes& routes) {
     const auto mismatch = [&](std::string_view has) {
@@ -274,7 +282,8 @@ class HandOverReview {
   std::map<std::string, Listener> listeners_;
   std::map<const ConfigSection*, FrontendRoutes> routes_;
   bool has_moved_socks_ = false;
-  bool is_certain_ = true;  // Of the frontend that the server under review leads to.
+  // False if we are unsure how the receiving frontend is configured. Errors are then downgraded to warnings.
+  bool is_certain_ = true;
 };
 
 }  // namespace

@@ -1,4 +1,6 @@
-// Findings about the moment after a start or reload in which HAProxy has none of shoal's servers, or only some.
+// Checks that haproxy.cfg copes with the moment after a start or reload, when the sidecar has not yet restored all
+// servers. The remedy is a "hold", a rule (normally a call to shoal's hold.lua) that makes requests wait for a
+// backend's servers. Rules that count servers, for example with `nbsrv`, must run after a hold.
 #include <algorithm>
 #include <utility>
 
@@ -47,7 +49,7 @@ constexpr AdviceText kCountsUnrestored = {
     Severity::kWarning, "`%1` in %0 depends on `nbsrv` also in a process that was replaced before it had servers",
     "when one reload quickly follows another, the backend looks empty to the requests that waited"};
 
-/// The first rule of a section that waits for a backend.
+/// Hold locates the first rule in a section that waits for a given backend.
 struct Hold {
   std::pair<Stage, std::size_t> position;
   const ConfigLine* line = nullptr;
@@ -67,13 +69,14 @@ void find_idle_clients(ConfigReview& review) {
   for (ReviewedBackend& backend : review.backends) backend.has_idle_clients = all_have || any_keeps(backend.frontends);
 }
 
-/// Whether requests still come there when the process has been replaced. That is up to the frontends.
+/// Returns true if idle keep-alive clients can still send requests to this section in an old process after a reload.
+/// That happens if their frontend has `option idle-close-on-response`.
 bool gets_idle_clients(ConfigReview& review, const ConfigSection& section) {
   if (section.is_frontend() && review.config.find(section, "option idle-close-on-response") != nullptr) return true;
   return section.is_backend() && review.backend(section.name)->has_idle_clients;
 }
 
-/// The holds of one section, and the rules that need one.
+/// SectionHolds finds the holds in one section, and checks the section's rules that count servers.
 class SectionHolds {
  public:
   SectionHolds(ConfigReview& review, const ConfigSection& section)
@@ -84,11 +87,13 @@ class SectionHolds {
         has_delay_(review.config.find(section, "tcp-request inspect-delay") != nullptr),
         keeps_idle_clients_(is_http_ && gets_idle_clients(review, section)) {}
 
-  /// `first_empty`: one of the backends that are empty at the start, or null.
+  /// Reports problems and returns the section's holds. `first_empty` is any backend that has no servers when HAProxy
+  /// starts, or null.
   Holds check(const ReviewedBackend* first_empty) {
     find_holds();
     for (const CountingRule& rule : counting_rules(review_, section_, lines_)) {
-      // The sidecar ends a hold when it has restored all backends, so that any one stands for a computed name.
+      // If the rule computes the backend's name at run time, a hold on any backend will do, because the sidecar ends
+      // holds only after it has restored all backends.
       const ReviewedBackend* const backend = rule.count.backend != nullptr ? rule.count.backend : first_empty;
       const bool is_empty_at_start = backend != nullptr && backend->is_empty_at_start;
       if (is_empty_at_start) check_at_start(rule, backend->section->name);
@@ -98,7 +103,7 @@ class SectionHolds {
   }
 
  private:
-  /// The backend that the rule waits for; empty if it is no hold.
+  /// Returns the backend that the rule waits for, or an empty string if the rule is not a hold.
   std::string_view held_backend(const ConfigLine& line, std::size_t action) {
     if (line.word(action) == "lua.shoal_hold") return section_.name;
     if (line.word(action) == "lua.shoal_hold_at_start") return line.word(action + 1);
@@ -110,7 +115,7 @@ class SectionHolds {
     return counted_in(line);
   }
 
-  /// The first backend with tasks whose servers the line counts, or nothing.
+  /// Returns the first shoal-managed backend whose servers the line counts, or an empty string.
   std::string_view counted_in(const ConfigLine& line) {
     const std::vector<ServerCount> counts = counts_in(review_, section_, line);
     const auto has_tasks = [](const ServerCount& one) { return one.backend != nullptr && one.backend->use != nullptr; };
@@ -119,7 +124,7 @@ class SectionHolds {
   }
 
   void find_holds() {
-    std::set<Stage> ended;  // By a rule that lets some requests skip those below.
+    std::set<Stage> ended;  // In these stages, an earlier `allow` or `accept` lets some requests bypass any later hold.
     for (std::size_t i = 0; i < lines_.size(); ++i) {
       const ConfigLine& line = *lines_[i];
       const Stage stage = stage_of(line);
@@ -144,7 +149,8 @@ class SectionHolds {
     }
   }
 
-  /// The hold for the backend that the rule counts, or any for a computed name; null if there is none.
+  /// Returns the hold for the backend whose servers the rule counts, or null. If the backend's name is computed at run
+  /// time, any hold matches.
   [[nodiscard]] const Hold* hold_for(const CountingRule& rule) const {
     const Holds& holds = stage_of(*lines_[rule.index]) == Stage::kMonitor ? monitor_holds_ : holds_;
     const auto found = rule.count.backend == nullptr ? holds.begin() : holds.find(rule.count.backend->section->name);
@@ -168,7 +174,8 @@ class SectionHolds {
       return;
     }
     const Stage hold_stage = is_http_ && stage >= Stage::kRequest ? Stage::kRequest : Stage::kContent;
-    // On a busy HAProxy 2.6 a `tcp-request` hold can last the whole delay, so other requests are spared.
+    // For `monitor fail`, hold only the requests for `monitor-uri`. On a busy HAProxy 2.6, a `tcp-request` hold can
+    // last for the whole `inspect-delay`.
     const std::string url = stage == Stage::kMonitor ? review_.value(section_, "monitor-uri") : "";
     write_hold(review_, fix, review_.owner_of(line, section_), {hold_stage, backend, has_delay_, url});
     if (!url.empty() && !review_.is_at_least({2, 8}))
@@ -176,13 +183,13 @@ class SectionHolds {
     add_hold(backend, {{hold_stage, 0}, nullptr}, !url.empty());
   }
 
-  /// By a line of the file, and not by one that a fix is yet to write.
+  /// Returns true if the file already has a hold for the rule. A hold that a fix has only proposed does not count.
   [[nodiscard]] bool is_held(const CountingRule& rule) const {
     const Hold* const hold = hold_for(rule);
     return hold != nullptr && hold->line != nullptr;
   }
 
-  /// And before `line` runs. `action` begins with a space.
+  /// Adds a rule that runs after the hold but before `line`. `action` must begin with a space.
   void write_after_hold(Fix& fix, const ConfigLine& line, const std::string& action) const {
     const Stage stage = is_http_ && stage_of(line) >= Stage::kRequest ? Stage::kRequest : Stage::kContent;
     const std::string rule = (stage == Stage::kRequest ? "http-request" : "tcp-request content") + action;
@@ -198,7 +205,8 @@ class SectionHolds {
     const bool waits = may_be_unrestored && is_held(rule) && review_.config.find_global(kSteeringLine) != nullptr;
     if (stage_of(line) == Stage::kConnection || !(is_blind || waits)) return;
     if (line.mentions("stopping") || count.line->mentions("stopping")) return;
-    // The variable is 0 until the process stops.
+    // The fix adds a variable to the result of `nbsrv`. The variable is normally 0, and is 1000 in a stopping process
+    // whose count is wrong.
     const std::string backend = count.backend == nullptr ? "" : count.backend->section->name;
     std::string variable = backend.empty() ? "txn.shoal_stopping" : "txn.shoal_stopping_";
     for (const char c : backend) variable += is_in_variable_name(c) ? c : '.';
@@ -207,12 +215,15 @@ class SectionHolds {
     const ConfigSection& owner = review_.owner_of(line, section_);
     const std::string raise = concat({" set-var(", variable, ") int(1000) if { stopping }"});
     fix.write(owner, concat({"tcp-request content set-var(", variable, ") int(0)"}));
-    // be_conn_free still sees the servers, but it takes no computed name.
+    // In releases where `nbsrv` is wrongly 0, `be_conn_free` still shows whether the backend has servers. However, it
+    // does not accept a computed backend name.
     if (is_faulty)
       write_after_hold(fix, line, backend.empty() ? raise : concat({raise, " !{ be_conn_free(", backend, ") eq 0 }"}));
-    // The first process is never marked as restored, but it gets a lease: there an empty backend is truly empty.
+    // Raise the count if the process was replaced before the sidecar restored its servers. proc.shoal_hold_until alone
+    // cannot show that, because the sidecar never marks the first HAProxy process as restored. It does set
+    // proc.shoal_serve_until there, and in a process with that variable an empty backend really is empty.
     if (may_be_unrestored && !(is_faulty && backend.empty())) {
-      // A client that has had an answer from this process did not wait for its servers.
+      // Only a connection's first request can have waited for the servers, so the rule also tests `http_first_req`.
       const bool reads_request = is_http_ && stage_of(line) >= Stage::kRequest;
       write_after_hold(
           fix, line,
@@ -235,11 +246,12 @@ class SectionHolds {
   bool has_delay_;
   const bool keeps_idle_clients_;
   Holds holds_;
-  Holds monitor_holds_;                                         // Those too, and the ones for `monitor-uri` alone.
-  std::map<std::string_view, std::string_view> counting_acls_;  // Each with its backend.
+  Holds monitor_holds_;  // Contains everything in `holds_`, plus the holds that apply only to `monitor-uri`.
+  // Maps the name of each ACL that counts servers to the backend that it counts.
+  std::map<std::string_view, std::string_view> counting_acls_;
 };
 
-/// The keyword by which clients have their own server across reloads; empty if there is none.
+/// Returns the keyword that keeps each client on the same server across reloads, or an empty string if there is none.
 std::string_view persistence_of(const ConfigReview& review, const ReviewedBackend& backend) {
   const ConfigSection& section = *backend.section;
   if (review.sidecar.writes_file || (backend.uses_slots && review.loads_state(section))) return {};
@@ -252,7 +264,7 @@ std::string_view persistence_of(const ConfigReview& review, const ReviewedBacken
   return {};
 }
 
-/// A static server that would take the requests of shoal's until they are restored, or null.
+/// Returns a static server that would receive the requests meant for shoal's servers until those are restored, or null.
 const ServerLine* find_stand_in(const ConfigReview& review, const ReviewedBackend& backend) {
   const bool has_bound_clients = !backend.is_empty_at_start && !persistence_of(review, backend).empty();
   for (const ServerLine& server : backend.servers) {
@@ -262,7 +274,8 @@ const ServerLine* find_stand_in(const ConfigReview& review, const ReviewedBacken
   return nullptr;
 }
 
-/// The backend's own hold, or that of each frontend that leads to it; none if requests can pass without.
+/// Returns the backend's own hold, or else the holds of all frontends that route to it. The result is empty if a
+/// request can reach the backend without passing a hold.
 std::vector<Hold> holds_for(const ConfigReview& review, const ReviewedBackend& backend, const std::vector<Holds>& all) {
   std::vector<Hold> out;
   const auto add = [&](const ConfigSection* section) {
@@ -271,7 +284,8 @@ std::vector<Hold> holds_for(const ConfigReview& review, const ReviewedBackend& b
     if (found != holds.end()) out.push_back(found->second);
     return found != holds.end();
   };
-  // The hand-over and a computed name lead past the frontends' holds.
+  // A request bypasses the frontends' holds if an old process forwards it after a reload (the hand-over), or if
+  // `use_backend` computes the backend's name.
   const bool has_other_ways = backend.hand_over_frontend != nullptr || !review.dynamic_frontends.empty();
   const bool is_held =
       add(backend.section) || (!has_other_ways && std::all_of(backend.frontends.begin(), backend.frontends.end(), add));
@@ -284,7 +298,8 @@ void complete_hold(const ConfigReview& review, Fix& fix, const ReviewedBackend& 
   if (holds.empty()) {
     HoldRule rule{backend.is_http ? Stage::kRequest : Stage::kContent};
     rule.has_inspect_delay = review.config.find(section, "tcp-request inspect-delay") != nullptr;
-    // A `listen` section also sees the requests that it answers itself or sends elsewhere.
+    // A `listen` section also handles requests for its stats page or for other backends. They must not wait whenever
+    // this backend is empty, so the hold applies only at startup.
     const ConfigLine* const page = backend.is_http ? review.config.find(section, "stats uri") : nullptr;
     if (section.is_frontend() && (review.routes_elsewhere(section) || page != nullptr)) {
       rule.at_start_for = section.name;
@@ -313,7 +328,8 @@ void review_backend_hold(ConfigReview& review, const ReviewedBackend& backend, c
   const bool is_complete = !holds.empty() && std::none_of(holds.begin(), holds.end(), ends_early);
   if (const ServerLine* const stand_in = find_stand_in(review, backend)) {
     const std::string_view name = stand_in->line->word(1);
-    // A page that has outlasted the active lines is meant to stay.
+    // Do not warn if the operator has already removed the active servers and kept this backup. It is probably an error
+    // page, which no task will replace.
     const bool has_active = std::any_of(backend.servers.begin(), backend.servers.end(),
                                         [](const ServerLine& one) { return one.shares_load(); });
     if (backend.use->replaces_servers && (has_active || backend.has_only_backups()))

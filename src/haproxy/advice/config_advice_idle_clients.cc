@@ -1,6 +1,7 @@
-// Findings about `option idle-close-on-response`. Without it, a reload can close a keep-alive connection just as a
-// request arrives. With it, the replaced process answers each idle client's next request, by its old configuration and
-// without health checks. So a fix adds it only where that process can answer as well as the new one.
+// Checks for `option idle-close-on-response`. Without the option, a reload can close a keep-alive connection just as a
+// request arrives. With the option, the old process serves each idle client's next request, using its old configuration
+// and no health checks. So the fix adds the option only if the old process can serve that request correctly, either by
+// itself or by forwarding ("handing over") the request to the new process.
 #include <algorithm>
 #include <map>
 #include <set>
@@ -18,7 +19,7 @@ constexpr AdviceText kIdleCloseHasItsPrice = {
     Severity::kInfo, kLacksIdleClose, kClosesAsRequestArrives,
     "the patch leaves the option out, because idle clients would then stay with the replaced process, %1"};
 
-/// Returns how long a client's connection may stay idle; 0 if there is no limit, or it cannot be read.
+/// Returns how long a client connection may stay idle, or 0 if there is no limit or the timeout cannot be parsed.
 std::uint64_t idle_milliseconds(const ConfigReview& review, const ConfigSection& frontend) {
   const auto time_of = [&](const char* keyword) {
     const ConfigLine* const line = review.config.find(frontend, keyword);
@@ -30,8 +31,8 @@ std::uint64_t idle_milliseconds(const ConfigReview& review, const ConfigSection&
   return client == 0 || between_requests == 0 ? client + between_requests : std::min(client, between_requests);
 }
 
-/// Whether the word reads something that a handed-over request leaves behind: the client's TLS, its frontend, or a
-/// variable that a rule has set.
+/// Returns true if `word` has a sample fetch for state that is lost when a request is handed over, such as the client's
+/// TLS session, the original frontend, or a variable that a rule has set.
 bool reads_old_process(std::string_view word) {
   for (const std::string_view fetch : {"ssl_fc", "ssl_c_", "fc_", "fe_", "so_", "sc0_", "sc1_", "sc2_", "sc_",
                                        "capture.", "unique-id", "var(txn.", "var(req.", "var(sess."}) {
@@ -69,14 +70,16 @@ class IdleClientReview {
     if (review_.value(frontend, "mode") != "http" || std::any_of(lines.begin(), lines.end(), decides) ||
         review_.config.find(frontend, "option httpclose") != nullptr)
       return;
-    // Where shoal itself reloads for every task, the closed connections would be the greater harm.
+    // If shoal reloads HAProxy for every change of tasks, always add the option. With such frequent reloads, closed
+    // connections do more harm than the option can.
     const std::string obstacle = review_.sidecar.reloads_for_changes ? "" : obstacle_for(frontend);
     if (!obstacle.empty()) return review_.hint(kIdleCloseHasItsPrice, frontend, {obstacle});
     review_.report(kNoIdleClose, frontend, frontend.header).write(frontend, "option idle-close-on-response");
   }
 
  private:
-  // Each of the following returns the end of the sentence in kIdleCloseHasItsPrice, or nothing if all is well.
+  // Each `obstacle_*` method returns a reason not to add the option, or an empty string if there is none. The reason is
+  // worded to replace %1 in kIdleCloseHasItsPrice.
 
   [[nodiscard]] std::string obstacle_for(const ConfigSection& frontend) const {
     constexpr std::uint64_t kIdleMsMax = 300'000;
@@ -110,7 +113,7 @@ class IdleClientReview {
     return {};
   }
 
-  /// It has servers beside those that lead to a frontend of this HAProxy.
+  /// Returns true if the backend has a server outside this HAProxy, and does not hand requests over.
   [[nodiscard]] bool has_own_servers(const ReviewedBackend& backend) const {
     const auto is_hand_over = [](const ServerLine& server) { return server.kind == ServerLine::Kind::kHandOver; };
     const auto is_outside = [&](const ServerLine& server) { return !binds_.contains(review_.socket_key_of(server)); };
@@ -126,7 +129,8 @@ class IdleClientReview {
     return review_.backend(argument.substr(0, argument.find_first_of("/)")));
   }
 
-  /// The next process chooses the server and connects to it. Returns the keyword of a line that it cannot do that by.
+  /// Returns the keyword of a line that needs the client's original connection to choose a server or connect to it, or
+  /// an empty string. After a hand-over, the new process evaluates such lines without that connection.
   [[nodiscard]] std::string_view keyword_that_needs_client(const ConfigSection& section) const {
     constexpr std::string_view kChoosesOrConnects =
         "acl balance stick use-server force-persist ignore-persist server server-template default-server source";
@@ -151,7 +155,8 @@ class IdleClientReview {
   ConfigReview& review_;
   std::set<std::string> binds_;
   bool has_tls_clients_ = false;
-  std::map<const ConfigSection*, std::string> obstacles_;  // Each frontend has that of one of its backends.
+  // Maps a frontend to the first obstacle found in its backends.
+  std::map<const ConfigSection*, std::string> obstacles_;
 };
 
 }  // namespace

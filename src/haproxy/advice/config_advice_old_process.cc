@@ -1,4 +1,8 @@
-// Findings about requests that reach a process after a reload has replaced it. Their fixes write the hand-over.
+// Checks what happens to requests that reach an old HAProxy process after a reload, when its server list may be stale.
+// The fixes add the "hand-over": rules and a special `server` with which the old process forwards such requests to a
+// frontend of the new process.
+//
+// The comments also mention the "hold", which is shoal's rule that makes requests wait until a backend has servers.
 #include <algorithm>
 #include <utility>
 
@@ -41,7 +45,7 @@ constexpr AdviceText kRulesRunTwice = {Severity::kWarning,
 constexpr std::string_view kFrontendHead =
     "# Receives the requests that a replaced HAProxy hands over. Never add a bind that clients can reach.\n"
     "frontend shoal-next";
-// Each TCP backend has a `bind` there, whose name is the backend's.
+// This frontend gets one `bind` line per TCP backend, named after the backend.
 constexpr std::string_view kTcpFrontend =
     "# Receives the connections that a replaced HAProxy hands over. Each bind has the name of its backend.\n"
     "frontend shoal-next-tcp\n"
@@ -56,7 +60,7 @@ constexpr std::string_view kRestoresCookies =
     "http-request del-header Shoal-Cookie\n";
 constexpr std::string_view kAddsNoAddress = "option forwardfor except 0.0.0.0/0 if-none";
 
-/// Undoes what the hand-over's server would get from `default-server`.
+/// Returns the server options that cancel what the hand-over server would inherit from `default-server`.
 std::string undo_defaults(const ServerWords& defaults) {
   std::string out = " no-check no-ssl";
   for (const char* keyword : {"agent-check", "backup", "check-ssl", "send-proxy", "tfo"}) {
@@ -69,7 +73,8 @@ std::string undo_defaults(const ServerWords& defaults) {
   return out;
 }
 
-/// Where a request can leave the rules without a current copy of its cookies: at an `allow`, or at their end (null).
+/// Returns the places where a request can leave the `http-request` rules without an up-to-date copy of its cookies in
+/// the header Shoal-Cookie. Each element is an `allow` rule, or null for the end of the rules.
 std::vector<const ConfigLine*> exits_without_cookies(const ConfigReview& review, const ConfigSection& section) {
   std::vector<const ConfigLine*> exits;
   if (review.config.find(section, "cookie") == nullptr) return exits;
@@ -85,7 +90,7 @@ std::vector<const ConfigLine*> exits_without_cookies(const ConfigReview& review,
   return exits;
 }
 
-/// What the operator's lines, wherever they stand, ask of the hand-over.
+/// HandOverNeeds collects the settings from the whole file that the hand-over must take into account.
 struct HandOverNeeds {
   void add(const ConfigLine& line) {
     const std::string_view first = line.word(1);
@@ -103,8 +108,8 @@ struct HandOverNeeds {
       options.insert(line.text());
   }
 
-  std::set<std::string> options;        // Of the frontend that receives it.
-  std::set<std::string_view> timeouts;  // That rules set.
+  std::set<std::string> options;        // The frontend that receives handed-over requests needs these `option` lines.
+  std::set<std::string_view> timeouts;  // These are the timeouts that `set-timeout` rules change.
   bool has_ipv6_clients = false;
   bool trusts_ipv6_proxy = false;
 };
@@ -148,7 +153,8 @@ class OldProcessReview {
     if (!has_idle_clients) return;
     if (!rule.mentions("be_conn_free") || rule.mentions("||")) return check_existing(backend, rule);
     Fix fix = report(kHandsOverLate, rule);
-    if (decision == nullptr) return remove_hand_over(fix, *server);  // With that form, rules would run twice.
+    // A hand-over without txn.shoal_next would run the backend's rules twice, so remove it instead of extending it.
+    if (decision == nullptr) return remove_hand_over(fix, *server);
     fix.append(rule, concat({"|| ", kIsStale.substr(0, kIsStale.find(" ||"))}));
     if (backend.hand_over_frontend == shared_) write_http_rules(fix, backend);
     write_steering_variable(review_, fix);
@@ -159,7 +165,8 @@ class OldProcessReview {
     return shared_ == nullptr || review_.config.find(*shared_, "http-request del-header Shoal-Cookie") != nullptr;
   }
 
-  /// Of a hand-over that is there: the operator's lines may have come later.
+  /// Checks that an existing hand-over still suits the backend, since the operator may have added lines after it was
+  /// written.
   void check_existing(const ReviewedBackend& backend, const ConfigLine& decision) {
     const ConfigSection& section = *backend.section;
     if (shared_ == nullptr || backend.hand_over_frontend != shared_) return;
@@ -178,7 +185,8 @@ class OldProcessReview {
     review_.report(kRepeatsAddress, section, *adds).write(*shared_, kAddsNoAddress);
   }
 
-  /// For the frontend of an earlier release. From then on no backend may hand over a client's own Shoal-Cookie.
+  /// Upgrades a hand-over frontend from an earlier shoal release to restore cookies from Shoal-Cookie. Because the
+  /// frontend then trusts that header, every backend must delete any Shoal-Cookie that a client sent.
   void pass_cookies(Fix& fix) const {
     fix.write(*shared_, kRestoresCookies);
     for (const ConfigSection& section : review_.config.sections()) {
@@ -188,8 +196,9 @@ class OldProcessReview {
     }
   }
 
-  /// HAProxy frees the entries once the next process has them. A `cookie` binds the clients without, and a stop with
-  /// no successor needs retries.
+  /// Advises handing over all requests of a backend with a stick table, because the old process frees the table's
+  /// entries once the new process has them. This is unnecessary if a `cookie` keeps clients on their servers. It is
+  /// unsafe without retries and redispatch, because requests would fail when HAProxy stops and there is no new process.
   void check_stick_table(const ConfigSection& section, const ConfigLine& decision) {
     const Configuration& config = review_.config;
     if (!sticks_across_reloads(config, section) || config.find(section, "cookie") != nullptr ||
@@ -207,7 +216,9 @@ class OldProcessReview {
     fix.write(section, rules);
   }
 
-  /// In HTTP the missing lease covers this.
+  /// Reports a TCP backend that would use a static `backup` server instead of handing over, if the process is replaced
+  /// before shoal has restored its servers. HTTP backends need no such check, because they hand over whenever the
+  /// sidecar has not recently confirmed their servers.
   void check_stand_ins(const ReviewedBackend& backend, const ConfigLine& rule) {
     const auto stands_in = [](const ServerLine& one) { return one.is_foreign() && one.words.has("backup"); };
     if (!starts_held(review_) || !rule.mentions("be_conn_free") || rule.mentions("shoal_hold_until") ||
@@ -216,8 +227,10 @@ class OldProcessReview {
     review_.report(kFallsToStandIn, *backend.section, rule).append(rule, concat({"|| { stopping } ", kIsFilling}));
   }
 
-  /// `ignore-persist` is decided before the hold. For a request that was held, the old process therefore renews the
-  /// date, and for a server without a value it does so by deleting the cookie. The rule makes it delete another.
+  /// Protects a persistence cookie with `maxidle` or `maxlife`. HAProxy evaluates `ignore-persist` before the hold, so
+  /// the old process still tries to refresh the cookie's date if a request is held and then handed over. The hand-over
+  /// server has no cookie value, so HAProxy deletes the cookie instead. The fix rewrites that Set-Cookie header to
+  /// delete a dummy cookie.
   void check_dated_cookie(const ConfigSection& section) {
     const ConfigLine* const cookie = review_.config.find(section, "cookie");
     if (cookie == nullptr || (word_after(*cookie, "maxidle").empty() && word_after(*cookie, "maxlife").empty())) return;
@@ -230,7 +243,8 @@ class OldProcessReview {
                        config_word(concat({"^", cookie->word(1), "=;"})), " shoal=;Max-Age=0 if ", kGoesToNext}));
   }
 
-  /// The old process removes the backend's cookie from the request.
+  /// Adds rules that copy the Cookie header to Shoal-Cookie, because the old process strips the persistence cookie
+  /// before it forwards a request.
   void copy_cookies(Fix& fix, const ConfigSection& section) const {
     const std::string copy = concat({"http-request set-header Shoal-Cookie %[req.fhdr(Cookie)] if ", kGoesToNext,
                                      " { req.fhdr_cnt(Cookie) eq 1 } { req.hdrs,length lt 7000 }"});
@@ -285,7 +299,7 @@ class OldProcessReview {
     return found == tcp_binds_.end() ? nullptr : found->second;
   }
 
-  /// Of the bind's socket, from within the chroot.
+  /// Returns the address of the bind's socket as seen from inside the chroot.
   [[nodiscard]] std::string address_of(const ConfigLine& bind) const {
     const std::string_view address = bind.word(1);
     const ConfigLine* const chroot = review_.config.find_global("chroot");
@@ -294,7 +308,9 @@ class OldProcessReview {
     return config_word(root.size() > 1 && key.starts_with(root) ? "unix@" + key.substr(root.size() - 1) : address);
   }
 
-  /// It stands above all `defaults`, so that it inherits nothing. The old process keeps the client's timeouts.
+  /// Returns the text of the frontend that receives handed-over HTTP requests. It goes above all `defaults` sections,
+  /// so that it inherits nothing. Its timeout is practically infinite, because the old process enforces the client
+  /// timeouts.
   [[nodiscard]] std::string http_frontend(std::string_view bind_line) const {
     std::string options;
     for (const std::string_view option : needs_.options) options.append(option) += '\n';
@@ -302,7 +318,7 @@ class OldProcessReview {
                    options, kReadsBackend, kRestoresCookies, "use_backend %[var(txn.shoal_backend)]"});
   }
 
-  /// Below the hold, and above the operator's rules.
+  /// Inserts `rule` below the hold and above the operator's rules.
   static void write_request_rule(Fix& fix, const ConfigSection& section, const std::string& rule) {
     const ConfigLine* const first = first_own_rule(section, Stage::kRequest);
     first == nullptr ? fix.write_last(section, rule) : fix.write_above(section, *first, rule);
@@ -321,8 +337,11 @@ class OldProcessReview {
     if (first != nullptr) fix.write_above(section, *first, concat({"tcp-request content accept if ", kCameFromOld}));
   }
 
-  /// Those of `defaults` come before the backend's hold, which an `allow` among them would skip. The shipped file has
-  /// both there, and what stands above its `allow` is meant to run twice.
+  /// Makes handed-over requests skip the rules inherited from `defaults`, by adding a condition to each rule. A single
+  /// `allow` in `defaults` would not do, because it would also skip the backend's hold.
+  ///
+  /// If `defaults` already has such an `allow`, nothing changes. shoal's example haproxy.cfg has both the hold and the
+  /// `allow` there, and the rules above its `allow` are meant to run in both processes.
   void skip_inherited_rules(Fix& fix, const ConfigSection& section, Stage stage) const {
     std::vector<const ConfigLine*> rules;
     for (const ConfigLine* line : review_.lines_of(section)) {
@@ -349,7 +368,9 @@ class OldProcessReview {
     fix.append(line, concat({"!", kCameFromOld}));
   }
 
-  /// The frontend's `except` takes one network, so the next process adds an IPv6 client's address again.
+  /// Returns the header to which the new process would add an IPv6 client's address a second time, or an empty string.
+  /// The hand-over frontend prevents this for IPv4 with `option forwardfor except 0.0.0.0/0`, but `except` accepts only
+  /// one network.
   [[nodiscard]] std::string_view header_repeated_for_ipv6(const ConfigSection& section) const {
     const ConfigLine* const option = review_.config.find(section, "option forwardfor");
     if (option == nullptr || option->mentions("if-none") || !needs_.has_ipv6_clients || needs_.trusts_ipv6_proxy)
@@ -365,7 +386,8 @@ class OldProcessReview {
                                        : static_cast<void>(fix.write(section, rule));
   }
 
-  /// The operator's rules run once: in the old process, which knows the client's connection.
+  /// Makes the new process skip the operator's rules for a handed-over request. They have already run in the old
+  /// process, which has the client's connection.
   void skip_http_rules(Fix& fix, const ConfigSection& section) const {
     for (const auto& [stage, action] : {std::pair(Stage::kRequest, "http-request allow"),
                                         {Stage::kResponse, "http-response allow"},
@@ -373,7 +395,8 @@ class OldProcessReview {
       skip_inherited_rules(fix, section, stage);
       if (first_own_rule(section, stage) != nullptr) write_missing(fix, section, action, kCameFromOld);
     }
-    // `allow` does not skip a `redirect`, whose condition may hold in the next process: that has no TLS.
+    // `allow` does not skip `redirect` lines. A condition such as `!{ ssl_fc }` would match in the new process, because
+    // the hand-over does not use TLS.
     for (const ConfigLine* redirect : review_.config.find_all(section, "redirect")) {
       if (!word_after(*redirect, "if").empty() || !word_after(*redirect, "unless").empty())
         skip_by_condition(fix, *redirect);
@@ -384,7 +407,7 @@ class OldProcessReview {
     const ConfigSection& section = *backend.section;
     if (passes_cookies()) write_missing(fix, section, "http-request del-header Shoal-Cookie", kGoesToNext);
     write_missing(fix, section, "http-request disable-l7-retry", kGoesToNext);
-    // The old process keeps the time that a rule has set.
+    // The old process enforces timeouts from `set-timeout` rules, so the new process must not time out earlier.
     for (const std::string_view timeout : needs_.timeouts)
       write_missing(fix, section, concat({"http-request set-timeout ", timeout, " 24d"}), kCameFromOld);
     if (const std::string_view header = header_repeated_for_ipv6(section); !header.empty()) {
@@ -399,16 +422,19 @@ class OldProcessReview {
   ConfigReview& review_;
   HandOverNeeds needs_;
   bool has_advised_cookies_ = false;
-  const ConfigSection* first_proxy_ = nullptr;    // Or `defaults`.
-  const ConfigSection* shared_ = nullptr;         // The frontend that receives the hand-over of all HTTP backends.
-  const ConfigSection* shared_by_tcp_ = nullptr;  // The frontend that receives the hand-over of all TCP backends.
-  std::map<std::string_view, const ConfigLine*> tcp_binds_;  // That frontend's `bind` lines, by backend.
+  // This is the first `defaults`, `frontend`, `backend` or `listen` section.
+  const ConfigSection* first_proxy_ = nullptr;
+  const ConfigSection* shared_ = nullptr;         // This frontend receives the hand-over of all HTTP backends.
+  const ConfigSection* shared_by_tcp_ = nullptr;  // This frontend receives the hand-over of all TCP backends.
+  // Maps each backend to its `bind` line in `shared_by_tcp_`.
+  std::map<std::string_view, const ConfigLine*> tcp_binds_;
 };
 
 }  // namespace
 
 void review_old_process(ConfigReview& review) {
-  // The hand-over's socket goes beside the runtime socket, which another finding has yet to add.
+  // The hand-over's socket goes in the directory of the runtime socket. If there is no runtime socket, another finding
+  // must add it first.
   if (review.lacks_admin_socket) return;
   OldProcessReview old_process(review);
   for (const ReviewedBackend& backend : review.backends) {

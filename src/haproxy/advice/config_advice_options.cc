@@ -1,5 +1,6 @@
-// Findings about the options of shoal's servers: those of `default-server` and of the `server` lines that they lack,
-// and those that only slots can have.
+// Checks the options of shoal's servers. It reports options that `default-server` or the static `server` lines have,
+// but that shoal's servers would lack. `add server` cannot set some options, so those require "slots", which are
+// `server-template` servers that shoal assigns to tasks.
 #include <algorithm>
 
 #include "haproxy/advice/config_review.h"
@@ -48,11 +49,11 @@ constexpr AdviceText kExternalCheck = {
     Severity::kError, "the backend %0 has `option external-check`, which a server added at run time cannot run",
     "HAProxy crashes when it checks such a server; a sidecar that can read this file uses slots or refuses the tasks"};
 
-// Without these a worker does not understand the connection, or is not reached.
+// If a keyword from these two lists is missing, HAProxy cannot reach the worker or speaks the wrong protocol to it.
 constexpr std::string_view kProtocolKeywords =
     "ssl proto send-proxy send-proxy-v2 send-proxy-v2-ssl send-proxy-v2-ssl-cn";
 constexpr std::string_view kOtherVitalKeywords = "sni crt verify ca-file proxy-v2-options namespace socks4 healthcheck";
-// Without these a check that speaks a protocol fails, and takes every server out.
+// If one of these keywords is missing, an application-level health check fails and marks every server down.
 constexpr std::string_view kVitalCheckKeywords = "port addr check-ssl no-check-ssl check-send-proxy";
 constexpr std::string_view kTlsKeywords =
     "verify verifyhost ca-file crl-file crt sni alpn npn ciphers ciphersuites ssl-min-ver ssl-max-ver ktls renegotiate "
@@ -60,10 +61,10 @@ constexpr std::string_view kTlsKeywords =
 constexpr std::string_view kCheckPaceKeywords = "inter fastinter downinter rise fall";
 constexpr std::string_view kObserveKeywords = "observe error-limit on-error";
 constexpr std::string_view kTimeKeywords = "inter fastinter downinter slowstart pool-purge-delay";
-// Each server has its own, or other findings are about them.
+// These keywords are not compared, because they are specific to each server or are covered by other findings.
 constexpr std::string_view kOwnKeywords = "weight id guid cookie disabled enabled on-marked-down";
 
-/// One spelling for equal values.
+/// Normalizes an option's value for comparison, by converting times to milliseconds.
 std::string plain_value(const ServerWord& word) {
   return is_one_of(word.keyword, kTimeKeywords) ? std::to_string(milliseconds_of(word.value)) : word.value;
 }
@@ -73,7 +74,8 @@ bool has_same(const ServerWords& words, const ServerWord& word) {
   return other != nullptr && plain_value(*other) == plain_value(word);
 }
 
-/// Whether a server without this word of `default-server` behaves like one with it.
+/// Returns true if a server with the options `own` behaves the same with or without `word`, which is an option from
+/// `defaults`.
 bool makes_no_difference(const ServerWord& word, const ServerWords& defaults, const ServerWords& own) {
   constexpr std::string_view kBuiltIn =
       "inter=2000 rise=2 fall=3 maxconn=0 minconn=0 maxqueue=0 slowstart=0 pool-purge-delay=5000 enabled= no-backup= "
@@ -86,19 +88,21 @@ bool makes_no_difference(const ServerWord& word, const ServerWords& defaults, co
   return is_one_of(word.keyword, kCheckPaceKeywords) && !either_has("check");
 }
 
-/// It can be written without quotes, also on the runtime socket.
+/// Returns true if the option can be written without quotes, both in haproxy.cfg and on the runtime socket.
 bool is_plain(const ServerWord& word) {
   return ServerWords(word.text()).all().size() == 1 && ServerOptions::parse(word.text()).ok();
 }
 
-/// A check's `addr` or `port` that is the server's own. A task has another, and is checked there without the word.
+/// Returns true if a health check's `addr` or `port` merely repeats the server's own address or port. Such an option
+/// must not be copied to tasks, which have different addresses.
 bool repeats_own_address(const ServerLine& server, const ServerWord& word) {
   const std::string_view address = server.address();
   return (word.keyword == "addr" && address.starts_with(word.value + ':')) ||
          (word.keyword == "port" && address.ends_with(':' + word.value));
 }
 
-/// The options that a backend's static servers agree on.
+/// StaticWords splits the options of a backend's static servers into those that all servers share and those that
+/// differ.
 struct StaticWords {
   explicit StaticWords(const ReviewedBackend& backend) {
     std::vector<const ServerLine*> servers;
@@ -112,7 +116,7 @@ struct StaticWords {
     ServerWords any;
     for (const ServerLine* server : servers) {
       for (const ServerWord& word : server->words.all()) {
-        if (word.keyword == "backup") continue;  // That is for each task to say.
+        if (word.keyword == "backup") continue;  // Each task decides for itself whether it is a backup.
         if (!repeats_own_address(*server, word) && any.find_setting(word.keyword) == nullptr) any.set(word);
       }
     }
@@ -128,7 +132,7 @@ struct StaticWords {
   ServerWords differing;
 };
 
-/// Options of one kind that shoal's servers lack.
+/// MissingWords lists options that shoal's servers lack, for one finding.
 struct MissingWords {
   std::string keywords;
   bool is_vital = false;
@@ -158,7 +162,7 @@ class OptionsReview {
       if (!own_.has("check"))
         text = {Severity::kWarning, text.seen, "a worker that would fail the check gets requests"};
       advised_.set({"check", ""});
-      // Each check starts a program, for which the built-in 200 ms are too often.
+      // Each external check starts a process, so shoal's default interval of 200 ms is too short.
       for (const char* pace : {"fastinter", "downinter"}) {
         if (backend_.use->options_are_built_in && has_same(advised_, {pace, "200"})) advised_.set({pace, "1s"});
       }
@@ -186,22 +190,24 @@ class OptionsReview {
     const bool is_unchecked = follows_statics_ && !wanted.has("check") && !statics_.differing.has("check");
     if (backend_.use->options_are_built_in && (is_added_ || backend_.in_file == nullptr)) {
       advised_ = built_in_beside(advised_, wanted);
-      // A worker's own check often fails for a moment, such as when its database does.
+      // An application-level check often fails briefly, for example when the worker's database does. With shoal's
+      // default `fastinter`, that would mark a task down where a static server would have stayed up.
       fails_sooner_ = follows_statics_ && runs_application_check && wanted.has("check") && !wanted.has("fastinter") &&
                       own_.has("fastinter");
       if (fails_sooner_) advised_.remove("fastinter");
     }
-    // With both, HAProxy 3.2 and 3.4 soon refuse every request.
+    // With both `strict-maxconn` and `check`, HAProxy 3.2 and 3.4 soon refuse every request.
     if (is_unchecked && wanted.has("strict-maxconn") && backend_.use->options_are_built_in)
       advised_.set({"no-check", ""});
     for (const ServerWord& word : wanted.all()) {
       const ServerWord* const other = own_.find_setting(word.keyword);
       if (is_one_of(word.keyword, kOwnKeywords) || has_same(own_, word)) continue;
-      // Servers that are not checked have never used these. Those of `default-server` outlast the `server` lines.
+      // Do not copy check timing options from static servers that have no `check`, where they had no effect. Options
+      // from `default-server` are still copied, because that line stays when the `server` lines are deleted.
       if (is_unchecked && is_one_of(word.keyword, kCheckPaceKeywords) && !backend_.default_server.has(word.keyword))
         continue;
       if (other == nullptr && makes_no_difference(word, wanted, own_)) continue;
-      // The operator's options override `default-server`, as the words of a `server` line do.
+      // If the operator set this option explicitly, it overrides `default-server`, as it would on a `server` line.
       if (other != nullptr &&
           (!backend_.use->options_are_built_in || (backend_.uses_slots && backend_.in_file != nullptr)))
         continue;
@@ -216,25 +222,27 @@ class OptionsReview {
     }
   }
 
-  /// With it the settings would be refused, and the servers would get none of the other options either.
+  /// Reports an option whose value shoal's settings would reject, and returns true if so. The fix must omit such an
+  /// option, or all of server_options would be rejected.
   bool reports_bad_value(const ServerWord& word) {
     const std::string objection = suits_added_servers(word) ? review_.sidecar.objection_to(word.text()) : "";
     if (!objection.empty()) review_.report(kRefusedValue, section_, source_line(), {word.text(), objection});
     return !objection.empty();
   }
 
-  /// Where the wanted options stand.
+  /// Returns the line that the wanted options come from.
   [[nodiscard]] const ConfigLine& source_line() const {
     return follows_statics_ ? *statics_.first : *review_.config.find(section_, "default-server");
   }
 
   MissingWords& kind_of(const ServerWord& word) {
-    // An agent can end a maintenance, and so open the address of a task that is gone. A tracked server may be replaced.
+    // An agent check can take a server out of maintenance, and so send requests to the address of a task that has
+    // exited. `track` is unusable if tasks are going to replace the tracked server.
     if (word.keyword.starts_with("agent-") || (word.keyword == "track" && is_replaced(word.value))) return unusable_;
     return is_added_ && !suits_added_servers(word) ? for_slots_ : lacking_;
   }
 
-  /// "BACKEND/SERVER", or a server of this backend.
+  /// Returns true if tasks may replace `server`, which is "BACKEND/SERVER" or the name of a server in this backend.
   [[nodiscard]] bool is_replaced(std::string_view server) const {
     const std::size_t slash = server.find('/');
     const ReviewedBackend* const owner =
@@ -256,7 +264,7 @@ class OptionsReview {
                                                  : "`default-server`"});
   }
 
-  /// The advised options that `present` lacks, for a line of haproxy.cfg. Each has a space before it.
+  /// Returns the recommended options that `present` lacks, in haproxy.cfg syntax. Each option is preceded by a space.
   [[nodiscard]] std::string advised_beyond(const ServerWords& present) const {
     std::string out;
     for (const ServerWord& word : advised_.all()) {
@@ -266,7 +274,8 @@ class OptionsReview {
     return out;
   }
 
-  /// One of shoal's own options for a check that is turned off.
+  /// Returns true if `word` is one of shoal's default health check options, and has no effect because checks are
+  /// disabled.
   [[nodiscard]] bool is_idle_built_in(const ServerWord& word) const {
     const bool is_for_check = is_one_of(word.keyword, kCheckPaceKeywords) || is_one_of(word.keyword, kObserveKeywords);
     return is_for_check && advised_.has("no-check") && backend_.use->options_are_built_in &&
@@ -293,7 +302,7 @@ class OptionsReview {
       fix.note("set `haproxy.mode = \"reload\"`, or use slots in place of the written file");
       return;
     }
-    // Twice the servers, because two versions overlap in a deployment.
+    // Provide twice as many slots as servers, because old and new tasks run side by side during a deployment.
     const std::string slots = std::to_string(std::max(kSlotsMin, 2 * (statics_.count + backend_.use->tasks)));
     if (backend_.in_file == nullptr) {
       fix.write(section_, "server-template " + review_.sidecar.server_prefix + " 1-" + slots + " 127.0.0.1:1 disabled" +
@@ -312,7 +321,7 @@ class OptionsReview {
     if (!keywords.empty()) review_.report(kServersDiffer, section_, *statics_.first, {keywords});
   }
 
-  /// How the `server` lines beside shoal's connect, where they all agree.
+  /// Reports protocol options, such as `ssl`, that all static servers in the backend have but shoal's servers lack.
   void check_static_protocol() {
     std::string keywords;
     for (const ServerWord& word : statics_.shared.all()) {
@@ -343,7 +352,8 @@ class OptionsReview {
           .set(section_.name, "server_options", known.text())
           .note("or update HAProxy");
     }
-    // A running sidecar asks HAProxy, which also knows the files of directories and lists.
+    // Skip this check in a running sidecar (where `socket` is empty). The sidecar asks HAProxy instead, which also
+    // knows the files loaded from directories and `crt-list`.
     if (unloaded == nullptr || review_.sidecar.socket.empty()) return;
     review_.report(kFileNotLoaded, section_, section_.header, {unloaded->text()})
         .write(section_, std::string("server tls-files 127.0.0.1:1 disabled weight 0 no-check ssl verify ") +
@@ -354,24 +364,27 @@ class OptionsReview {
   const ReviewedBackend& backend_;
   const ConfigSection& section_;
   const StaticWords statics_;
-  const bool is_added_;         // At run time.
-  const bool follows_statics_;  // Their options are the wanted ones, and not those of `default-server` alone.
+  const bool is_added_;  // True if shoal adds this backend's servers with `add server`.
+  // True if tasks replace the static servers and should get their options, not only those of `default-server`.
+  const bool follows_statics_;
   const ServerWords own_;
   ServerWords advised_;
   MissingWords lacking_;
   MissingWords for_slots_;
   MissingWords unusable_;
-  bool fails_sooner_ = false;  // The built-in `fastinter` would take a task out before a `server` line.
+  // True if shoal's default `fastinter` would mark a task down sooner than a static server.
+  bool fails_sooner_ = false;
 };
 
-/// "ca-file PATH" and the like, of the lines that tasks do not replace.
+/// Returns the TLS files that HAProxy will still load after tasks have replaced the static servers. Each entry is an
+/// option such as "ca-file PATH".
 std::set<std::string> loaded_tls_files(const ConfigReview& review) {
   std::set<std::string> out;
   for (const char* keyword : {"ca-file", "crl-file", "crt"}) {
     for (const ReviewedBackend& backend : review.backends) {
       const bool is_replaced = backend.use != nullptr && backend.use->replaces_servers;
       const ServerWord* const of_defaults = backend.default_server.find(keyword);
-      // HAProxy reads a certificate only for a real server.
+      // HAProxy loads the `crt` of `default-server` only if an actual server inherits it.
       if (of_defaults != nullptr && of_defaults->keyword != "crt") out.insert(of_defaults->text());
       for (const ServerLine& server : backend.servers) {
         const bool stays = server.is_foreign() && !(is_replaced && server.weight > 0);
@@ -387,15 +400,16 @@ std::set<std::string> loaded_tls_files(const ConfigReview& review) {
   return out;
 }
 
-/// A line with `on-marked-down`, and whom it applies to.
+/// MarkedDownLine describes a line with `on-marked-down`, and the servers that it affects.
 struct MarkedDownLine {
   const ConfigLine* line = nullptr;
-  const ReviewedBackend* backend = nullptr;  // One of shoal's.
+  const ReviewedBackend* backend = nullptr;  // This is a shoal-managed backend that the line applies to, or null.
   bool cuts = false;
-  std::vector<const ConfigLine*> heirs;  // Static servers, which are to keep the option.
+  std::vector<const ConfigLine*> heirs;  // These static servers inherit the option, and must keep it after the fix.
 };
 
-/// HAProxy also shuts the sessions down when a server enters maintenance, and no keyword takes the option back.
+/// Reports `on-marked-down shutdown-sessions`, which also cuts connections when a drain puts a server into maintenance.
+/// No keyword turns an inherited `on-marked-down` off, so the fix moves it to the static servers' lines.
 void review_marked_down(ConfigReview& review) {
   constexpr std::string_view kKeyword = "on-marked-down";
   const auto has_it = [&](const ConfigLine* line) { return !word_after(*line, kKeyword).empty(); };

@@ -1,4 +1,4 @@
-// Findings about clients that are to stay with their server: cookies, stick tables and hashes.
+// Checks that session persistence by cookies, stick tables and hashing works with the servers that shoal manages.
 #include "haproxy/advice/config_review.h"
 #include "haproxy/config/backend_settings.h"
 #include "haproxy/faults.h"
@@ -36,7 +36,8 @@ constexpr AdviceText kPersists = {Severity::kError, "the backend %0 has `option 
 constexpr AdviceText kAlwaysPersists = {Severity::kError, "`force-persist` applies to all clients of the backend %0",
                                         kReachesStoppingTask};
 
-/// Has HAProxy derive each value from the server's address, with the key that the sidecar would set.
+/// Adds edits that make HAProxy derive each server's cookie value from its address. A missing `dynamic-cookie-key` gets
+/// the same key that the sidecar would set at run time.
 void make_cookie_dynamic(Fix fix, const ConfigReview& review, const ReviewedBackend& backend,
                          const ConfigLine& cookie) {
   const ConfigSection& section = *backend.section;
@@ -65,7 +66,8 @@ void review_cookie(ConfigReview& review, const ReviewedBackend& backend, const C
   } else if (!is_one_of("insert", modes) && !is_one_of("prefix", modes) && !is_one_of("rewrite", modes)) {
     review.report(kPassiveCookie, section, cookie, {cookie.word(1)});
   } else if (backend.uses_slots) {
-    // Slots may also be `server` lines with a value each.
+    // Slots (placeholder servers that shoal assigns to tasks) can have distinct cookie values if each has its own
+    // `server` line. A `server-template` gives all of them the same value.
     const bool has_own_values = has_value ? in_file->count == 1 : is_dynamic;
     if (in_file != nullptr && !has_own_values) report(kSlotsLackCookies, cookie);
   } else if (has_value) {
@@ -75,7 +77,8 @@ void review_cookie(ConfigReview& review, const ReviewedBackend& backend, const C
   }
 }
 
-/// Both send a bound client to a server in maintenance.
+/// Reports `option persist` and an unconditional `force-persist`. Both keep sending a client to its server even when
+/// that server is in maintenance.
 void review_forced_persistence(ConfigReview& review, const ConfigSection& section) {
   if (const ConfigLine* const persist = review.config.find(section, "option persist")) {
     review.report(kPersists, section, *persist).write_instead(section, persist, "no option persist");
@@ -102,7 +105,8 @@ void review_bound_clients(ConfigReview& review, const ReviewedBackend& backend) 
   }
 }
 
-/// Without a written file the sidecar adds the option.
+/// Recommends `hash-key addr-port` for the HAProxy releases that need it. This applies only if the sidecar writes its
+/// servers into haproxy.cfg, because otherwise the sidecar adds the option automatically.
 void review_hash_keys(ConfigReview& review, const ReviewedBackend& backend) {
   const SidecarUse& sidecar = review.sidecar;
   const ConfigSection& section = *backend.section;

@@ -1,4 +1,5 @@
-// Findings about the process as a whole: its runtime socket, its Lua, and how it ends after a reload.
+// Checks the process-wide settings in haproxy.cfg: the runtime socket, the loading of Lua scripts, and how an old
+// process exits after a reload.
 #include <algorithm>
 
 #include "base/hash.h"
@@ -30,7 +31,7 @@ bool receives_hand_over(const ConfigLine& line) {
   return line.word(0) == "use_backend" && line.mentions("txn.shoal_backend");
 }
 
-/// The UNIX socket with the highest level, or null.
+/// Returns a `stats socket` line with a UNIX socket, preferring `level admin`, or null if there is none.
 const ConfigLine* best_unix_socket(const ConfigReview& review) {
   const ConfigLine* best = nullptr;
   for (const ConfigLine* line : review.stats_sockets) {
@@ -40,8 +41,9 @@ const ConfigLine* best_unix_socket(const ConfigReview& review) {
   return best;
 }
 
-/// Two HAProxies on one host may share the directory. With the same name, one would take the other's socket, and with
-/// it the requests that are handed over. They differ in their files or their ports, so the name depends on both.
+/// Returns a socket name that is unique to this HAProxy, by hashing the configuration's path and `bind` addresses. Two
+/// HAProxies on a host may share the socket directory. With equal names, one would take over the other's sockets, and
+/// receive the requests that the other's old process forwards after a reload.
 std::string admin_socket_name(const Configuration& config) {
   std::string identity = config.location({{}, 0, 0});
   for (const ConfigSection& section : config.sections()) {
@@ -50,7 +52,8 @@ std::string admin_socket_name(const Configuration& config) {
   return "haproxy-admin-" + std::to_string(hash64(as_bytes(identity)) % 100'000'000) + ".sock";
 }
 
-/// False if a socket is to be added. The level of one that others may use is never raised.
+/// Checks that the sidecar has a usable runtime socket. Returns false if the fix adds a new socket. The fix never
+/// raises the level of a socket whose mode may let any user open it.
 bool review_admin_socket(ConfigReview& review, const ConfigSection& global) {
   const SidecarUse& sidecar = review.sidecar;
   if (sidecar.socket.empty() || sidecar.socket.starts_with("master@")) return true;
@@ -63,7 +66,8 @@ bool review_admin_socket(ConfigReview& review, const ConfigSection& global) {
     if (socket_key(line->word(2)) == socket_key(sidecar.socket)) own = line;
     has_usable |= is_usable(*line);
   }
-  // In a container the sidecar may know the socket by another path.
+  // If haproxy.socket was set explicitly but matches no line, accept any usable socket. In a container, the sidecar may
+  // see the socket under a different path.
   if (own != nullptr ? is_usable(*own) : has_usable && sidecar.is_socket_given) return true;
   const ConfigLine* const other = best_unix_socket(review);
   if (other != nullptr && is_usable(*other)) {
@@ -96,7 +100,7 @@ bool review_admin_socket(ConfigReview& review, const ConfigSection& global) {
 
 void review_listener_transfer(ConfigReview& review, const ConfigSection& global) {
   if (review.config.find_global("master-worker") != nullptr && review.is_at_least({2, 5}))
-    return;  // It passes them on.
+    return;  // The master passes the listening sockets to the new process by itself.
   for (const ConfigLine* line : review.stats_sockets) {
     if (word_after(*line, "expose-fd") == "listeners") return;
   }
@@ -108,11 +112,11 @@ void review_listener_transfer(ConfigReview& review, const ConfigSection& global)
   }
 }
 
-/// The file has let connections outlive a reload for ever, and nothing in it says how long a download or a websocket
-/// lasts. So the fix allows a day, or as long as the file lets a connection be silent.
+/// Recommends `hard-stop-after` if it is missing. We cannot know how long the operator's downloads or WebSockets last,
+/// so the fix is generous. It uses 24 hours or the longest inactivity timeout in the file, whichever is greater.
 void review_hard_stop(ConfigReview& review, const ConfigSection& global) {
   constexpr std::uint64_t kHourMs = 3'600'000;
-  constexpr std::uint64_t kMostHours = 596;  // HAProxy takes no longer time.
+  constexpr std::uint64_t kMostHours = 596;  // HAProxy rejects times above 2^31-1 ms.
   if (review.config.find_global("hard-stop-after") != nullptr) return;
   std::uint64_t hours = 24;
   for (const ConfigSection& section : review.config.sections()) {
@@ -131,7 +135,8 @@ void review_hard_stop(ConfigReview& review, const ConfigSection& global) {
   fix.note("connections are closed " + time + " after a reload; lower that to what your longest connection needs");
 }
 
-/// "BUG/MEDIUM: hlua: streams don't support mixing lua-load with lua-load-per-thread (2nd try)", of March 2024.
+/// Reports a mix of `lua-load` and `lua-load-per-thread`, which can keep shoal's hold.lua from running. HAProxy fixed
+/// this in March 2024, in "BUG/MEDIUM: hlua: streams don't support mixing lua-load with lua-load-per-thread (2nd try)".
 void review_lua_states(ConfigReview& review, const ConfigSection& global) {
   const ConfigLine* const script = hold_script_line(review.config);
   if (script == nullptr || review.is_at_least({3, 0})) return;

@@ -1,5 +1,7 @@
-// Findings about ordinary requests that do harm: they are repeated too often, end up in another client's upload, or
-// meet a connection that the worker is closing.
+// Checks haproxy.cfg for three hazards of retries and connection reuse:
+//   - A slow request, or a request that crashes its worker, is retried on several workers.
+//   - A worker reads one client's request as the rest of another client's upload.
+//   - A request is sent on an idle connection just as the worker closes it.
 #include <algorithm>
 
 #include "haproxy/advice/config_review.h"
@@ -82,15 +84,17 @@ bool pools_connections(const ConfigReview& review, const ConfigSection& section)
          review.config.find(section, "option httpclose") == nullptr;
 }
 
-/// Every HTTP frontend without TLS also takes HTTP/2, so the `bind` lines say nothing about this.
+/// Reports a backend that may reuse a connection after an HTTP/2 upload. We do not check the `bind` lines for HTTP/2,
+/// because every HTTP frontend without TLS accepts it anyway.
 void review_uploads(ConfigReview& review, const ConfigSection& section) {
   if (review.is_at_least({3, 4}) || !pools_connections(review, section)) return;
   if (review.config.find(section, "http-request set-header Connection close") != nullptr) return;
   review.report(kMixesUploads, section, section.header).write(section, kUploadGuard);
 }
 
-/// Suggests a shorter `pool-purge-delay` for servers that have HAProxy's default. This is only a hint, because no file
-/// says when the workers close idle connections. HTTP/2 workers announce a close, so they get no hint.
+/// Suggests a shorter `pool-purge-delay` for servers that have HAProxy's default. This is only a hint, because we
+/// cannot know the workers' idle timeout. HTTP/2 workers announce that they are closing a connection, so they need no
+/// hint.
 void review_idle_connections(ConfigReview& review, const ReviewedBackend& backend) {
   constexpr std::uint64_t kDefaultDelayMs = 5000;
   const ConfigSection& section = *backend.section;

@@ -1,4 +1,5 @@
-// Findings about what happens to a request whose worker has died.
+// Checks that haproxy.cfg retries a request whose worker has died, and that it repeats only requests that are safe to
+// repeat.
 #include <array>
 
 #include "haproxy/advice/config_review.h"
@@ -23,9 +24,10 @@ constexpr AdviceText kUnguardedRetry = {
     Severity::kError, "the backend %0 has an unguarded `retry-on`: it repeats %1",
     "a request that is not idempotent can run several times when a server is slow or dies"};
 
-constexpr std::array kUnsafeMethods = {"POST", "PATCH", "LOCK", "unknown methods"};  // No rule can name the last.
+// The last entry matches no real method, and stands for any method that the rules do not name.
+constexpr std::array kUnsafeMethods = {"POST", "PATCH", "LOCK", "unknown methods"};
 
-/// One bit for each of kUnsafeMethods that the section's rules leave to be retried.
+/// Returns a bit mask of the entries in kUnsafeMethods for which the section's rules do not disable retries.
 unsigned unguarded_methods(const ConfigReview& review, const ConfigSection& section) {
   const std::vector<const ConfigLine*> lines = review.lines_of(section);
   unsigned bits = 0;
@@ -50,9 +52,10 @@ void review_redispatch(ConfigReview& review, const ConfigSection& section) {
 void review_missing_retries(ConfigReview& review, const ReviewedBackend& backend, const LastTry& last_try) {
   const ConfigSection& section = *backend.section;
   if (review.config.find(section, "timeout connect") == nullptr) {
-    // The kernel repeats a lost SYN after 1 s and after 3 s.
+    // 4 s allows for two retransmissions of a lost SYN, which the kernel sends after 1 s and 3 s.
     Fix fix = review.report(kNoConnectTimeout, section, section.header).write(section, "timeout connect 4s");
-    // Without a limit of its own, the queue would get that of `timeout connect`.
+    // `timeout queue` defaults to `timeout connect`, so set it explicitly to keep queued requests from failing after 4
+    // s.
     if (review.config.find(section, "timeout queue") == nullptr) fix.write(section, "timeout queue 24h");
   }
   if (review.value(section, "retries") == "0") return;
@@ -62,7 +65,7 @@ void review_missing_retries(ConfigReview& review, const ReviewedBackend& backend
       !obstacle.empty() && review.value(section, "retries") != "1") {
     return review.hint(kRetryOnHasItsPrice, section, {obstacle});
   }
-  // Not `response-timeout`: whether a slow request may run four times is for the operator to say.
+  // The fix omits `response-timeout`, because only the operator can decide whether a slow request may run four times.
   Fix fix = review.report(kNoRetryOn, section, section.header);
   if (unguarded_methods(review, section) != 0) fix.write(section, kRetryGuard);
   fix.write(section, "retry-on conn-failure empty-response");
@@ -86,11 +89,11 @@ void review_retries(ConfigReview& review) {
   for (const ReviewedBackend& backend : review.backends) {
     const ConfigSection& section = *backend.section;
     if (backend.use != nullptr) review_missing_retries(review, backend, last_try);
-    // A `retry-on` in `defaults` also reaches the backends that have no task.
+    // Check backends without tasks too, because they also inherit a `retry-on` from `defaults`.
     const ConfigLine* const retry_on = review.config.find(section, "retry-on");
     if (retry_on == nullptr || !backend.is_http || !repeats_sent_requests(*retry_on)) continue;
     if (review.value(section, "retries") == "0" || !review.forwards_requests(backend)) continue;
-    // The guard may stand in the backend, or in every frontend that leads to it.
+    // A method is protected by a `disable-l7-retry` rule either in the backend or in every frontend that routes to it.
     unsigned by_frontends = backend.frontends.empty() && review.dynamic_frontends.empty() ? ~0U : by_dynamic_frontends;
     for (const ConfigSection* frontend : backend.frontends) by_frontends |= unguarded_in(frontend);
     if (backend.hand_over_frontend != nullptr) by_frontends |= unguarded_in(backend.hand_over_frontend);

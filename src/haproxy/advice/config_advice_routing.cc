@@ -1,4 +1,5 @@
-// Which frontends lead to which backend, and the findings that none does or that several ports do.
+// Works out which frontends route to each backend. It reports a backend with tasks that nothing routes to, and a static
+// server that a task cannot replace because the server's port depends on the port that the client connected to.
 #include "haproxy/advice/config_review.h"
 #include "haproxy/words.h"
 
@@ -15,13 +16,13 @@ constexpr AdviceText kFollowsClientsPort = {
     "a task in its place gets the connections for all of them on one port",
     "give each port a backend of its own, or keep the line"};
 
-/// Empty if the address has none.
+/// Returns the port of `address`, or an empty string if it has none.
 std::string_view port_in(std::string_view address) {
   const std::size_t colon = address.rfind(':');
   return colon == std::string_view::npos || address.ends_with(']') ? "" : address.substr(colon + 1);
 }
 
-/// Of each frontend: its only port, or "-" for several.
+/// Maps each frontend to its port, or to "-" if it listens on several ports.
 using FrontendPorts = std::map<const ConfigSection*, std::string>;
 
 void add_port(std::string& only, std::string_view port) {
@@ -35,7 +36,7 @@ void review_ports(ConfigReview& review, const ReviewedBackend& backend, Frontend
   for (const ServerLine& server : backend.servers) {
     const std::string_view address = server.address();
     const std::string_view port = port_in(address);
-    // An SRV record has a port, and so may a variable.
+    // Skip SRV names (which begin with "_") and variables, because they can supply a port that the line does not show.
     if (!server.shares_load() || address.starts_with('_') ||
         socket_key(address).find_first_of("/@$") != std::string::npos)
       continue;
@@ -45,22 +46,25 @@ void review_ports(ConfigReview& review, const ReviewedBackend& backend, Frontend
   }
 }
 
-/// It has a `bind` beside those for the hand-over.
+/// Returns true if the frontend has a `bind` for clients. `hand_over_binds` do not count, because they only receive the
+/// requests that an old HAProxy process forwards after a reload.
 bool serves_clients(const ConfigReview& review, const ConfigSection& frontend) {
   const auto binds = review.config.find_all(frontend, "bind");
   for (const ConfigLine* bind : binds) {
     if (!review.hand_over_binds.contains(bind)) return true;
   }
-  return binds.empty() && frontend.kind == SectionKind::kFrontend;  // Its `bind` may depend on a condition.
+  // A `frontend` that seems to have no `bind` may have it in a conditional block.
+  return binds.empty() && frontend.kind == SectionKind::kFrontend;
 }
 
-/// Whether the line lets HAProxy use backends in ways that the file does not show.
+/// Returns true if the line lets HAProxy use a backend without a visible routing rule, as Lua scripts and SPOE can.
 bool may_use_any_backend(const ConfigLine& line) {
   if (line.word(0).starts_with("lua-load")) return !line.word(1).ends_with("hold.lua");
   return line.starts_with("filter spoe") || line.mentions("backend@");
 }
 
-/// Adds the frontend to the backends that it names. Of a computed name, `prefixes` gets the text before the first `%`.
+/// Records the frontend in each backend that it routes to. If a backend's name is computed, the constant text before
+/// its first `%` or `$` is added to `prefixes`.
 void add_routes(ConfigReview& review, const ConfigSection& frontend, std::set<std::string_view>& prefixes) {
   std::vector<const ConfigLine*> routes = review.config.find_all(frontend, "use_backend");
   const ConfigLine* const fallback = review.config.find(frontend, "default_backend");

@@ -1,4 +1,6 @@
-// Findings about how HAProxy chooses among shoal's servers: slots, checks, weights, and lines that name one.
+// Checks the settings that decide which of shoal's servers get requests: health checks, balancing, weights, and rules
+// that refer to a server by name. It also checks "slots", the placeholder servers (usually from `server-template`) that
+// shoal assigns to tasks when it does not use `add server`.
 #include <algorithm>
 
 #include "haproxy/advice/config_review.h"
@@ -76,7 +78,7 @@ constexpr AdviceText kServersHaveWeights = {
     Severity::kWarning, "the `server` lines of the backend %0 differ in `weight`",
     "tasks all have the same, unless they set one", "give the tasks these weights by task.weight"};
 
-/// One `server` line for each slot of a template.
+/// Expands a `server-template` line into one `server` line per slot.
 std::string slots_as_servers(const ServerLine& slots) {
   constexpr std::uint32_t kSlotsMax = 4096;
   const ConfigLine& line = *slots.line;
@@ -106,7 +108,7 @@ void review_slots(ConfigReview& review, const ReviewedBackend& backend) {
         .remove(*slots.line);
     return;
   }
-  // HAProxy restores the address only of a server that has a host name.
+  // HAProxy restores an address from its state file only if the server is declared with a host name.
   const auto loses_address = [](const ServerLine& slot) {
     const std::string_view address = slot.address().substr(slot.address().find('@') + 1);
     return slot.kind == ServerLine::Kind::kShoal &&
@@ -121,7 +123,8 @@ void review_slots(ConfigReview& review, const ReviewedBackend& backend) {
   }
 }
 
-/// Of servers that come and go by reloads, with a state file.
+/// Reviews the health checks of a backend that loads a state file, when shoal changes servers by rewriting haproxy.cfg
+/// and reloading.
 void review_restored_checks(ConfigReview& review, const ConfigSection& section, const ServerLine& written) {
   const ServerWords& own = written.words;
   if (!own.has("check")) {
@@ -160,10 +163,12 @@ void review_checks(ConfigReview& review, const ReviewedBackend& backend) {
     return;
   }
   const std::string keyword = concat({check->word(0), " ", check->word(1)});
-  if (is_added && check->word(1) == "external-check") return;  // It needs slots first.
+  // An external check needs slots, which review_options reports.
+  if (is_added && check->word(1) == "external-check") return;
   const auto is_unchecked = [](const ServerLine& server) { return server.shares_load() && !server.words.has("check"); };
   if (!own.has("check")) {
-    if (!own.has("track") && !own.has("no-check"))  // With that, it is meant.
+    // `track` or `no-check` shows that the check was left out on purpose.
+    if (!own.has("track") && !own.has("no-check"))
       review.report(kCheckNotRun, section, *check, {keyword, backend.uses_slots ? "the slots" : "server_options"});
   } else if (backend.use->replaces_servers &&
              std::any_of(backend.servers.begin(), backend.servers.end(), is_unchecked)) {
@@ -189,7 +194,7 @@ void make_balance_dynamic(Fix fix, const ConfigReview& review, const ConfigSecti
 
 constexpr std::uint32_t kDefaultTaskWeight = 100;
 
-/// Of the heaviest, or of the first one that will come.
+/// Returns the highest weight among the tasks, or the default weight if there are no tasks yet.
 std::uint32_t weight_of_tasks(const BackendUse& use) { return use.tasks == 0 ? kDefaultTaskWeight : use.weight_max; }
 
 void set_weight(Fix& fix, const ServerLine& server, std::uint64_t weight) {
@@ -198,7 +203,8 @@ void set_weight(Fix& fix, const ServerLine& server, std::uint64_t weight) {
                                              : fix.replace(*server.line, "weight", 1, words);
 }
 
-/// A new task takes one of them until the next reload, so all may be free. Null if there are none.
+/// Returns the backend's `server-template` if shoal also writes its servers into haproxy.cfg, and null otherwise. A new
+/// task occupies a slot only until the next reload, so all slots may be free even though the backend relies on them.
 const ServerLine* slots_beside_written_servers(const ConfigReview& review, const ReviewedBackend& backend) {
   if (!review.sidecar.writes_file || !backend.use->may_use_slots) return nullptr;
   for (const ServerLine& server : backend.servers) {
@@ -207,7 +213,7 @@ const ServerLine* slots_beside_written_servers(const ConfigReview& review, const
   return nullptr;
 }
 
-/// False if the algorithm ignores weights.
+/// Checks the `balance` algorithm. Returns false if the algorithm ignores the tasks' weights.
 bool review_balance(ConfigReview& review, const ReviewedBackend& backend) {
   const ConfigSection& section = *backend.section;
   const SidecarUse& sidecar = review.sidecar;
@@ -222,7 +228,7 @@ bool review_balance(ConfigReview& review, const ReviewedBackend& backend) {
     return false;
   }
   if (sidecar.reloads_for_changes) return true;
-  // A running sidecar says it by itself.
+  // Skip this check in a running sidecar (where `socket` is empty), which reports the bug separately.
   if (!sidecar.socket.empty() && !fault_of_balance(sidecar.version, algorithm).empty()) {
     review.report(kFaultyBalance, section, *balance, {algorithm, sidecar.version})
         .write_instead(section, balance, "balance roundrobin")
@@ -243,7 +249,7 @@ bool review_balance(ConfigReview& review, const ReviewedBackend& backend) {
   return false;
 }
 
-/// Brings the static servers to the scale of the tasks, and keeps their proportions.
+/// Multiplies the static servers' weights by `factor`, so that they are comparable to the tasks' weights.
 void scale_weights(Fix& fix, const ReviewedBackend& backend, std::uint32_t factor) {
   const auto needs_own_line = [](const ServerLine& one) {
     return one.kind == ServerLine::Kind::kShoal || (one.is_foreign() && one.words.has("weight"));
@@ -260,7 +266,9 @@ void scale_weights(Fix& fix, const ReviewedBackend& backend, std::uint32_t facto
   }
 }
 
-/// A `weight` behind the template's marker comes after the task's on the line, and stays if nothing corrects it.
+/// Returns true if a generated `server` line has a second `weight`. It comes from the options after `# shoal: servers`
+/// in the operator's template, and overrides the task's weight. That matters only if shoal works by reloads, and so
+/// never corrects weights at run time.
 bool has_weight_of_template(const ConfigReview& review, const ReviewedBackend& backend) {
   if (!review.sidecar.reloads_for_changes || backend.in_file == nullptr) return false;
   const std::vector<std::string>& words = backend.in_file->line->words;
@@ -273,7 +281,7 @@ void review_weights(ConfigReview& review, const ReviewedBackend& backend) {
   if (has_weight_of_template(review, backend)) {
     review.report(kWeightOfTemplate, section, *backend.in_file->line).replace(*backend.in_file->line, "weight", 1, "");
   }
-  const std::uint64_t tasks = std::max<std::uint32_t>(use.tasks, 1);  // Or the first one that will come.
+  const std::uint64_t tasks = std::max<std::uint32_t>(use.tasks, 1);  // If there are no tasks yet, assume one task.
   const std::uint32_t task_weight = weight_of_tasks(use);
   const ServerLine* heaviest = nullptr;
   std::uint64_t count = 0, weight_sum = 0, adopted = 0;
@@ -285,7 +293,8 @@ void review_weights(ConfigReview& review, const ReviewedBackend& backend) {
   }
   if (use.replaces_servers && heaviest != nullptr && weight_sum != count * heaviest->weight)
     review.report(kServersHaveWeights, section, *heaviest->line);
-  // A weight that somebody has chosen is taken as meant, unless it is on another scale.
+  // Warn if the default task weight is at least 3 times the highest static weight. A task weight that the operator
+  // chose is probably intended, so it must be at least 10 times as high.
   if (heaviest == nullptr || task_weight / (task_weight == kDefaultTaskWeight ? 3 : 10) < heaviest->weight) return;
   const std::uint64_t task_sum = tasks * (use.tasks == 0 ? task_weight : (use.weight_min + use.weight_max) / 2);
   Fix fix = review.report(
@@ -299,7 +308,7 @@ void review_weights(ConfigReview& review, const ReviewedBackend& backend) {
   }
 }
 
-/// `reference`: SERVER or BACKEND/SERVER.
+/// Reports a line that names a server which shoal manages or will replace. `reference` is SERVER or BACKEND/SERVER.
 void review_reference(ConfigReview& review, const ConfigSection& section, const ConfigLine& line,
                       std::string_view keyword, std::string_view reference) {
   const std::size_t slash = reference.find('/');

@@ -8,7 +8,7 @@
 namespace shoal::haproxy {
 namespace {
 
-/// "5" or "3-7"
+/// Returns the number of servers in a `server-template` range such as "5" or "3-7".
 std::uint32_t template_size(std::string_view range) {
   const std::size_t dash = range.find('-');
   if (dash == std::string_view::npos) return leading_number(range);
@@ -16,7 +16,8 @@ std::uint32_t template_size(std::string_view range) {
 }
 
 std::string fill_in(std::string_view text, std::string_view name, std::initializer_list<std::string_view> arguments) {
-  constexpr std::size_t kArgumentMax = 1100;  // Server options fit.
+  // Longer arguments are truncated. The limit leaves room for a full list of server options.
+  constexpr std::size_t kArgumentMax = 1100;
   std::string out;
   for (std::size_t i = 0; i < text.size(); ++i) {
     const auto index = static_cast<std::size_t>(i + 1 < text.size() ? text[i + 1] - '0' : -1);
@@ -144,7 +145,9 @@ void ConfigReview::read_backends() {
 void ConfigReview::read_servers(ReviewedBackend& backend) const {
   const std::vector<const ConfigLine*> lines = lines_of(*backend.section);
   std::map<std::string_view, const ConfigLine*> hand_overs;
-  std::set<std::string_view> conditions = {"stopping", "var(txn.shoal_next)"};  // And the ACLs that test them.
+  // A `use-server` rule with one of these conditions may be a hand-over, which forwards requests from an old HAProxy
+  // process to the new process. The loop adds the names of ACLs that test these conditions.
+  std::set<std::string_view> conditions = {"stopping", "var(txn.shoal_next)"};
   for (const ConfigLine* line : lines) {
     if (line->word(0) == "acl" && conditions.contains(line->word(2))) conditions.insert(line->word(1));
     if (line->word(0) != "use-server") continue;
@@ -166,7 +169,8 @@ void ConfigReview::read_servers(ReviewedBackend& backend) const {
     if (is_template) server.count = template_size(words[2]);
     if (const ServerWord* const weight = server.words.find("weight")) server.weight = leading_number(weight->value);
     const auto rule = hand_overs.find(words[1]);
-    // Without the PROXY protocol it is a server of the operator's for the time of a stop.
+    // A hand-over server uses the PROXY protocol or is named "next". Any other server is the operator's own fallback
+    // for a stopping process.
     if (rule != hand_overs.end() && (line->mentions("send-proxy") || words[1] == "next")) {
       server.kind = ServerLine::Kind::kHandOver;
       server.chosen_by = rule->second;
@@ -216,7 +220,7 @@ bool ConfigReview::forwards_requests(const ReviewedBackend& backend) const {
                               "http-request use-service", "http-request tarpit", "http-request silent-drop",
                               "http-request reject", "tcp-request content reject", "stick-table", "monitor-uri"}) {
     const ConfigLine* const line = config.find(*backend.section, keyword);
-    // What all backends inherit says nothing about one of them.
+    // A line inherited from `defaults` applies to all backends, so it does not reveal the purpose of this backend.
     if (line != nullptr && (backend.section->is_frontend() || backend.section->has(*line))) return false;
   }
   return true;

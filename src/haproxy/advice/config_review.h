@@ -1,4 +1,8 @@
-// What the parts of config_advice share: the backends that shoal fills, their `server` lines, and the findings so far.
+// ConfigReview holds the state that the haproxy.cfg checks in config_advice_*.cc share: the backends, their `server`
+// lines, and the findings so far. The comments use three terms:
+//   - A "slot" is a placeholder server, usually from `server-template`, that shoal assigns to a task.
+//   - The "hold" is a rule that makes requests wait until a backend has servers.
+//   - In a "hand-over", an old HAProxy process forwards requests to the new process after a reload.
 #pragma once
 
 #include <initializer_list>
@@ -14,54 +18,59 @@
 
 namespace shoal::haproxy {
 
-/// The text of a finding. In `seen` and `choice`, %0 stands for the section's name and %1 to %9 for the arguments.
+/// AdviceText holds the text of a finding. In `seen` and `choice`, %0 stands for the section's name and %1 to %9 for
+/// the arguments of `report`.
 struct AdviceText {
   Severity severity;
   const char* seen;
   const char* matters;
-  const char* choice = nullptr;    // The fix, where it takes a person. Otherwise it is made of edits.
-  bool can_crash_haproxy = false;  // In the releases that have Traits::fault.
+  // Tells the operator what to do if the fix needs a human decision. It is null if the fix consists of automatic edits.
+  const char* choice = nullptr;
+  bool can_crash_haproxy = false;  // True if the problem can crash the HAProxy releases that have Traits::fault set.
 };
 
-/// A `server` or `server-template` line.
+/// ServerLine describes a `server` or `server-template` line.
 struct ServerLine {
   enum class Kind : std::uint8_t {
     kStatic,
-    kAdopted,   // Static until a task has its address: haproxy.adopt.
-    kShoal,     // A slot, or written by shoal.
-    kHandOver,  // Leads to HAProxy's next process.
+    kAdopted,   // The server matches haproxy.adopt, so shoal takes it over once a task has its address.
+    kShoal,     // The server is a slot, or shoal wrote its line.
+    kHandOver,  // The server connects to the new HAProxy process for the hand-over.
   };
   const ConfigLine* line = nullptr;
   Kind kind = Kind::kStatic;
-  std::uint32_t count = 1;  // More for a template.
+  std::uint32_t count = 1;  // This is the number of servers that the line declares.
   std::uint32_t weight = 1;
-  ServerWords words;                      // Those of `default-server` included.
-  const ConfigLine* chosen_by = nullptr;  // The `use-server` line of a hand-over.
+  ServerWords words;                      // The options include those inherited from `default-server`.
+  const ConfigLine* chosen_by = nullptr;  // For kHandOver, this is the `use-server` line that selects the server.
 
   [[nodiscard]] std::string_view address() const { return line->word(line->word(0) == "server" ? 2 : 3); }
   [[nodiscard]] bool is_foreign() const { return kind == Kind::kStatic || kind == Kind::kAdopted; }
-  /// Not shoal's, and gets a share of the requests.
+  /// Returns true for a static or adopted server that takes part in normal load balancing.
   [[nodiscard]] bool shares_load() const;
-  /// Not shoal's, and gets requests when no other server can.
+  /// Returns true for a static or adopted server that is a usable `backup`.
   [[nodiscard]] bool is_static_backup() const;
 };
 
-/// A `backend` or `listen` section.
+/// ReviewedBackend describes a `backend` or `listen` section.
 struct ReviewedBackend {
   const ConfigSection* section = nullptr;
-  const BackendUse* use = nullptr;  // Null if shoal has nothing to do with it.
+  const BackendUse* use = nullptr;  // This is null if shoal does not manage the backend.
   std::vector<ServerLine> servers;
   ServerWords default_server;
   bool is_http = false;
   bool uses_slots = false;
-  const ServerLine* in_file = nullptr;  // A slot, or a server that shoal has written.
-  bool is_empty_at_start = false;       // A new process has no active server here until shoal has acted.
-  bool has_idle_clients = false;        // A frontend that leads here keeps them when its process is replaced.
-  // The frontends that name it; a `listen` with a `bind` is among its own.
+  const ServerLine* in_file = nullptr;  // Points to the last line of Kind::kShoal, or is null if there is none.
+  // True if a new HAProxy process has no active server in this backend until shoal adds servers.
+  bool is_empty_at_start = false;
+  // True if a frontend that routes here keeps idle client connections open in the old process after a reload.
+  bool has_idle_clients = false;
+  // Lists the frontends that route to this backend by name. A `listen` section with a `bind` lists itself too.
   std::vector<const ConfigSection*> frontends;
   const ConfigSection* hand_over_frontend = nullptr;
 
-  /// Its workers are all `backup` servers. A single one without a check is rather a page for an empty backend.
+  /// Returns true if all static servers in use are `backup` servers. A single backup without a health check gives
+  /// false, because it is probably an error page and not a worker.
   [[nodiscard]] bool has_only_backups() const;
 };
 
@@ -70,50 +79,57 @@ class ConfigReview {
   ConfigReview(const Configuration& configuration, const SidecarUse& use) : config(configuration), sidecar(use) {}
 
   void read_backends();
-  /// Null if there is none of that name.
+  /// Returns null if no backend has that name.
   [[nodiscard]] ReviewedBackend* backend(std::string_view name);
   [[nodiscard]] ServerLine::Kind kind_of(std::string_view server_name) const;
-  /// The arguments of the line that is in force; empty if there is none.
+  /// Returns the arguments of the `keyword` line that applies to the section, or an empty string if there is none.
   [[nodiscard]] std::string value(const ConfigSection& section, std::string_view keyword) const;
-  /// The section's lines, after those of its defaults.
+  /// Returns the lines of the section's `defaults`, followed by its own lines.
   [[nodiscard]] std::vector<const ConfigLine*> lines_of(const ConfigSection& section) const;
   [[nodiscard]] bool loads_state(const ConfigSection& section) const;
-  /// Whether its `balance` lets HAProxy add servers and change weights at run time.
+  /// Returns true if the section's `balance` algorithm lets HAProxy add servers and change weights at run time.
   [[nodiscard]] bool has_dynamic_balance(const ConfigSection& section) const;
-  /// It has servers, or waits for them: it is no statistics page and no fixed answer.
+  /// Returns true if the backend has or expects servers, and false if it only serves statistics or fixed responses.
   [[nodiscard]] bool forwards_requests(const ReviewedBackend& backend) const;
-  /// Rules do not run for the connections of SPOE, Lua or the log.
+  /// Returns false for a TCP backend that no frontend routes to. Only SPOE, Lua or logging can use such a backend, and
+  /// their connections do not run its rules.
   [[nodiscard]] bool gets_requests(const ReviewedBackend& backend) const {
     return backend.is_http || !backend.frontends.empty() || !dynamic_frontends.empty();
   }
-  /// It is a `listen` section that also leads to other backends.
+  /// Returns true if the section (usually a `listen`) routes to other backends with `use_backend` or `default_backend`.
   [[nodiscard]] bool routes_elsewhere(const ConfigSection& section) const;
-  /// Returns the frontends whose clients can reach a backend with tasks, also through another frontend of this HAProxy.
+  /// Returns the frontends whose clients can reach a backend with tasks, directly or through another frontend of this
+  /// HAProxy.
   [[nodiscard]] std::set<const ConfigSection*> frontends_of_tasks(bool only_http) const;
-  /// Returns socket_key for the address of a server, which connects from within the chroot.
+  /// Returns the `socket_key` of a server's address, with a UNIX socket path resolved inside HAProxy's chroot.
   [[nodiscard]] std::string socket_key_of(const ServerLine& server) const;
-  /// The section, or the one of its defaults that has the line.
+  /// Returns the section that contains `line`, which is `section` itself or a `defaults` section that it inherits from.
   [[nodiscard]] const ConfigSection& owner_of(const ConfigLine& line, const ConfigSection& section) const;
-  /// False if the version is not known.
+  /// Returns false if HAProxy's version is unknown.
   [[nodiscard]] bool is_at_least(Version version) const;
-  /// Writes into the `global` section that comes before all proxies, or begins one.
+  /// Adds `lines` to the `global` section at the top of the file. If the file does not start with `global`, a new
+  /// section is created there.
   void write_global(Fix& fix, std::string_view lines) const;
-  /// An error becomes a warning if the section or its defaults could not be read for certain.
+  /// Adds a finding, and returns a Fix to which the caller adds edits. An error is downgraded to a warning if we are
+  /// not certain that we parsed the section or its `defaults` as HAProxy would.
   Fix report(const AdviceText& text, const ConfigSection& section, const ConfigLine& line,
              std::initializer_list<std::string_view> arguments = {});
-  /// Reports a finding that changes no exit code, if such findings are wanted.
+  /// Adds a finding that does not affect the exit code. Does nothing unless `sidecar.wants_hints` is set.
   void hint(const AdviceText& text, const ConfigSection& section, std::initializer_list<std::string_view> arguments);
 
   const Configuration& config;
   const SidecarUse& sidecar;
   std::vector<ReviewedBackend> backends;
   std::set<const ConfigLine*> hand_over_binds;
-  std::vector<const ConfigSection*> dynamic_frontends;  // They compute a backend's name, so they may lead to any.
+  // These frontends compute the backend's name at run time, so they may route to any backend.
+  std::vector<const ConfigSection*> dynamic_frontends;
   std::vector<const ConfigLine*> stats_sockets;
-  bool calls_hold = false;  // Some rule does.
+  bool calls_hold = false;  // True if any rule calls lua.shoal_hold.
   bool lacks_admin_socket = false;
-  bool must_start_held = false;  // A static server would answer in place of shoal's.
-  /// The lowest `maxconn` that waiting requests could use up; 0 if there is none.
+  // True if requests must be held from the moment HAProxy starts, because a static server would otherwise get them
+  // before shoal's servers are restored.
+  bool must_start_held = false;
+  /// This is the lowest `maxconn` that held requests could exhaust, or 0 if there is none.
   std::uint32_t low_maxconn = 0;
   std::vector<ConfigAdvice> findings;
 
@@ -122,41 +138,49 @@ class ConfigReview {
 
   std::map<std::string_view, std::size_t> index_;
   const ConfigLine* chroot_ = config.find_global("chroot");
-  const ConfigSection* first_section_ = nullptr;  // Of `global`, `defaults` and the proxies.
+  // This is the first `global`, `defaults`, `frontend`, `backend` or `listen` section.
+  const ConfigSection* first_section_ = nullptr;
   LinePlaces places_;
 };
 
 [[nodiscard]] std::string concat(std::initializer_list<std::string_view> parts);
-/// The word after the last `keyword` of the line; empty if there is none.
+/// Returns the word after the last occurrence of `keyword` in the line, or an empty string.
 [[nodiscard]] std::string_view word_after(const ConfigLine& line, std::string_view keyword);
-/// Adds to a list for people: "a, b".
+/// Appends `item` to a comma-separated list such as "a, b".
 void add_to_list(std::string& list, std::string_view item);
-/// The same in backticks.
+/// Appends `keyword`, in backticks, to a comma-separated list.
 void add_keyword(std::string& list, std::string_view keyword);
-/// As one word of haproxy.cfg. A variable that could not be resolved stays one.
+/// Quotes `text`, if necessary, so that it forms a single word in haproxy.cfg. `$` is not escaped, so HAProxy still
+/// expands variables.
 [[nodiscard]] std::string config_word(std::string_view text);
-/// The path of a UNIX socket's address; empty for any other.
+/// Returns the path in a UNIX socket address, or an empty string for any other kind of address.
 [[nodiscard]] std::string_view socket_path(std::string_view address);
-/// One spelling for each socket: a path, `abns@NAME`, or HOST:PORT with no host for loopback and wildcards.
+/// Normalizes a socket address for comparison. The result is a path (prefixed with `root`), `abns@NAME`, or HOST:PORT.
+/// HOST is empty for loopback and wildcard addresses.
 [[nodiscard]] std::string socket_key(std::string_view address, std::string_view root = {});
-/// HAProxy's times are milliseconds unless they have a unit.
+/// Parses a HAProxy time such as "5s". A number without a unit is in milliseconds.
 [[nodiscard]] std::uint64_t milliseconds_of(std::string_view time);
-/// It has `stick` rules, and their table is not one that a reload empties for lack of `peers`.
+/// Returns true if the section has `stick` rules whose table may survive a reload. A `stick-table` without `peers` does
+/// not survive.
 [[nodiscard]] bool sticks_across_reloads(const Configuration& config, const ConfigSection& section);
 
-// The parts, each in the file config_advice_SUBJECT.cc.
+// Each function review_SUBJECT is defined in config_advice_SUBJECT.cc.
 void review_options(ConfigReview& review);
 void review_servers(ConfigReview& review);
 void review_persistence(ConfigReview& review);
 void review_hand_over(ConfigReview& review);
-void review_routing(ConfigReview& review);  // After the hand-over, whose frontends are no routes for clients.
-// After the routing:
+// This must run after review_hand_over, so that it can ignore the hand-over's frontends.
+void review_routing(ConfigReview& review);
+// All the remaining functions must run after review_routing.
 void review_process(ConfigReview& review);
 void review_idle_clients(ConfigReview& review);
 void review_connection_limits(ConfigReview& review);
 void review_retries(ConfigReview& review);
-void review_hold(ConfigReview& review);         // After the limits, which a hold without Lua needs.
-void review_requests(ConfigReview& review);     // After the hold, which says whether a script is loaded.
-void review_old_process(ConfigReview& review);  // After the hold and the retries, whose rules come first.
+// This must run after review_connection_limits, because a hold without Lua needs `low_maxconn`.
+void review_hold(ConfigReview& review);
+// This must run after review_hold, which determines whether hold.lua is loaded.
+void review_requests(ConfigReview& review);
+// This must run after review_hold and review_retries, whose rules must come first in the file.
+void review_old_process(ConfigReview& review);
 
 }  // namespace shoal::haproxy
