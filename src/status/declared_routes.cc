@@ -18,6 +18,7 @@ const route::Declaration* DeclaredRoutes::find(const sidecar::TaskRecord& record
 }
 
 void DeclaredRoutes::sweep(Instant now, const sidecar::Registry& registry) {
+  // Routes can arrive before the registry has confirmed their task, so an entry without a task is kept for this long.
   constexpr Duration kConfirmedWithin = 1min;
   std::erase_if(entries_, [&](const auto& entry) {
     const auto is_its = [&](std::uint32_t index) {

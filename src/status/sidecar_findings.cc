@@ -10,7 +10,9 @@
 namespace shoal::status {
 namespace {
 
+// To keep the report readable, each kind of finding lists at most this many servers.
 constexpr std::size_t kServersMost = 32;
+// Clock skew is reported if a task's start time is more than this many milliseconds in the future.
 constexpr std::int64_t kClockMost = 60'000;
 
 /// In the mode "render", shoal manages servers by writing haproxy.cfg, so the runtime socket is optional.

@@ -21,7 +21,9 @@ namespace shoal::task {
 
 class Attachment final {
  public:
+  /// The polling interval bounds how long the server's exit goes unnoticed.
   static constexpr Duration kLookEvery = 200ms;
+  /// Limits how long a replacement listener gets requests without having passed the readiness check.
   static constexpr Duration kRecheckWithin = 300ms;
   /// With SO_REUSEPORT, a server has one listener per process. Tracking a subset is enough, because any listener that
   /// survives between polls shows that the server is the same.

@@ -7,7 +7,7 @@
 namespace shoal::task {
 namespace {
 
-/// Returns one line of UTF-8 without control characters, whatever a program has written.
+/// Converts arbitrary program output into one line of valid UTF-8 without control characters.
 std::string as_one_line(std::string_view output) {
   std::string line;
   while (!output.empty()) {

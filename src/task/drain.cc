@@ -1,3 +1,5 @@
+// Decides when a worker can be stopped without losing requests. If a sidecar fails to take the server out of rotation,
+// the task "blocks" connections: its listening socket drops new connections, so that HAProxy's health check fails.
 #include "task/drain.h"
 
 #include <utility>
@@ -7,18 +9,26 @@
 namespace shoal::task {
 namespace {
 
+// The worker's connections are polled at the first interval, or at the faster second interval once they are all that
+// the drain is waiting for.
 constexpr Duration kPortCheckInterval = 100ms;
 constexpr Duration kDecisiveCheckInterval = 25ms;
-// A sidecar has been asked three times by then. A block delays requests, so a lost datagram must not cause one.
+// The task waits this long for the sidecars before it blocks connections. Each sidecar has been asked three times by
+// then, so a single lost datagram cannot cause a block, which would delay requests.
 constexpr Duration kBlockAfter = 2s;
-// A plain etcd value cannot say "draining", so the floor of a sidecar that misses the task's flag, as older releases
-// do, may hold the server until other stopping tasks have ended. A block would fail those requests, so it comes late.
-// A drain of 20 s still has time for HAProxy's check to fail and for requests of 5 s.
+// With a plain (not JSON) etcd value, the task waits at least this long before it blocks connections. A plain value
+// cannot say "draining", and some sidecars, including older releases, miss the separate flag that announces a stop. If
+// too few servers remain, such a sidecar keeps this server in rotation until other stopping tasks have exited, and a
+// block would fail its requests. A 20 s drain still has 6 s left for HAProxy's check to fail, and 5 s for requests to
+// finish.
 constexpr Duration kBlockHeldAfter = 9s;
-// With the default server options: 2 s until the next check, and three that time out after 1 s.
+// HAProxy marks a blocked server down within this time. With the default server options, it takes up to 2 s until the
+// next check, and then three checks time out after 1 s each.
 constexpr Duration kCheckFailsWithin = 6s;
-// A leave has been heard by then, and HAProxy has had time to send what it was about to.
+// The ports count as idle after this long without a connection. By then the sidecars have learned that the task left
+// the cluster, and HAProxy has sent its pending requests.
 constexpr Duration kUnconnectedFor = 2s;
+// A steady stream of short requests may never leave a gap, so these two limits end the wait for a gap.
 constexpr Duration kBusyInRotationFor = 2s;
 constexpr Duration kBusyWithdrawnFor = 5s;
 
@@ -29,7 +39,7 @@ bool has_lasted(Instant since, Duration duration, Instant now) { return since !=
 void Drain::set_phase(Instant now, Phase phase) {
   if (phase == phase_) return;
   const auto is_withdrawal = [](Phase p) { return p == Phase::kWithdraw || p == Phase::kWithdrawn; };
-  // The result of an earlier departure says nothing about this one.
+  // Discard the sidecars' result unless the new phase continues the same drain.
   const bool continues = phase == Phase::kLeaveFirst || (is_withdrawal(phase) && is_withdrawal(phase_));
   if (!continues) sidecars_ = Sidecars::kWaiting;
   const bool was_departing = is_departing();
@@ -67,7 +77,8 @@ Drain::Criteria Drain::criteria(Instant now) const {
   const Evidence usual = is_confirmed ? Evidence::kClear : Evidence::kLikely;
   if (witnesses_.sidecar_unsure) return {usual, Evidence::kOpen, is_decisive_};
   if (!witnesses_.sidecar_lost) return {usual, usual, is_decisive_};
-  // Until its check has failed, that HAProxy sends new requests over the connections that it has.
+  // A HAProxy whose sidecar has disappeared keeps sending requests over its existing connections until its health check
+  // fails. Until then, every open connection counts as a request.
   return {usual, has_check_failed(now) ? Evidence::kLikely : Evidence::kOpen, is_decisive_};
 }
 
@@ -75,7 +86,8 @@ void Drain::on_port_check(Instant now, const Traffic& traffic) {
   if (now < next_port_check_) return;
   traffic_ = traffic;
   const bool may_be_held = !witnesses_.etcd_says_draining && now - began_ < kBlockHeldAfter;
-  // Only in a stop. In a withdrawal the floor may hold the server on purpose, and a new worker is to serve there.
+  // Continued traffic indicates a dead reader of etcd only if the task is stopping permanently. During a restart, a
+  // sidecar that is short of servers may keep this server on purpose, and the next worker will serve the same port.
   const bool is_stop_overdue =
       phase_ >= Phase::kDepart && !may_be_held && has_lasted(decisive_since_, kBlockAfter, now);
   is_reader_lost_ = is_reader_lost_ || (witnesses_.uses_etcd && is_stop_overdue && traffic.has_fresh_request);
@@ -98,7 +110,8 @@ void Drain::follow_senders(Instant now) {
     traffic_.reset();
     next_port_check_ = now;
   }
-  // Idle ports stand in for a sidecar that cannot confirm, not for others whose HAProxy may still send requests.
+  // Idle ports may substitute for the confirmation of a sidecar that is unable to confirm drains. They prove nothing
+  // while a sidecar has not responded or etcd's readers have not had time, because more requests may still arrive.
   if (!witnesses_.etcd_aside || witnesses_.sidecar_silent) unconnected_since_ = kNever;
 }
 
@@ -112,7 +125,8 @@ std::optional<Drain::Outcome> Drain::poll(Instant now, const Witnesses& witnesse
   follow_senders(now);
   const std::optional<Outcome> verdict = judge(now);
   traffic_.reset();
-  // A withdrawal goes on where the worker that was to be renewed has to be restarted instead.
+  // Only kWithdraw can report more than one outcome, because that phase continues if a planned replacement of the
+  // worker turns into a restart.
   is_judged_ = verdict.has_value() && phase_ != Phase::kWithdraw;
   return verdict;
 }
@@ -121,7 +135,8 @@ std::optional<Drain::Outcome> Drain::judge(Instant now) const {
   if (phase_ == Phase::kStepAside || phase_ == Phase::kInRotation) {
     if (witnesses_.sidecars_aside && witnesses_.etcd_aside) return Outcome::kAside;
   }
-  // Without waiting for etcd: such a sidecar goes on sending requests until it hears the leave.
+  // Do not wait for etcd here. A sidecar that cannot confirm drains keeps the server in rotation until the task leaves
+  // the cluster, which this outcome triggers.
   if (phase_ == Phase::kDepart && sidecars_ == Sidecars::kCannotConfirm) return Outcome::kUnconfirmed;
   if (!traffic_) return std::nullopt;
   if (is_decisive_ && traffic_->requests == 0) {
@@ -132,7 +147,8 @@ std::optional<Drain::Outcome> Drain::judge(Instant now) const {
   }
   if (phase_ == Phase::kWithdraw) {
     if (has_lasted(only_short_since_, kBusyWithdrawnFor, now)) return Outcome::kStillBusy;
-    // Nobody is connected and nobody can connect. A stop waits on, so that a sidecar that returns can be told.
+    // No client is connected and the block keeps new clients out, so the worker can be replaced. A permanent stop does
+    // not take this shortcut, so that the task can still notify a sidecar that comes back.
     if (has_check_failed(now) && !block_failed_ && !traffic_->has_connection) return Outcome::kUnconfirmed;
   }
   if (phase_ == Phase::kLeaveFirst && has_lasted(unconnected_since_, kUnconnectedFor, now)) return Outcome::kPortsIdle;

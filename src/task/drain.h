@@ -1,31 +1,36 @@
-// Decides when a worker may be stopped. One rule serves a stop, a restart and a renewal; it has two witnesses:
+// Drain decides when a worker can be stopped without losing requests. The same two conditions apply to a stop, a
+// restart and a renewal (replacing the worker with a new process):
 //
-//   1. No HAProxy sends new requests. The sidecars confirm that, and the readers of etcd are given time. Where a
-//      sidecar is dead or cannot act, the listener drops new connections, so that HAProxy's check fails. Of a reader
-//      of etcd only the requests that keep coming say so.
-//   2. After that, no connection to the worker has a request (in_flight.h). The less the sidecars can confirm, the less
-//      it takes for a connection to count.
+//   1. No HAProxy sends new requests. Sidecars that use gossip confirm this. Sidecars and other programs that read
+//      etcd are given time to react. If a sidecar is dead or cannot act, the task makes its listening socket drop new
+//      connections, so that HAProxy's health check fails. With etcd, the only sign of a dead sidecar is that requests
+//      keep arriving.
+//   2. After that, no connection to the worker has a request in flight (see in_flight.h). The less the sidecars can
+//      confirm, the more readily a connection is assumed to carry a request.
 //
-// The supervisor says which phase the task is in, and keeps the time limit of each.
+// The Supervisor sets the phase and enforces each phase's time limit. The phases and their outcomes are:
 //
-//   phase        the task                          verdict       when
-//   StepAside    says `unready` for a renewal      Aside         the sidecars and etcd have it out of rotation
-//   InRotation   could not step aside in time      Aside         they have after all
-//                                                  Drained       the old worker has no request at this moment
-//                                                  StillBusy     it has had short ones only, without a gap, for 2 s
-//   Withdraw     departs until a worker is ready,  Drained       both witnesses agree
-//                and a worker waits to be stopped  Unconfirmed   they do, but a sidecar cannot confirm a drain
-//                                                  StillBusy     short requests keep coming 5 s after the first agreed
-//   Withdrawn    the same, and no worker waits
-//   Depart       departs for good                  Drained       both witnesses agree
-//                                                  Unconfirmed   a sidecar cannot confirm a drain; LeaveFirst follows
-//   LeaveFirst   leaves the cluster while the      Drained       both witnesses agree
-//                worker serves on                  PortsIdle     for 2 s the service ports have had no connection,
-//                                                                etcd has had its time, and no sidecar was silent
+//   kStepAside: The task has announced `unready`, in order to leave rotation for a renewal.
+//     kAside         The task is out of rotation, according to both the sidecars and etcd.
+//   kInRotation: kStepAside has timed out, so the task is still getting requests.
+//     kAside         The task has left rotation after all.
+//     kDrained       The old worker has no request at this moment.
+//     kStillBusy     The old worker has been busy for 2 s without a gap, but only with short requests.
+//   kWithdraw: The task leaves rotation until a new worker is ready. The old worker is waiting to be stopped.
+//     kDrained       Both conditions hold.
+//     kUnconfirmed   The worker has no request, but some sidecar cannot confirm the drain.
+//     kStillBusy     Short requests still arrive 5 s after condition 1 was met.
+//   kWithdrawn: The task stays out of rotation, but no worker is waiting to be stopped. There is no outcome.
+//   kDepart: The task leaves rotation permanently.
+//     kDrained       Both conditions hold.
+//     kUnconfirmed   Some sidecar cannot confirm the drain. kLeaveFirst follows.
+//   kLeaveFirst: The task leaves the gossip cluster while the worker keeps serving.
+//     kDrained       Both conditions hold.
+//     kPortsIdle     The worker has had no connection for 2 s, etcd's readers have had time to react, and every
+//                    sidecar has responded.
 //
-// In any phase, the verdict Left says once that the task has left the cluster and etcd.
-//
-// A source that is switched off (no gossip, no etcd) reports agreement.
+// In any phase, kLeft is reported once when the task has left both the cluster and etcd. If gossip or etcd is disabled,
+// its part of each condition counts as met.
 #pragma once
 
 #include <cstdint>
@@ -41,46 +46,54 @@ class Drain final {
   enum class Phase : std::uint8_t { kNone, kStepAside, kInRotation, kWithdraw, kWithdrawn, kDepart, kLeaveFirst };
   enum class Outcome : std::uint8_t { kAside, kDrained, kUnconfirmed, kStillBusy, kPortsIdle, kLeft };
 
-  /// What is known now of those who send requests.
+  /// Holds what the task currently knows about the sidecars and etcd.
   struct Witnesses {
-    bool sidecars_aside = false;   // Every live sidecar has the task out of rotation, and they are not all lost.
-    bool sidecar_awaited = false;  // The departure waits for one, which may have come after the others' result.
-    bool sidecar_silent = false;   // Such a one has not answered it.
-    bool sidecar_lost = false;     // One is gone, and its HAProxy may serve on.
-    bool sidecar_unsure = false;   // One cannot know what an old HAProxy process still does.
+    // True if every live sidecar has taken the task out of rotation. False if all sidecars have disappeared.
+    bool sidecars_aside = false;
+    // True if the drain is waiting for some sidecar, possibly one that joined after `on_sidecars_drained` was called.
+    bool sidecar_awaited = false;
+    bool sidecar_silent = false;  // True if some sidecar has not responded to the task's request to drain.
+    bool sidecar_lost = false;    // True if a sidecar has disappeared, and its HAProxy may still send requests.
+    // True if a sidecar cannot see the requests of a HAProxy process from before a reload.
+    bool sidecar_unsure = false;
     bool uses_etcd = false;
-    bool etcd_says_draining = false;  // JSON values announce a stop, which no floor overrules.
-    bool etcd_aside = false;          // The readers of etcd have had time to send requests elsewhere.
-    bool etcd_left = false;           // The keys are deleted, or etcd has had its time.
+    // True if the task's etcd value is JSON, which can say "draining". Sidecars obey that even if too few servers
+    // remain.
+    bool etcd_says_draining = false;
+    bool etcd_aside = false;  // The readers of etcd have had time to send requests elsewhere.
+    bool etcd_left = false;   // True if the task's etcd keys are deleted, or the deletion has timed out.
   };
-  /// What makes a connection count as a request, by where it comes from.
+  /// Specifies how much evidence makes a connection count as a request, depending on the connection's source host.
   struct Criteria {
-    Evidence from_live_sidecars = Evidence::kClear;  // From hosts whose sidecars are all live and sure.
+    // Applies to hosts whose sidecars are all alive and can see all their HAProxy processes.
+    Evidence from_live_sidecars = Evidence::kClear;
     Evidence from_others = Evidence::kClear;
-    bool is_decisive = false;  // A result without requests ends the drain.
+    bool is_decisive = false;  // If true, the drain ends as soon as a check finds no request.
   };
-  /// The result of one check of the service ports.
+  /// Holds the result of one inspection of the connections to the worker's ports.
   struct Traffic {
     std::uint64_t requests = 0;
     bool has_long_request = false;
-    bool has_connection = false;  // Also where the kernel does not say.
+    bool has_connection = false;  // This is also true if the kernel cannot list the connections.
     bool has_fresh_request = false;
   };
 
-  /// After each input to the supervisor, before its effects are carried out. The same phase again changes nothing.
+  /// Call this after the Supervisor has handled each event, and before the resulting actions are carried out. Setting
+  /// the current phase again has no effect.
   void set_phase(Instant now, Phase phase);
-  /// The sidecars' one result for the present departure. Not `confirmed`: one of them cannot confirm a drain.
+  /// Records the combined result of all sidecars for the current drain. `confirmed` is false if any sidecar cannot
+  /// confirm the drain.
   void on_sidecars_drained(bool confirmed);
   void on_gossip_left();
-  /// The next verdict for the supervisor. Call it after any change, until there is none.
+  /// Returns the next outcome for the Supervisor. After any change, call this until it returns nullopt.
   [[nodiscard]] std::optional<Outcome> poll(Instant now, const Witnesses& witnesses);
 
-  /// Whether the listeners are to drop new connections. Changes with `set_phase` and `poll`.
+  /// Returns true if the listening sockets should drop new connections. Only `set_phase` and `poll` change the result.
   [[nodiscard]] bool blocks_connections() const { return blocked_since_ != kNever; }
-  /// They cannot.
+  /// Records that the listening sockets could not be made to drop new connections.
   void on_block_failed() { block_failed_ = true; }
 
-  /// When the service ports are to be checked next, and how.
+  /// Returns when the caller should next inspect the worker's connections, using `criteria`, and call `on_port_check`.
   [[nodiscard]] Instant next_port_check() const { return next_port_check_; }
   [[nodiscard]] Criteria criteria(Instant now) const;
   void on_port_check(Instant now, const Traffic& traffic);
@@ -104,10 +117,11 @@ class Drain final {
   Instant blocked_since_ = kNever;
   bool block_failed_ = false;
   Instant decisive_since_ = kNever;
-  bool is_reader_lost_ = false;  // A reader of etcd has not acted on the stop: requests keep coming.
-  bool is_decisive_ = false;     // Nothing but the connections is left to wait for.
+  // True if requests keep arriving during a stop, so some reader of etcd has not reacted.
+  bool is_reader_lost_ = false;
+  bool is_decisive_ = false;  // True if the drain is waiting only for requests in flight to finish.
   Instant next_port_check_ = kNever;
-  std::optional<Traffic> traffic_;  // Of the last check, until `poll` has judged it.
+  std::optional<Traffic> traffic_;  // Holds the last port check's result until `poll` has evaluated it.
   Instant only_short_since_ = kNever;
   Instant unconnected_since_ = kNever;
 };

@@ -7,28 +7,33 @@
 namespace shoal::task {
 namespace {
 
-/// A client that has more to ask does so sooner.
+/// A connection counts as busy for this long after a response. A client with more requests is expected to send the next
+/// request sooner.
 constexpr Duration kPause = 400ms;
-/// An answer of several packets is acknowledged at once, so that little tells it from a request which came right behind
-/// another answer. Few requests take longer than this.
+/// If both sides last sent data in the same kernel clock tick, the connection counts as busy for this long. The cause
+/// may be a finished multi-packet response, which the client acknowledges at once, or a new request right behind a
+/// response. The two cases look alike, and few requests take longer than this.
 constexpr Duration kUnclearMost = 3s;
-/// Where the worker has sent no more packets than it got, such answers are few, and a request is the likelier.
+/// Replaces kUnclearMost if the worker has sent no more packets than it received. Multi-packet responses are rare on
+/// such a connection, so a pending request is more likely.
 constexpr Duration kLikelyMost = 6s;
-/// What a client of HTTP/2 sends in reply to an answer comes sooner.
+/// An HTTP/2 client sends control frames within this time after a response, so only later data is clearly a new
+/// request.
 constexpr Duration kReplyWithin = 100ms;
-/// An answer has been acknowledged by then.
+/// A client is expected to acknowledge a response within this time.
 constexpr Duration kAcknowledgedWithin = 50ms;
 constexpr Duration kLongRequest = 500ms;
 
-/// The last words of both, and nothing was acknowledged later.
+/// Returns true if both sides last sent data in the same kernel clock tick, and no later ACK reveals the order.
 bool is_in_one_tick(const Conversation& it) {
   return it.since_received == it.since_sent && it.since_acked >= it.since_received;
 }
 
-/// `pause`: for how long after an answer another request is expected.
+/// `pause` is the minimum time for which the connection stays busy after a response, in case another request follows.
 bool is_busy(const Conversation& it, Duration pause) {
   if (is_waiting(it) || it.unsent > 0) return true;
-  if (it.received == 0 && it.since_received <= it.since_sent) return false;  // Connected, and nothing said yet.
+  // The client has connected, but neither side has sent data yet.
+  if (it.received == 0 && it.since_received <= it.since_sent) return false;
   if (is_in_one_tick(it)) {
     return it.since_sent < (it.packets_sent <= it.packets_received ? kLikelyMost : kUnclearMost);
   }

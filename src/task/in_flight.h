@@ -1,20 +1,18 @@
-// Whether a connection to the worker has a request in flight, by what the kernel tells of it. Nothing of what is said
-// there is read, so it holds for every protocol in which somebody asks and the worker answers. Pure.
+// Infers from the kernel's TCP statistics whether a connection to the worker has a request in flight. The payload is
+// never read, so this works for any request-response protocol. The functions do no I/O. The rules are:
 //
-//   bytes that the worker has not read, or the client has not got   in flight
-//   the client had the last word                                    in flight: an answer is being made, or an upload
-//                                                                   goes on
-//   the worker had the last word                                    answered, or a stream that pauses: in flight until
-//                                                                   it has been silent for longer than it had talked,
-//                                                                   which began at the latest when the client was last
-//                                                                   seen to wait
-//   both in one tick of the kernel's clock, which has 1 to 10 ms    answered, if an ack came later than the request:
-//                                                                   it was for the answer. In flight, if the worker has
-//                                                                   never sent anything. Else unclear: in flight for
-//                                                                   some seconds
+//   - If the worker has unread bytes, or the client has not acknowledged all bytes, a request is in flight.
+//   - If the client sent data last, a request is in flight. The worker is preparing a response or receiving an upload.
+//   - If the worker sent data last, the response is either complete or a stream that has paused. It counts as in
+//     flight until the pause is longer than the response had lasted. The response's duration is measured from the
+//     request, or from the last time that the client was seen waiting if that is later.
+//   - If both sides last sent data within one tick of the kernel's clock (1 to 10 ms), the order is unknown. An ACK
+//     that arrived after the request shows that the worker has responded. If the worker has never sent anything, the
+//     request is in flight. Otherwise the connection counts as in flight for a few seconds.
 //
-// A connection that HAProxy keeps for later is in flight for no more than a moment after its last answer. With HTTP/2
-// none of this holds: a request may wait behind any number of answers, and the client sends after each answer.
+// So an idle keep-alive connection from HAProxy counts as in flight only briefly after its last response. These rules
+// do not work for HTTP/2, where a request may be pending behind any number of responses, and the client sends frames
+// after each response.
 #pragma once
 
 #include <cstdint>
@@ -24,39 +22,43 @@
 namespace shoal::task {
 
 struct Conversation {
-  std::uint64_t received = 0;          // Bytes, in its whole life.
-  std::uint32_t packets_received = 0;  // With data.
+  std::uint64_t received = 0;          // Counts all bytes received on the connection.
+  std::uint32_t packets_received = 0;  // The two packet counters include only packets that carry data.
   std::uint32_t packets_sent = 0;
-  std::uint32_t unread = 0;  // Of these, those that wait for the worker.
-  std::uint32_t unsent = 0;  // Bytes of the worker's that the client has not acknowledged.
-  // Since the last packet with data of the client's, of the worker's, and the last packet at all that acknowledged.
+  std::uint32_t unread = 0;  // Counts the received bytes that the worker has not read.
+  std::uint32_t unsent = 0;  // Counts the bytes that the worker wrote and the client has not acknowledged.
+  // The next three fields hold the time since the client last sent data, since the worker last sent data, and since the
+  // last ACK arrived.
   Duration since_received{};
   Duration since_sent{};
   Duration since_acked{};
-  /// Since a look that found the client waiting.
+  /// This is the time since a poll last found the client waiting for a response.
   Duration since_waiting = Duration::max();
   bool is_accepted = true;
   bool client_closed = false;
   bool is_multiplexed = false;  // The worker speaks HTTP/2.
 };
 
-/// What it takes for a connection to count as a request.
+/// Selects how much evidence is needed to count a connection as having a request in flight.
 enum class Evidence : std::uint8_t {
-  kClear,    // A request that no protocol explains otherwise: for where HAProxy has counted none.
-  kCurrent,  // As kLikely, without the moment after an answer: for finding a gap while requests keep coming.
-  kLikely,   // By the table above; any open connection of HTTP/2.
-  kOpen,     // That it is open.
+  kClear,  // Counts only unmistakable requests. This is used when HAProxy itself reports no requests.
+  // Works like kLikely, but without the grace period after a response. This finds gaps in continuous traffic.
+  kCurrent,
+  kLikely,  // Applies the rules at the top of this file, and counts every HTTP/2 connection that has been used.
+  kOpen,    // Counts every open connection.
 };
 
-/// The client had the last word.
+/// Returns true if the client sent data last, and so appears to be waiting for a response.
 [[nodiscard]] bool is_waiting(const Conversation& it);
 [[nodiscard]] bool has_request(const Conversation& it);
-/// The client has given up before the worker accepted it, as a check does with a worker that hangs.
+/// Returns true if the client closed the connection before the worker accepted it, as a health check does when the
+/// worker hangs.
 [[nodiscard]] inline bool is_abandoned(const Conversation& it) { return it.client_closed && !it.is_accepted; }
 [[nodiscard]] bool counts_as_request(const Conversation& it, Evidence evidence);
-/// Its client has just sent something.
+/// Returns true if the client has sent data within the last fraction of a second.
 [[nodiscard]] bool is_fresh(const Conversation& it);
-/// Of one that counts: it may be more than a request of a few milliseconds.
+/// Returns true if the connection's request may be long-running. The result is meaningful only if `counts_as_request`
+/// is true.
 [[nodiscard]] bool is_long(const Conversation& it, Evidence evidence);
 
 }  // namespace shoal::task

@@ -1,3 +1,5 @@
+// Lets a draining task return to rotation while its backend has no other server. A task leaves rotation either by
+// "withdrawing", which is reversible, or by "departing", which is final.
 #include "task/last_resort.h"
 
 #include <algorithm>
@@ -6,20 +8,25 @@
 namespace shoal::task {
 namespace {
 
-// Ordinary requests have ended by then, and tasks that are stopped together have all withdrawn.
+// The first withdrawal lasts at least this long before the task returns to rotation. By then ordinary requests have
+// ended, and tasks that are being stopped together have all withdrawn.
 constexpr Duration kFirstPatience = 1s;
-// A later withdrawal lasts longer, so that a steady flow of slow requests can end too. HAProxy holds a request for 5 s.
+// Later withdrawals last longer, so that slow requests can finish too. The time must stay below the 5 s for which
+// HAProxy lets a new request wait for a server.
 constexpr Duration kLaterPatience = 3s;
 // A task departs at least this long before it deletes its keys, so that sidecars can read in etcd that it is stopping.
 constexpr Duration kLeadForEtcd = 750ms;
-// The task leaves rotation this long before its drain is cut short. A stop then waits another second for its leave.
+// The task leaves rotation this long before the drain's deadline. A stop needs less time than a restart, because the
+// task then waits another second while it leaves the cluster.
 constexpr Duration kLastMomentOfRestart = 1s;
 constexpr Duration kLastMomentOfStop = 250ms;
+// The task returns to rotation only if more than this much time is left for serving.
 constexpr Duration kShortestReturn = 500ms;
 constexpr Duration kSlowRequestMargin = 300ms;
 
-/// Returns how much earlier the task has to leave so that such requests can end. Slower ones, such as long polls, could
-/// only be saved by letting others wait for longer than HAProxy holds them.
+/// Returns how much earlier the task must leave rotation so that a request as slow as `slowest_request` can finish.
+/// Returns zero for very slow requests such as long polls, because new requests would time out in HAProxy while the
+/// task waits for those.
 Duration lead_for(Duration slowest_request) {
   const Duration needed = slowest_request + kSlowRequestMargin;
   return needed > kLaterPatience ? Duration{} : std::max(Duration{}, needed - kLastMomentOfRestart);
@@ -47,8 +54,8 @@ std::optional<LastResort::Statement> LastResort::poll(Instant now, const Facts& 
   if (!is_active() || now + lead >= last_moment_) return end();
   if (stage_ == Stage::kWithdrawn) return poll_withdrawn(now, facts);
   const bool is_relieved = stage_ == Stage::kHeld && facts.has_sidecars && facts.is_accepted;
-  // Close to the end, the waits of this withdrawal and of the restart would add up to more than HAProxy holds a
-  // request.
+  // Do not withdraw again close to the deadline. New requests would wait through both this withdrawal and the worker's
+  // restart, which together could exceed HAProxy's 5 s limit.
   const bool may_try = facts.long_requests_ended && now + kLaterPatience + 2 * kShortestReturn < last_moment_;
   if (is_relieved || may_try) return enter(now, Stage::kWithdrawn, Statement::kWithdraw);
   if (stage_ == Stage::kReturning && facts.is_accepted) return enter(now, Stage::kHeld, Statement::kUnready);
@@ -61,8 +68,9 @@ std::optional<LastResort::Statement> LastResort::poll_withdrawn(Instant now, con
     ++returns_;
     return enter(now, Stage::kReturning, Statement::kReady);
   }
-  // The task stays able to return to rotation, because the task that took over may be stopping too. It also does so
-  // with etcd alone, since only sidecars in gossip need to hear that a departure is final.
+  // A task that has already returned to rotation once postpones its final departure while it has requests, because the
+  // task that took over may be stopping too. A task that uses only etcd also postpones it, because only gossip sidecars
+  // need to be told that a departure is final.
   const bool stays_at_hand = !is_stop_ || !facts.has_sidecars || (returns_ > 0 && facts.has_requests);
   return stays_at_hand ? std::nullopt : end();
 }

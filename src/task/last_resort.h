@@ -1,13 +1,15 @@
-// Lets a draining task serve on while nobody else can. Without this, one websocket would leave a backend empty for the
-// whole drain, although its worker is well. This is the stop of a backend's only task, with the default budget:
+// LastResort lets a draining task keep serving while its backend has no other server. Without it, one open websocket
+// would leave the backend empty for the whole drain, although the worker is healthy.
 //
-//   0 s       The task withdraws, and new requests wait in HAProxy. Most drains end here.
-//   1 s       A request is still in flight, and a sidecar says that the backend has no other server. The task says
-//             `ready`, and once it is in rotation `unready`. The removal floor then keeps it until another task serves.
+// A task can leave rotation by "withdrawing", which is reversible, or by "departing", which is final. This is how a
+// backend's only task stops, with the default drain time of 20 s:
+//
+//   0 s       The task withdraws, so that it can still return. New requests wait in HAProxy. Most drains end here.
+//   1 s       A request is still in flight, and a sidecar reports that the backend has no other server. The task
+//             announces `ready` to return to rotation, and then `unready`. Sidecars keep an unready server in
+//             rotation until another task can serve (haproxy.removal_floor).
 //   ...       If another task serves, or the long requests seem to have ended, the task withdraws again.
-//   19.75 s   The task departs for good, so that short requests are done when the worker is told to stop.
-//
-// Sidecars never take a task back that has departed for good. That is why such a stop begins with a withdrawal.
+//   19.75 s   The task departs, so that short requests finish before the worker gets its stop signal.
 #pragma once
 
 #include <cstdint>
@@ -19,21 +21,22 @@ namespace shoal::task {
 
 class LastResort final {
  public:
-  /// What the task has to tell the sidecars and etcd.
+  /// A Statement is a state that the task must announce to the sidecars and in etcd.
   enum class Statement : std::uint8_t { kReady, kUnready, kWithdraw, kDepart };
   struct Facts {
     bool is_last_server = false;  // Some backend of the task has no other server.
     bool has_requests = false;    // The drain is waiting for requests in flight.
-    bool has_sidecars = false;    // Gossip knows a live sidecar.
-    bool is_accepted = false;     // All such sidecars have put the last statement into force.
+    bool has_sidecars = false;    // True if the gossip cluster has a live sidecar.
+    bool is_accepted = false;     // True if all live sidecars have applied the task's last Statement.
     bool uses_etcd = false;
-    bool long_requests_ended = false;  // See LongRequests.
-    Duration slowest_request{};        // This is the longest wait of a request that came after the return.
+    // True if the requests that delayed the drain seem to have ended (see LongRequests).
+    bool long_requests_ended = false;
+    Duration slowest_request{};  // This is the longest response time seen since the task returned to rotation.
   };
 
-  /// The task has just withdrawn, for a drain that is cut short at `ends_at`.
+  /// Call this when the task has just withdrawn. `ends_at` is the deadline of the drain.
   void begin(Instant now, Instant ends_at, bool is_stop);
-  /// The drain is over. Returns what has to be said so that the task is out of rotation.
+  /// Ends the drain. Returns the Statement, if any, that the task must still announce in order to leave rotation.
   [[nodiscard]] std::optional<Statement> end();
   /// Call this several times a second while is_active().
   [[nodiscard]] std::optional<Statement> poll(Instant now, const Facts& facts);

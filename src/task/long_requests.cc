@@ -5,7 +5,8 @@
 namespace shoal::task {
 namespace {
 
-/// Returns true if the connection had a slow request, has answered, and is idle or carries the next request.
+/// Returns true if the connection had a slow request in the snapshot `before`, and the worker has since finished
+/// responding. A response counts as finished if the connection is idle or has received another request.
 bool was_answered(const Conversation& before, const Conversation& now) {
   if (!has_request(before) || is_fresh(before) || now.packets_sent == before.packets_sent) return false;
   return now.received != before.received || !has_request(now);

@@ -1,12 +1,14 @@
-// Guesses when the requests that held up a drain have ended, while the task serves new ones (last_resort.h).
+// LongRequests guesses when the long-running requests that delayed a drain have ended. It is used while a draining task
+// is back in rotation because its backend has no other server (see last_resort.h).
 //
-// HAProxy has said how many they are. The kernel shows the connections, but an idle websocket looks like a connection
-// that HAProxy keeps for later. So the guess is that the requests have ended when as many of those connections have.
-// A wrong guess costs a withdrawal during which requests wait, so each further guess of a drain is more careful:
+// HAProxy has reported the number of these requests, N, but not which connections carry them. The kernel lists the
+// connections, but an idle websocket looks like an idle keep-alive connection. So the class tracks the connections that
+// were open at the start. A wrong guess takes the task out of rotation and makes new requests wait, so each guess
+// within one drain needs more evidence than the last:
 //
-//   first    a connection has ended when it is closed, or its slow request has been answered
-//   second   it has ended only when it is closed
-//   later    all of the connections must be closed
+//   first guess     N of the connections have closed, or have had their slow request answered
+//   second guess    N of the connections have closed
+//   later guesses   all of the connections have closed
 #pragma once
 
 #include <cstddef>
@@ -25,19 +27,21 @@ class LongRequests final {
     Conversation conversation;
   };
 
-  /// `open` are the connections of a task that has been out of rotation for a while. `guess` counts from 1.
+  /// Starts a guess. `open` lists the connections that remain after the task has been out of rotation for a while.
+  /// `requests` is HAProxy's count of requests in flight, and `guess` is 1 for the first guess of a drain.
   void begin(Instant now, std::span<const Connection> open, std::uint64_t requests, std::uint32_t guess);
   void update(Instant now, std::span<const Connection> open);
-  /// Stays false if the kernel has shown no connection at the beginning.
+  /// Always returns false if `begin` was given no connections.
   [[nodiscard]] bool have_ended() const { return have_ended_; }
-  /// Returns the longest time for which a request that came after `begin` was seen to wait for its answer.
+  /// Returns the longest observed wait for a response among the requests that arrived after `begin`.
   [[nodiscard]] Duration slowest_new_request() const { return slowest_; }
 
  private:
-  static constexpr std::size_t kFollowedMax = 64;  // Of more connections, these are a sample.
+  // At most this many connections are tracked, as a sample of all. The limit bounds the cost of `update`.
+  static constexpr std::size_t kFollowedMax = 64;
 
-  std::vector<Connection> followed_;  // Each is stored as it was at the beginning.
-  std::size_t idle_ = 0;              // So many of them may carry no request.
+  std::vector<Connection> followed_;  // Holds the tracked connections, with their statistics from the time of `begin`.
+  std::size_t idle_ = 0;              // This many of the tracked connections are assumed to be idle.
   Instant began_{};
   Duration slowest_{};
   bool trusts_answers_ = false;

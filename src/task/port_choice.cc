@@ -10,9 +10,11 @@
 namespace shoal::task {
 namespace {
 
-// A server that takes both the passed socket and PORT opens them one right after the other.
+// After the worker opens $PORT, wait this long in case it also accepts on the listening socket that shoal passed to it.
+// A server that uses both sets them up in quick succession.
 constexpr Duration kSocketsHeadStart = 1s;
-// A worker has settled when it has opened no port for this long, and has used less than kBusyTime of a processor.
+// A worker has "settled" (finished starting) when its set of ports has not changed for kSettledAfter, and it has used
+// less than kBusyTime of CPU in that period, which is 8% of one core.
 constexpr Duration kSettledAfter = 5s;
 constexpr Duration kBusyTime = 400ms;
 
@@ -29,7 +31,8 @@ bool mentions_number(std::string_view word, std::string_view number) {
   return false;
 }
 
-/// These are the defaults of Node's inspector, which its cluster workers count up from, Chrome, Erlang's epmd and RMI.
+/// Recognizes the default ports of Node's inspector (9229, and the following ports for cluster workers), Chrome's
+/// debugger (9222), Erlang's epmd (4369) and Java RMI (1099).
 bool is_debuggers_default(std::uint16_t port) {
   return (port >= 9229 && port <= 9239) || port == 9222 || port == 4369 || port == 1099;
 }
@@ -43,7 +46,8 @@ bool is_candidate(const OpenPort& port) {
 PortHint hint_about(std::uint16_t port, std::string_view words) {
   const std::string number = std::to_string(port);
   PortHint hint = is_debuggers_default(port) ? PortHint::kNoService : PortHint::kNone;
-  std::string_view flag;  // In `--metrics-port 9100`, the previous word says what the number is for.
+  // Holds the previous argument if it was a flag, because in `--metrics-port 9100` the flag explains the number.
+  std::string_view flag;
   while (!words.empty()) {
     const std::string_view word = take_word(words, std::string_view(" \0", 2));
     if (word.starts_with("PORT=") && word.substr(5) == number) return PortHint::kInPort;
@@ -77,7 +81,7 @@ void PortChoice::note_activity(Instant now, const PortLook& look) {
   const bool has_changed = !std::is_permutation(ports.begin(), ports.end(), ports_.begin(), ports_.end());
   ports_ = std::move(ports);
   if (has_changed) changed_at_ = now;
-  // Once the worker has settled, the work that shoal's own probes cause must not start the wait again.
+  // Ignore CPU use once the worker has settled, so that the load from shoal's own probes does not restart the wait.
   const bool is_busy = now - busy_at_ < kSettledAfter && look.processor_time - processor_time_ >= kBusyTime;
   if (!has_changed && !is_busy) return;
   busy_at_ = now;
@@ -104,10 +108,12 @@ PortVerdict PortChoice::judge_own(Instant now, const PortLook& look) const {
     port = one;
     candidates = one.hint == PortHint::kInPort ? 1 : candidates + 1;
   }
-  // If earlier workers took what shoal gave them, then this is probably a side port of one that fails to start.
+  // If the previous worker used the socket or port that shoal supplied, this worker should too. Any other port is
+  // probably an auxiliary port of a worker that is failing to start.
   if (options_.previous == PortSource::kPassed || options_.previous == PortSource::kOffered) candidates = 0;
   if (candidates == 1 && port.hint == PortHint::kInPort && !look.has_touched_socket) {
-    const PortVerdict verdict = judge_offered(now, look, port);  // The user has offered this port in shoal's place.
+    // The user has set $PORT to this port, so treat it like a port that shoal supplied.
+    const PortVerdict verdict = judge_offered(now, look, port);
     return {verdict.kind == Kind::kOffered ? Kind::kOwn : verdict.kind, port};
   }
   if (now - changed_at_ < kSettledAfter && is_patient(now)) return {Kind::kSettling, port};

@@ -1,8 +1,10 @@
-// Decides which port to announce for a worker that does not accept on its passed socket (worker.socket = "auto").
+// PortChoice decides which of a worker's ports the task announces, if worker.socket is "auto". shoal gives the worker
+// both a listening socket (the "passed" socket) and a free port number in $PORT (the "offered" port). This class
+// handles workers that do not accept connections on the passed socket.
 //
-// `node --inspect server.js` listens on 9229 at once, may open 9464 for its metrics, and only seconds later the port
-// that it finds in PORT. Users' requests must never reach the first two. The port that shoal has offered is therefore
-// taken quickly, but a port of the worker's own only if it is the single candidate and the worker has settled.
+// For example, `node --inspect server.js` listens on 9229 at once, may open 9464 for metrics, and opens $PORT only
+// seconds later. User requests must never reach the first two ports. So the offered port is chosen quickly, but any
+// other port is chosen only if it is the sole candidate and the worker seems to have finished starting.
 #pragma once
 
 #include <cstdint>
@@ -14,16 +16,17 @@
 
 namespace shoal::task {
 
-/// A PortSource says how a worker came by the port on which it serves.
+/// Identifies where the worker's serving port came from.
 enum class PortSource : std::uint8_t { kNone, kPassed, kOffered, kOwn };
 
-/// A PortHint is what a process's arguments or variables say about a port. Later values override earlier ones.
+/// Describes what a process's arguments and environment reveal about a port. If several hints apply, the highest
+/// enumerator wins.
 enum class PortHint : std::uint8_t {
   kNone,
-  kNamed,      // The number occurs there, so the kernel has not picked it.
-  kSidePort,   // It may be for metrics or administration only.
-  kNoService,  // It is for a debugger or for checks.
-  kInPort,     // It is the value of PORT.
+  kNamed,      // The port number appears in the arguments or environment, so the kernel did not pick it.
+  kSidePort,   // The port may be only for metrics or administration.
+  kNoService,  // The port is for a debugger or for health checks.
+  kInPort,     // The port is the value of $PORT.
 };
 
 /// `words` holds arguments and NAME=VALUE entries, separated by NULs or spaces.
@@ -37,25 +40,25 @@ struct OpenPort {
   Endpoint at{};
   PortHint hint = PortHint::kNone;
   bool is_ephemeral = false;
-  bool is_reachable = true;  // HAProxy's connections would reach the worker, and no other program.
+  bool is_reachable = true;  // True if HAProxy's connections to this port would reach the worker and no other program.
   bool has_socket = true;    // The listening process also holds the passed socket, and might still accept on it.
   int pid = 0;
 };
 
 struct PortLook {
   std::vector<OpenPort> ports{};
-  Duration processor_time{};        // All of the worker's processes have used this much so far.
+  Duration processor_time{};        // This is the total CPU time of the worker's processes so far.
   bool has_touched_socket = false;  // The worker has changed the options of the passed socket.
 };
 
 struct PortVerdict {
   enum class Kind : std::uint8_t {
     kNothing,      // The worker listens nowhere.
-    kSettling,     // It is too early to say.
-    kDoubtful,     // `port` will be taken, but only after a long wait for a better one.
-    kUnfit,        // None of its ports can be taken for the service.
-    kSeveral,      // More than one could.
-    kUnreachable,  // `port` would be taken if HAProxy could reach it.
+    kSettling,     // The worker may still open more ports, so it is too early to choose.
+    kDoubtful,     // `port` will be chosen, but only after a long wait for a better candidate.
+    kUnfit,        // None of the worker's ports is suitable.
+    kSeveral,      // More than one port is suitable.
+    kUnreachable,  // `port` would be chosen if HAProxy could reach it.
     kOffered,
     kOwn,
   };
@@ -67,7 +70,9 @@ class PortChoice {
  public:
   struct Options {
     std::uint16_t offered = 0;
-    Duration patience = 45s;                  // No wait lasts beyond this time after the worker's start.
+    // Waiting for a better port ends this long after the worker's start. The task sets this to 3/4 of
+    // worker.ready_timeout.
+    Duration patience = 45s;
     PortSource previous = PortSource::kNone;  // This and `previous_port` describe the last worker that served.
     std::uint16_t previous_port = 0;
   };
@@ -86,7 +91,7 @@ class PortChoice {
   Instant started_;
   Instant changed_at_;  // The worker last opened or closed a port at this time.
   Instant busy_at_;
-  Duration processor_time_{};  // This is the reading at `busy_at_`.
+  Duration processor_time_{};  // This was the worker's total CPU time at `busy_at_`.
   std::vector<std::uint16_t> ports_;
 };
 

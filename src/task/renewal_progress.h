@@ -1,32 +1,35 @@
-// How far a renewal has come, for whoever has asked for it.
+// RenewalProgress reports the state of a renewal, in which a task replaces its worker with a new process, to the client
+// that requested the renewal.
 #pragma once
 
 #include <cstdint>
 
 namespace shoal::task {
 
-/// How the new worker takes the old one's place.
+/// Describes how the new worker takes over from the old worker.
 enum class RenewalWay : std::uint8_t {
-  kSameSocket,  // Both accept on one passed socket for a while.
-  kNewPort,     // The new worker has a port of its own, to which every HAProxy moves.
+  kSameSocket,  // For a while, both workers accept on the same inherited listening socket.
+  kNewPort,     // The new worker listens on a different port, and every HAProxy switches to that port.
   kStopFirst,   // The old worker ends before the new one starts.
 };
 
 enum class RenewalStage : std::uint8_t {
-  kQueued,       // An earlier start or renewal is not over, or its old worker is still finishing requests.
-  kStoppingOld,  // Only with RenewalWay::kStopFirst.
-  kStarting,     // The new worker is not ready, or is still on trial.
+  kQueued,       // An earlier start or renewal is in progress, or a replaced worker is still finishing its requests.
+  kStoppingOld,  // This stage occurs only with RenewalWay::kStopFirst.
+  kStarting,     // The new worker is not ready yet, or must still show that it stays up and healthy.
   kSwitching,    // The new worker is ready, and requests are being moved to it.
-  kDone,         // The new worker gets all new requests. The old one may still be finishing its own.
+  kDone,         // The new worker gets all new requests. The old worker may still be finishing earlier requests.
   kFailed,
 };
 
 enum class RenewalFault : std::uint8_t {
   kNone,
-  kExited,         // `number` is the exit code.
-  kSignalled,      // `number` is the signal.
-  kNotExecutable,  // `number` is 126, or 127 if the program was not found, or 69 if the system lacks resources.
-  kNotReady,       // worker.ready_timeout has passed.
+  kExited,     // The new worker exited. RenewalProgress::number is the exit code.
+  kSignalled,  // A signal killed the new worker. RenewalProgress::number is the signal.
+  // The new worker could not be started. RenewalProgress::number is 127 if the program was not found, 69 if the system
+  // lacked resources, and 126 otherwise.
+  kNotExecutable,
+  kNotReady,       // The new worker did not become ready within worker.ready_timeout.
   kUnhealthy,      // The new worker accepts connections, but has not passed worker.health.
   kNotInRotation,  // Some HAProxy has not moved to the new worker's port in time.
   kTaskStops,
@@ -36,8 +39,9 @@ struct RenewalProgress {
   RenewalStage stage = RenewalStage::kQueued;
   RenewalFault fault = RenewalFault::kNone;
   std::int32_t number = 0;
-  std::uint32_t generation = 0;  // The new worker has this generation, or will have it.
-  bool old_serves = false;       // With kFailed: the worker from before the renewal still serves.
+  // This is the new worker's sequence number within the task, even if that worker has not started yet.
+  std::uint32_t generation = 0;
+  bool old_serves = false;  // True if the old worker is still serving after a failed renewal.
 
   [[nodiscard]] bool is_over() const { return stage >= RenewalStage::kDone; }
 };

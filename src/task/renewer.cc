@@ -1,3 +1,4 @@
+// Carries out renewals. A renewal replaces the worker with a new process, which must first survive a trial period.
 #include "task/renewer.h"
 
 #include <utility>
@@ -34,7 +35,8 @@ bool Renewer::is_between_workers() const {
 
 void Renewer::on_worker_ready(Instant now, std::uint32_t generation, bool has_own_port, SupervisorOutbox& out) {
   const bool is_beside = generation == supervisor_.newcomer() && !supervisor_.is_stopping();
-  // A worker that SIGHUP has started may also turn out to listen elsewhere.
+  // Renewer does not normally track a replacement that SIGHUP started. But if that worker listens on a different port,
+  // it also needs a trial period and a switch of ports.
   const bool goes_on_trial = follows(generation) || (is_beside && has_own_port);
   if (goes_on_trial) {
     generation_ = generation;
@@ -52,7 +54,8 @@ void Renewer::on_worker_failed(Instant now, std::uint32_t generation, std::int32
 }
 
 void Renewer::on_worker_exit(Instant now, std::uint32_t generation, WorkerExit exit, SupervisorOutbox& out) {
-  // A worker on trial is ready, so it takes over from one that dies, whatever the restart policy says.
+  // If the old worker dies during the new worker's trial period, the new worker is already ready, so it takes over
+  // regardless of the restart policy.
   if (generation == supervisor_.generation() && on_trial() != 0 && on_trial() == supervisor_.newcomer())
     return supervisor_.on_exit_beside_ready_newcomer(now, exit, out);
   supervisor_.on_worker_exit(now, generation, exit, out);
@@ -65,7 +68,8 @@ void Renewer::observe(const SupervisorOutbox& out) {
       const bool is_late = note->kind == Note::Kind::kNewNotReady || note->kind == Note::Kind::kNotReadyInTime;
       if (is_late && step_ == Step::kStarting) finish(RenewalFault::kNotReady);
     } else if (const auto* spawn = std::get_if<SpawnWorker>(&effect)) {
-      // SIGHUP or worker.health replaces a worker that already serves before its renewal has been judged.
+      // SIGHUP or a failed worker.health check can start yet another worker before the current renewal has an outcome.
+      // In that case, end the current renewal first.
       if (step_ != Step::kNone) finish(supervisor_.has_ready_worker() ? RenewalFault::kNone : RenewalFault::kUnhealthy);
       if (!std::exchange(is_wanted_, false)) continue;
       generation_ = spawn->generation;
@@ -128,12 +132,13 @@ void Renewer::judge_move(Instant now, Check move, SupervisorOutbox& out) {
 }
 
 void Renewer::judge_change(Instant now, bool holds_requests, SupervisorOutbox& out) {
-  // A task that stays in rotation loses any request that HAProxy sends on a connection which the old worker is closing.
-  // So where requests can wait, even a backend's only task withdraws.
+  // If the task stayed in rotation, HAProxy could lose a request by sending it on a connection that the old worker is
+  // closing. So if HAProxy can make requests wait for a server, even a backend's only task leaves rotation.
   if (holds_requests && supervisor_.drain_phase() == Drain::Phase::kStepAside)
     return supervisor_.on_verdict(now, Drain::Outcome::kAside, out);
   if (generation_ != supervisor_.generation()) return;
-  // The old worker can take requests from the shared socket until it is gone.
+  // Report success only after the old worker has exited, because until then it can accept requests on the shared
+  // socket.
   if (supervisor_.is_serving() && supervisor_.can_renew()) return finish(RenewalFault::kNone);
   if (supervisor_.state() != Supervisor::State::kReady) finish(RenewalFault::kUnhealthy);
 }

@@ -1,15 +1,15 @@
-// Carries out the renewals that an operator asks for, and remembers how they have ended. The supervisor keeps the
-// processes; this decides when it takes which step.
+// Renewer carries out the renewals that an operator requests, and remembers their outcomes. A renewal replaces the
+// worker with a new process. The Supervisor owns the processes, and Renewer tells it when to take each step:
 //
-//   step       on a new port                     on the same socket               stop-first
-//   Starting   the new worker starts beside the old one                           it starts when the old one is gone
-//   Trial      it has to live for kTrial and pass worker.health                   the same, but it already serves
-//   Moving     its port is announced, and the
-//              old worker stands by
-//   Changing                                     the task drains the old worker
+//   Starting   The new worker starts alongside the old worker. In a stop-first renewal, it starts after the old
+//              worker has exited.
+//   Trial      The new worker must stay alive for kTrial and pass worker.health. In a stop-first renewal, it already
+//              serves requests during this step.
+//   Moving     If the new worker has its own port, the task announces that port and keeps the old worker as a fallback.
+//   Changing   If both workers share a listening socket, the task drains the old worker instead.
 //
-// A request is answered by the next worker that starts, for whatever reason, since that runs the new program. So the
-// ticket of a request is that worker's generation.
+// Each worker has a sequence number, called its generation. The next worker to start runs the new program, so it
+// satisfies a renewal request whatever caused it to start. Its generation is the "ticket" that identifies the request.
 #pragma once
 
 #include <cstdint>
@@ -23,35 +23,38 @@ namespace shoal::task {
 
 class Renewer final {
  public:
-  /// A program that listens first, and then fails to reach its database, has usually ended by then.
+  /// The trial is long enough that a program which opens its port and then fails to reach its database has usually
+  /// exited.
   static constexpr Duration kTrial = 1500ms;
-  /// The old worker stands by for this long after the move, in case the new one dies of its first requests.
+  /// The old worker is kept for this long after HAProxy has switched ports, in case the new worker crashes on its first
+  /// requests.
   static constexpr Duration kStandBy = 1s;
+  /// The renewal fails if some HAProxy has not switched to the new port within this time.
   static constexpr Duration kMoveMost = 30s;
 
   enum class Check : std::uint8_t { kPending, kPassed, kFailed };
   struct Facts {
     RenewalWay way = RenewalWay::kSameSocket;  // This is how the serving worker could be renewed now.
-    Check health = Check::kPassed;             // Whether the worker on trial has passed worker.health.
-    Check move = Check::kPassed;               // Whether every HAProxy has moved to the announced port.
-    bool is_former_port_idle = false;          // No request is left at the port from which they have moved.
-    bool holds_requests = false;               // Every HAProxy lets requests wait while their backend is empty.
+    Check health = Check::kPassed;             // Tells whether the worker on trial has passed worker.health.
+    Check move = Check::kPassed;               // Tells whether every HAProxy has switched to the announced port.
+    bool is_former_port_idle = false;  // True if no request is in flight on the port that the HAProxies used before.
+    bool holds_requests = false;       // Every HAProxy lets requests wait while their backend is empty.
   };
 
   explicit Renewer(Supervisor& supervisor) : supervisor_(supervisor) {}
 
-  /// Returns the ticket. The renewal begins in a later `step`.
+  /// Requests a renewal and returns its ticket. The renewal begins in a later call of `step`.
   [[nodiscard]] std::uint32_t request();
   [[nodiscard]] RenewalProgress progress(std::uint32_t ticket) const;
-  /// Returns each outcome once.
+  /// Returns the next finished renewal that this method has not returned before, if there is one.
   [[nodiscard]] std::optional<RenewalProgress> take_outcome();
 
-  // These take the place of the supervisor's inputs of the same names.
-  /// `has_own_port` says that the worker accepts at another port than the serving one.
+  // Call the next three methods instead of the Supervisor's methods of the same names.
+  /// `has_own_port` is true if the ready worker listens on a different port than the worker that currently serves.
   void on_worker_ready(Instant now, std::uint32_t generation, bool has_own_port, SupervisorOutbox& out);
   void on_worker_failed(Instant now, std::uint32_t generation, std::int32_t exit_code, SupervisorOutbox& out);
   void on_worker_exit(Instant now, std::uint32_t generation, WorkerExit exit, SupervisorOutbox& out);
-  /// Call this with the effects of every input to the supervisor, before they are carried out.
+  /// Call this with the actions that the Supervisor produces for each event, before those actions are carried out.
   void observe(const SupervisorOutbox& out);
   /// Takes the next step if it is due. Call this several times a second while is_busy().
   void step(Instant now, const Facts& facts, SupervisorOutbox& out);
@@ -78,14 +81,14 @@ class Renewer final {
   void finish(RenewalFault fault, std::int32_t number = 0);
 
   Supervisor& supervisor_;
-  bool is_wanted_ = false;  // The next generation answers a request.
+  bool is_wanted_ = false;  // True if a renewal has been requested and its worker has not started yet.
   Step step_ = Step::kNone;
   Instant since_{};
-  std::uint32_t generation_ = 0;  // The step is about this worker.
+  std::uint32_t generation_ = 0;  // Identifies the new worker to which `step_` applies.
   bool has_own_port_ = false;
   std::uint32_t own_port_for_ = 0;
   std::uint32_t stopped_first_for_ = 0;
-  InlineVector<RenewalProgress, 8> outcomes_;  // The oldest comes first.
+  InlineVector<RenewalProgress, 8> outcomes_;  // Holds the most recent outcomes, oldest first.
   std::uint32_t last_taken_ = 0;
 };
 

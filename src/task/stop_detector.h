@@ -1,13 +1,10 @@
-// Is the worker stopped (SIGSTOP, the terminal, a debugger, a frozen cgroup)? A worker may be many processes, and a
-// stopped one among them need not matter:
+// StopDetector decides whether the worker is stopped, in the sense of suspended by SIGSTOP, the terminal, a debugger or
+// a frozen cgroup. A worker may consist of many processes, and a single stopped process does not always matter:
 //
-//   all of them are stopped                     it is stopped
-//   a stopped one has a sibling that runs       it is not: a pre-fork server has others that serve
-//   the same command line
-//   any other is stopped                        a server below a wrapper, or only the wrapper, a master or a helper: it
-//                                               is stopped at each service where a connection is not accepted
-//
-// A pause shorter than kGrace is not worth a change in every HAProxy.
+//   - If all processes are stopped, the worker is stopped.
+//   - A stopped process is ignored if a sibling with the same command line is running, as in a pre-fork server.
+//   - Any other stopped process may be the actual server, or just a wrapper, master or helper. The task then probes
+//     each service (listening port), and a service counts as stopped if the worker does not accept the connection.
 #pragma once
 
 #include <cstddef>
@@ -22,32 +19,34 @@ namespace shoal::task {
 struct WorkerProcess {
   std::int32_t pid = 0;
   std::int32_t parent = 0;
-  std::uint64_t command = 0;  // A hash of its command line.
+  std::uint64_t command = 0;  // This is a hash of the process's command line.
   bool is_stopped = false;
 };
 
 class StopDetector {
  public:
+  /// Shorter pauses are ignored, because they do not justify a change in every HAProxy.
   static constexpr Duration kGrace = 1500ms;
   static constexpr std::size_t kWatchedMax = 8;
   static constexpr std::uint32_t kAllServices = ~0U;
 
-  /// All of the worker's processes; again whenever one of watched() has changed.
+  /// Takes a snapshot of all the worker's processes. Call this again whenever a process in watched() changes state.
   void on_processes(Instant now, std::span<const WorkerProcess> processes);
-  /// While is_undecided(). `waiting`: a bit for each service at which the probe's connection has not been accepted.
+  /// Records probe results. Call this while is_undecided() is true. `waiting` has a bit set for each service that has
+  /// not accepted the probe's connection.
   void on_probes(Instant now, std::uint32_t waiting);
-  /// The cause is known to last, as when the worker wants the terminal.
+  /// Skips the kGrace delay. Call this if the stop is known to last, as when the worker is waiting for terminal access.
   void skip_grace(Instant now) { verdict_at_ = earlier(verdict_at_, now); }
 
-  /// One for each set of siblings with the same command line: one that runs, where there is one.
+  /// Returns one process from each group of siblings with the same command line, preferring a running process.
   [[nodiscard]] std::span<const WorkerProcess> watched() const { return {watched_.begin(), watched_.size()}; }
-  /// One of watched() is stopped, and that may matter.
+  /// Returns true if a process in watched() is stopped, and probes have not shown that to be harmless.
   [[nodiscard]] bool is_undecided() const { return verdict_at_ != kNever; }
-  /// Only a connection to each service can tell.
+  /// Returns true if only some processes are stopped, so the caller must probe each service.
   [[nodiscard]] bool needs_probes() const { return is_undecided() && !all_stopped_; }
-  /// A bit for each service that is not served.
+  /// Returns a mask with a bit set for each service that counts as stopped.
   [[nodiscard]] std::uint32_t stopped_services() const { return stopped_services_; }
-  /// One of the stopped processes; 0 = none that matters.
+  /// Returns the pid of a stopped process in watched(), or 0 if there is none.
   [[nodiscard]] std::int32_t stopped_pid() const;
 
  private:

@@ -1,4 +1,5 @@
-// How one generation of the worker takes the place of another.
+// Implements the Supervisor's part of a renewal, in which a new worker process (the next "generation") replaces the old
+// worker.
 #include <utility>
 
 #include "task/supervisor.h"
@@ -6,10 +7,12 @@
 namespace shoal::task {
 namespace {
 
-// See the header.
+// After switching to the new worker, the task returns to rotation within this time, even if the old worker has not
+// exited.
 constexpr Duration kReturnMost = 1s;
-// For HAProxy to see that the old generation's connections are closed: it keeps them over a maintenance, and would send
-// the first requests after it there.
+// After the old worker exits, the task waits this long before it returns to rotation, so that HAProxy notices the
+// closed connections. HAProxy keeps idle connections while a server is in maintenance, and would otherwise reuse them
+// for the first requests.
 constexpr Duration kReturnAfter = 100ms;
 
 }  // namespace
@@ -86,7 +89,7 @@ void Supervisor::serve_with(Instant now, std::uint32_t generation) {
   state_ = State::kReady;
 }
 
-// --- cells: renewal ----------------------------------------------------------------------------------------------
+// --- renewal handlers for the state table in supervisor_table.cc ---
 
 void Supervisor::remember_renewal(Instant now, SupervisorOutbox& out) {
   renewal_wanted_ = true;
@@ -122,7 +125,8 @@ void Supervisor::remember_health(Instant /*now*/, SupervisorOutbox& /*out*/) { w
 
 void Supervisor::hand_over(Instant now, SupervisorOutbox& out) {
   if (renewal_.is_coming()) return change(now, false, out);
-  // It has exited meanwhile. Health reports each change once, and the worker that it is about stays.
+  // The new worker has exited, so the old worker stays. Replay the old worker's last health event, because the health
+  // checker reports each change only once.
   deadline(Timer::kAside) = deadline(Timer::kDrainShare) = kNever;
   state_ = State::kReady;
   if (worker_.health == Event::kHealthy) return return_to_ready(now, out);
@@ -135,7 +139,8 @@ void Supervisor::cut_change(Instant now, SupervisorOutbox& out) {
   hand_over(now, out);
 }
 
-/// The new generation becomes the serving one. It is announced again when the old one is gone.
+/// Makes the new worker the serving worker. The task announces `ready` again after the old worker has exited, or after
+/// kReturnMost.
 void Supervisor::change(Instant now, bool old_has_exited, SupervisorOutbox& out) {
   deadline(Timer::kAside) = deadline(Timer::kDrainShare) = kNever;
   serve_with(now, renewal_.take_over(now, worker_.generation, old_has_exited, out).generation);
@@ -165,7 +170,8 @@ void Supervisor::say_ready(SupervisorOutbox& out) {
   out.add(AnnounceReady{});
 }
 
-// The new one is ready: nothing is lost, whatever the restart policy says.
+// Handles the old worker's death during the switch. If the new worker is still alive, it takes over regardless of the
+// restart policy.
 void Supervisor::old_died_in_change(Instant now, SupervisorOutbox& out) {
   if (!renewal_.is_coming()) return lose_worker(now, out);
   out.note(Kind::kWorkerExited, now - worker_.since, input_.exit.shell_code());

@@ -10,7 +10,7 @@ namespace {
 
 struct Extensions {
   Origin origin;
-  std::string refused;  // The cause and the fix.
+  std::string refused;  // If an extension was rejected, this message gives the cause and the fix.
 };
 
 int on_unknown_extension(void* context, const mbedtls_x509_crt*, const mbedtls_x509_buf* oid, int is_critical,
@@ -39,7 +39,8 @@ const char* edwards_name(Bytes oid) {
   return as_text(oid) == "\x2b\x65\x71" ? "Ed448" : nullptr;
 }
 
-/// Empty where neither its key nor its signature is the cause.
+/// Describes the unsupported key or signature algorithm that caused the parse error `code`. Returns an empty string if
+/// the error has another cause.
 std::string unusable_algorithm(const Outline& outline, int code) {
   constexpr int kModuleMask = 0x7000, kX509 = 0x2000, kHighLevelMask = 0x7f80;  // See mbedtls/error.h.
   if (const char* name = edwards_name(outline.key_oid)) return std::string("has an ") + name + " key";

@@ -1,4 +1,4 @@
-// Parses one certificate, and says what the library cannot use in it.
+// Parses a single certificate and, if Mbed TLS cannot use it, explains why.
 #pragma once
 
 #include <cstdint>
@@ -12,14 +12,17 @@ namespace shoal::tls {
 
 inline constexpr std::string_view kUsableKeys = "RSA or ECDSA (P-256, P-384, P-521)";
 
-/// Whose it is decides which critical extensions it may have beyond those that the library knows.
+/// A certificate's origin determines which critical extensions it may have in addition to those that Mbed TLS supports.
 enum class Origin : std::uint8_t {
-  kTrusted,  // Name constraints, which the verdict enforces.
-  kOwn,      // Any: the server checks this one.
-  kServer,   // None: the library parses these by itself in a handshake.
+  kTrusted,  // A certificate in the CA file may have name constraints, which ChainVerifier enforces.
+  kOwn,      // The client's own certificate may have any extension, because the server verifies it.
+  // A server's certificate may have no additional critical extension, because Mbed TLS itself parses it during the
+  // handshake.
+  kServer,
 };
 
-/// Appends it to `list` and returns nothing, or returns the cause and the fix, as "has an Ed25519 key, ...".
+/// Parses `der` and appends the certificate to `list`. Returns an empty string on success. On failure, returns the
+/// cause and the fix, in a form like "has an Ed25519 key, ...".
 [[nodiscard]] std::string add_certificate(Certificates& list, Bytes der, Origin origin);
 
 }  // namespace shoal::tls

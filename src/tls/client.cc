@@ -15,11 +15,12 @@
 namespace shoal::tls {
 namespace {
 
+// TLS limits the plaintext of one record to this size.
 constexpr std::size_t kRecordBytes = std::size_t{16} * 1024;
 
 const char* protocols[] = {"h2", nullptr};
 
-// HTTP/2 allows no others: a fresh key for each connection, and a cipher that vouches for what it hides.
+// HTTP/2 allows only cipher suites with ephemeral key exchange and authenticated encryption (AEAD).
 constexpr int kCiphers[] = {
 #if defined(MBEDTLS_SSL_PROTO_TLS1_3)
     MBEDTLS_TLS1_3_AES_128_GCM_SHA256,
@@ -35,8 +36,9 @@ constexpr int kCiphers[] = {
     0};
 
 #if defined(MBEDTLS_SSL_PROTO_TLS1_3)
-// TLS 1.3 needs RSA-PSS, and Mbed TLS 3.6.6 refuses it in TLS 1.2 although it has offered it. So it comes last, which
-// is enough for etcd. A server that goes by its own order is not offered it again: see Client::Memory.
+// TLS 1.3 requires RSA-PSS, so the client must offer it. But if a server chooses it in TLS 1.2, Mbed TLS 3.6.6 rejects
+// the signature. Listing RSA-PSS last keeps etcd from choosing it. If a server ignores the order and the handshake
+// fails, the next connection omits RSA-PSS (see Client::Memory).
 constexpr std::uint16_t kSignatures[] = {
     MBEDTLS_TLS1_3_SIG_ECDSA_SECP256R1_SHA256, MBEDTLS_TLS1_3_SIG_ECDSA_SECP384R1_SHA384,
     MBEDTLS_TLS1_3_SIG_ECDSA_SECP521R1_SHA512, MBEDTLS_TLS1_3_SIG_RSA_PKCS1_SHA256,
@@ -68,7 +70,8 @@ struct Client::Impl {
     in = in.subspan(size);
     return static_cast<int>(size);
   }
-  // Never full: the owner sends what is there before it writes more, and a handshake is short.
+  // The output buffer needs no size limit, because a handshake is short and the caller sends all output before it
+  // writes more.
   static int deliver(void* self, const unsigned char* bytes, std::size_t size) {
     static_cast<Impl*>(self)->out.append(reinterpret_cast<const char*>(bytes), size);
     return static_cast<int>(size);
@@ -84,7 +87,7 @@ struct Client::Impl {
   }
 
   Options options;
-  Files names;  // Without their contents.
+  Files names;  // Only the file names are kept, for error messages.
   Credentials credentials;
   std::unique_ptr<ChainVerifier> verifier;
   mbedtls_ssl_config config;
@@ -99,7 +102,8 @@ struct Client::Impl {
 
 int Client::Impl::set_up() {
 #if MBEDTLS_VERSION_MAJOR >= 3
-  if (psa_crypto_init() != PSA_SUCCESS) return MBEDTLS_ERR_SSL_INTERNAL_ERROR;  // The library's own state, for TLS 1.3.
+  // TLS 1.3 needs the global state of Mbed TLS's PSA crypto API.
+  if (psa_crypto_init() != PSA_SUCCESS) return MBEDTLS_ERR_SSL_INTERNAL_ERROR;
 #endif
   if (const int code = mbedtls_ssl_config_defaults(&config, MBEDTLS_SSL_IS_CLIENT, MBEDTLS_SSL_TRANSPORT_STREAM,
                                                    MBEDTLS_SSL_PRESET_DEFAULT);
@@ -126,7 +130,7 @@ int Client::Impl::set_up() {
     if (code != 0) return code;
   }
   if (const int code = mbedtls_ssl_setup(&ssl, &config); code != 0) return code;
-  // An address is not said to the server, and compared by the verdict.
+  // An IP address is not sent as SNI. ChainVerifier, instead of Mbed TLS, matches the address against the certificate.
   const char* name = IpAddress::parse(options.host) ? nullptr : options.host.c_str();
   if (const int code = mbedtls_ssl_set_hostname(&ssl, name); code != 0) return code;
   mbedtls_ssl_set_bio(&ssl, this, &deliver, &receive, nullptr);
@@ -141,7 +145,8 @@ void Client::Impl::shake_hands() {
     return finish("the server speaks TLS but no HTTP/2: check that this is etcd's client port");
   }
   state = State::kOpen;
-  credentials.ca.clear();  // A system's whole list is most of what a connection would hold.
+  // Free the CAs after the handshake, because a system's CA bundle would make up most of the connection's memory.
+  credentials.ca.clear();
 }
 
 void Client::Impl::fail(int code) {
@@ -150,12 +155,13 @@ void Client::Impl::fail(int code) {
   if (code == MBEDTLS_ERR_SSL_FATAL_ALERT_MESSAGE) failure.alert = ssl.MBEDTLS_PRIVATE(in_msg)[1];
   if (state == State::kHandshake) {
     failure.flags = mbedtls_ssl_get_verify_result(&ssl);
-    if (failure.flags == 0xffffffff) failure.flags = 0;  // It has not come that far.
+    if (failure.flags == 0xffffffff) failure.flags = 0;  // 0xffffffff means that verification has not run.
     failure.refusal = verifier->text();
   }
   failure.has_seen_certificate = verifier->has_judged();
   failure.is_tls13 = std::strcmp(mbedtls_ssl_get_version(&ssl), "TLSv1.3") == 0;
-  // The library has no call that says what it has failed on. The message is still in its buffer.
+  // Mbed TLS has no API that returns the handshake message on which it failed, so read the message from its private
+  // input buffer.
   if (ssl.MBEDTLS_PRIVATE(in_msgtype) == MBEDTLS_SSL_MSG_HANDSHAKE) {
     failure.message_size = ssl.MBEDTLS_PRIVATE(in_hslen);
     ByteReader message(
@@ -170,7 +176,7 @@ void Client::Impl::fail(int code) {
 bool is_built_in() { return true; }
 
 std::string description() {
-  char version[16];  // Of the library that is loaded, which may be newer than its headers.
+  char version[16];  // Report the version of the loaded library, which may be newer than the headers.
   mbedtls_version_get_string(version);
 #if defined(MBEDTLS_SSL_PROTO_TLS1_3)
   return std::string("1.2 and 1.3, by Mbed TLS ") + version;
@@ -217,7 +223,8 @@ Bytes Client::read() {
   while (my.state == State::kOpen) {
     const int code = mbedtls_ssl_read(&my.ssl, my.plain.data(), my.plain.size());
     if (code > 0) return Bytes(my.plain).first(static_cast<std::size_t>(code));
-    if (code == MBEDTLS_ERR_SSL_WANT_READ && !my.in.empty()) continue;  // 3.6.0 says so before a session ticket.
+    // Mbed TLS 3.6.0 returns WANT_READ before a session ticket even if input remains.
+    if (code == MBEDTLS_ERR_SSL_WANT_READ && !my.in.empty()) continue;
     if (code == MBEDTLS_ERR_SSL_WANT_READ || code == MBEDTLS_ERR_SSL_WANT_WRITE) return {};
 #if defined(MBEDTLS_ERR_SSL_RECEIVED_NEW_SESSION_TICKET)
     if (code == MBEDTLS_ERR_SSL_RECEIVED_NEW_SESSION_TICKET) continue;

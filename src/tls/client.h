@@ -1,5 +1,6 @@
-// A TLS client without a socket: what came from the peer goes in, what it is to get comes out, the plain text of both
-// is read and written here. It speaks to HTTP/2 servers alone: ALPN's `h2` is asked for, and has to be agreed on.
+// Client is a TLS client that does no I/O. The caller passes in the bytes received from the server, sends the bytes
+// that the client outputs, and exchanges plaintext through `read` and `write`. Only HTTP/2 servers are supported, so
+// the handshake fails unless ALPN negotiates `h2`.
 #pragma once
 
 #include <cstdint>
@@ -13,40 +14,44 @@
 
 namespace shoal::tls {
 
-/// False: the program was built without TLS, and no Client can be opened.
+/// Returns false if the program was built without TLS, in which case Client::open always fails.
 [[nodiscard]] bool is_built_in();
-/// The versions of TLS that this build speaks, its library, and what it lacks.
+/// Describes this build's TLS support for users: the protocol versions, the library, and any missing features.
 [[nodiscard]] std::string description();
 
-/// Certificates or a key, as PEM or DER.
+/// Holds a file with certificates or a key, in PEM or DER format.
 struct File {
-  std::string name;     // How people are told of it, such as the setting and the path.
-  std::string content;  // As it was read; empty where there is none.
+  std::string name;     // Identifies the file in error messages, for example by its setting and path.
+  std::string content;  // Holds the file's raw bytes, or is empty if there is no file.
 };
 
 struct Files {
-  File ca;           // Who may have signed the server's certificate.
-  File certificate;  // What the server is shown: the client's own, then those between it and the root. May be none.
-  File key;          // The private key of the first of them.
+  File ca;           // Holds the CAs that are trusted to sign the server's certificate.
+  File certificate;  // Holds the optional client certificate, followed by any intermediate certificates.
+  File key;          // Holds the private key of the client certificate.
 };
 
-/// Whether a client can use them. The error names the file that it cannot use, and the fix.
+/// Checks that a Client can use `files`. An error names the unusable file and explains how to fix it.
 [[nodiscard]] Result<void> check(const Files& files, void (*fill_random)(MutableBytes));
-/// Certificates in files that pass `check` which cannot be used; each text begins with the file's name.
+/// Returns a warning for each unusable certificate in files that otherwise pass `check`. Each warning begins with the
+/// file's name.
 [[nodiscard]] std::vector<std::string> warnings(const Files& files, void (*fill_random)(MutableBytes));
 
 class Client {
  public:
-  /// What a failed handshake tells the next connections to the same host. It never lowers the version or a check.
+  /// Carries workarounds from a failed handshake to later connections to the same host. A workaround never lowers the
+  /// TLS version or weakens verification.
   struct Memory {
-    bool avoids_pss = false;  // The server has TLS 1.2 alone, and would sign with RSA-PSS if that were offered.
+    // If true, RSA-PSS is not offered, because the server would choose it in TLS 1.2, where Mbed TLS rejects it.
+    bool avoids_pss = false;
   };
 
   struct Options {
-    std::string host;               // The name or the literal address that the server's certificate has to have.
-    std::int64_t wall_seconds = 0;  // Since 1970: certificates have a first and a last day.
-    void (*fill_random)(MutableBytes) = nullptr;  // From the kernel; keys are made of it.
-    Memory* memory = nullptr;                     // May be null. Outlives the client.
+    std::string host;               // The server's certificate must be valid for this host name or IP address.
+    std::int64_t wall_seconds = 0;  // Certificates must be valid at this Unix time.
+    // Must supply secure random bytes from the kernel, because keys are derived from them.
+    void (*fill_random)(MutableBytes) = nullptr;
+    Memory* memory = nullptr;  // If not null, the Memory must outlive the client.
   };
 
   Client();
@@ -54,32 +59,36 @@ class Client {
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
 
-  /// Begins; `output` has the first bytes after it. Errors are those of `check`. REQUIRES: called once, before all
-  /// else.
+  /// Starts the handshake, after which `output` holds the first bytes to send. Returns the same errors as `check`.
+  /// REQUIRES: this is called exactly once, before any other method.
   [[nodiscard]] Result<void> open(const Files& files, const Options& options);
 
   enum class State : std::uint8_t {
     kHandshake,
     kOpen,
-    kEnded,  // By the peer, or by what `trouble` says. What is left in `output` should still be sent.
+    // The connection was closed or has failed (see `trouble`). The caller should still send any remaining `output`.
+    kEnded,
   };
   [[nodiscard]] State state() const;
-  /// In words that say what to look at; empty where the peer ended it in good order.
+  /// Returns a message for users that explains why the connection failed, or an empty string after a clean close.
   [[nodiscard]] const std::string& trouble() const;
 
-  /// What came from the peer; borrowed until `read` has given its last. REQUIRES: `read` has given its last before.
+  /// Supplies bytes received from the server. They are not copied, and must stay valid until `read` returns an empty
+  /// result. REQUIRES: `read` has consumed all bytes of the previous call.
   void on_bytes(Bytes bytes);
-  /// The next plain text, valid until the next call of anything here. Empty: the peer has to send more, or it has
-  /// ended.
+  /// Returns the next chunk of plaintext, which is valid until the next call of any method. An empty result means that
+  /// more input is needed or that the connection has ended.
   [[nodiscard]] Bytes read();
-  /// Takes some of it, one record at most. REQUIRES: open.
+  /// Encrypts at most one TLS record's worth of `plain`, and returns the number of bytes consumed. REQUIRES: the state
+  /// is kOpen.
   [[nodiscard]] std::size_t write(Bytes plain);
-  /// Says farewell: `output` has it. Nothing may be written afterwards.
+  /// Closes the connection by adding a close_notify alert to `output`. Nothing may be written afterwards.
   void end();
 
-  /// For the peer, valid until the next call of anything here. The owner sends it before it writes more.
+  /// Returns the bytes to send to the server, which are valid until the next call of any method. The caller must send
+  /// them before it calls `write` again.
   [[nodiscard]] Bytes output() const;
-  /// So many of them, from the front, were taken.
+  /// Removes the first `size` bytes from `output`, after the caller has sent them.
   void sent(std::size_t size);
 
  private:

@@ -18,7 +18,8 @@ bool has(std::string_view text, std::string_view words) { return text.find(words
 
 Error about(const File& file, std::string_view what) { return {0, file.name + " " + std::string(what)}; }
 
-/// PEM as UTF-8 and with its NUL, as the library wants it; DER as it is.
+/// Returns the file's content in the form that Mbed TLS expects. PEM is converted to UTF-8 and gets a terminating NUL,
+/// and DER is unchanged.
 std::string to_parse(const File& file) {
   std::string text = text_from_file(file.content);
   if (!has(text, "-----BEGIN ")) return file.content;
@@ -28,7 +29,7 @@ std::string to_parse(const File& file) {
 
 const unsigned char* bytes_of(const std::string& text) { return reinterpret_cast<const unsigned char*>(text.data()); }
 
-/// Empty where it is no Base64.
+/// Returns an empty string if `text` is not valid Base64.
 std::string from_base64(std::string_view text) {
   std::string der(text.size(), '\0');
   std::size_t size = 0;
@@ -38,7 +39,8 @@ std::string from_base64(std::string_view text) {
   return der;
 }
 
-/// One at a time: the library's own reader of PEM knows no further extensions, and does not say what it leaves out.
+/// Parses the file's certificates one at a time. Mbed TLS's own PEM parser is not used, because it has no callback for
+/// unknown extensions and does not report which certificates it skips.
 Result<void> parse_certificates(const File& file, Origin origin, Certificates& out, std::vector<Skipped>& skipped) {
   constexpr std::string_view kBegin = "-----BEGIN CERTIFICATE-----", kEnd = "-----END CERTIFICATE-----";
   const std::string text = to_parse(file);
@@ -56,7 +58,8 @@ Result<void> parse_certificates(const File& file, Origin origin, Certificates& o
     at += kBegin.size();
     const std::size_t end = std::min(text.find(kEnd, at), text.find(kBegin, at));
     add(as_bytes(from_base64(std::string_view(text).substr(at, end - at))));
-    if (origin == Origin::kOwn && out.empty()) break;  // No other can stand in for the first.
+    // The first certificate is the client's own, so give up if it is unusable.
+    if (origin == Origin::kOwn && out.empty()) break;
   }
   if (!out.empty()) return {};
   if (!skipped.empty()) return Error{0, skipped.front().text};
@@ -101,20 +104,21 @@ bool is_pair(Certificates& own, PrivateKey& key, FillRandom fill_random) {
 #endif
 }
 
-/// MBEDTLS_ECP_DP_NONE for RSA.
+/// Returns MBEDTLS_ECP_DP_NONE for an RSA key.
 mbedtls_ecp_group_id curve_of(const mbedtls_pk_context& key) {
   return mbedtls_pk_get_type(&key) == MBEDTLS_PK_RSA ? MBEDTLS_ECP_DP_NONE
                                                      : mbedtls_pk_ec(key)->MBEDTLS_PRIVATE(grp).id;
 }
 
-/// TLS 1.3 has no signatures on other curves, and etcd has none in any version.
+/// Returns true for RSA, P-256, P-384 and P-521 keys. TLS 1.3 has no ECDSA signatures on other curves, and etcd does
+/// not accept other curves in any TLS version.
 bool can_sign_handshake(const mbedtls_pk_context& key) {
   const mbedtls_ecp_group_id curve = curve_of(key);
   return curve == MBEDTLS_ECP_DP_NONE || curve == MBEDTLS_ECP_DP_SECP256R1 || curve == MBEDTLS_ECP_DP_SECP384R1 ||
          curve == MBEDTLS_ECP_DP_SECP521R1;
 }
 
-/// As the library judges the keys of a server's chain.
+/// Returns true if Mbed TLS would reject this key as too weak when it verifies a server's chain.
 bool is_weak(const mbedtls_pk_context& key) {
   const mbedtls_x509_crt_profile& profile = mbedtls_x509_crt_profile_default;
   const mbedtls_ecp_group_id curve = curve_of(key);

@@ -1,4 +1,4 @@
-// The files of a client, parsed: whom it trusts, and who it is.
+// Credentials holds a TLS client's parsed files: the trusted CAs, the client certificate and its private key.
 #pragma once
 
 #include <string>
@@ -10,22 +10,24 @@
 
 namespace shoal::tls {
 
-/// A certificate of a file that was left out because it cannot be used.
+/// Describes a certificate that was skipped during parsing because it cannot be used.
 struct Skipped {
-  std::string subject;  // As DER, without its tag and length.
-  std::string text;     // The file, its place there, the cause and the fix.
+  std::string subject;  // Holds the DER encoding of the subject, without the outer tag and length.
+  std::string text;     // This message gives the file, the certificate's position in the file, the cause and the fix.
 };
 
 struct Credentials {
   Certificates ca;
-  Certificates own;  // May be empty.
+  Certificates own;  // Holds the client's certificate chain, which may be empty.
   PrivateKey key;
   std::vector<Skipped> skipped_ca;
-  std::vector<Skipped> skipped_own;  // Never the first.
+  // Lists only intermediate certificates, because an unusable client certificate makes `parse` fail.
+  std::vector<Skipped> skipped_own;
 
-  /// The error names the file that cannot be used, and the fix. `fill_random` blinds what is done with the key.
+  /// Parses `files`. An error names the unusable file and explains how to fix it. `fill_random` supplies the randomness
+  /// for blinding private key operations.
   [[nodiscard]] Result<void> parse(const Files& files, FillRandom fill_random);
-  /// What may keep a connection from being made although `parse` has passed.
+  /// Returns the problems that did not make `parse` fail, but may make connections fail.
   [[nodiscard]] std::vector<std::string> warnings(const Files& files);
 };
 

@@ -1,4 +1,5 @@
-// Just enough of DER to look into certificates that the library refuses, and at extensions that it does not know.
+// Provides a minimal DER parser, for inspecting certificates that Mbed TLS rejects and extensions that it does not
+// support.
 #pragma once
 
 #include <cstddef>
@@ -13,7 +14,7 @@ struct Element {
   Bytes content;
 };
 
-/// The next element. A bad length fails the reader.
+/// Reads the next element. An invalid length puts `in` into its failed state.
 inline Element next_element(ByteReader& in) {
   const std::uint8_t tag = in.u8();
   std::size_t size = in.u8();
@@ -26,21 +27,22 @@ inline Element next_element(ByteReader& in) {
   return {tag, in.take(size)};
 }
 
-/// What the first element of `bytes` holds.
+/// Returns the content of the first element in `bytes`.
 inline Bytes inside(Bytes bytes) {
   ByteReader in(bytes);
   return next_element(in).content;
 }
 
-/// Parts of a certificate (RFC 5280, section 4.1), borrowed from it. Empty where it is malformed.
+/// Holds views of selected fields of a certificate (RFC 5280, section 4.1). The views point into the certificate's
+/// bytes. A field that cannot be parsed is empty.
 struct Outline {
   explicit Outline(Bytes certificate) {
     constexpr std::uint8_t kVersion = 0xa0, kExtensions = 0xa3;
     ByteReader in(inside(inside(certificate)));
     if (in.peek() == kVersion) next_element(in);
-    next_element(in);  // The serial number.
+    next_element(in);  // Skip the serial number.
     signature_oid = inside(next_element(in).content);
-    next_element(in);  // The issuer.
+    next_element(in);  // Skip the issuer.
     validity = next_element(in).content;
     subject = next_element(in).content;
     key_oid = inside(inside(next_element(in).content));

@@ -1,4 +1,4 @@
-// mbedTLS as this folder uses it, in both series that distributions have: 2.28 and 3.
+// Includes and wraps Mbed TLS. Both release series that Linux distributions ship, 2.28 and 3, are supported.
 #pragma once
 
 #include <mbedtls/pk.h>
@@ -20,20 +20,20 @@ namespace shoal::tls {
 
 using FillRandom = void (*)(MutableBytes);
 
-/// For the library's callbacks: `context` points to a FillRandom.
+/// Adapts a FillRandom to Mbed TLS's random number callback. `context` must point to the FillRandom.
 inline int random_for_library(void* context, unsigned char* out, std::size_t size) {
   (*static_cast<FillRandom*>(context))({out, size});
   return 0;
 }
 
-/// A list of certificates; the first is part of it, and has version 0 while there is none.
+/// Owns a linked list of Mbed TLS certificates. The head node is embedded in this object, and its `version` is 0 while
+/// the list is empty.
 class Certificates {
  public:
   Certificates() { mbedtls_x509_crt_init(&first_); }
   ~Certificates() { mbedtls_x509_crt_free(&first_); }
   Certificates(const Certificates&) = delete;
   Certificates& operator=(const Certificates&) = delete;
-  /// Frees all memory.
   void clear() {
     mbedtls_x509_crt_free(&first_);
     mbedtls_x509_crt_init(&first_);

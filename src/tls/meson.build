@@ -1,4 +1,4 @@
-# tls: a client of TLS without a socket. Without the library it says so to who asks for it.
+# The tls library is a TLS client that does no I/O. A build without Mbed TLS gets a stub that returns an error.
 if has_tls
   tls_sources = files('certificate.cc', 'client.cc', 'credentials.cc', 'name_constraints.cc', 'test_certificates.cc',
     'verdict.cc', 'words.cc')

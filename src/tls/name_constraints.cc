@@ -9,7 +9,8 @@
 namespace shoal::tls {
 namespace {
 
-/// "example.com" holds itself and all below it, ".example.com" only what is below, "" every name.
+/// The domain "example.com" matches itself and its subdomains, ".example.com" matches only the subdomains, and ""
+/// matches every name.
 bool is_in_domain(std::string_view name, std::string_view domain) {
   if (domain.empty()) return true;
   if (name.size() < domain.size() || name.find('\0') != std::string_view::npos) return false;
@@ -18,7 +19,7 @@ bool is_in_domain(std::string_view name, std::string_view domain) {
          (at == 0 || domain[0] == '.' || name[at - 1] == '.');
 }
 
-/// `range` is an address and then its mask.
+/// `range` holds a network address followed by its mask.
 bool is_in_range(Bytes address, Bytes range) {
   if (range.size() != 2 * address.size()) return false;
   for (std::size_t i = 0; i < address.size(); ++i) {

@@ -1,5 +1,6 @@
-// A CA's limits on the names below it (RFC 5280, section 4.2.1.10). The library has no code for them: it refuses a
-// certificate that marks them critical, and ignores the others.
+// NameConstraints checks the X.509 extension that limits the names for which a CA may issue certificates (RFC 5280,
+// section 4.2.1.10). Mbed TLS does not implement the extension. It rejects a certificate that marks the extension
+// critical, and ignores the extension otherwise.
 #pragma once
 
 #include <cstdint>
@@ -12,20 +13,22 @@ namespace shoal::tls {
 
 inline constexpr std::string_view kNameConstraintsOid = "\x55\x1d\x1e";
 
-/// The tags of GeneralName, without their class.
+/// These are the ASN.1 tag numbers of GeneralName, without the class bits.
 inline constexpr int kDnsName = 2, kDirectoryName = 4, kIpAddress = 7;
 
-/// Borrows the certificate's bytes.
+/// The certificate's bytes must outlive this object.
 class NameConstraints {
  public:
-  /// `value` is that of the extension.
+  /// `value` is the DER-encoded value of the extension.
   NameConstraints(Bytes value, bool is_critical) : value_(value), is_critical_(is_critical) {}
   [[nodiscard]] static std::optional<NameConstraints> of(Bytes certificate);
 
   enum class Answer : std::uint8_t {
     kAllowed,
     kForbidden,
-    kUnknown,  // They are malformed, or critical and about a kind of name other than DNS names and IP addresses.
+    // The constraints are malformed, or they are critical and restrict a kind of name other than DNS names and IP
+    // addresses.
+    kUnknown,
   };
   [[nodiscard]] Answer judge(int kind, Bytes name) const;
 

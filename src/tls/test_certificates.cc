@@ -1,5 +1,6 @@
-// mbedTLS 2 has a self-test, which shoal never runs, in the same object file as its certificate parser. These empty
-// stand-ins keep the test's certificates and private keys, 54 kB, out of the static program.
+// Keeps 54 kB of test certificates and private keys out of the statically linked program. Mbed TLS 2 has a self-test
+// that refers to them in the same object file as its certificate parser. shoal never runs the self-test, so these empty
+// definitions can satisfy the linker instead.
 #include <cstddef>
 
 extern "C" {

@@ -14,8 +14,8 @@
 namespace shoal::tls {
 namespace {
 
-constexpr std::size_t kNamesMost = 8;        // Of those that a certificate is for, in a message.
-constexpr std::size_t kNameBytesMost = 128;  // Of each.
+constexpr std::size_t kNamesMost = 8;  // To stay readable, a message lists at most this many of a certificate's names.
+constexpr std::size_t kNameBytesMost = 128;  // Each name in a message is truncated to this length.
 
 std::int64_t seconds_of(const mbedtls_x509_time& t) {
   const std::chrono::year_month_day date{std::chrono::year(t.year), std::chrono::month(static_cast<unsigned>(t.mon)),
@@ -35,7 +35,7 @@ std::string text_of(std::int64_t seconds) {
   return text;
 }
 
-/// A peer's bytes for people: no byte of them can be anything but a letter of a line.
+/// Makes untrusted text safe to print, by truncating it and replacing everything but printable ASCII with '?'.
 std::string readable(std::string_view text) {
   std::string out(text.substr(0, kNameBytesMost));
   for (char& c : out) {
@@ -116,7 +116,8 @@ std::string ChainVerifier::breach_of_constraints(const mbedtls_x509_crt& certifi
   };
   each_name(certificate, check_name);
   if (depth > 0 || !breach.empty()) return breach;
-  // The host as well: it may have matched a wildcard, or the common name.
+  // Check the requested host too, because it may have matched a wildcard or the common name instead of appearing among
+  // the alternative names.
   if (const auto address = IpAddress::parse(host_)) {
     const IpAddress plain = address->unmapped();
     check_name(kIpAddress, plain.raw());
@@ -153,7 +154,7 @@ void ChainVerifier::judge(const mbedtls_x509_crt& certificate, int depth, std::u
     say(whose + "is not for " + host_ + " but for " + names_of(certificate) +
         ": connect to one of these, or have a certificate made that has " + host_ + " among its names");
   }
-  // A wrong host needs no second reason.
+  // If the host name already mismatches, do not report a violation of name constraints as well.
   if (const std::string breach = breach_of_constraints(certificate, depth);
       !breach.empty() && (flags & MBEDTLS_X509_BADCERT_CN_MISMATCH) == 0) {
     flags |= MBEDTLS_X509_BADCERT_OTHER;

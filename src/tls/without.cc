@@ -1,4 +1,4 @@
-// In place of client.cc, in a program that is built without a TLS library.
+// Provides stubs that replace client.cc when shoal is built without a TLS library.
 #include "base/check.h"
 #include "tls/client.h"
 
@@ -10,7 +10,7 @@ Error no_tls() { return {0, "this shoal was built without TLS"}; }
 }  // namespace
 
 struct Client::Impl {
-  std::string trouble;  // None: open() has said it.
+  std::string trouble;  // The string stays empty, because open() returns the error.
 };
 
 bool is_built_in() { return false; }

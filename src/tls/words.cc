@@ -8,13 +8,15 @@
 namespace shoal::tls {
 namespace {
 
-constexpr int kCertificateRequired = 116;  // An alert of TLS 1.3, which the older library has no name for.
-constexpr int kKeyUpdate = 24;             // A handshake message of TLS 1.3, which neither library has.
+constexpr int kCertificateRequired = 116;  // Mbed TLS 2.28 has no constant for this TLS 1.3 alert.
+constexpr int kKeyUpdate = 24;             // Neither Mbed TLS 2.28 nor 3 supports this TLS 1.3 handshake message.
 
-/// The peer's reasons differ with its version; all mean that it will not have us.
+/// Returns true if the alert means that the server rejects or requires a client certificate. Different server versions
+/// send different alerts for this.
 bool is_about_our_certificate(const Failure& failure) {
   switch (failure.alert) {
-    case MBEDTLS_SSL_ALERT_MSG_HANDSHAKE_FAILURE: return failure.has_seen_certificate;  // Ciphers are agreed by then.
+    // Once the server has sent its certificate, the cipher is agreed, so a cipher mismatch cannot be the cause.
+    case MBEDTLS_SSL_ALERT_MSG_HANDSHAKE_FAILURE: return failure.has_seen_certificate;
     case kCertificateRequired:
     case MBEDTLS_SSL_ALERT_MSG_NO_CERT:
     case MBEDTLS_SSL_ALERT_MSG_BAD_CERT:
@@ -67,14 +69,15 @@ std::size_t u24(ByteReader& in) {
   return high << 16 | in.u16();
 }
 
-/// The first certificate of the server's chain that the library cannot parse, with the cause; empty for none.
+/// Describes the first certificate in the server's chain that Mbed TLS cannot parse, and the cause. Returns an empty
+/// string if all certificates parse.
 std::string unusable_in_chain(const Failure& failure) {
   ByteReader in(failure.message);
-  if (failure.is_tls13) in.take(in.u8());  // The request's context.
-  u24(in);                                 // The length of the list.
+  if (failure.is_tls13) in.take(in.u8());  // Skip certificate_request_context.
+  u24(in);                                 // Skip the length of the certificate list.
   for (int number = 1; in.left() > 0; ++number) {
     const Bytes der = in.take(u24(in));
-    if (failure.is_tls13) in.take(in.u16());  // Its extensions.
+    if (failure.is_tls13) in.take(in.u16());  // Skip this entry's extensions.
     Certificates scratch;
     const std::string why = add_certificate(scratch, der, Origin::kServer);
     if (why.empty()) continue;
@@ -84,7 +87,8 @@ std::string unusable_in_chain(const Failure& failure) {
   return {};
 }
 
-/// Empty where the handshake message that was being read is not the cause.
+/// Explains a failure caused by the handshake message that Mbed TLS was reading. Returns an empty string if the failure
+/// has another cause.
 std::string words_for_message(const Failure& failure) {
   if (failure.message_size > MBEDTLS_SSL_IN_CONTENT_LEN) {
     return "the server's certificate chain, or the list of the CAs that it trusts for clients, has " +

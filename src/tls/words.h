@@ -1,4 +1,4 @@
-// How a connection that failed is told to people.
+// Turns the failure of a TLS connection into an error message for users.
 #pragma once
 
 #include <cstddef>
@@ -11,21 +11,21 @@
 namespace shoal::tls {
 
 struct Failure {
-  int code = 0;             // The library's error.
-  int alert = 0;            // What the server said, where that is an alert.
-  std::uint32_t flags = 0;  // What the library holds against the server's certificate.
-  std::string refusal;      // What the verdict holds against it.
+  int code = 0;             // This is the Mbed TLS error code.
+  int alert = 0;            // This is the TLS alert that the server sent, if it sent an alert.
+  std::uint32_t flags = 0;  // These are Mbed TLS's verification errors for the server's certificate.
+  std::string refusal;      // This is ChainVerifier's explanation of why it rejected the server's certificate.
   bool has_seen_certificate = false;
   bool is_tls13 = false;
-  int message_type = 0;          // Of the handshake message that the library was reading; 0 for none.
-  std::size_t message_size = 0;  // As its header says.
-  Bytes message;                 // As much of it as has come, without the header.
+  int message_type = 0;          // This is the type of the handshake message that Mbed TLS was reading, or 0.
+  std::size_t message_size = 0;  // This is the handshake message's size according to its header.
+  Bytes message;                 // Holds the part of the handshake message's body that has arrived.
 };
 
-/// The library has refused the kind of signature in a key exchange of TLS 1.2.
+/// Returns true if Mbed TLS rejected a TLS 1.2 ServerKeyExchange in the way that it does for an RSA-PSS signature.
 [[nodiscard]] bool may_be_about_pss(const Failure& failure);
 
-/// `names`: the files, for their names alone.
+/// Returns the error message for `failure`. Only the file names in `names` are used, and not the contents.
 [[nodiscard]] std::string words_for(const Failure& failure, const Files& names, Credentials& credentials,
                                     std::int64_t wall_seconds);
 

@@ -7,6 +7,8 @@ namespace {
 
 // This allows time to ask all tasks to announce themselves, to retry those queries, and to receive the responses.
 constexpr Duration kSolicitTimeout = 10s;
+// After startup, a pause this long between tasks claiming their servers suggests that all live tasks have responded. A
+// longer wait would keep the servers of dead tasks in rotation for longer.
 constexpr Duration kNextClaimWithin = 3s;
 
 }  // namespace

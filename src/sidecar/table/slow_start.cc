@@ -1,3 +1,4 @@
+// Emulates the weight ramp of HAProxy's `slowstart` for servers that were added without that option after a reload.
 #include "sidecar/table/slow_start.h"
 
 #include <algorithm>

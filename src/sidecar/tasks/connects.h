@@ -67,6 +67,7 @@ struct MaintenanceProbe {
 
 class Connects {
  public:
+  /// Limits the number of concurrent probes, each of which needs a file descriptor.
   static constexpr std::size_t kOpenMax = 128;
   // The I/O layer gets this much time beyond Connect::kDeadline to report a result, before the probe counts as timed
   // out.

@@ -1,3 +1,6 @@
+// Decides which task owns an endpoint (an address and port). endpoints.h has a worked example. A "claim" to an endpoint
+// comes from a gossip member or from a "key", which is a task's registration in etcd. A "doubt" is a sign that another
+// program may be listening there. A "proof", such as a response or a lease renewal, resolves earlier doubts.
 #include "sidecar/tasks/endpoints.h"
 
 #include <algorithm>
@@ -18,7 +21,9 @@ constexpr Duration kLeaseEndsWithin = 30s;
 // If a claim that cannot be asked for a proof outlasts a doubt by this long, its task was alive. Lease expiry or gossip
 // would have revealed a dead task sooner.
 constexpr Duration kOutlivesDoubtAfter = 60s;
+// etcd counts as unreachable after this long, so that one failed call or a leader election is not taken for an outage.
 constexpr Duration kEtcdAwayAfter = 3s;
+// A restarted `shoal task --attach` gets this long to announce the worker that outlived the previous task.
 constexpr Duration kSuccessorReadyWithin = 10s;
 
 Instant answer_due(Instant doubted_at) { return doubted_at == kNever ? kNever : doubted_at + kConfirmWithin; }

@@ -1,3 +1,4 @@
+// Translates etcd keys into membership events. Each combination of a key and an address is represented as a node.
 #include "sidecar/tasks/key_facts.h"
 
 #include <algorithm>

@@ -5,6 +5,7 @@
 namespace shoal::sidecar {
 namespace {
 
+// Failed test connections are retried with exponential backoff. The maximum bounds how long a recovery goes unnoticed.
 constexpr Duration kProbeBackoffMin = 1s;
 constexpr Duration kProbeBackoffMax = 30s;
 
