@@ -15,7 +15,7 @@ constexpr Duration kRemoveAgain = 500ms;
 // The key is read back after this many keep-alives, which is about once per TTL.
 constexpr std::uint32_t kLookEvery = 3;
 // We react to watch events at most this often, so that two clients which overwrite each other's key do not spin.
-constexpr Duration kHearEvery = 1s;
+constexpr Duration kWatchReactionGap = 1s;
 constexpr std::int64_t kTtlMost = 86'400;
 
 std::int64_t whole_seconds(Duration d) { return std::chrono::ceil<std::chrono::seconds>(d).count(); }
@@ -306,7 +306,7 @@ void Registration::Impl::on_event(Instant now, Bytes message) {
   if (!decode(message, answer)) return calls.cancel(std::exchange(watch, 0));
   bool is_ours = true;
   for (Event event; answer.events.next(event);) is_ours = !event.removed && event.kv.lease == lease;
-  if (is_ours || stored != version || now < heard_at + kHearEvery) return;
+  if (is_ours || stored != version || now < heard_at + kWatchReactionGap) return;
   heard_at = now;
   must_look = true;
   step(now);

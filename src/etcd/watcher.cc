@@ -42,7 +42,7 @@ struct Watcher::Impl {
         table({given.keys_max, given.value_bytes_max, given.bytes_max}, rng.next()),
         page_keys(std::max(given.page_keys, 1U)) {}
 
-  void go_on(Instant now) { must_read ? read(now) : follow(now); }
+  void read_or_watch(Instant now) { must_read ? read(now) : follow(now); }
   void pause(Instant now, Duration wait);
   [[nodiscard]] Duration back_off(Instant now, Code code);
   void start_call(Instant now, State next, Method method, const std::string& request);
@@ -321,7 +321,7 @@ void Watcher::read_again(Instant now) { impl_->read_again_at = now; }
 
 void Watcher::on_deadline(Instant now) {
   Impl& self = *impl_;
-  if (self.state == Impl::State::kPausing && now >= self.next_at) return self.go_on(now);
+  if (self.state == Impl::State::kPausing && now >= self.next_at) return self.read_or_watch(now);
   if (self.state != Impl::State::kFollowing) return;
   if (now >= self.next_at) return self.leave(now, "the Watch request timed out");
   if (self.is_confirmed && now >= self.read_again_at) {
