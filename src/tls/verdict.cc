@@ -86,7 +86,7 @@ std::string name_of(const mbedtls_x509_name& name) {
   return size > 0 ? readable(std::string_view(text, static_cast<std::size_t>(size))) : "a name that is too long";
 }
 
-std::string wrong_day(const mbedtls_x509_crt& certificate, std::int64_t wall_seconds) {
+std::string validity_error(const mbedtls_x509_crt& certificate, std::int64_t wall_seconds) {
   const std::int64_t from = seconds_of(certificate.valid_from), to = seconds_of(certificate.valid_to);
   const std::string clock = "; this host's clock says " + text_of(wall_seconds);
   if (wall_seconds > to) return "expired on " + text_of(to) + clock;
@@ -141,7 +141,7 @@ void ChainVerifier::judge(const mbedtls_x509_crt& certificate, int depth, std::u
   const std::string whose =
       depth == 0 ? "the server's certificate " : "the certificate of " + name_of(certificate.subject) + " ";
   flags &= ~static_cast<std::uint32_t>(MBEDTLS_X509_BADCERT_EXPIRED | MBEDTLS_X509_BADCERT_FUTURE);
-  if (const std::string wrong = wrong_day(certificate, wall_seconds_); !wrong.empty()) {
+  if (const std::string wrong = validity_error(certificate, wall_seconds_); !wrong.empty()) {
     flags |= MBEDTLS_X509_BADCERT_EXPIRED;
     say(whose + wrong);
   }

@@ -22,7 +22,7 @@ inline constexpr const char* kTooWeak =
 
 /// Returns "expired on DATE…" or "is not valid before DATE…", or an empty string if the certificate is valid at the
 /// Unix time `wall_seconds`.
-[[nodiscard]] std::string wrong_day(const mbedtls_x509_crt& certificate, std::int64_t wall_seconds);
+[[nodiscard]] std::string validity_error(const mbedtls_x509_crt& certificate, std::int64_t wall_seconds);
 
 class ChainVerifier {
  public:

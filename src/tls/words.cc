@@ -36,7 +36,7 @@ std::string refused_certificate(const Files& names, Credentials& credentials, st
     return "the server requires a client certificate: set " + names.certificate.name + " and " + names.key.name;
   }
   const std::string who = "the server refuses our client certificate, " + names.certificate.name;
-  if (const std::string wrong = wrong_day(own.first(), wall_seconds); !wrong.empty()) return who + ": it " + wrong;
+  if (const std::string wrong = validity_error(own.first(), wall_seconds); !wrong.empty()) return who + ": it " + wrong;
   if (!credentials.skipped_own.empty()) return who + ": " + credentials.skipped_own.front().text;
   return who + ": check that it is signed by the server's client CA, and allows clientAuth";
 }
