@@ -7,6 +7,8 @@ namespace {
 
 constexpr std::uint64_t kMillion = 1000000;
 constexpr std::uint64_t kOne = 1 << 16;  // This is 1.0 in the fixed-point format of the weight factors.
+// Preferring the local zone may load a task with up to 140% of its fair load. A higher limit would keep more requests
+// in the zone, at the cost of a less even load.
 constexpr std::uint64_t kOverloadPercent = 140;
 // The search for the largest server weight stops here, because smaller weights only increase the rounding error.
 constexpr std::uint64_t kHeaviestMin = kWeightMax / 2;

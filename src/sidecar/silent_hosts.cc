@@ -1,3 +1,6 @@
+// Implements SilentHosts, which detects hosts that have stopped responding. A task is "suspected" while the sidecar
+// probes it with TCP connects, and "silent" once they have all gone unanswered. A task's "lifeline" is its idle TCP
+// connection to the sidecar, which the kernel monitors with keep-alives.
 #include "sidecar/silent_hosts.h"
 
 #include <algorithm>
@@ -5,30 +8,37 @@
 namespace shoal::sidecar {
 namespace {
 
-constexpr Duration kQuickProbeTimeout = 400ms;  // Of those that overlap.
-constexpr Duration kSuspectAgainAfter = 1s;     // For the same reason: gossip's port alone may be cut.
-constexpr Duration kOverdueAfter = 500ms;       // A suspected server does not count as one that answers any more.
+// This timeout applies to the rapid probes, several of which are in flight at once.
+constexpr Duration kQuickProbeTimeout = 400ms;
+// After a suspicion is cleared, wait this long before raising it again. Its cause may persist on a live host, for
+// example if only the gossip port is blocked.
+constexpr Duration kSuspectAgainAfter = 1s;
+// A server that has been suspected for this long is not relied on to take retried requests.
+constexpr Duration kOverdueAfter = 500ms;
 constexpr Duration kTrafficLasts = 30s;
-constexpr Duration kSlowGapMin = 1s;  // Between the probes of a silent host, and between reads of HAProxy's table.
+// This is the minimum time between the later probes of a silent host, and between reads of HAProxy's server table.
+constexpr Duration kSlowGapMin = 1s;
 constexpr Duration kSlowGapPerHost = 40ms;
 constexpr Duration kReadGapPerServer = 2ms;
-constexpr std::uint8_t kAbortsMax = 3;  // A reload may swallow one.
+// An abort is attempted several times, because a HAProxy reload may lose the command.
+constexpr std::uint8_t kAbortsMax = 3;
 
-/// In a way that a silent host would explain.
+/// Returns true if the server has had a failure that a silent host would explain.
 bool has_failed(const Server& server) {
   return server.fails_check() || server.probe.silent_since != kNever || server.traffic().last().retries > 0 ||
          server.ejection.is_active();
 }
 
-/// Returns true if the server is in rotation, or on a standby that cookies reach and that a rule may end at any time.
+/// Returns true if the server is in rotation, or on standby with weight 0. A standby server still gets sticky clients,
+/// and may be given traffic at any time.
 bool is_open_to_clients(const Server& server) {
   if (!server.used || !server.task.has_record()) return false;
   return server.observed().in_rotation() ||
          (server.rotation.standby() == Standby::kWithoutWeight && server.is_on_standby());
 }
 
-/// Returns true if only a rule keeps the task's server in maintenance. HAProxy does not check such a server, and the
-/// next rule opens it at once.
+/// Returns true if the task's server is in maintenance only because its version has 0% of the traffic. HAProxy runs no
+/// health checks on such a server, yet it gets requests as soon as that percentage is raised.
 bool stands_by_in_maintenance(Core& core, const TaskRecord& record) {
   for (std::size_t proxy = 0; proxy < core.proxies(); ++proxy) {
     const Server* const server = core.instance(proxy).find(record);
@@ -48,9 +58,12 @@ void SilentHosts::on_lifeline(Instant now, std::uint32_t first, Instant quiet_si
   lifeline = is_quiet ? std::max(lifeline, Lifeline::kQuiet) : Lifeline::kAnswers;
   registry_.each_of_node(first, [&](std::uint32_t index) {
     const TaskRecord& record = registry_[index];
-    if (!is_quiet && record.silence.is_silent()) {  // What has arrived may be the close of a task that has died.
+    // The packet that ended the silence may just be the FIN of a dead task, so the task must confirm that it is alive.
+    if (!is_quiet && record.silence.is_silent()) {
       registry_.endpoints().doubt(now, index, Endpoints::Doubt::kEverywhere);
-      solicits_.stop(first);  // Its next try may be seconds away.
+      // Cancel the pending query to the task, whose next retry may be seconds away, so that a new query goes out at
+      // once.
+      solicits_.stop(first);
     }
     if (!is_quiet) return dismiss(now, index);
     if (record.is_present() && now >= record.silence.next_at_ + kSuspectAgainAfter) suspect(now, index, quiet_since);
@@ -65,11 +78,12 @@ void SilentHosts::on_probe_result(Instant now, std::uint32_t index, const Endpoi
   const std::uint32_t first = record.is_further() ? record.first : index;
   if (is_lifeline(record, Lifeline::kQuiet)) registry_[first].silence.lifeline_ = Lifeline::kBlocked;
   const GossipPeer& peer = registry_[first].peer;
-  // A refusal raises the doubt too: it may come from a new host whose server listens before the next probe.
+  // After a silence, the task must confirm that it still owns the address. That holds even if the connect was refused,
+  // because a new host may have the address and start listening before the next probe.
   if (record.silence.is_silent() && !registry_.claim_of(record).has_just_waited(now))
     registry_.endpoints().doubt(now, index, Endpoints::Doubt::kEverywhere);
   if (!record.silence.is_silent() || !peer.may_speak || !peer.is_shoal) return dismiss(now, index);
-  // Another host may have the address by now: only the task's own answer brings its server back.
+  // Another host may have taken the address, so the server returns only when the task itself responds to a query.
   record.silence.aborts_left_ = 0;
   solicits_.want(first, true);
 }
@@ -86,7 +100,8 @@ void SilentHosts::dismiss(Instant now, std::uint32_t index) {
 void SilentHosts::suspect(Instant now, std::uint32_t index, Instant since) {
   TaskRecord& record = registry_[index];
   Silence& silence = record.silence;
-  // Without `verify = "connect"` the sidecar may never have been able to reach the task.
+  // Without `verify = "connect"` or a lifeline, failed probes prove nothing, because the sidecar may never have been
+  // able to reach the task.
   const bool can_be_judged = core_.options().policy.verify || has_lifeline(record);
   if (silence.stage_ != Stage::kNone || !record.has_server() || !can_be_judged) return;
   if (!may_have_requests(record) && !stands_by_in_maintenance(core_, record)) return;
@@ -123,8 +138,9 @@ bool SilentHosts::on_tick(Instant now, Effects& out) {
   return reads_sooner || registry_.has_changed();
 }
 
-/// Looks for reasons in HAProxy's tables, and makes sure that somebody watches the tasks without a lifeline. True
-/// if a table is to be read sooner for that.
+/// Searches HAProxy's server tables for failures that make a task suspected, and starts the routine probes. Tasks
+/// without a lifeline depend on this scan, so it has their tables read more often, and returns true if it requested
+/// that.
 bool SilentHosts::scan(Instant now, bool has_traffic) {
   bool reads_sooner = false;
   scanned_at_ = now;
@@ -151,8 +167,9 @@ bool SilentHosts::scan(Instant now, bool has_traffic) {
   return reads_sooner;
 }
 
-/// The kernel's keep-alive comes only once a second. Workers get these connects only where HAProxy's check makes the
-/// same ones.
+/// Probes the servers as a routine, which finds a silent host sooner than the kernel's once-a-second keep-alive. A
+/// worker is probed only if HAProxy's health check is a plain connect too, so that it is known to tolerate empty
+/// connections.
 void SilentHosts::probe_round(Instant now, std::size_t proxy, bool includes_lifelines) {
   const HaproxyInstance& instance = core_.instance(proxy);
   std::size_t open_servers = 0;
@@ -174,7 +191,8 @@ bool SilentHosts::probe(Instant now, std::uint32_t index, Duration timeout, Effe
   return true;
 }
 
-/// Counting the probes makes a pause of the sidecar harmless.
+/// Sends the next probe, or declares the task silent. That requires a number of probes as well as elapsed time, so that
+/// a pause of the sidecar itself does not make hosts look silent.
 void SilentHosts::advance_suspected(Instant now, std::uint32_t index, Effects& out) {
   TaskRecord& record = registry_[index];
   Silence& silence = record.silence;
@@ -201,7 +219,7 @@ void SilentHosts::advance_silent(Instant now, std::uint32_t index, Effects& out)
     if (now >= abort_at && core_.proxy_up(proxy)) core_.instance(proxy).rotation().gaps().on_long_silence(now, record);
   }
   if (silence.probed_at_ < abort_at - 2 * kProbeGap || now < abort_at) {
-    // Those that are still suspected come first.
+    // Leave half of the probe capacity for the tasks that are only suspected so far.
     if (open_probes_ >= kProbesOpenMax / 2 || !probe(now, index, kQuickProbeTimeout, out)) silence.probed_at_ = now;
     silence.next_at_ = now + (now + 2 * kProbeGap < abort_at ? 2 * kProbeGap : kProbeGap);
     return;
@@ -216,7 +234,7 @@ void SilentHosts::advance_silent(Instant now, std::uint32_t index, Effects& out)
   if (silence.aborts_left_ > 0 && can_retry_elsewhere(now, record)) out.surveys.push_back(index);
 }
 
-/// If several have fallen silent together, it is more likely the network that has failed.
+/// Returns false if another host fell silent at about the same time or later, which suggests a network failure.
 bool SilentHosts::is_only_silent_host(const TaskRecord& record) const {
   for (std::size_t i = 0; i < watched_.size(); ++i) {
     const TaskRecord& other = registry_[watched_[i]];
@@ -236,8 +254,9 @@ bool SilentHosts::may_have_requests(const TaskRecord& record) const {
   return false;
 }
 
-/// If all are silent it is more likely this host that is cut off, and the requests do better to wait. Hosts come
-/// back from such a cut one by one, so one that was silent counts only when the others have had their time.
+/// Returns true if every HAProxy has a responsive server on which to retry this task's requests. If all servers are
+/// silent, our own host is probably cut off, and the requests should wait. Hosts reappear one by one after such an
+/// outage, so a recovered server counts only after kAbortAfter, which gives the rest time to recover too.
 bool SilentHosts::can_retry_elsewhere(Instant now, const TaskRecord& record) const {
   const auto answers = [&](const Server& server) {
     const TaskRecord* const task = task_of(server, registry_);
@@ -271,7 +290,7 @@ bool SilentHosts::on_survey(std::uint32_t index, const Survey& survey) {
 bool SilentHosts::shut_down_sessions(std::uint32_t index, const Survey& survey) {
   bool is_asked = false;
   for (std::size_t proxy = 0; proxy < core_.proxies(); ++proxy) {
-    // A HAProxy on another host may well reach what this one cannot.
+    // Skip a HAProxy that may run on another host, because it may be able to reach the server even though we cannot.
     const bool may_be_remote = survey.all == 0 && core_.options().sockets[proxy].view().starts_with("ipv");
     if (!may_be_remote && core_.instance(proxy).shut_down_sessions(registry_[index])) is_asked = true;
   }

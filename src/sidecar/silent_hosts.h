@@ -1,13 +1,17 @@
-// Finds hosts that have stopped answering, long before gossip does, and frees the requests that wait for them.
+// SilentHosts detects hosts that have stopped responding, long before gossip does, and aborts the requests that are
+// stuck on them so that HAProxy can retry those elsewhere. A task goes through these stages:
 //
-//   a reason to ask ---> suspected: a connect every 100 ms ---> silent: out of rotation, not below the floor
-//                          '--any answer--> nothing happens       '--later--> its requests are aborted, and retried
+//   suspected     The sidecar probes the task with a TCP connect every 100 ms. Any response clears the suspicion.
+//   silent        After kSilentAfter, its server leaves rotation, unless too few servers would remain.
+//   still silent  After kAbortAfter, its requests are aborted.
 //
-// The reasons: the kernel's keep-alive on the task's lifeline gets no answer; HAProxy's check, its requests or the
-// floor's probe have failed; or, while HAProxy has traffic and few servers, simply that 400 ms have passed. The kernel
-// answers for a paused process, so only the network counts. A worker whose listen queue is full drops connects as well:
-// a host whose lifeline answers is never silent, and without a lifeline only HAProxy's own connections justify an
-// abort.
+// A task becomes suspected if TCP keep-alives go unanswered on its lifeline (an idle connection from the task to the
+// sidecar), or if a health check, request or test connection fails. While HAProxy has traffic and only a few servers,
+// each server is also probed every 400 ms as a routine.
+//
+// A paused process does not look silent, because its kernel still responds. But a worker with a full listen queue drops
+// connects, just like a dead host. So a host whose lifeline responds never counts as silent. If a task has no lifeline,
+// its requests are aborted only if all of HAProxy's connections to it are stuck.
 #pragma once
 
 #include <cstddef>
@@ -24,14 +28,18 @@ namespace shoal::sidecar {
 class SilentHosts {
  public:
   static constexpr Duration kProbeGap = 100ms;
-  static constexpr Duration kSilentAfter = 1250ms;  // A probe sent this late has failed too: it was no pause of 1 s.
-  static constexpr std::uint8_t kProbesMin = 7;     // At 5 % loss each way, all are lost once in ten million times.
-  static constexpr Duration kAbortAfter = 2800ms;   // A link that was down for 1 s may need another for ARP.
+  // A probe sent this long after the silence began must fail too, so that a network pause of 1 s is tolerated.
+  static constexpr Duration kSilentAfter = 1250ms;
+  // With 5% packet loss each way, this many probes are all lost only once in ten million times.
+  static constexpr std::uint8_t kProbesMin = 7;
+  // This tolerates a link that is down for 1 s and then needs another second for ARP.
+  static constexpr Duration kAbortAfter = 2800ms;
   static constexpr Duration kRoundInterval = 400ms;
   static constexpr std::size_t kRoundServersMax = 20;
   static constexpr std::size_t kProbesOpenMax = 128;
 
-  /// Connect, close at once, and always call `on_probe_result`.
+  /// For each Probe, the caller connects, closes the connection at once, and calls on_probe_result() whatever the
+  /// outcome.
   struct Probe {
     std::uint32_t record = 0;
     Endpoint to;
@@ -39,30 +47,33 @@ class SilentHosts {
   };
   struct Effects {
     InlineVector<Probe, kProbesOpenMax> probes;
-    InlineVector<std::uint32_t, 4> surveys;  // Records: look at the connections to their endpoints, then `on_survey`.
+    // For each of these Registry indexes, the caller takes a Survey of the task's endpoint and calls on_survey().
+    InlineVector<std::uint32_t, 4> surveys;
   };
-  /// The connections from this network namespace to one endpoint.
+  /// A Survey counts the TCP connections from this network namespace to one endpoint.
   struct Survey {
     std::uint32_t all = 0;
-    std::uint32_t answering = 0;  // The peer has been heard recently.
-    std::uint32_t stuck = 0;      // It has not, although data or a keep-alive probe waits for its answer.
+    std::uint32_t answering = 0;  // These connections have received a packet recently.
+    // These connections have received nothing recently, and have unacknowledged data or keep-alives.
+    std::uint32_t stuck = 0;
   };
 
   SilentHosts(Core& core, Solicits& solicits);
 
-  /// The lifeline's keep-alive has had no answer since `quiet_since`; kNever: it has one again. `first` is the node's
-  /// first record.
+  /// Reports that a lifeline's keep-alives have been unanswered since `quiet_since`. Pass kNever when they are answered
+  /// again. `first` is the index of the task's first Registry record.
   void on_lifeline(Instant now, std::uint32_t first, Instant quiet_since);
   void on_probe_result(Instant now, std::uint32_t index, const Endpoint& to, ConnectResult result);
-  /// True if those connections are to be aborted now.
+  /// Returns true if the caller should abort the surveyed connections.
   [[nodiscard]] bool on_survey(std::uint32_t index, const Survey& survey);
-  /// Has HAProxy end the requests, where the kernel would not. False if no HAProxy would retry them after that.
+  /// Asks HAProxy to end the server's sessions. This is the fallback if the kernel refuses to abort the connections.
+  /// Returns false, and does nothing, if no HAProxy would retry the requests afterwards.
   bool shut_down_sessions(std::uint32_t index, const Survey& survey);
-  /// To be called at `next_deadline`, and about once a second. True if the core has something new to do.
+  /// Call this at next_deadline(), and also about once a second. Returns true if Core has new work to do.
   bool on_tick(Instant now, Effects& out);
   [[nodiscard]] Instant next_deadline() const { return next_at_; }
-  /// Whether to ask the kernel about so many lifelines before a tick. That costs 2 us a second for each, too much for
-  /// a large cluster without a client: there gossip finds a silent host.
+  /// Returns true if the caller should read the TCP state of its `count` lifelines before on_tick(). Each lifeline
+  /// costs 2 us of CPU per second, so a large cluster without traffic skips this and relies on gossip.
   [[nodiscard]] bool reads_lifelines(std::size_t count) const {
     return count <= kRoundServersMax || next_at_ != kNever;
   }
@@ -89,7 +100,7 @@ class SilentHosts {
   Core& core_;
   Registry& registry_;
   Solicits& solicits_;
-  IndexSet watched_;  // Records that are suspected or silent.
+  IndexSet watched_;  // Holds the Registry indexes of the suspected and silent tasks.
   std::size_t open_probes_ = 0;
   Instant scanned_at_{};
   Instant next_round_at_ = kNever;

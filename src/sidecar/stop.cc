@@ -9,7 +9,7 @@ struct Stop::Table {
   static constexpr Cell kLeaves{State::kLeaving, Act::kLeave};
   static constexpr Cell kEnds{State::kEnded, Act::kEnd};
   static constexpr Cell kStays{State::kCount, Act::kNothing};
-  // One row a state, one column an event, in the order of the enums.
+  // The table has a row for each State and a column for each Event, in the order of the enums.
   // clang-format off
   static constexpr std::array<Row, static_cast<std::size_t>(State::kCount)> kCells = {{
     //           asked                               at once  alone    time is up  left

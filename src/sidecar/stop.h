@@ -1,5 +1,5 @@
-// The stop of a sidecar, as a table of states by events. While HAProxy serves, tasks may still come and go: it needs
-// the sidecar as long as it lives, or as there is time.
+// Stop is the state machine for shutting down a sidecar. Tasks may still start and stop while HAProxy serves requests,
+// so a sidecar that is told to stop keeps working until HAProxy exits or the shutdown timeout expires.
 #pragma once
 
 #include <cstddef>
@@ -10,11 +10,11 @@ namespace shoal::sidecar {
 class Stop final {
  public:
   enum class Event : std::uint8_t {
-    kAsked,        // HAProxy serves, and there is time.
-    kAskedAtOnce,  // It does not, or there is none, or somebody is in a hurry.
-    kAlone,        // No HAProxy is left.
+    kAsked,        // A stop was requested while HAProxy is running, and the timeout allows waiting for HAProxy.
+    kAskedAtOnce,  // A fast stop was requested, or a normal stop with no running HAProxy or no time to wait.
+    kAlone,        // The last HAProxy has exited.
     kTimeIsUp,
-    kLeft,  // The cluster.
+    kLeft,  // The sidecar has left the gossip cluster.
     kCount,
   };
   enum class Act : std::uint8_t { kNothing, kServeOn, kLeave, kEnd };

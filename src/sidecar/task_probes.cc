@@ -5,7 +5,8 @@
 namespace shoal::sidecar {
 
 Instant TaskProbes::verify(Instant now, TaskRecord& record) {
-  constexpr Duration kSoon = 10ms;  // Never at once.
+  // The returned deadline is at least this far away, so that the caller does not spin.
+  constexpr Duration kSoon = 10ms;
   Reachability& reach = record.reachability;
   if (reach.is_probe_due(now)) {
     const std::uint64_t id = connects_.ask(Connect::Before::kComing, {record.index, 0}, record.endpoint());
@@ -39,7 +40,8 @@ void TaskProbes::on_result(Instant now, Connects::Asker asker, ConnectResult res
   Endpoints& endpoints = registry_.endpoints();
   TaskRecord& record = registry_[asker.row];
   if (!is_to_gossip_port(asker)) {
-    // What accepts after a failure may be somebody else.
+    // If the port accepts connections again after a failure, another program may have taken it, so ask the task to
+    // confirm.
     const bool ends_gap = result == ConnectResult::kConnected && record.reachability.failures() > 0;
     if (ends_gap && !endpoints[asker.row].has_just_waited(now))
       endpoints.doubt(now, asker.row, Endpoints::Doubt::kLocal);
@@ -51,7 +53,9 @@ void TaskProbes::on_result(Instant now, Connects::Asker asker, ConnectResult res
     } else if (result == ConnectResult::kRefused) {
       if (record.peer.worker == announce::WorkerKind::kChild) endpoints.doubt(now, index, Endpoints::Doubt::kCertain);
     } else if (endpoints[index].is_withheld(now)) {
-      endpoints.withhold(index, now);  // That a firewall keeps gossip out is no reason to keep the server out.
+      // The gossip port timed out, perhaps because of a firewall. Stop keeping the server out of rotation while we wait
+      // for the task to respond.
+      endpoints.withhold(index, now);
     }
   });
 }

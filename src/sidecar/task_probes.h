@@ -1,5 +1,5 @@
-// The connects that concern a task rather than one HAProxy's server: to its endpoint before a server is added, and to
-// its gossip port when it does not answer.
+// TaskProbes makes the test connections that are needed once per task, however many HAProxies there are. It connects to
+// the service's port before the task's server is added, and to the gossip port when the task stops responding.
 #pragma once
 
 #include "base/rng.h"
@@ -15,12 +15,13 @@ class TaskProbes {
   TaskProbes(Registry& registry, const Policy& policy, Connects& connects, Rng rng)
       : registry_(registry), policy_(policy), connects_(connects), rng_(rng) {}
 
-  /// Connects to the record's endpoint, if that is due. Returns when to call again; kNever = not needed.
+  /// Connects to the task's service port if a probe is due. Returns when to call again, or kNever if no call is needed.
   [[nodiscard]] Instant verify(Instant now, TaskRecord& record);
-  /// Tells a task that is gone from one that is cut off, if that is of any use.
+  /// If the task is unresponsive, connects to its gossip port to learn whether it has exited (the connection is
+  /// refused) or is only unreachable. Does nothing if the result would not affect its server.
   void probe_gossip_port(Instant now, const TaskRecord& record);
 
-  // For connects of Connect::Before::kComing.
+  // These three handle the connections that this class has requested, which have the kind Connect::Before::kComing.
   [[nodiscard]] static bool is_to_gossip_port(Connects::Asker asker) { return asker.proxy != 0; }
   [[nodiscard]] bool waits(Instant now, const Connect& connect, Connects::Asker asker) const;
   void on_result(Instant now, Connects::Asker asker, ConnectResult result);

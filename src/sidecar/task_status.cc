@@ -10,7 +10,8 @@ namespace {
 using announce::Reason;
 using announce::Standing;
 
-/// The task's own; or else that of a decision in some HAProxy, which has more evidence.
+/// Returns why the task's server is out of rotation. A cause in the task's own record takes precedence. Otherwise the
+/// per-HAProxy decisions are consulted, because they also reflect what each HAProxy has observed.
 Cause deciding_cause(const Shared& shared, std::span<const HaproxyInstance> proxies, const TaskRecord& record) {
   const ClaimState& claim = shared.registry.claim_of(record);
   const Candidate task = candidate_of(shared.now, record, claim, shared.options.policy);
@@ -45,7 +46,7 @@ void explain_cause(Cause cause, const TaskRecord& record, const ClaimState& clai
   }
 }
 
-/// The first cause that keeps the server from where it is wanted.
+/// Stores in `standing` the first reason why the server is not in the state that its task requested.
 void explain_status(const Shared& shared, std::span<const HaproxyInstance> proxies, const TaskRecord& record,
                     Standing& standing) {
   const Objection objected = objection(record, shared.options.policy);
@@ -75,10 +76,10 @@ void explain_status(const Shared& shared, std::span<const HaproxyInstance> proxi
   }
 }
 
-/// Adds what a task needs to know in order to renew or stop its worker without a gap.
+/// Adds the information that a task needs to replace or stop its worker without failing requests.
 void add_renewal_hints(const Shared& shared, std::span<const HaproxyInstance> proxies, const TaskRecord& record,
                        Standing& standing) {
-  // One failed connect may be a lost packet.
+  // Require two failed connects, because a single failure may be due to a lost packet.
   if (record.reachability.was_unreachable() && record.reachability.failures() > 1)
     standing.move = announce::MoveStage::kBlocked;
   if (shared.options.dry_run) standing.move = announce::MoveStage::kDone;
@@ -118,7 +119,8 @@ announce::Standing task_status(const Shared& shared, std::span<const HaproxyInst
   const bool departs = record.departs();
   const auto was_up = [](const HaproxyInstance& proxy) { return proxy.session().was_up(); };
   result.in_rotation = is_current && is_ours && !departs && result.proxies_up > 0;
-  // A sidecar that has never been connected to any cannot know what a stopping one still does.
+  // If no HAProxy is connected, the server counts as drained only if we have been connected to each of them before.
+  // Otherwise a stopping HAProxy that we never saw might still be sending it requests.
   result.out = result.drained = result.proxies_up > 0 || std::all_of(proxies.begin(), proxies.end(), was_up);
   for (const HaproxyInstance& proxy : proxies)
     proxy.status().add_to_status(result, record, is_ours ? name.view() : std::string_view(), is_current);

@@ -1,4 +1,5 @@
-// What a task is told of its server: the state over all HAProxies, and where it is not as wanted, why. Pure.
+// Builds the status that a sidecar reports to a task: the state of its server across all HAProxies and, if that is not
+// the state that the task requested, the reason. It has no side effects.
 #pragma once
 
 #include <span>
@@ -9,7 +10,7 @@
 
 namespace shoal::sidecar {
 
-/// Of that start of the record's task.
+/// `generation` identifies which run of the task is asking, because each restart gets a new server.
 [[nodiscard]] announce::Standing task_status(const Shared& shared, std::span<const HaproxyInstance> proxies,
                                              const TaskRecord& record, const announce::Generation& generation);
 

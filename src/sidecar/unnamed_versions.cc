@@ -11,8 +11,8 @@ namespace {
 constexpr std::size_t kVersionsMax = 64;
 
 struct UnnamedVersion {
-  std::string_view value;  // Empty: its tasks lack the tag.
-  bool is_new = false;     // The rule has never seen it.
+  std::string_view value;  // This is the value of the version tag. It is empty for tasks that lack the tag.
+  bool is_new = false;     // This version first appeared after the backend's traffic-splitting rule was set.
   std::uint32_t tasks = 0;
 };
 
@@ -32,7 +32,8 @@ std::vector<UnnamedVersion> unnamed_versions(const Core& core, const BackendRule
   return versions;
 }
 
-/// Returns the new or the old version with the most tasks, or null. The value breaks a tie, so that sidecars agree.
+/// Among the versions whose `is_new` matches the argument, returns the version with the most tasks, or null if there is
+/// none. Ties are broken by the tag's value, so that all sidecars pick the same version.
 const UnnamedVersion* largest_version(const std::vector<UnnamedVersion>& versions, bool is_new) {
   const UnnamedVersion* largest = nullptr;
   for (const UnnamedVersion& each : versions) {
@@ -43,7 +44,7 @@ const UnnamedVersion* largest_version(const std::vector<UnnamedVersion>& version
   return largest;
 }
 
-/// Nothing if a rule cannot name it.
+/// Returns a 100% share for `version`, or nullopt if its tag is not valid in a rule.
 std::optional<share::Share> whole_share(std::string_view tag, const UnnamedVersion& version) {
   share::Share share;
   share.amount = share::kWhole;

@@ -1,4 +1,5 @@
-// The versions among the tasks that a backend's rule does not name.
+// Picks a version to receive a backend's traffic from among the running versions that its rule does not name. A rule
+// such as `version=v2 100%` gives each named version a share of the requests.
 #pragma once
 
 #include <optional>
@@ -8,11 +9,14 @@
 
 namespace shoal::sidecar {
 
-/// The version that had 100% before the present share of 100%, if others stand by beside it.
+/// Returns the version that had 100% before the current version, which is where a rollback should send the requests.
+/// Returns nullopt if that is unknown, or if at most one unnamed version is running, so that there is no choice to
+/// make.
 [[nodiscard]] std::optional<share::Share> previous_version(const Core& core, const BackendRule& rule);
 
-/// A partial share that has lapsed becomes 0%. One of 100% is dropped, or where an older version has to stay on
-/// standby, goes to the successors.
+/// Returns the rule without the shares that have expired ("lapsed") because their tasks are gone. An expired share
+/// below 100% becomes 0%. An expired 100% share is removed, unless an older idle version would then get requests
+/// alongside the newly deployed version. In that case the new version inherits the 100%.
 [[nodiscard]] share::Rule without_lapsed_share(const Core& core, const BackendRule& rule);
 
 }  // namespace shoal::sidecar

@@ -8,7 +8,8 @@
 namespace shoal::sidecar {
 namespace {
 
-constexpr Duration kUnseenCheckGap = 20ms;  // Thousands of lines may wait for a reload, and `follow` is called often.
+// `unseen_` is scanned at most this often, because it may hold thousands of servers and follow() is called frequently.
+constexpr Duration kUnseenCheckGap = 20ms;
 
 }  // namespace
 
@@ -35,7 +36,7 @@ bool UnseenLoads::follow(Instant now, const FileState& file, std::span<const Hap
   if (now < check_at_) return has_reloaded;
   check_at_ = now + kUnseenCheckGap;
 
-  // A HAProxy that is away has its own reason not to confirm a drain.
+  // Ignore a HAProxy whose server table has not been read. Other code already refuses to confirm drains for it.
   const auto is_read = [](const HaproxyInstance& proxy) { return proxy.has_read(); };
   const bool has_table = std::any_of(proxies.begin(), proxies.end(), is_read);
   const auto is_over = [&](const Line& line) {

@@ -7,10 +7,13 @@
 namespace shoal::sidecar {
 namespace {
 
+// Debouncing merges a burst of server changes into one write, and so at most one reload. kDebounceMax bounds the delay.
 constexpr Duration kDebounce = 250ms;
 constexpr Duration kDebounceMax = 2s;
-constexpr Duration kRefreshInterval = 5s;  // For what changes by time alone.
-// Adaptive weights change all the time, and each write may be a reload. So writes for weights alone are rate-limited.
+// The file is also re-rendered at this interval, to pick up changes that are caused by timeouts instead of events.
+constexpr Duration kRefreshInterval = 5s;
+// Writes that change only weights are rate-limited, because weights may adapt constantly and each write may cause a
+// reload.
 constexpr Duration kWeightsInterval = 60s;
 constexpr int kWeightsBurst = 5;
 
@@ -23,7 +26,8 @@ std::vector<haproxy::FileServer> sorted_by_name(std::vector<haproxy::FileServer>
   return servers;
 }
 
-/// Of sorted lists. A weight of 0 takes a server out of rotation, so it counts as more than a weight.
+/// Both lists must be sorted. A change to or from weight 0 gives false, because it moves a server into or out of
+/// rotation.
 bool differ_in_weights_only(const std::vector<haproxy::FileServer>& x, const std::vector<haproxy::FileServer>& y) {
   return x != y && std::equal(x.begin(), x.end(), y.begin(), y.end(), [](const auto& a, const auto& b) {
            return a.pool == b.pool && a.name == b.name && a.address == b.address &&
@@ -46,7 +50,7 @@ void ConfigSync::on_file_read(Instant now, const Result<std::string>& text) {
 
 void ConfigSync::on_template_read(Instant now, const Result<std::string>& text) {
   SHOAL_ASSERT(!is_writing());
-  if (text.ok() && hash_of_text(text.value()) == template_hash_) return;  // Only touched.
+  if (text.ok() && hash_of_text(text.value()) == template_hash_) return;  // The contents are unchanged.
   auto parsed = text.ok() ? haproxy::ConfigTemplate::parse(text.value(), options_.server_prefix) : text.error();
   if (parsed.ok()) {
     candidate_ = std::move(parsed.value());
@@ -56,7 +60,9 @@ void ConfigSync::on_template_read(Instant now, const Result<std::string>& text) 
     disk_retry_.reset();
     due_ = std::min(due_, now);
     const auto bare = [this](const auto& source) { return source.render({}, options_.server_options).text; };
-    if (last_good_ && bare(*last_good_) == bare(*candidate_)) accept_candidate();  // It needs no second back-off.
+    // Accept a template that is equivalent to the last good template at once. Otherwise the same failure would be
+    // retried under two separate back-offs.
+    if (last_good_ && bare(*last_good_) == bare(*candidate_)) accept_candidate();
     return;
   }
   candidate_.reset();
@@ -86,7 +92,8 @@ Instant ConfigSync::next_deadline() const {
 
 bool ConfigSync::begin(Instant now, std::vector<haproxy::FileServer> wanted) {
   SHOAL_ASSERT(now >= next_deadline());
-  // The servers get a turn after each refusal, however fast broken templates follow each other.
+  // After HAProxy rejects a new template, write the servers with the last good template before trying again. Otherwise
+  // a rapid series of broken templates would block all server updates.
   const bool servers_first =
       std::exchange(was_candidate_refused_, false) && last_good_ && now >= last_good_retry_.not_before();
   writing_ =
@@ -105,7 +112,7 @@ bool ConfigSync::begin(Instant now, std::vector<haproxy::FileServer> wanted) {
   rendered_servers_ = sorted_by_name(std::move(wanted));
   const bool must_wait = now < weights_not_before_ && differ_in_weights_only(rendered_servers_, file_servers_);
   if ((must_wait && !render(source, file_servers_)) || !render(source, rendered_servers_)) {
-    // Having nothing to write does not show that a write would work: a failure is forgotten only with time.
+    // There is nothing to write, so we cannot tell whether an earlier failure is fixed. Clear it only after a timeout.
     for (RetryState* retry : {&last_good_retry_, &disk_retry_}) {
       if (now >= retry->not_before() + RetryState::kMaxWait) retry->reset();
     }
@@ -118,7 +125,7 @@ bool ConfigSync::begin(Instant now, std::vector<haproxy::FileServer> wanted) {
   return is_writing();
 }
 
-/// False if the file has that text already.
+/// Renders into `rendered_`. Returns false if the file already has exactly that text.
 bool ConfigSync::render(const haproxy::ConfigTemplate& source, const std::vector<haproxy::FileServer>& servers) {
   rendered_ = source.render(servers, options_.server_options);
   return hash_of_text(rendered_.text) != file_hash_;
@@ -126,7 +133,7 @@ bool ConfigSync::render(const haproxy::ConfigTemplate& source, const std::vector
 
 bool ConfigSync::on_checked(Instant now, Check result, const std::string& reason) {
   const bool is_candidate = writing_ == Source::kCandidate;
-  // What HAProxy has refused must not slip through while its program is missing, e.g. during an upgrade.
+  // If the haproxy binary is missing, as during an upgrade, a template that was rejected earlier stays rejected.
   if (result == Check::kRefused || (result == Check::kNoProgram && is_candidate && candidate_retry_.has_failed())) {
     was_candidate_refused_ = is_candidate;
     is_fallback_ = is_fallback_ || is_candidate;
@@ -176,7 +183,7 @@ void ConfigSync::accept_candidate() {
 
 void ConfigSync::fail(Instant now, RetryState& retry, Event::Kind kind, const std::string& reason) {
   writing_ = Source::kNone;
-  due_ = now;  // The servers of this attempt are still to be written.
+  due_ = now;  // The server changes from the failed attempt still have to be written.
   if (retry.fail(now, reason, rng_)) events_.push_back({kind, reason});
 }
 

@@ -1,11 +1,14 @@
-// Decides when HAProxy's configuration file is written, and from which template.
+// ConfigSync decides when to write HAProxy's configuration file, which is a template with the current servers filled
+// in. The caller does the I/O:
 //
-//   next_deadline -> begin -> the shell stages the text and runs `haproxy -c` -> on_checked -> renames -> on_written
+//   1. At next_deadline(), call begin().
+//   2. Write rendered() to a temporary file, run `haproxy -c` on it, and call on_checked().
+//   3. Rename the file into place, and call on_written().
 //
-// A change of servers is written after 250 ms of quiet, 2 s at the latest. A new template is a candidate until HAProxy
-// has accepted it. While it is refused it is retried, since the cause may lie outside it, and the servers go on
-// changing in the last good template. The candidate, the last good template and the disk each have a back-off of their
-// own, which only a new template or reset_backoff shortens.
+// Server changes are written once they have paused for 250 ms, and after 2 s at the latest. A new template is a
+// "candidate" until HAProxy accepts it. A rejected candidate is retried, because the cause may be external, such as a
+// missing file. Meanwhile, server changes are written with the last good template. Failures of the candidate, of the
+// last good template and of the disk have separate back-offs, which only a new template or reset_backoff() cuts short.
 #pragma once
 
 #include <cstdint>
@@ -29,50 +32,54 @@ class ConfigSync {
     bool dry_run = false;
   };
   enum class Check : std::uint8_t { kPassed, kRefused, kNoProgram };
-  /// A fault comes once for each reason, which is its `detail`.
+  /// An error event has its message in `detail`, and is not repeated while that message stays the same.
   struct Event {
     enum class Kind : std::uint8_t {
       kWritten,
-      kWrittenFromFallback,  // From the last good template, which is not the one on disk.
-      kWouldWrite,           // In a dry run.
+      // The file was written from the last good template, because the template on disk is faulty.
+      kWrittenFromFallback,
+      kWouldWrite,  // The file would have been written, but this is a dry run.
       kTemplateAccepted,
       kTemplateRecovered,  // Follows kTemplateAccepted if a fault of the template was reported before.
       kTemplateUnreadable,
       kTemplateInvalid,
       kRefused,
       kWriteFailed,
-      kUnchecked,  // Once.
-      kNoMarker,   // Once for each backend, which is its `detail`.
+      kUnchecked,  // There is no haproxy program to check the file. This is reported only once.
+      // The backend in `detail` has no `# shoal: servers` marker in the template. This is reported once per backend.
+      kNoMarker,
     };
     Kind kind = Kind::kWritten;
     std::string detail{};
   };
 
-  /// What is wrong now; each is empty otherwise. Unlike a back-off, a fault outlasts reset_backoff.
+  /// Faults holds the current errors. An empty string means no error. reset_backoff() does not clear them.
   struct Faults {
-    std::string of_template;       // The one on disk is unreadable, invalid or refused.
-    std::string of_last_good;      // HAProxy refuses the servers in the last good template.
+    std::string of_template;       // The template on disk is unreadable, invalid or rejected by HAProxy.
+    std::string of_last_good;      // HAProxy rejects the last good template with the current servers.
     std::string of_disk;           // The file cannot be written.
-    std::string unmarked_backend;  // One that has tasks and no marker.
+    std::string unmarked_backend;  // Names a backend that has tasks but no marker in the template.
   };
 
   ConfigSync(Options options, Rng rng) : options_(std::move(options)), rng_(rng) {}
 
-  /// At the start, and when somebody else has changed the file. It serves as the last good template until there is one.
-  /// REQUIRES, like on_template_read: !is_writing().
+  /// Call this with the configuration file's contents at startup, and whenever another program changes the file. If
+  /// there is no good template yet, the file itself is used as the template. This method and on_template_read() both
+  /// require !is_writing().
   void on_file_read(Instant now, const Result<std::string>& text);
   void on_template_read(Instant now, const Result<std::string>& text);
   void on_servers_changed(Instant now);
-  /// Somebody waits for a new rule: the next change of weights is written at once.
+  /// Exempts the next change of weights from the rate limit, because a user is waiting for a new traffic split to
+  /// apply.
   void on_shares_changed() { weights_not_before_ = {}; }
-  /// SIGHUP: whatever has failed is tried again at once.
+  /// Retries every failed operation immediately. This is called on SIGHUP.
   void reset_backoff(Instant now);
 
-  /// When `begin` is due.
+  /// Returns when begin() should next be called.
   [[nodiscard]] Instant next_deadline() const;
-  /// True: `rendered()` is to be staged and checked. REQUIRES: now >= next_deadline().
+  /// Renders the file. Returns true if the caller should write and check rendered(). REQUIRES: now >= next_deadline().
   [[nodiscard]] bool begin(Instant now, std::vector<haproxy::FileServer> wanted);
-  /// True: the staged file is to replace the present one.
+  /// Returns true if the caller should rename the temporary file into place.
   [[nodiscard]] bool on_checked(Instant now, Check result, const std::string& reason);
   void on_written(Instant now);
   void on_write_failed(Instant now, const std::string& reason);
@@ -80,11 +87,11 @@ class ConfigSync {
   [[nodiscard]] std::vector<Event> take_events() { return std::exchange(events_, {}); }
   [[nodiscard]] const Faults& faults() const { return faults_; }
   [[nodiscard]] bool is_writing() const { return writing_ != Source::kNone; }
-  /// A new template is about to be tried, or being tried.
+  /// Returns true if a candidate template is being tried, or is due to be tried.
   [[nodiscard]] bool is_template_due(Instant now) const {
     return candidate_ && now >= candidate_retry_.not_before() && now >= disk_retry_.not_before();
   }
-  /// There is a file, and no write is about to change it.
+  /// Returns true if the file exists and no write is pending.
   [[nodiscard]] bool is_settled() const { return file_hash_ != 0 && !is_writing() && changed_since_ == kNever; }
   [[nodiscard]] const haproxy::RenderedConfig& rendered() const { return rendered_; }
   [[nodiscard]] const std::optional<haproxy::ConfigTemplate>& last_good() const { return last_good_; }
@@ -106,13 +113,13 @@ class ConfigSync {
 
   std::optional<haproxy::ConfigTemplate> last_good_;
   std::optional<haproxy::ConfigTemplate> candidate_;
-  std::uint64_t template_hash_ = 0;     // Of the template on disk; 0 if that cannot be used,
-  std::string template_error_;          // for this reason.
-  bool is_fallback_ = false;            // The template on disk has been reported as faulty, and none accepted since.
-  bool was_candidate_refused_ = false;  // In the last attempt.
+  std::uint64_t template_hash_ = 0;     // This is the hash of the template on disk, or 0 if that is unusable.
+  std::string template_error_;          // Explains why the template on disk could not be read or parsed.
+  bool is_fallback_ = false;            // A faulty template was reported, and no template has been accepted since.
+  bool was_candidate_refused_ = false;  // HAProxy rejected the candidate in the last attempt.
   RetryState candidate_retry_, last_good_retry_, disk_retry_;
 
-  std::uint64_t file_hash_ = 0;  // 0: there is no file.
+  std::uint64_t file_hash_ = 0;  // The hash is 0 if the file does not exist.
   std::vector<haproxy::FileServer> file_servers_;
   Source writing_ = Source::kNone;
   haproxy::RenderedConfig rendered_;

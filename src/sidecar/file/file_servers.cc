@@ -20,7 +20,8 @@ struct Lines {
   bool is_decided = false;
 };
 
-/// A new sidecar may hear of a task late. Its disabled line does no harm meanwhile, and dropping it costs two reloads.
+/// Returns true if a disabled `server` line should stay because the sidecar has just started and may yet discover its
+/// task. The line is harmless, whereas removing it and adding it again would cost two reloads.
 bool awaits_task(Instant now, const Core& core, const FileServer* line) {
   return line != nullptr && line->is_disabled && !core.knows_all(now);
 }
@@ -34,7 +35,7 @@ ServerState state_of_line(const FileServer* line) {
 std::optional<FileServer> line_of(Instant now, const Core& core, const Server& server, const FileServer* present,
                                   bool has_table) {
   const Decision& decision = server.decision();
-  // Its row is newer than the last planning pass, as are all when a new sidecar has just read the table.
+  // No decision has been made for this server yet, as happens right after startup, so keep its current line.
   if (decision == Decision{}) return present != nullptr ? std::optional(*present) : std::nullopt;
   const Endpoint address = wanted_endpoint(server, core.registry());
   if (decision.goal == Goal::kAbsent || endpoint_hash(address) == 0) return std::nullopt;
@@ -43,7 +44,8 @@ std::optional<FileServer> line_of(Instant now, const Core& core, const Server& s
                           .mark = mark_on(server),
                           .is_down = server.last_known().is_down(),
                           .uses_socket = core.options().may_change_haproxy()};
-  // A mark that the file lacks is lost at the next reload. So the file's own stays until HAProxy's table has been read.
+  // If the line records a state that an operator set by hand, keep the line until we have read the real state from
+  // HAProxy. Otherwise the next reload would lose that state.
   if (!has_table && present != nullptr && inputs.written.has_mark()) return *present;
   const ServerState state = state_to_write(decision, address, inputs);
   if (!state.exists) {
@@ -52,22 +54,25 @@ std::optional<FileServer> line_of(Instant now, const Core& core, const Server& s
   }
   const TaskRecord* const task = task_of(server, core.registry());
   FileServer line{server.backend, server.name, state.address, state.weight, state.is_closed()};
-  // The server has this weight when the operator ends the maintenance.
+  // Write the task's normal weight, so that the server has it when the operator ends the maintenance.
   if (state.has_mark() && task != nullptr) line.weight = task->announcement->weight;
   line.speaks_http2 = server.speaks_http2 || (task == nullptr && present != nullptr && present->speaks_http2);
   return line;
 }
 
-/// Of a line for which no HAProxy has a row: its task may not have been heard of yet.
+/// Returns true if a line should stay although no HAProxy has its server, because a newly started sidecar may not have
+/// discovered its task yet.
 bool may_stay(Instant now, const Core& core, const FileServer& line) {
   const Registry& registry = core.registry();
   const std::uint32_t task = registry.find_server(line.pool.view(), line.name.view());
-  // One in `shoal maint` gets no row until HAProxy shows its server.
+  // A known task can lack a ServerTable entry too: under `shoal maint`, it gets the entry only once HAProxy lists its
+  // server.
   if (task != Registry::kNone) return registry[task].wish == announce::Wish::kMaint && awaits_task(now, core, &line);
   return !core.knows_all(now) && registry.endpoints().occupant(line.address) == Endpoints::kNone;
 }
 
-/// The HAProxies that can be seen count. If there is none, the one that was seen last, or else the first.
+/// Returns true if this HAProxy's servers should be used for the file. All reachable HAProxies are used. If none is
+/// reachable, the most recently seen HAProxy is used, or the first if none has ever been seen.
 bool counts_for_file(const Core& core, std::size_t proxy) {
   if (core.has_read_a_table()) return core.instance(proxy).has_read();
   const auto seen_at = [&core](std::size_t i) {

@@ -1,13 +1,14 @@
-// The servers of HAProxy's configuration file, read off the decisions (target.h): a HAProxy that starts from it is to
-// serve as the present ones do. Pure. A line has the server's state as far as a line can:
+// Computes the `server` lines for the haproxy.cfg that the sidecar writes, so that a HAProxy started from that file
+// routes requests like the running ones. It has no side effects. A server's state (see target.h) is written as follows:
 //
-//   `shoal drain`, standby                                   weight 0
-//   `shoal maint`, ejected, standby that moves clients       weight 0 disabled
-//   maintenance by hand                                      its weight, disabled
-//   drain by hand                                            weight 0            } only where the runtime socket puts
-//   down by its check                                        weight 0 disabled   } the real state back
+//   `shoal drain`, or its version has 0% of the traffic      weight 0
+//   `shoal maint`, ejected, or at 0% with --move-clients     weight 0 disabled
+//   put into maintenance on HAProxy's socket                 its normal weight, disabled
+//   drained on HAProxy's socket (*)                          weight 0
+//   failing its health check (*)                             weight 0 disabled
 //
-// Where HAProxies differ, the one that gives the server most counts.
+// The states marked (*) are written only if the sidecar can restore the real state through the runtime socket after a
+// reload. If a server's state differs between HAProxies, the least restrictive state is written.
 #pragma once
 
 #include <string_view>
@@ -18,15 +19,16 @@
 
 namespace shoal::sidecar {
 
-/// `present`: the servers that the file has now.
+/// Returns the servers to write. `present` lists the servers that are currently in the file.
 [[nodiscard]] std::vector<haproxy::FileServer> file_servers(Instant now, const Core& core,
                                                             const std::vector<haproxy::FileServer>& present);
 
-/// Every HAProxy whose table has been read has just these servers of shoal's.
+/// Returns true if the shoal-managed servers in every HAProxy are exactly `servers`. Skips any HAProxy whose server
+/// table has not been read.
 [[nodiscard]] bool are_loaded(const Core& core, const std::vector<haproxy::FileServer>& servers);
 
-/// Returns true if every such HAProxy has the weights of the backend's lines, and has closed the standby servers whose
-/// clients are to move.
+/// Returns true if every HAProxy has the weights that `servers` gives for `backend`, and has disabled the servers that
+/// --move-clients applies to. Skips any HAProxy whose server table has not been read.
 [[nodiscard]] bool are_shares_loaded(const Core& core, const std::vector<haproxy::FileServer>& servers,
                                      std::string_view backend);
 

@@ -15,7 +15,8 @@ namespace {
 share::Rule rule_at_start(const LastPool& pool, const FirstFileOptions& options, std::string_view backend) {
   std::string_view text = options.configured_rule(backend);
   for (const share::VersionedRule& saved : pool.rules) {
-    if (saved.version == 0) continue;  // It was in the settings, which may have changed.
+    // Version 0 marks a rule that came from the settings. Skip it, because the settings may have changed.
+    if (saved.version == 0) continue;
     if (options.accepts_saved_rules && saved.backend == backend && !saved.text.empty()) text = saved.text.view();
   }
   share::Rule rule;
@@ -40,7 +41,8 @@ std::uint8_t saved_rollbacks(const LastPool& pool, std::string_view backend, con
   return 0;
 }
 
-/// Applies the rule to the backend's servers. `lines` has one line for each server of `pool`.
+/// Sets the weights and states of the backend's servers according to its traffic-splitting rule. `lines[i]` corresponds
+/// to `pool.servers[i]`.
 void apply_rule_at_start(const share::Rule& rule, const LastPool& pool, const TagsByNode& tags,
                          std::string_view backend, std::span<haproxy::FileServer> lines) {
   FixedVector<Candidate> candidates(lines.size());
@@ -51,13 +53,14 @@ void apply_rule_at_start(const share::Rule& rule, const LastPool& pool, const Ta
     const LastServer& server = pool.servers[i];
     if (server.word.pool != backend) continue;
     const share::Side side = rule.side_of([&](std::string_view name) { return saved_tag(tags, server.node, name); });
-    // A backup ignores shares, but not a rollback.
+    // The rule affects a backup server only if its version has been rolled back.
     if (server.word.role.is_backup && (rolled_back & share::side_bit(side)) == 0) continue;
     candidates.push_back({.is_verified = true, .group = {side}, .weight = server.word.weight});
     decisions.emplace_back();
     indices.push_back(i);
   }
-  // The state file may lack tasks, so it is left to the sidecar to fall back on standby servers.
+  // The state file may be incomplete, so do not fall back on versions at 0% here. The running sidecar does that if
+  // needed.
   const BackendPolicy policy{.rule = &rule, .is_atomic = true, .knows_all_sides = false};
   decide(policy, candidates.view(), {decisions.begin(), decisions.size()}, *std::make_unique<share::WeightPlan>());
   for (std::size_t i = 0; i < indices.size(); ++i) {

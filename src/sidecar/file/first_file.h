@@ -1,5 +1,5 @@
-// The servers of a configuration file that is written from haproxy.state_file alone. That happens before a supervised
-// HAProxy starts, if no earlier file exists. This is pure.
+// Computes the servers for an initial haproxy.cfg from the saved state in haproxy.state_file. This is needed when shoal
+// is about to start HAProxy and no configuration file exists yet. It does no I/O.
 #pragma once
 
 #include <functional>
@@ -14,11 +14,12 @@ namespace shoal::sidecar {
 struct FirstFileOptions {
   std::string_view server_prefix;
   bool accepts_saved_rules = true;
-  /// Returns the rule that the settings give a backend, or an empty text.
+  /// Returns the backend's traffic-splitting rule from the settings, or an empty string if it has none.
   std::function<std::string_view(std::string_view backend)> configured_rule;
 };
 
-/// Returns the saved servers, with the weights and states that their backends' rules give to healthy servers.
+/// Returns the saved servers. Their weights and states follow each backend's rule, assuming that all servers are
+/// healthy.
 [[nodiscard]] std::vector<haproxy::FileServer> first_file_servers(const LastPool& pool,
                                                                   const FirstFileOptions& options);
 

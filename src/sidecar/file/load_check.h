@@ -1,6 +1,7 @@
-// Finds a HAProxy that does not get the servers of the written file (haproxy.mode "reload" and "render"), whatever the
-// reason: nobody reloads it, or it loads another file. It judges by HAProxy's own table. One whose servers change is
-// following, even if it is a step behind the file whenever we look.
+// LoadCheck detects a HAProxy that is not picking up the configuration file that the sidecar writes (haproxy.mode
+// "reload" or "render"), for example because nothing reloads it or because it loads a different file. It compares the
+// servers that HAProxy lists with those in the file. A HAProxy whose list keeps changing is not stuck, even if it lags
+// behind the file at every comparison.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +12,7 @@
 
 namespace shoal::sidecar {
 
-/// A set of servers, for comparing only.
+/// A ServerDigest is an order-independent hash of a set of servers.
 struct ServerDigest {
   std::uint64_t sum = 0;
 
@@ -20,12 +21,13 @@ struct ServerDigest {
   friend bool operator==(const ServerDigest&, const ServerDigest&) = default;
 };
 
-/// Of one HAProxy.
+/// Each HAProxy has its own LoadCheck.
 class LoadCheck {
  public:
-  static constexpr Duration kLoadsWithin = 15s;  // A reload may wait 10 s for old processes.
+  // HAProxy counts as stuck after this long. A normal reload may wait 10 s for old processes.
+  static constexpr Duration kLoadsWithin = 15s;
 
-  /// `reloads`: how many of the sidecar's reloads have been confirmed so far.
+  /// `reloads` counts the reloads that the sidecar has requested and seen complete.
   void observe(Instant now, ServerDigest in_file, ServerDigest in_haproxy, std::uint64_t reloads) {
     if (in_haproxy == in_file || in_haproxy != in_haproxy_ || behind_since_ == kNever) {
       behind_since_ = in_haproxy == in_file ? kNever : now;
@@ -38,7 +40,7 @@ class LoadCheck {
 
   [[nodiscard]] ServerDigest in_haproxy() const { return in_haproxy_; }
   [[nodiscard]] bool is_stuck() const { return is_stuck_; }
-  /// Since it has been behind, and to no effect.
+  /// Returns true if HAProxy has been reloaded since it fell behind, without any change to its servers.
   [[nodiscard]] bool was_reloaded() const { return was_reloaded_; }
 
  private:

@@ -5,6 +5,8 @@
 namespace shoal::sidecar {
 namespace {
 
+// A task that gossip reports as failed is queried 1 s (4 rounds) after its last response. It counts as failed if it
+// does not respond within another second.
 constexpr Duration kDisputeRound = 250ms;
 constexpr std::uint8_t kRoundsUntilAsked = 4;
 constexpr std::uint8_t kRoundsUntilFailed = 8;
@@ -22,7 +24,8 @@ void FailureReports::on_member(Instant now, const Member& member, TaskOutbox& ou
     registry_.endpoints().ask(now, index);
     if (task.lifeline != 0 && !task.silence.is_silent()) return dispute(now, index, {kRoundsUntilAsked, true});
   }
-  // Otherwise it would count as one that has left.
+  // Gossip is forgetting a task whose failure report we had not applied. Apply it first, or the task would appear to
+  // have left gracefully.
   if (member.status == MemberStatus::kReaped && disputed_.contains(index)) fail(now, index);
   disputed_.erase(index);
   queries_.on_member(now, member, out);

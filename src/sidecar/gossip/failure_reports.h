@@ -1,8 +1,8 @@
-// Gossip's verdict that a task has failed may be other members' word, who cannot reach it. A task that answers this
-// sidecar is alive: it is asked again and again, and counts as failed only when it stops answering.
+// FailureReports double-checks gossip's reports that a task has failed, which may mean only that other members cannot
+// reach the task. The sidecar queries such a task repeatedly, and treats it as alive for as long as it responds.
 //
-// The report waits for the first answer only while the task's lifeline is open. Otherwise it takes effect at once, and
-// an answer undoes it.
+// If the task's lifeline (its idle TCP connection to the sidecar) is open, the report is deferred until a query goes
+// unanswered. Otherwise the report takes effect at once, and a later response reverses it.
 #pragma once
 
 #include <cstdint>
@@ -19,17 +19,20 @@ class FailureReports {
   FailureReports(Registry& registry, Queries& queries)
       : registry_(registry), queries_(queries), disputed_(registry.capacity()), disputes_(registry.capacity()) {}
 
-  /// Passes gossip's news on to the queries, unless it has to wait.
+  /// Forwards a membership change to Queries, unless it is a failure report that must be deferred.
   void on_member(Instant now, const Member& member, TaskOutbox& out);
-  /// The task with this first record has answered a solicit. True if people are to be warned now.
+  /// Records that a task has responded to a query. `index` is its first Registry record. Returns true if the caller
+  /// should log a warning about a false failure report.
   [[nodiscard]] bool on_answer(Instant now, std::uint32_t index, TaskOutbox& out);
   void on_deadline(Instant now);
   [[nodiscard]] Instant next_deadline() const { return disputed_.empty() ? kNever : next_round_at_; }
 
  private:
   struct Dispute {
-    std::uint8_t rounds;  // Since its last answer. Counting them makes a pause of the sidecar harmless.
-    bool was_never_away;  // Its lifeline was open all along.
+    // Counts timer ticks since the task's last response. Unlike elapsed time, ticks do not add up while the sidecar is
+    // paused.
+    std::uint8_t rounds;
+    bool was_never_away;  // The task's lifeline has been open the whole time.
   };
   void dispute(Instant now, std::uint32_t index, Dispute begun);
   void fail(Instant now, std::uint32_t index);
@@ -37,7 +40,7 @@ class FailureReports {
   Registry& registry_;
   Queries& queries_;
   IndexSet disputed_;
-  ZeroedArray<Dispute> disputes_;  // By record.
+  ZeroedArray<Dispute> disputes_;  // The index is that of the task's Registry record.
   Instant next_round_at_ = kNever;
 };
 

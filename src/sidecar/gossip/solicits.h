@@ -1,15 +1,17 @@
-// Asks tasks to say again what they are: each one that appears, every `solicit_interval` those that are not known well,
-// and at once whoever claims something.
+// Solicits sends the "solicit" query, which asks a task to announce itself again. A task is solicited when it joins,
+// and every `solicit_interval` for as long as is_known_well() is false.
 //
-// Claims: only the member itself can say that an announcement in its name is its own. The first announcement of a start
-// is therefore a claim (registry.h) until the member has answered a solicit sent to that address: with our nonce if it
-// is shoal, at all if it is not. One round trip, so nothing is done in parallel with it. A peer that is not shoal and
-// never answers (a stock agent whose script only announces) is believed once it has stayed alive for `quiet_peer_after`
-// since: the gossip layer's probes go to that same address and name.
+// Solicits also guard against forged announcements. The first announcement after a task starts stays unconfirmed (see
+// registry.h) until the member responds to a solicit sent to its gossip address. That takes only one round trip, so no
+// work on the server begins before then. A shoal member must echo our nonce; from any other member, any response will
+// do. A stock serf agent may never respond. It is trusted once it has stayed alive for `quiet_peer_after`, because
+// gossip's own probes check the same name and address.
 //
-// A task of which Endpoints wants a proof is asked too, briefly, even if it is called failed or only remembered.
+// Finally, a task is solicited when it must prove that it still owns its address (see Endpoints), even if gossip
+// reports it as failed or it is known only from the state file. These solicits time out sooner.
 //
-// One answer is for all backends of a task. An index is that of a node's first record.
+// A task has a Registry record for each of its backends, and one response covers them all. An `index` below always
+// refers to the task's first record.
 #pragma once
 
 #include <cstdint>
@@ -29,32 +31,34 @@ class Solicits final {
  public:
   Solicits(const TalkOptions& options, Registry& registry, Rng rng, Instant now);
 
-  void set_interval(Duration interval) { options_.solicit_interval = interval; }  // From the next round on.
+  // The new interval applies from the next periodic round.
+  void set_interval(Duration interval) { options_.solicit_interval = interval; }
 
-  /// To be asked as soon as there is room; `first`: before the others.
+  /// Queues a solicit for the task. If `first` is true, it goes into the priority queue.
   void want(std::uint32_t index, bool first);
-  /// It is gone: what is under way is not repeated. In a queue it may stay: its turn checks for a reason to ask.
+  /// Cancels the retries of the task's solicit in flight. A queued solicit stays queued, but is sent only if it is
+  /// still needed.
   void stop(std::uint32_t index);
-  /// Asks those that are wanted, as many as may be under way.
+  /// Sends queued solicits, up to the limit on solicits in flight.
   void start_wanted(Instant now, TaskOutbox& out);
 
-  /// Returns the task that has proved itself with that; Registry::kNone if none has.
+  /// Processes a response. Returns the index of the task that it confirms, or Registry::kNone if it confirms none.
   std::uint32_t on_answer(Instant now, std::uint64_t token, std::string_view from, Bytes payload, TaskOutbox& out);
   void on_deadline(Instant now, TaskOutbox& out);
 
   [[nodiscard]] Instant next_deadline() const;
-  /// The task has announced, with a confirmed claim, in its present life.
+  /// Returns true if the task has a confirmed, up-to-date announcement, and the sidecar has not lost contact with it.
   [[nodiscard]] static bool is_known_well(const TaskRecord& record);
 
  private:
-  /// A solicit under way; several tries of it share one record and one nonce.
+  /// Asking tracks one solicit in flight. All of its attempts use the same nonce.
   struct Asking {
     std::uint32_t fact = 0;
-    InlineVector<std::uint64_t, 5> tokens;  // One for each try.
+    InlineVector<std::uint64_t, 5> tokens;  // Each attempt has its own token.
     Instant first_try{};
     std::uint64_t nonce = 0;
     std::uint32_t tries = 0;
-    bool is_brief = false;  // It is asked only for a proof.
+    bool is_brief = false;  // The solicit only checks who owns an address, and uses the shorter timeouts.
     Instant next_try{};
   };
 
@@ -75,10 +79,10 @@ class Solicits final {
   Registry& registry_;
   Rng rng_;
   FixedVector<Asking> asking_;
-  Ring<std::uint32_t> wanted_;        // Records to be asked, each at most once in each queue.
-  Ring<std::uint32_t> wanted_first_;  // Claims.
-  ZeroedArray<Queued> queued_;        // By record.
-  Instant next_round_;                // To all tasks that are not known well.
+  Ring<std::uint32_t> wanted_;        // This is the normal queue. A task is in each queue at most once.
+  Ring<std::uint32_t> wanted_first_;  // This is the priority queue, mainly for unconfirmed announcements.
+  ZeroedArray<Queued> queued_;        // Records, for each task index, which queues the task is in.
+  Instant next_round_;                // The next periodic round of solicits starts at this time.
   std::uint64_t next_token_ = 1;
 };
 

@@ -23,7 +23,8 @@ void WaitingQueries::push(const WaitingQuery& query) {
 bool WaitingQueries::take_overdue(Instant now, WaitingQuery& query) {
   if (now < next_deadline()) return false;
   query = entries_[oldest_].query;
-  remove(oldest_, last_of(query.fact));  // It is the first of its task's ring, too.
+  // The oldest query overall is also its task's oldest, so its predecessor in the task's circular list is the newest.
+  remove(oldest_, last_of(query.fact));
   return true;
 }
 

@@ -1,4 +1,6 @@
-// Queries that wait for HAProxy: the oldest first, and found by their task.
+// WaitingQueries holds the tasks' queries that cannot be answered until HAProxy has applied a change. Each query is in
+// two linked lists: a global list ordered by deadline, and a circular list of its task's queries. A `fact` is the index
+// of a task's record.
 #pragma once
 
 #include <cstddef>
@@ -24,14 +26,13 @@ class WaitingQueries {
 
   [[nodiscard]] bool full() const { return size_ == queries_max_; }
   [[nodiscard]] std::size_t size() const { return size_; }
-  /// REQUIRES: not full; its `answer_by` is no earlier than that of any other.
+  /// REQUIRES: !full(), and `query.answer_by` is no earlier than that of any waiting query.
   void push(const WaitingQuery& query);
   [[nodiscard]] Instant next_deadline() const { return oldest_ == kNone ? kNever : entries_[oldest_].query.answer_by; }
-  /// False when no query has waited for so long.
+  /// Removes the oldest query and stores it in `query` if its deadline has passed. Returns false otherwise.
   [[nodiscard]] bool take_overdue(Instant now, WaitingQuery& query);
 
-  /// Calls `visit(query)` for each of this task's queries, the oldest first, for which `is_over(query)`; it waits no
-  /// longer.
+  /// Removes each of the task's queries for which `is_over(query)` is true, oldest first, and passes it to `visit`.
   template <typename Condition, typename Visit>
   void take(std::uint32_t fact, Condition&& is_over, Visit&& visit) {
     const std::uint32_t last = last_of(fact);
@@ -57,17 +58,17 @@ class WaitingQueries {
   struct Entry {
     WaitingQuery query;
     std::uint32_t older = kNone, newer = kNone;
-    std::uint32_t next_of_fact = kNone;  // In a ring: behind the last comes the first.
+    std::uint32_t next_of_fact = kNone;  // Links to the task's next query. The newest links back to the oldest.
   };
 
   [[nodiscard]] std::uint32_t last_of(std::uint32_t fact) const { return of_fact_[fact] - 1; }
-  /// `before`: the one before it in its task's ring.
+  /// Removes the entry at index `place`. `before` is its predecessor in the task's circular list.
   void remove(std::uint32_t place, std::uint32_t before);
 
   std::size_t queries_max_;
   std::size_t size_ = 0;
   Pool<Entry> entries_;
-  ZeroedArray<std::uint32_t> of_fact_;  // Its last entry, plus 1; 0 = none.
+  ZeroedArray<std::uint32_t> of_fact_;  // Holds, per task, the index of its newest entry plus 1, or 0 if it has none.
   std::uint32_t oldest_ = kNone, newest_ = kNone;
 };
 

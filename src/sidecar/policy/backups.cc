@@ -27,7 +27,8 @@ Turn BackupOrder::next_turn() {
   if (policy_.backups.count == 0) return {};
   const std::size_t i = next_++;
   if (!is_backup(i)) return {.has_weight = has_weight(i)};
-  // A failed backup keeps its weight until its replacement serves. After a reload, it too must wait for its turn.
+  // A failed backup keeps its weight until its replacement serves. So after a reload it must wait, like a healthy
+  // backup, until the servers of higher priority are enabled.
   const bool may_get_requests = stays(i) || (planned_[i].is_deferred && planned_[i].weight > 0);
   const Turn turn{.number = static_cast<std::uint16_t>(std::min<std::size_t>(number_, UINT16_MAX)),
                   .is_idle = is_idle(i),
@@ -40,7 +41,8 @@ Turn BackupOrder::next_turn() {
   return turn;
 }
 
-/// Returns true if the server is meant to get requests, and not just until another has taken its place.
+/// Returns true if the server is planned to stay in rotation. Returns false if it is kept only until a replacement
+/// serves.
 bool BackupOrder::stays(std::size_t i) const {
   const Decision& plan = planned_[i];
   const bool may_yield = is_backup(i) ? plan.rank != Rank::kHealthy : yields_to_relief(plan.rank);
@@ -68,8 +70,9 @@ bool BackupOrder::is_idle(std::size_t i) const {
   return policy_.backups.uses_all ? tiers_.is_barred(servers_[i]) && !stays(i) : i != lead_;
 }
 
-/// Returns true if HAProxy prefers this backup, and would turn to a worse one before it reaches the better ones. The
-/// worse one then has to lose its weight first.
+/// Returns true if backup `i` must keep its weight for the moment. HAProxy uses the first backup in its own list that
+/// has a weight. Suppose that our priority is A, B, C, but HAProxy lists B, C, A. Setting B to 0 would send the
+/// requests to C, so C has to lose its weight first.
 bool BackupOrder::hides_worse_backup(std::size_t i) const {
   if (!is_open(i)) return false;
   bool has_worse = false;
@@ -82,8 +85,9 @@ bool BackupOrder::hides_worse_backup(std::size_t i) const {
 }
 
 bool BackupOrder::has_weight(std::size_t i) const {
-  if (policy_.is_atomic) return true;  // A file has `backup` lines, sorted by name.
-  // With a weight, an active server would share the requests with a slot as soon as its check passes.
+  if (policy_.is_atomic) return true;  // A generated haproxy.cfg already lists the backups in priority order.
+  // HAProxy treats a backup in a `server-template` slot as a normal server. While such a backup serves, active servers
+  // get weight 0, or they would share the requests with it as soon as their health checks pass.
   if (!is_backup(i)) return !has_serving_slot_;
   if (!listings_[i].is_slot) return listings_[i].line >= last_line_ || hides_worse_backup(i);
   const bool is_relieved = policy_.has_static_server || (lead_ < servers_.size() && listings_[lead_].is_up);

@@ -1,13 +1,17 @@
-// A backend with backups (task.backup): they get requests only while no active server can, and then only the first by
-// name. This is step 6 of decide.h.
+// BackupOrder decides which backup server (task.backup) gets requests. Backups serve only while no active server can,
+// and then only the first by name serves. This is step 6 of decide.h.
 //
-// HAProxy's `backup` does most of this. Three things are left:
+// HAProxy's `backup` keyword does most of the work. This class covers three gaps:
 //
-//   Order   HAProxy prefers the backup that was added first. One that it would wrongly prefer gets weight 0.
-//   Slots   A slot cannot become a `backup`. Only the servers whose turn it is have a weight.
-//   Wait    No backup is opened before those that precede it, as when a new process is being filled.
+//   - HAProxy prefers the backup that was added first, whatever its name. A backup that it would wrongly prefer gets
+//     weight 0.
+//   - A slot (a reusable server from `server-template`) cannot be made a `backup` at run time. With slots, only the
+//     servers that should get requests have a weight.
+//   - A backup must not be enabled before the servers that take priority over it, for example while the servers are
+//     being restored after a reload.
 //
-// Active servers and backups each have a floor of their own, and shares apply to the active ones alone.
+// The minimum number of servers in rotation (haproxy.removal_floor) applies separately to active servers and backups.
+// Traffic splitting between versions applies only to active servers.
 #pragma once
 
 #include <cstdint>
@@ -18,21 +22,23 @@
 
 namespace shoal::sidecar {
 
-/// What the order of the backups means for one server.
+/// A Turn is the result for one server.
 struct Turn {
-  std::uint16_t number = 0;  // The first backup has 1, and an active server 0.
-  bool is_idle = false;      // It is a backup, and others get the requests.
-  bool has_weight = true;    // If false, HAProxy would send it requests that are due to another server.
-  bool must_wait = false;    // A server that precedes it has yet to be opened.
+  std::uint16_t number = 0;  // Backups are numbered from 1. An active server has 0.
+  bool is_idle = false;      // The server is a backup, and other servers get the requests.
+  bool has_weight = true;    // If false, the server needs weight 0, or it would get requests meant for another server.
+  bool must_wait = false;    // A server of higher priority has to be enabled first.
 };
 
 class BackupOrder {
  public:
-  /// `planned` says which servers the floor keeps, and which weight each would have if it were its turn.
+  /// `planned` holds the preliminary decisions: which servers stay in rotation, and the weight that each would have if
+  /// it got requests.
   BackupOrder(const BackendPolicy& policy, const Tiers& tiers, std::span<const Candidate> servers,
               std::span<const Decision> planned);
 
-  /// Returns the turn of each server in their order. It does not read the plans of earlier servers again.
+  /// Returns the next server's Turn. Call this once for each server, in order. The caller may then modify that server's
+  /// entry in `planned`, which is not read again.
   Turn next_turn();
 
  private:
@@ -51,11 +57,11 @@ class BackupOrder {
   std::span<const Candidate> servers_;
   std::span<const Decision> planned_;
   std::span<const Listing> listings_;
-  std::size_t lead_ = 0;  // The first server that can serve, or the number of servers if none can.
+  std::size_t lead_ = 0;  // This is the index of the first server that can serve, or servers_.size() if none can.
   bool has_serving_slot_ = false;
   bool may_lack_tasks_ = false;
 
-  // These sum up the servers that have been given their turn.
+  // These fields carry state from one call of next_turn() to the next.
   std::size_t next_ = 0;
   std::size_t number_ = 1;
   std::uint32_t last_line_ = 0;

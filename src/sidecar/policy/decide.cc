@@ -1,3 +1,13 @@
+// Implements decide(), which chooses the state and weight of every server in a backend. decide.h has a worked example
+// and lists the numbered steps. The comments here use these terms:
+//
+//   floor     The minimum number of servers that must stay in rotation, even if they are failing.
+//   side      The tasks of one version, to which the backend's rule gives a share of the requests.
+//   standby   A server whose side has 0% is on standby.
+//   tier      A side's place in the fallback order: sides with a share, then standby sides, then rolled-back sides.
+//   barred    A rolled-back server is barred from getting requests while any other version works.
+//   suspect   The server's task is unready, or the sidecar has lost contact with it.
+//   unproven  The task has not yet confirmed that it owns the server's address.
 #include "sidecar/policy/decide.h"
 
 #include <algorithm>
@@ -14,7 +24,8 @@ namespace {
 unsigned bit_of(Rank rank) { return 1U << static_cast<unsigned>(rank); }
 bool is_confirmed(const Candidate& server) { return !server.is_suspect() || server.probe == Probe::kAccepts; }
 
-/// Like a drained one, it outlasts a slight suspicion. The floor does not keep it through a graver one.
+/// Returns true if the server gets only sticky clients, and should keep them because the suspicion is slight. Any
+/// stronger suspicion takes such a server out, regardless of the floor.
 bool stays_for_bound_clients(const Candidate& server) {
   return server.takes_bound_clients && server.position == Position::kClosed && server.suspicion == Suspicion::kSlight;
 }
@@ -24,7 +35,7 @@ Goal limit_of(const Candidate& server) {
   if (server.intent == Intent::kRemove) return Goal::kAbsent;
   if (server.intent == Intent::kClose || server.ownership >= Ownership::kDoubted) return Goal::kOut;
   if (server.is_suspect() && server.probe == Probe::kDead) return Goal::kOut;
-  // The floor keeps only what takes new clients.
+  // A drained server gets no new clients, so the floor does not protect it.
   const bool is_drained = server.intent == Intent::kDrain || server.mark != Mark::kNone;
   if (is_drained && server.suspicion > Suspicion::kSlight) return Goal::kOut;
   if (server.intent == Intent::kDrain) return Goal::kDrain;
@@ -34,8 +45,8 @@ Goal limit_of(const Candidate& server) {
   return server.may_open() ? Goal::kInRotation : Goal::kUnverified;
 }
 
-/// Returns true if the server's task is lost and its address may have been reused. An accepted connection then does
-/// not show that the server lives.
+/// Returns true if contact with the task is lost and another program may have its address. A successful connection to
+/// that address does not prove that the server is alive.
 bool may_be_a_stranger(const Candidate& server) {
   const bool is_lost =
       server.cause == Cause::kSilent || server.cause == Cause::kFailed || server.cause == Cause::kKeyGone;
@@ -61,7 +72,7 @@ Rank rank_of(const Candidate& server, Goal limit) {
   return server.health == Health::kDown ? Rank::kUnavailable : Rank::kHealthy;
 }
 
-/// Steps 1 and 2: all that does not depend on other servers.
+/// Applies the limits and ranks the server (steps 1 and 2). Neither depends on other servers.
 Decision apply_limits(const Candidate& server) {
   Decision out{.goal = limit_of(server), .mark = server.mark, .cause = server.cause, .may_open = server.may_open()};
   out.rank = rank_of(server, out.goal);
@@ -78,7 +89,8 @@ Decision apply_limits(const Candidate& server) {
   return out;
 }
 
-/// One that accepts connections may be cut off from this sidecar alone, and waits in maintenance for its task.
+/// Deletes a server whose task has been gone for too long. A server that still accepts connections stays in maintenance
+/// for longer, because its task may be unreachable only from this sidecar.
 void delete_if_expired(const Candidate& server, bool has_enough_others, Decision& out) {
   if (out.goal != Goal::kOut || server.expiry == Expiry::kNone || out.standby != Standby::kNo) return;
   const bool is_forgotten = server.expiry == Expiry::kForgotten;
@@ -93,7 +105,7 @@ bool is_ejection(const Candidate& server, Rank rank) {
   return (rank == Rank::kOutlier || rank == Rank::kEjected) && server.suspicion <= Suspicion::kSlight;
 }
 
-/// Closes a server below healthy that the backend does not need.
+/// Takes out an unhealthy server that the backend does not need.
 void release(const Candidate& server, Decision& out) {
   out.goal = Goal::kOut;
   out.weight = 0;
@@ -107,12 +119,13 @@ void keep_present_weight(const Candidate& server, Decision& out) {
   if (out.weight == 0) out.goal = Goal::kUnverified;
 }
 
-/// Whether healthy servers of the other role could take over: backups from active servers, or the reverse.
+/// Relief says whether the backups can take over from the active servers, or the active servers from the backups.
 enum class Relief : std::uint8_t { kNone, kReady, kServing };
 
 enum class ServerRole : std::uint8_t { kActive, kBackup };
 
-/// Steps 4 and 5, for either the active servers or the backups. Barred servers take no part in them.
+/// RolePlan applies the floor and computes the weights (steps 4 and 5), for either the active servers or the backups.
+/// It skips barred servers.
 class RolePlan {
  public:
   RolePlan(ServerRole role, const BackendPolicy& policy, const Tiers& tiers, std::span<const Candidate> servers,
@@ -125,25 +138,28 @@ class RolePlan {
         has_shares_(role == ServerRole::kActive && policy.rule != nullptr),
         ejects_(role == ServerRole::kActive && policy.ejects),
         floor_percent_(role == ServerRole::kActive || policy.backups.uses_all ? policy.floor_percent : 0) {
-    // A backup that is good enough to bar a rolled-back version has to relieve failing servers in its place.
+    // A backup that merely seems to work is enough to bar a rolled-back version. So that backup must also be allowed to
+    // replace failing active servers, since the rolled-back version cannot.
     const bool must_relieve = role == ServerRole::kBackup && policy.rolled_back != 0;
-    // Beside a server of haproxy.cfg a backup's slot never gets a weight, so there is nothing to wait for.
+    // While a hand-written server in haproxy.cfg serves, a backup in a `server-template` slot never gets a weight.
+    // Count the backups as serving, so that failing active servers do not wait for them forever.
     bool is_serving = role == ServerRole::kBackup && policy.has_static_server;
     each([&](const Candidate& server, const Decision& ranked) {
       ranks_ |= bit_of(ranked.rank);
       has_sound_server_ |= ranked.rank <= Rank::kUnproven && serves_now(server);
       if (ranked.rank != Rank::kHealthy && !(must_relieve && seems_to_work(ranked.rank) && server.can_serve())) return;
       if (must_relieve || server.suspicion == Suspicion::kNone) offer_ = Relief::kReady;
-      // The healthy backup may have no weight, because a slightly suspect one precedes it.
+      // Track this across all servers, because the serving backup may be a slightly suspect one that has priority over
+      // the healthy backup.
       is_serving = is_serving || (serves_now(server) && (must_relieve || is_confirmed(server)));
     });
     if (offer_ == Relief::kReady && is_serving) offer_ = Relief::kServing;
   }
 
-  /// Returns the relief that these servers offer to those of the other role.
+  /// Returns whether these servers can take over from the servers of the other ServerRole.
   [[nodiscard]] Relief offer() const { return offer_; }
-  /// After `run`: returns true if a server that keeps a weight is in rotation. At the start, one without a task does
-  /// not count, because its version may be the rolled-back one.
+  /// Returns true if some server is in rotation and will keep a weight. At startup, a server with no known task does
+  /// not count, because it may run the rolled-back version. Call this after run().
   [[nodiscard]] bool has_serving() const { return has_serving_ || (has_serving_stray_ && policy_.knows_all_sides); }
 
   BackendSummary run(Relief relief, share::WeightPlan& plan) {
@@ -168,7 +184,8 @@ class RolePlan {
     }
   }
 
-  /// Unready canaries follow the other chosen servers, so that an outage of all tasks does not raise their share.
+  /// Visits the servers, best tier first. Within the first tier, unready canaries come last, so that the floor does not
+  /// favour them and raise their share when all tasks fail.
   template <typename Visit>
   void each_by_tier(Visit&& visit) {
     for (const Tier tier : kTiersInOrder) {
@@ -183,13 +200,14 @@ class RolePlan {
     }
   }
 
-  /// Some server has a rank in this range.
+  /// Returns true if some server's rank is between `first` and `last`, inclusive.
   [[nodiscard]] bool has(Rank first, Rank last) const { return (ranks_ & (2 * bit_of(last) - bit_of(first))) != 0; }
   [[nodiscard]] Tier tier_of(const Candidate& server) const { return has_shares_ ? tiers_.of(server) : Tier::kChosen; }
   [[nodiscard]] bool serves_now(const Candidate& server) const {
     return policy_.is_atomic ? server.can_serve() : server.position == Position::kServing && server.can_serve();
   }
-  /// It seems to fail, and ejection needs peers with traffic to compare it with.
+  /// Returns true if the server may be failing, so that outlier ejection needs other servers with traffic to compare it
+  /// with.
   [[nodiscard]] bool needs_peers(const Candidate& server) const {
     return ejects_ && (server.health == Health::kOnTrial || server.health == Health::kUseless);
   }
@@ -210,7 +228,8 @@ class RolePlan {
     if (best && policy_.knows_all_sides) active_tier_ = best->second;
   }
 
-  /// No standby server steps in for one that awaits its probe, unless a failing one would have to stay meanwhile.
+  /// Returns true if the server needs no standby server to replace it. A server whose probe is pending is assumed to be
+  /// fine, unless that assumption would keep a failing server in rotation.
   [[nodiscard]] bool is_untroubled(const Candidate& server, Rank rank) const {
     const bool still_answers = rank <= Rank::kUnprobed && server.can_serve() && !needs_peers(server);
     if (policy_.outage == OutagePhase::kRecovery && still_answers) return true;
@@ -232,7 +251,8 @@ class RolePlan {
       if (out.rank == Rank::kLost || out.rank == Rank::kUnproven || lacks_key) summary_.has_lost_server = true;
       if (out.rank == Rank::kHealthy) count_healthy(server);
       if (out.rank == Rank::kHealthy && server.may_open() && !server.is_suspect() && serves_now(server)) ++proven;
-      // One without a task may be what an earlier sidecar had yet to delete of a retired version.
+      // An unreachable server with no task (weight 0) needs no replacement. It may belong to a retired version that the
+      // previous sidecar had not finished deleting.
       const bool leaves_no_gap = out.rank == Rank::kMissing &&
                                  (server.is_uncounted || (server.weight == 0 && server.probe != Probe::kAccepts));
       if (is_untroubled(server, out.rank)) {
@@ -252,7 +272,7 @@ class RolePlan {
     has_working_ = has_working_ || server.health != Health::kUseless;
   }
 
-  /// As many as the floor lacks because of failing or lost servers.
+  /// Picks healthy standby servers to replace failing or unreachable servers, but only as many as the floor requires.
   void choose_stand_ins() {
     std::uint32_t lacking = std::min(troubled_, summary_.least - std::min(summary_.least, untroubled_));
     each_by_tier([&](const Candidate& server, Decision& out) {
@@ -268,16 +288,17 @@ class RolePlan {
     });
   }
 
-  /// How many better servers make one of this rank needless.
+  /// Returns how many better servers must stay before a server of this rank can be taken out.
   [[nodiscard]] std::uint32_t enough_for(Rank rank) const {
     if (rank == Rank::kUseless && has_working_) return 1;
-    // Silent servers count only against the loss of further tasks, in case it is the sidecar that is cut off.
+    // For a server that is known to be failing, use a floor computed without the unreachable servers. The full floor is
+    // for servers that we have only lost contact with, in case the sidecar itself is cut off.
     if (rank == Rank::kUnready || (rank >= Rank::kOutlier && rank <= Rank::kUseless)) return least_of_living_;
     return rank >= Rank::kSilent ? summary_.least - std::min(summary_.least - 1, spare_standby_) : summary_.least;
   }
 
-  /// Returns true for a backup whose address may have been reused, while an active server makes it needless. It would
-  /// get no new clients, but a cookie would lead to whoever has the address.
+  /// Returns true for a backup whose address may belong to another program, and that is not needed because an active
+  /// server is available. The backup would get no new clients, but sticky clients could reach that program.
   [[nodiscard]] bool is_needless_risk(const Candidate& server, Relief relief) const {
     const bool is_in_doubt = server.suspicion == Suspicion::kUnproven && server.cause == Cause::kUnconfirmed;
     if (role_ != ServerRole::kBackup || !is_in_doubt || server.weight == 0) return false;
@@ -294,15 +315,16 @@ class RolePlan {
       if (is_needless_risk(server, relief)) return release(server, out);
       const bool is_ejected = is_ejection(server, rank);
       const bool awaits_probe = rank == Rank::kUnprobed && (tier_of(server) <= active_tier_ || !needs_no_standby_);
-      // Unproven servers do not displace each other: their tasks may yet answer.
+      // Keep either all unproven servers or none, because any of their tasks may still respond.
       const bool is_unproven = rank == Rank::kUnproven;
       const bool is_needed = awaits_probe || (is_unproven ? summary_.healthy : summary_.staying) < enough;
       const bool is_relieved = yields ? relief == Relief::kServing || has_sound_server_
                                       : (is_unproven ? serving_before : serving_) >= enough;
-      // An ejection need not wait for HAProxy, since it can be undone; but a suspect that is closed stays closed.
+      // An ejection can be undone, so it need not wait until HAProxy shows the replacement in rotation. A suspect
+      // server must wait, because once it is out it stays out until its task recovers.
       if (!is_needed && (is_relieved || (is_ejected && !server.is_suspect()) || server.position == Position::kClosed))
         return release(server, out);
-      if (is_unproven && tier_of(server) > active_tier_) return;  // It stays on standby.
+      if (is_unproven && tier_of(server) > active_tier_) return;  // The server stays on standby.
       out.is_deferred = !is_needed;
       if (is_needed && out.hold == Hold::kWaiting && rank != Rank::kUnprobed && !is_ejected) out.hold = Hold::kHeld;
       if (is_needed && server.can_serve()) ++summary_.staying;
@@ -310,18 +332,19 @@ class RolePlan {
     });
   }
 
-  /// It is among those that the requests are divided between, or on standby.
+  /// Returns true if the server takes part in the weight calculation, which may still give it weight 0.
   [[nodiscard]] static bool is_planned(const Candidate& server, const Decision& out) {
     return out.rank < Rank::kUnavailable && wants_rotation(out.goal) && !out.is_deferred && server.can_serve();
   }
 
-  /// It serves for the floor's sake, beside a tier that is not its own.
+  /// Returns true for a "guest", which is a server from outside the active tier that serves only to meet the floor.
   [[nodiscard]] bool is_guest(const Candidate& server, const Decision& out) const {
     return out.stands_in ||
            (out.rank > Rank::kUnproven && out.rank < Rank::kUnavailable && tier_of(server) != active_tier_);
   }
 
-  /// The side whose share guests take part in: the largest that has a working server, if any has.
+  /// Chooses the side that servers from other tiers join when they serve to meet the floor. This is the side with the
+  /// largest share, preferring sides that have a working server.
   void choose_lead_side() {
     std::optional<std::tuple<bool, Tier, bool, int>> best;
     std::uint32_t local = 0, local_with_errors = 0;
@@ -340,7 +363,8 @@ class RolePlan {
     prefers_zone_ = local_with_errors == 0 || 2 * local_with_errors < local;
   }
 
-  /// A side that only has failing servers does not keep a larger share than a working one.
+  /// Returns the group in which the server is weighted. Guests join the lead side. So do the failing servers of a side
+  /// with a larger share, so that they do not get more requests than the working servers.
   [[nodiscard]] share::Group group_of(const Candidate& server, const Decision& out) const {
     share::Group group = server.group;
     group.is_local = group.is_local && prefers_zone_;
@@ -354,7 +378,7 @@ class RolePlan {
 
   void divide_requests(share::WeightPlan& plan) {
     choose_lead_side();
-    bool has_unknown_side = false;  // A server without a task serves.
+    bool has_unknown_side = false;  // Set if a server with no task, and thus no known version, is serving.
     bool needs_standby = active_tier_ != Tier::kChosen;
     plan.reset();
     each([&](const Candidate& server, const Decision& out) {
@@ -362,7 +386,7 @@ class RolePlan {
       if (!is_planned(server, out)) return;
       needs_standby = needs_standby || is_guest(server, out);
       summary_.sides |= share::side_bit(server.group.side);
-      // Left to itself, the plan would fall back on other standby sides than the floor has chosen.
+      // Leave out the standby sides that were not picked above, or WeightPlan's own fallback might give them requests.
       if (lead_side_ && tier_of(server) > active_tier_ && group_of(server, out).side != *lead_side_) return;
       plan.add(group_of(server, out), server.weight);
     });
@@ -370,7 +394,8 @@ class RolePlan {
     is_frozen_ = has_unknown_side && !policy_.knows_all_sides;
   }
 
-  /// A drained server gets a planned weight too, which tells whether its version is on standby.
+  /// Stores the computed weights. A drained server gets a weight too, so that grant_access() can tell whether its
+  /// version is on standby.
   void plan_weights(const share::WeightPlan& plan) {
     each([&](const Candidate& server, Decision& out) {
       has_serving_stray_ |= out.goal == Goal::kNone && out.rank < Rank::kSilent && serves_now(server);
@@ -396,11 +421,11 @@ class RolePlan {
   const std::uint32_t floor_percent_;
   BackendSummary summary_;
   Relief offer_ = Relief::kNone;
-  unsigned ranks_ = 0;                // A bit for each that occurs.
+  unsigned ranks_ = 0;                // Has a bit for each Rank that some server has.
   Tier active_tier_ = Tier::kChosen;  // Servers of later tiers are on standby.
-  Tier last_tier_ = Tier::kChosen;    // No later tier has a server that the floor has a say about.
+  Tier last_tier_ = Tier::kChosen;    // This is the last tier with a server that could help meet the floor.
   std::uint32_t least_of_living_ = 1;
-  std::uint32_t serving_ = 0;  // Of those that stay, HAProxy shows so many in rotation.
+  std::uint32_t serving_ = 0;  // Counts the staying servers that HAProxy shows in rotation.
   std::uint32_t troubled_ = 0;
   std::uint32_t untroubled_ = 0;
   std::uint32_t spare_standby_ = 0;
@@ -408,22 +433,23 @@ class RolePlan {
   bool has_serving_ = false;
   bool has_serving_stray_ = false;
   bool needs_no_standby_ = false;
-  bool has_sound_server_ = false;  // A healthy or unproven server is in rotation, of whichever tier.
+  bool has_sound_server_ = false;  // A healthy or unproven server of any tier is in rotation.
   bool is_frozen_ = false;
   bool prefers_zone_ = true;
   std::optional<share::Side> lead_side_;
 };
 
-/// Steps 1 to 3.
+/// Applies the limits, ranks the servers, and determines which are barred (steps 1 to 3).
 void rank_servers(const BackendPolicy& policy, Tiers& tiers, std::span<const Candidate> servers,
                   std::span<Decision> out) {
   const std::size_t active = servers.size() - policy.backups.count;
   for (std::size_t i = 0; i < servers.size(); ++i) {
     Candidate server = servers[i];
     const Tier tier = i < active ? tiers.of(server) : tiers.of_backup(server);
-    // Under such a rule standby is maintenance.
+    // With --move-clients, standby servers are in maintenance, so sticky clients cannot reach them.
     if (tier != Tier::kChosen && policy.moves_clients()) server.takes_bound_clients = false;
-    // An awaited rule may move the clients of a drained server, which therefore does not leave maintenance yet.
+    // While the rules are being fetched, do not bring a drained server out of maintenance. Its rule may turn out to
+    // have --move-clients.
     if (policy.awaits_rules && (server.intent == Intent::kDrain || server.mark != Mark::kNone))
       server.is_verified = false;
     out[i] = apply_limits(server);
@@ -438,7 +464,7 @@ void rank_servers(const BackendPolicy& policy, Tiers& tiers, std::span<const Can
   }
 }
 
-/// Steps 4 and 5 for a barred server. It has no share, but keeps its requests until it is relieved of them.
+/// Handles a barred server, in place of steps 4 and 5. It gets weight 0, but only once another server has taken over.
 void plan_barred(const BackendPolicy& policy, const Candidate& server, bool is_relieved, Decision& out) {
   out.weight = 0;
   if (!wants_rotation(out.goal)) return;
@@ -449,7 +475,7 @@ void plan_barred(const BackendPolicy& policy, const Candidate& server, bool is_r
   }
 }
 
-/// Puts a server without a share into maintenance, where not even a cookie leads to it.
+/// Puts a server whose version has 0% into maintenance, so that even sticky clients cannot reach it.
 void close_to_bound_clients(Decision& out) {
   if (out.goal == Goal::kInRotation && out.hold == Hold::kNone) out.standby = Standby::kInMaintenance;
   if (out.mark == Mark::kDrain) out.mark = Mark::kClosedDrain;
@@ -457,7 +483,7 @@ void close_to_bound_clients(Decision& out) {
   out.goal = Goal::kOut;
 }
 
-/// Step 7.
+/// Combines the server's planned weight and its place in the backup order into the final decision (step 7).
 void grant_access(const BackendPolicy& policy, const Tiers& tiers, const Candidate& server, const Turn& turn,
                   Decision& out) {
   out.backup_number = turn.number;
@@ -465,7 +491,8 @@ void grant_access(const BackendPolicy& policy, const Tiers& tiers, const Candida
   out.awaits_turn = turn.must_wait && !policy.is_atomic && server.position != Position::kServing;
   if (!wants_rotation(out.goal) && out.goal != Goal::kDrain) return;
   const bool has_share = out.weight > 0 || out.is_deferred;
-  // HAProxy's check does not run in maintenance, so a standby server that was down is reopened when it is needed.
+  // HAProxy runs no health checks during maintenance. So if nothing else works, take a standby server that was last
+  // seen down out of maintenance, to give its check a chance to pass.
   const bool awaits_check = server.health == Health::kDown && out.goal == Goal::kInRotation &&
                             out.mark == Mark::kNone && tiers.of(server) != Tier::kRolledBack &&
                             !tiers.has_alternative() && policy.knows_all_sides;

@@ -1,16 +1,37 @@
-// What becomes of each server of one backend. Pure. Commands, slots, the written file, restoring and the status all
-// read this one result.
+// decide() chooses the state and weight of every server in one backend. For example, take seven servers whose tasks all
+// announce weight 100. The backend's rule, which splits the requests between versions, is `version=v2 100%`. That puts
+// v1 on "standby" with weight 0. Four v2 workers have just become unready, but still accept connections.
 //
-//   1. Limits    Ownership, the task's intent and an operator's mark each cap a server's access, for good.
-//   2. Rank      The others are ranked, from healthy to silent.
-//   3. Tiers     A rolled-back version is barred while any other server works (tiers.h).
-//   4. Floor     A server below healthy stays only while better ones are fewer than haproxy.removal_floor of the
-//                backend. Healthy standby servers step in first. The backups have a floor of their own.
-//   5. Shares    share/weights.h plans a weight for each active server that stays.
-//   6. Turns     Backups follow the active servers, and each other (backups.h).
-//   7. Access    A server that has both a share and its turn gets its weight. Any other stands by.
+//   server  version  condition      weight before  after call 1           after call 2
+//   a       v2       healthy        100            100                    100
+//   b       v2       unready        100            100 (Hold::kHeld)      100 (Hold::kHeld)
+//   c       v2       unready        100            100 (Hold::kWaiting)   maintenance
+//   d, e    v2       unready        100            maintenance            maintenance
+//   f       v2       `shoal drain`  0              0 (drain)              0 (drain)
+//   g       v1       healthy        0              100 (stands_in)        100 (stands_in)
 //
-// A server that can still serve is closed only once HAProxy shows the ones that replace it.
+// The "floor" is the number of servers that must stay in rotation. Drained and standby servers are not counted, so with
+// haproxy.removal_floor at 50% the floor is half of the five servers a to e, rounded up to 3. Only a is healthy, which
+// leaves two places to fill. The standby server g takes the first, and the unready server b is kept for the second.
+//
+// Servers c, d and e are not needed. But at call 1, HAProxy does not have g in rotation yet, so c stays as the third
+// server. At call 2, HAProxy shows g in rotation, and c leaves. In general, a server that can still serve is removed
+// only after its replacement is in rotation.
+//
+// The steps are:
+//
+//   1. Limits    Exclude servers whose task is stopping, whose address may belong to another program, or that an
+//                operator has taken out (f). No later step overrides this.
+//   2. Rank      Rank the remaining servers, from healthy (a, g) to unreachable.
+//   3. Tiers     Exclude a rolled-back version as long as any other server works (tiers.h).
+//   4. Floor     If the healthy servers are fewer than the floor, add healthy standby servers (g), and then keep the
+//                best of the failing servers (b). Backup servers have a separate floor.
+//   5. Shares    Compute the weights that give each version its share of the requests (share/weights.h).
+//   6. Turns     Choose which backup server, if any, gets requests (backups.h).
+//   7. Access    Give each server its weight, or put it on standby if step 5 or 6 gave it no requests.
+//
+// The function has no side effects. Runtime commands, the generated haproxy.cfg and status reports all follow its
+// result.
 #pragma once
 
 #include <cstdint>
@@ -22,50 +43,57 @@
 
 namespace shoal::sidecar {
 
-/// The most that the task, the settings and `shoal drain` or `maint` allow.
+/// Intent is the state requested by the task, the settings, `shoal drain` or `shoal maint`. A decision may be more
+/// restrictive, but never less.
 enum class Intent : std::uint8_t { kServe, kDrain, kClose, kRemove, kIgnore };
 
-/// Set by hand on HAProxy's socket.
+/// A Mark is a state that an operator has set by hand on HAProxy's socket.
 enum class Mark : std::uint8_t {
   kNone,
   kDrain,
-  kClosedDrain,  // A drain that shoal keeps in maintenance for now, so that not even bound clients reach it.
+  kClosedDrain,  // The operator set drain, but shoal temporarily uses maintenance to keep sticky clients away too.
   kMaintenance,
 };
 
-/// Why the task may not be able to serve. A sidecar that is cut off suspects all tasks, hence the floor.
+/// Suspicion says why a task may be unable to serve. A sidecar that is cut off from gossip suspects every task, and the
+/// floor keeps it from emptying the backend.
 enum class Suspicion : std::uint8_t {
   kNone,
-  kSlight,    // Such as the end of its lifeline: only a refused connection closes the server.
-  kUnproven,  // It has not answered this new sidecar as others have, or etcd is away and cannot clear a doubt.
-  kUnready,   // It says so itself.
-  kLost,      // It has failed, its host is silent, or its key is gone.
+  // There is a weak sign, such as the task's connection to the sidecar closing. The server is removed only if it
+  // refuses a connection.
+  kSlight,
+  // The task has not responded to a newly started sidecar although other tasks have, or its address cannot be confirmed
+  // because etcd is unreachable.
+  kUnproven,
+  kUnready,  // The task reports that its worker is not ready.
+  kLost,     // Gossip reports the task as failed, its host does not respond, or its etcd key is gone.
 };
 
-/// The last connect to a suspect's endpoint.
+/// Probe is the result of the last test connection to a server under suspicion.
 enum class Probe : std::uint8_t { kUnknown, kAccepts, kSilent, kDead };
 
-/// What HAProxy's check and counters show.
+/// Health summarises HAProxy's health check and request counters for a server.
 enum class Health : std::uint8_t {
   kGood,
-  kErrors,   // It fails a marked part of its requests.
-  kOnTrial,  // It has just returned from an ejection.
-  kUseless,  // It completes none.
-  kOutlier,  // It is much worse than its peers, and is to be ejected.
+  kErrors,   // The server fails a significant fraction of its requests.
+  kOnTrial,  // The server has just returned from an ejection (a temporary removal for failing requests).
+  kUseless,  // The server completes no requests.
+  kOutlier,  // The server is much worse than its peers, and should be ejected.
   kEjected,
   kDown,
 };
 
 enum class Position : std::uint8_t {
   kClosed,
-  kOpening,  // It is meant to get requests, and HAProxy does not show that.
+  kOpening,  // The server should get requests, but HAProxy does not show it in rotation yet.
   kServing,
 };
 
-/// Of a server whose task is gone.
+/// Expiry says how long a failed task has been gone: for longer than haproxy.grace, or so long that gossip has
+/// forgotten it.
 enum class Expiry : std::uint8_t { kNone, kGraceOver, kForgotten };
 
-/// Why a server is not simply in rotation. table/explain.h has the texts.
+/// Cause says why a server is not in normal rotation. table/explain.h has the messages for users.
 enum class Cause : std::uint8_t {
   kNone,
   kStopping,
@@ -100,36 +128,41 @@ struct Candidate {
   Position position = Position::kClosed;
   Expiry expiry = Expiry::kNone;
   Cause cause = Cause::kNone;
-  bool is_verified = false;   // Its endpoint has accepted a connection.
-  bool is_fresh = false;      // Its task has answered since the last one was lost, so the sidecar is not cut off.
-  bool is_uncounted = false;  // It does not add to the size of its backend: it is replaced, or has never served.
-  /// Of a suspect: a cookie or a stick table leads to it, even if it is closed to new clients.
+  bool is_verified = false;  // The server has accepted a test connection.
+  // The task has responded since the most recent failure of any task, which shows that the sidecar is not cut off.
+  bool is_fresh = false;
+  // The server is left out when the floor is computed, because it has been replaced or has never served.
+  bool is_uncounted = false;
+  /// Sticky clients can still reach the server, even if it gets no new clients. This matters only if is_suspect().
   bool takes_bound_clients = false;
   share::Group group{};
-  std::uint16_t weight = 0;          // Its task's own. 0 = no task speaks for it: it can only stay as it is, or close.
-  std::uint16_t present_weight = 0;  // 0 = it gets no new clients now.
-  Instant changes_at = kNever;       // By time alone.
+  // The task announced this weight. It is 0 if the server has no valid task. Such a server can be left as it is or
+  // taken out, but never enabled.
+  std::uint16_t weight = 0;
+  std::uint16_t present_weight = 0;  // This is the current weight, or 0 if the server gets no new clients.
+  Instant changes_at = kNever;       // A timeout will change this Candidate at this instant.
 
-  /// Its task, or an earlier sidecar, wants requests for it.
+  /// Returns true if the server is still meant to get requests, according to its task or to the earlier sidecar that
+  /// added it.
   [[nodiscard]] bool is_wanted() const { return intent <= Intent::kDrain && ownership != Ownership::kTaken; }
-  /// Its endpoint is to be probed until the suspicion ends.
+  /// Returns true if the server is under a suspicion that calls for repeated test connections.
   [[nodiscard]] bool is_suspect() const {
     return is_wanted() && suspicion != Suspicion::kNone && suspicion != Suspicion::kUnproven;
   }
   [[nodiscard]] bool may_open() const { return ownership == Ownership::kOwned && is_verified && weight > 0; }
-  /// It gets requests, or will without further ado.
+  /// Returns true if the server gets requests, or could be enabled right away.
   [[nodiscard]] bool can_serve() const {
     return health != Health::kDown && (position != Position::kClosed || may_open());
   }
 };
 
 enum class Goal : std::uint8_t {
-  kNone,        // It stays as it is.
-  kUnverified,  // It is not opened, but follows its weight if it is open.
-  kInRotation,  // With weight 0: on standby.
-  kOut,         // In maintenance.
-  kDrain,       // In HAProxy's drain; added only where clients may be bound to it.
-  kAbsent,      // Out, then deleted.
+  kNone,        // Leave the server as it is.
+  kUnverified,  // Do not enable the server, but update its weight if it is already enabled.
+  kInRotation,  // Enable the server. If its weight is 0, it is on standby.
+  kOut,         // Put the server into maintenance.
+  kDrain,       // Set HAProxy's drain state. Add a missing server only if sticky clients may need it.
+  kAbsent,      // Put the server into maintenance, and then delete it.
 };
 
 [[nodiscard]] constexpr bool wants_rotation(Goal goal) {
@@ -137,96 +170,103 @@ enum class Goal : std::uint8_t {
 }
 [[nodiscard]] constexpr bool is_leaving(Goal goal) { return goal != Goal::kNone && !wants_rotation(goal); }
 
-/// From best to worst, in the order in which they fill the floor.
+/// Ranks are ordered from best to worst. Servers are picked in this order until the floor is met.
 enum class Rank : std::uint8_t {
   kHealthy,
   kUnproven,
-  kLost,  // But it accepts connections, as does the next.
+  kLost,  // Servers ranked kLost or kUnready have the Suspicion of that name, but still accept connections.
   kUnready,
   kUnprobed,
   kOutlier,
   kEjected,
-  kUseless,  // Suspect, and it completes no request.
+  kUseless,  // The server is suspect and completes no requests.
   kSilent,
   kSuspectDown,
-  // The floor has no say about the following.
-  kUnavailable,  // Not suspect, but down or not verified yet.
-  kMissing,      // Suspect and closed. Its backend does not count as smaller for that.
-  kOutside,      // No part of its backend.
+  // Servers with the following ranks are never used to meet the floor.
+  kUnavailable,  // The server is not suspect, but is down or not verified yet.
+  kMissing,      // The server is suspect and out of rotation, but still counts toward the backend's size.
+  kOutside,      // The server does not count toward the backend's size.
 };
 
-/// What the floor has made of a suspect.
+/// Hold says whether a suspect server is kept in rotation, and why.
 enum class Hold : std::uint8_t {
   kNone,
-  kWaiting,    // Open until it is probed, or until its replacement serves.
-  kHeld,       // Open because too few others are.
-  kSuspended,  // Closed only for want of a proof.
-  kReleased,   // Closed until its task is back.
+  kWaiting,    // The server stays until it has been probed, or until its replacement serves.
+  kHeld,       // The server stays because it is needed to meet the floor.
+  kSuspended,  // The server is out only because its task has yet to confirm that it owns the address.
+  kReleased,   // The server is out until its task recovers.
 };
 
 enum class Standby : std::uint8_t { kNo, kWithoutWeight, kInMaintenance };
 
 struct Decision {
   Goal goal = Goal::kNone;
-  Mark mark = Mark::kNone;  // Overrides `goal`, unless that is kAbsent.
+  Mark mark = Mark::kNone;  // A mark overrides `goal`, unless the goal is kAbsent.
   Rank rank = Rank::kOutside;
   Hold hold = Hold::kNone;
   Standby standby = Standby::kNo;
   Cause cause = Cause::kNone;
-  bool may_open = false;     // With kDrain: it may be added, or leave maintenance.
-  bool stands_in = false;    // It would be on standby, and serves in place of a failing one.
-  bool is_deferred = false;  // It keeps its present weight for now.
+  bool may_open = false;     // If the goal is kDrain, this allows adding the server or ending its maintenance.
+  bool stands_in = false;    // This standby server serves in place of a failing server.
+  bool is_deferred = false;  // The server keeps its current weight until a later call.
   std::uint16_t weight = 0;
-  // See backups.h.
-  std::uint16_t backup_number = 0;  // 1 = the first backup; 0 = it is none.
-  bool is_idle_backup = false;      // Others get the requests.
-  bool awaits_turn = false;         // It is not opened yet.
+  // The remaining fields are for backup servers (see backups.h).
+  std::uint16_t backup_number = 0;  // Backups are numbered from 1. Other servers have 0.
+  bool is_idle_backup = false;      // This backup gets no requests, because other servers take them.
+  bool awaits_turn = false;         // This backup must not be enabled until the servers of higher priority are.
 
-  /// It is open although it is suspect.
+  /// Returns true if the server stays in rotation although it is suspect.
   [[nodiscard]] bool is_kept() const { return hold == Hold::kWaiting || hold == Hold::kHeld; }
   friend bool operator==(const Decision&, const Decision&) = default;
 };
 
-/// Returns true if the last active server of this rank leaves for a healthy backup, and the reverse. A server that is
-/// only out of touch does not.
+/// Returns true if a server of this rank is bad enough to be removed even as the last active server, provided that a
+/// healthy backup can take over. The same goes for the last backup if a healthy active server can take over. Losing
+/// contact with the task is not bad enough.
 [[nodiscard]] constexpr bool yields_to_relief(Rank rank) {
   return rank == Rank::kUnready || (rank >= Rank::kOutlier && rank < Rank::kUnavailable);
 }
 
-/// What HAProxy's present process has of a server.
+/// A Listing describes how a server appears in the current HAProxy process.
 struct Listing {
   static constexpr std::uint32_t kLast = UINT32_MAX;
 
-  std::uint32_t line = kLast;  // In its table.
+  std::uint32_t line = kLast;  // This is the server's position in HAProxy's server list.
   bool is_slot = false;
-  bool is_up = false;        // Neither maintenance nor a check keeps it from serving, if it has a weight.
-  bool is_expected = false;  // If it does not serve yet, that is worth waiting for.
-  bool is_new = false;       // Neither this process nor the previous one has enabled it.
+  bool is_up = false;        // The server is neither in maintenance nor marked down. Its weight may be 0.
+  bool is_expected = false;  // The server should enter rotation soon, so backups wait for it.
+  bool is_new = false;       // Neither the current HAProxy process nor the previous one has enabled the server.
 };
 
 struct Backups {
-  std::size_t count = 0;                // So many of the servers are backups. They come last, in their order.
+  std::size_t count = 0;                // The last `count` servers passed to decide() are backups, in priority order.
   bool uses_all = false;                // The backend has `option allbackups`.
   std::span<const Listing> listings{};  // If there are backups, this has an entry for every server.
 };
 
-/// Whether the tasks may be in an outage that all of them share (shared_outage.h).
+/// OutagePhase says whether all tasks may be entering or leaving a common outage, such as a database failure (see
+/// shared_outage.h). A version that looks healthier at such a moment may only have had luckier timing.
 enum class OutagePhase : std::uint8_t {
   kNone,
-  kOnset,     // A rolled-back version does not replace an unready server that still answers.
-  kRecovery,  // No standby version replaces a server that still answers.
+  kOnset,     // Do not switch to a rolled-back version while an unready server still responds.
+  kRecovery,  // Do not replace a server that still responds with a standby server.
 };
 
 struct BackendPolicy {
   std::uint32_t floor_percent = 50;
-  const share::Rule* rule = nullptr;  // Null: tasks have their own weights. With zones alone, an empty rule.
-  std::uint8_t rolled_back = 0;       // A bit for each side at 0% whose version the operator has rolled back.
+  // If this is null, servers get the weights that their tasks announce. To prefer the local zone without splitting by
+  // version, pass an empty rule.
+  const share::Rule* rule = nullptr;
+  // Bit i is set if the rule's i-th version is at 0% because the operator rolled it back.
+  std::uint8_t rolled_back = 0;
   bool ejects = false;
-  bool is_atomic = false;       // All changes take effect together, as with a written file.
-  bool knows_all_sides = true;  // False at the start, when a side may only seem to have no servers.
-  bool awaits_rules = false;    // No server is opened, and no weight changes.
+  bool is_atomic = false;  // All changes take effect at once, as when HAProxy reloads a generated file.
+  // This is false at startup, when a version may have servers that are not discovered yet.
+  bool knows_all_sides = true;
+  bool awaits_rules = false;  // The sidecar is still fetching the rules, so it enables no server and changes no weight.
 
-  bool has_static_server = false;  // A `server` line of haproxy.cfg serves, and precedes all backups.
+  // A hand-written `server` in haproxy.cfg is serving, and takes priority over all backups.
+  bool has_static_server = false;
   OutagePhase outage = OutagePhase::kNone;
   Backups backups{};
 
@@ -234,12 +274,14 @@ struct BackendPolicy {
 };
 
 struct BackendSummary {
-  std::uint32_t size = 0;   // What the floor is a share of.
-  std::uint32_t least = 1;  // The floor.
+  std::uint32_t size = 0;   // The floor is a percentage of this number of servers.
+  std::uint32_t least = 1;  // This is the floor.
   std::uint32_t healthy = 0;
-  std::uint32_t staying = 0;     // With those that the floor keeps.
-  std::uint8_t sides = 0;        // A bit for each side that has such a server.
-  bool has_lost_server = false;  // One that a fresh standby server could relieve.
+  std::uint32_t staying = 0;  // Counts the healthy servers plus those kept to meet the floor.
+  // Has a bit for each version (share::Side) with a server that stays in rotation or on standby.
+  std::uint8_t sides = 0;
+  // Contact with some task is lost, so a standby server may stand in only if it `is_fresh`.
+  bool has_lost_server = false;
 };
 
 struct Summaries {
@@ -247,18 +289,19 @@ struct Summaries {
   BackendSummary backups;
 };
 
-/// The share rounded up, and at least 1.
+/// Returns `percent` percent of `size`, rounded up, and at least 1.
 [[nodiscard]] std::uint32_t floor_of(std::uint32_t size, std::uint32_t percent);
 
-/// No limit keeps new clients from it. The floor and the weights still may.
+/// Returns true if step 1 allows the server to get new clients. Later steps may still take it out.
 [[nodiscard]] bool passes_limits(const Candidate& server);
-/// Without a rule, a backend in which this is false for all can be decided server by server.
+/// Returns true if the decision for this server depends on the other servers even when the backend has no rule.
 [[nodiscard]] bool depends_on_others(const Candidate& server);
 
-/// Among equals the earlier servers are kept. `plan` is scratch space. REQUIRES: both spans have the same size.
+/// Writes the decision for `servers[i]` to `out[i]`. Among servers of equal rank, the floor keeps those listed first.
+/// `plan` is scratch space. REQUIRES: both spans have the same size.
 Summaries decide(const BackendPolicy& policy, std::span<const Candidate> servers, std::span<Decision> out,
                  share::WeightPlan& plan);
-/// The same result for one server. REQUIRES: no rule, no backups, and !depends_on_others(server).
+/// Returns what decide() would, for a single server. REQUIRES: no rule, no backups, and !depends_on_others(server).
 [[nodiscard]] Decision decide_alone(const Candidate& server);
 
 }  // namespace shoal::sidecar

@@ -17,13 +17,15 @@ void LeaseWait::add(Preference preference, bool is_usable) {
 }
 
 bool LeaseWait::ends_for(Preference preference, std::uint32_t floor_percent) const {
-  // Only the most wanted kind that has a usable task gets requests, so only its tasks count towards the floor.
+  // Requests go to the most preferred kind of task that has a usable server. So only that kind counts toward the
+  // backend's minimum number of servers (the floor).
   for (const Preference serving : {Preference::kChosen, Preference::kStandby}) {
     if (of(serving).usable == 0) continue;
     const std::uint32_t least = floor_of(of(preference).all, std::min(floor_percent, kFloorPercentMax));
     return preference <= serving && of(serving).usable < least;
   }
-  if (of(Preference::kBackup).usable > 0) return false;  // One backup is meant to take all requests.
+  // A single backup is enough, because it is meant to handle all requests.
+  if (of(Preference::kBackup).usable > 0) return false;
   return preference != Preference::kRolledBack || of(Preference::kRolledBack).usable == 0;
 }
 

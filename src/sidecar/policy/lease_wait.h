@@ -1,8 +1,9 @@
-// Decides whether a key in etcd goes on waiting for the renewal of a long lease. This is pure.
+// LeaseWait decides whether to stop waiting for a task to renew a long etcd lease. It does no I/O.
 //
-// After a doubt about its address, a key's server stays out until its lease is renewed, which may take many minutes.
-// If the wait ends early, requests may reach another service at that address. So it ends only if the backend is below
-// its removal floor, and this server would get requests.
+// If a task's address may have passed to another program, its server stays out of rotation until the task proves that
+// it is alive by renewing its lease. That can take many minutes, but ending the wait early risks sending requests to
+// the wrong service. So the wait ends only if this server would get requests, and the backend has fewer usable servers
+// than its "floor" (the percentage in haproxy.removal_floor).
 #pragma once
 
 #include <array>
@@ -14,21 +15,23 @@
 
 namespace shoal::sidecar {
 
-/// The kinds of tasks, from the most wanted to the least.
+/// Preference lists the kinds of tasks in the order in which a backend uses them. A kChosen task's version has a share
+/// of the requests, and a kStandby task's version has 0%.
 enum class Preference : std::uint8_t { kChosen, kStandby, kBackup, kRolledBack };
 
 [[nodiscard]] Preference preference_of(const BackendPolicy& policy, share::Side side, bool is_backup);
 
-/// Counts the tasks of one backend that ask for requests, those that wait included.
+/// Call add() for each task of a backend that wants requests, including the waiting tasks, and then call ends_for().
 class LeaseWait {
  public:
-  /// A higher floor counts as this one. Operators raise the floor to keep proven servers in rotation. At 100% a single
-  /// waiting key would be below it, and so every doubted address would be opened without a proof.
+  /// The floor is capped at this percentage here. Operators raise the floor to keep known servers in rotation, not to
+  /// admit unconfirmed ones. With a floor of 100%, one waiting task would put the backend below it, so no task would
+  /// ever wait.
   static constexpr std::uint32_t kFloorPercentMax = 50;
 
-  /// `is_usable` says that the task's address is reachable and needs no proof.
+  /// `is_usable` is true if the task's address is reachable and the task is not waiting for a renewal.
   void add(Preference preference, bool is_usable);
-  /// Returns true if the wait of a key with that preference is to end.
+  /// Returns true if a waiting task of this kind should enter rotation without a renewal.
   [[nodiscard]] bool ends_for(Preference preference, std::uint32_t floor_percent) const;
 
  private:

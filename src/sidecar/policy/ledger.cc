@@ -9,20 +9,22 @@ namespace {
 
 using haproxy::Totals;
 
-constexpr std::uint64_t kGrowthMax = 1 << 24;  // In one reading: sums of these do not overflow.
-constexpr std::uint64_t kAverageWindow = 512;  // HAProxy's TIME_STATS_SAMPLES.
-// Other balancers' probes end without a byte too.
+// A counter's increase per reading is capped at this value, so that sums of increases fit into 32 bits.
+constexpr std::uint64_t kGrowthMax = 1 << 24;
+constexpr std::uint64_t kAverageWindow = 512;  // This is HAProxy's TIME_STATS_SAMPLES.
+// TCP connections on which the server sends nothing count as aborts only after a run of this many, because health
+// checks from upstream load balancers look the same.
 constexpr std::uint32_t kMuteConnectionsMin = 8;
 constexpr std::uint32_t kMuteRunFactor = 4;
 
-/// `a - b`, from 0 to kGrowthMax.
+/// Returns `a - b`, clamped to the range from 0 to kGrowthMax.
 std::uint32_t minus(std::uint64_t a, std::uint64_t b) {
   return static_cast<std::uint32_t>(std::min(a - std::min(a, b), kGrowthMax));
 }
 
 std::uint32_t half_up(std::uint64_t count) { return minus(count, count / 2); }
 
-/// Nothing if the counters have started again.
+/// Returns each counter's increase, or nullopt if the counters were reset.
 std::optional<Totals> growth_between(const Totals& from, const Totals& to) {
   Totals more;
   for (const auto field :
@@ -35,8 +37,9 @@ std::optional<Totals> growth_between(const Totals& from, const Totals& to) {
   return more;
 }
 
-/// HAProxy's average is the plain mean of the first responses, and then a moving one. Returns how much of it is still
-/// due to the first `before`.
+/// Returns the weight that the first `before` responses still have in HAProxy's average response time after `now`
+/// responses. That average is a plain mean for the first kAverageWindow responses, and an exponential moving average
+/// afterwards.
 double weight_of_earlier(std::uint64_t before, std::uint64_t now) {
   double weight =
       static_cast<double>(std::min(before, kAverageWindow)) / static_cast<double>(std::min(now, kAverageWindow));
@@ -82,7 +85,7 @@ LedgerEntry Ledger::add(const haproxy::CountRow& row) {
   }
   entry.bound = std::min(bound_, std::max(entry.failures(), minus(bound_, open_)));
   bound_ -= entry.bound;
-  // Of a failure in TCP mode it is not known whether the server has said anything.
+  // In TCP mode, a failed connection does not count as a response, because the server may have sent nothing.
   entry.has_answered = row.is_http ? more.heads() + more.status_1xx > 0 : entry.requests > entry.failures();
   entry.status_3xx = minus(more.status_3xx, 0);
   entry.timed = minus(more.heads() + more.status_1xx, 0);
@@ -93,7 +96,8 @@ LedgerEntry Ledger::add(const haproxy::CountRow& row) {
 
 Tally Ledger::explain_http(const Totals& more, std::uint32_t ended) {
   headless_ = minus(headless_ + more.started, more.heads() + more.refused);
-  // At least so many have ended without a head; more, if responses are still being sent.
+  // At least this many attempts ended without response headers. The true number is higher if some open attempts already
+  // have their headers.
   const std::uint32_t headless = minus(headless_, open_);
   Tally bad;
   const std::uint32_t retry_marks = minus(more.retries + more.redispatches, 0);
@@ -105,7 +109,7 @@ Tally Ledger::explain_http(const Totals& more, std::uint32_t ended) {
   const std::uint32_t others = minus(headless, bad.retries + unanswered);
   headless_ = minus(headless_, bad.retries + unanswered + others);
 
-  // A tunnel has been answered, however it ends.
+  // An upgraded connection (a tunnel) has had its 101 response, so it is not a failure however it ends.
   const std::uint32_t tunnels = std::min(others, minus(tunnels_ + more.status_1xx, 0));
   tunnels_ = std::min(headless_, minus(tunnels_ + more.status_1xx, tunnels));
   const std::uint32_t abandoned = std::min(others - tunnels, minus(more.client_aborts, 0));
@@ -133,7 +137,8 @@ Tally Ledger::explain_tcp(const Totals& more, std::uint32_t ended) {
 std::uint32_t Ledger::mean_time(const haproxy::CountRow& row) {
   const double weight =
       weight_of_earlier(totals_.heads() + totals_.status_1xx, row.totals.heads() + row.totals.status_1xx);
-  // One millisecond of the average stands for half a second of one response, so it is moved as little as possible.
+  // HAProxy rounds its average up to whole milliseconds, and an error of 1 ms there becomes 512 ms for a single
+  // response. So change our estimate of the exact average only as far as the reported value requires.
   const double shown = row.response_ms;
   const double before = std::exchange(average_ms_, std::clamp(average_ms_, shown - 1, shown));
   return weight < 1

@@ -1,8 +1,9 @@
-// From successive readings of one server's counters to how its attempts ended, each counted once. Pure.
+// Ledger turns successive readings of one server's HAProxy counters into a count of how its attempts ended, with each
+// attempt counted exactly once. It does no I/O.
 //
-// HAProxy counts some endings twice and some not at all, and its versions differ (stat_counters.h). Two numbers are
-// exact: the attempts that began, and the response heads. So those say how many attempts ended, and how many of them
-// without a head; the other counters only say why.
+// HAProxy counts some outcomes twice and others not at all, and its versions differ (see stat_counters.h). Only two
+// counters are exact: the attempts started, and the responses whose headers arrived. From these, Ledger derives how
+// many attempts ended and how many of them got no response. It uses the other counters only to attribute a cause.
 #pragma once
 
 #include <array>
@@ -12,40 +13,42 @@
 
 namespace shoal::sidecar {
 
-/// Attempts that have ended: requests, or connections in TCP mode.
+/// A Tally counts finished attempts. An attempt is one try of a request, or a connection in TCP mode.
 struct Tally {
-  std::uint32_t requests = 0;  // Each is in at most one of the next four.
-  std::uint32_t errors = 0;    // The client got a 5xx, or no whole response.
-  std::uint32_t retries = 0;   // It failed here, and HAProxy tried again.
-  std::uint32_t aborts = 0;    // The client gave up; in TCP mode also: the server has stopped sending anything.
+  std::uint32_t requests = 0;  // This is the total. Each attempt is also in at most one of the four fields below.
+  std::uint32_t errors = 0;    // The client got a 5xx status, or no complete response.
+  std::uint32_t retries = 0;   // The attempt failed on this server, and HAProxy retried it.
+  std::uint32_t aborts = 0;    // The client gave up or, in TCP mode, the server stopped sending.
   std::uint32_t status_4xx = 0;
 
   [[nodiscard]] std::uint32_t failures() const { return errors + retries; }
   Tally& operator+=(const Tally& other);
 };
 
-/// The kinds of bad endings, the gravest first.
+/// Lists the kinds of bad outcome, most severe first.
 inline constexpr std::array kBadEndings = {&Tally::retries, &Tally::errors, &Tally::aborts, &Tally::status_4xx};
 
-/// Between two readings.
+/// A LedgerEntry describes what happened between two readings.
 struct LedgerEntry : Tally {
   std::uint32_t started = 0;
-  std::uint32_t balanced = 0;  // Of those, how many `balance` has sent here.
-  std::uint32_t bound = 0;     // Of `requests`, by a cookie or a stick table. In doubt, the failures are.
-  std::uint32_t timed = 0;     // Response heads,
-  std::uint32_t mean_ms = 0;   // and how long they took.
+  std::uint32_t balanced = 0;  // Counts the started attempts that the `balance` algorithm sent to this server.
+  // Counts the finished attempts that came from sticky clients. If it is unclear which attempts those were, the failed
+  // attempts are assumed to be the sticky ones.
+  std::uint32_t bound = 0;
+  std::uint32_t timed = 0;    // Counts the responses whose headers arrived.
+  std::uint32_t mean_ms = 0;  // This is the mean time until the response headers arrived.
   std::uint32_t status_3xx = 0;
   bool has_answered = false;
 };
 
 class Ledger {
  public:
-  /// Nothing before this reading counts.
+  /// Resets the ledger, with `row` as the baseline for later readings.
   void set_base(const haproxy::CountRow& row);
   [[nodiscard]] LedgerEntry add(const haproxy::CountRow& row);
 
   [[nodiscard]] std::uint64_t started() const { return totals_.started; }
-  /// Attempts in flight that have had no response yet.
+  /// Returns the number of attempts in flight that have no response yet.
   [[nodiscard]] std::uint32_t waiting() const { return headless_ - tunnels_; }
 
  private:
@@ -55,14 +58,16 @@ class Ledger {
 
   haproxy::Totals totals_;
   std::uint32_t open_ = 0;
-  std::uint32_t bound_ = 0;         // Of those.
-  std::uint32_t headless_ = 0;      // Likewise.
-  std::uint32_t tunnels_ = 0;       // Of those, upgraded as far as can be told.
-  std::uint32_t maybe_broken_ = 0;  // Or broken already, while open responses hide that they have ended.
-  Tally early_;                     // Bad endings that were counted before their attempts have ended.
-  std::uint32_t mute_ = 0;          // Connections that have ended since the server's last byte,
-  std::uint32_t mute_max_ = 0;      // and the most that a byte has followed.
-  double average_ms_ = 0;           // HAProxy's, which it shows rounded up.
+  std::uint32_t bound_ = 0;     // Counts the open attempts from sticky clients.
+  std::uint32_t headless_ = 0;  // Counts the open attempts without final response headers.
+  std::uint32_t tunnels_ = 0;   // Estimates how many of `headless_` were upgraded, as to WebSocket.
+  // This many of `headless_` may already have failed. The counters cannot confirm that while other responses are still
+  // being sent.
+  std::uint32_t maybe_broken_ = 0;
+  Tally early_;                 // Holds bad outcomes that HAProxy counted while their attempts were still open.
+  std::uint32_t mute_ = 0;      // Counts the connections that have ended since the server last sent a byte.
+  std::uint32_t mute_max_ = 0;  // This is the highest `mute_` after which the server sent data again.
+  double average_ms_ = 0;       // Estimates HAProxy's exact average response time, which HAProxy reports rounded up.
 };
 
 }  // namespace shoal::sidecar

@@ -7,11 +7,15 @@
 namespace shoal::sidecar {
 namespace {
 
+// Keeping 90% of the baseline every 2 s makes it cover about 20 s.
 constexpr Duration kShiftEvery = 2s;
 constexpr double kKeptAtShift = 0.9;
 constexpr Duration kWorseBecomesUsual = 5min;
-constexpr double kSpotlessRequests = 500;  // A backend that has had no failure counts as having had so many.
-constexpr double kRecent = 0.3;            // What is left of one request after a second or so.
+// A baseline without failures is treated as having at least this many requests, so that new failures are significant
+// even in a quiet backend.
+constexpr double kSpotlessRequests = 500;
+// The request counts decay over time. One request decays to this value in about a second.
+constexpr double kRecent = 0.3;
 constexpr double kQueuedMin = 3;
 constexpr double kDeviationsByChance = 4;
 
@@ -35,9 +39,11 @@ void UsualLoad::add(Instant now, const TrafficSums& sums, std::uint64_t queued) 
   if (now >= shift_at_ && sums.requests > 0) {
     shift_at_ = now + kShiftEvery;
     const TrafficSums oldest = std::exchange(previous_, std::exchange(newest_, {}));
-    // Trouble that begins at the end of a period hardly shows in it.
+    // Check the following period too, because failures that begin at the very end of `oldest` barely show in its
+    // totals.
     const bool has_failed = fails_more(oldest, usual_) || fails_more(previous_, usual_);
-    // A single slow period is usual where some requests are long. Without those the usual time would be far too short.
+    // Exclude slow periods from the baseline only if they are consecutive. Isolated slow periods are normal if some
+    // requests are long, and excluding them would make the baseline far too fast.
     const bool stays_slow = is_slower(oldest, usual_) && (is_slower(previous_, usual_) || worse_for_ > Duration{});
     const bool is_worse = has_failed || stays_slow;
     worse_for_ = is_worse ? worse_for_ + kShiftEvery : Duration{};
@@ -55,7 +61,8 @@ void GroupLoad::add(const ServerTraffic& server) {
   if (latest.requests < kRecent && server.in_flight() == 0) return;
   sums_.add(latest);
   ++servers_;
-  // One bad server must not speak for peers that have their usual few.
+  // Count a server only if it is clearly above the usual failure rate. Otherwise one bad server, plus ordinary failures
+  // on its peers, would look like an overload of the whole group.
   const auto is_marked = [&](double TrafficSums::*bad) {
     const double usual = usual_.sums().*bad / std::max(usual_.sums().requests, 1.0);
     return latest.*bad >= std::max(kRecent, latest.requests * (usual + limits_.points / 2));
@@ -63,10 +70,11 @@ void GroupLoad::add(const ServerTraffic& server) {
   failing_ += is_marked(&TrafficSums::failures) ? 1 : 0;
   refusing_ += is_marked(&TrafficSums::refusals) ? 1 : 0;
   const double limit_ms = 2 * usual_.response_ms() + static_cast<double>(to_ms(limits_.delay));
-  // A queue delays every request, and shows in those in flight too. One long request does neither.
+  // To tell a queue from one long request, require both a sustained delay and many requests in flight.
   const bool is_delayed = latest.mean_ms() > limit_ms / 2 && server.last().mean_ms > limit_ms;
-  // Where requests are few and some are long, their number in flight varies widely by chance. That is allowed for
-  // only while other requests are still quick: a short queue, even a full one, holds no more than chance explains.
+  // With low traffic and some long requests, the number in flight varies widely by chance, so raise the threshold to
+  // `by_chance`. Do that only while some requests are still quick. If all are slow, the higher threshold would hide a
+  // full but short queue.
   const double usual_in_flight = latest.requests * usual_.response_ms() / 1000;
   const double by_chance = usual_in_flight + kDeviationsByChance * std::sqrt(usual_in_flight);
   const bool has_quick_ones = server.quickest_ms() <= limit_ms / 2;

@@ -1,4 +1,4 @@
-// What a sidecar is told at its start, and what it counts.
+// Defines the options with which a sidecar starts, and the statistics that it collects.
 #pragma once
 
 #include <algorithm>
@@ -16,19 +16,21 @@
 
 namespace shoal::sidecar {
 
-using NamePattern = FixedString<128>;  // See base/pattern.h.
+using NamePattern = FixedString<128>;  // base/pattern.h describes the pattern syntax.
 
 struct PoolOptions {
   haproxy::BackendName pool;
   haproxy::ServerOptions server_options;
 };
 
-/// haproxy.eject, haproxy.backend.NAME.eject and haproxy.eject_slow.
+/// EjectOptions holds the settings for temporarily removing servers that fail requests or are slow: haproxy.eject,
+/// haproxy.backend.NAME.eject and haproxy.eject_slow.
 struct EjectOptions {
   bool by_default = false;
   std::vector<haproxy::BackendName> exceptions;
-  Duration slow_above{};                     // 0 = slow servers stay.
-  std::vector<haproxy::BackendName> exempt;  // Those with `eject = false` keep their slow servers too.
+  Duration slow_above{};  // If this is 0, no server is ejected for being slow.
+  // These backends set `eject = false`, which also turns off ejection for slowness.
+  std::vector<haproxy::BackendName> exempt;
 
   [[nodiscard]] bool is_on(std::string_view backend) const {
     return by_default == (std::find(exceptions.begin(), exceptions.end(), backend) == exceptions.end());
@@ -39,14 +41,14 @@ struct EjectOptions {
   [[nodiscard]] bool is_on_anywhere() const { return by_default || !exceptions.empty() || slow_above > Duration{}; }
 };
 
-/// How a server comes to stand in HAProxy.
+/// Method selects how the sidecar adds servers to HAProxy.
 enum class Method : std::uint8_t {
-  kAuto,     // As kDynamic; by slots in a pool that has some and takes no servers at run time.
-  kDynamic,  // `add server` and `del server`.
-  kSlots,    // The slots of `server-template` are filled.
+  kAuto,     // Use kDynamic, unless the backend cannot add servers at run time and has slots for kSlots.
+  kDynamic,  // Use `add server` and `del server`.
+  kSlots,    // Assign addresses to placeholder servers (slots) declared with `server-template`.
 };
 
-/// haproxy.backend.NAME.method
+/// Holds the setting haproxy.backend.NAME.method.
 struct BackendMethod {
   haproxy::BackendName backend;
   Method method = Method::kAuto;
@@ -54,33 +56,38 @@ struct BackendMethod {
 
 struct Options {
   static constexpr std::size_t kProxiesMax = 8;
-  InlineVector<FixedString<128>, kProxiesMax> sockets;  // For the words of a refusal; one HAProxy each, at least one.
-  std::array<bool, kProxiesMax> is_master{};            // The socket of that place is the master's.
+  // Holds the socket address of each HAProxy, mainly for error messages. It must not be empty.
+  InlineVector<FixedString<128>, kProxiesMax> sockets;
+  std::array<bool, kProxiesMax> is_master{};  // Element i is true if sockets[i] is a master CLI socket.
   RegistryOptions registry;
   Policy policy;
   haproxy::SessionOptions session;
-  haproxy::ServerOptions server_options;  // haproxy.server_options
-  std::vector<PoolOptions> pool_options;  // haproxy.backend.NAME.server_options, in place of the general ones.
+  haproxy::ServerOptions server_options;  // This is the setting haproxy.server_options.
+  // These come from haproxy.backend.NAME.server_options, and replace `server_options` for their backends.
+  std::vector<PoolOptions> pool_options;
   EjectOptions eject;
   Method method = Method::kAuto;
   std::vector<BackendMethod> backend_methods;
-  bool needs_default_pool = false;  // haproxy.backend was given: HAProxy is to have it.
-  bool check_first = false;         // haproxy.verify = "check": no request before HAProxy's own check has passed.
-  bool has_keys = false;            // A store tells servers too (Core::on_key).
-  bool dry_run = false;             // HAProxy is asked, and told nothing; what it would be told is in the outbox.
-  bool reads_only = false;          // Likewise, because it gets its servers by its configuration file.
-  bool writes_file = false;         // haproxy.config_file is set.
-  bool meters_backends = false;     // metrics.cloudwatch_namespace is set.
-  std::vector<NamePattern> adopt;   // haproxy.adopt
+  bool needs_default_pool = false;  // The user set haproxy.backend, so that backend must exist in HAProxy.
+  // A server gets no requests until HAProxy's health check passes (haproxy.verify = "check").
+  bool check_first = false;
+  bool has_keys = false;     // Servers are also discovered from etcd keys (see Core::on_key).
+  bool dry_run = false;      // The sidecar only reads from HAProxy, and reports the commands that it would have sent.
+  bool reads_only = false;   // The sidecar only reads from HAProxy, which gets its servers from the configuration file.
+  bool writes_file = false;  // haproxy.config_file is set.
+  bool meters_backends = false;  // metrics.cloudwatch_namespace is set.
+  // The sidecar may take over existing servers whose names match these patterns (haproxy.adopt).
+  std::vector<NamePattern> adopt;
   Duration reconcile_interval = 5s;
   Duration adoption_hold = 60s;
-  Duration batch_gap = 5ms;  // Least time from the end of a batch to the next one.
-  // One `show stat` costs HAProxy about as much as so many rows of the whole table: where it has more of them for each
-  // change, the servers that change are asked about by themselves.
+  Duration batch_gap = 5ms;  // This is the minimum pause between two batches of commands to HAProxy.
+  // Querying one server with `show stat` costs HAProxy about as much as listing this many rows of the full server
+  // table. If the table has more rows than this per changed server, the sidecar queries the changed servers
+  // individually.
   std::uint32_t rows_for_a_question = 64;
   Duration drain_poll_min = 10ms;
   Duration drain_poll_max = 250ms;
-  Duration check_poll_min = 100ms;  // Doubled up to reconcile_interval.
+  Duration check_poll_min = 100ms;  // This polling interval doubles each time, up to reconcile_interval.
   Duration refusal_backoff_min = 1s;
   Duration refusal_backoff_max = 30s;
 
@@ -99,27 +106,28 @@ struct Options {
   }
 };
 
-/// Rows of a HAProxy's server table: one for each task, and as many left over from earlier starts or from before a
-/// restart.
+/// Returns the capacity of the server table for one HAProxy. It allows one server per task, and as many again for
+/// servers left over from earlier runs of tasks or of the sidecar.
 [[nodiscard]] inline std::size_t servers_max(const Options& options) {
   return std::size_t{options.registry.members_max} * 2 + 16;
 }
 
 struct Counts {
   std::uint64_t batches = 0;
-  std::uint64_t holds = 0;            // How often the floor began to hold a server.
-  std::uint64_t members_refused = 0;  // How often haproxy.backend.NAME.members began to keep a task out.
+  std::uint64_t holds = 0;  // Counts the times that haproxy.removal_floor began to keep a failing server in rotation.
+  // Counts the times that the allow list haproxy.backend.NAME.members began to reject a task.
+  std::uint64_t members_refused = 0;
 };
 
-/// For metrics.
+/// Times holds the latency histograms that are exported as metrics.
 struct Times {
-  Histogram to_rotation;  // From a task's word that it is ready until a HAProxy has it in rotation.
-  Histogram drains;       // From a server's way out of rotation until its last request has ended.
+  Histogram to_rotation;  // Measures from a task announcing that it is ready until a HAProxy has it in rotation.
+  Histogram drains;       // Measures from a server leaving rotation until its last request ends.
 };
 
 struct ProxyCounts {
-  std::uint64_t commands = 0;  // Sent, the questions among them.
-  std::uint64_t refused = 0;   // Changes that HAProxy has refused.
+  std::uint64_t commands = 0;  // Counts all commands sent to HAProxy, including read-only ones.
+  std::uint64_t refused = 0;   // Counts the changes that HAProxy has rejected.
 };
 
 }  // namespace shoal::sidecar

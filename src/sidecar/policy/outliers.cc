@@ -9,14 +9,17 @@
 namespace shoal::sidecar {
 namespace {
 
+// With these thresholds, a server that fails every request is detected after 5 to 10 requests, and a server that fails
+// 30% after about 40. Evidence is a log-likelihood ratio: chance reaches x about once in e^x tries.
 constexpr share::Standard kFailing{
     .seen = {2, 0.1}, .proven = {}, .evidence_in_window = 9.5, .evidence_with_history = 19};
-// Beside peers that have not failed at all, no steady share of errors has to be ruled out.
+// Less evidence is needed if the peers have had no failures, because there is no background error rate to rule out.
 constexpr share::Standard kFailingAlone{
     .seen = kFailing.seen, .proven = {}, .evidence_in_window = 7.5, .evidence_with_history = 14.5};
 constexpr share::Standard kAborted{.seen = {1, 0.5}, .proven = {}, .evidence_in_window = 19, .bad_min = 10};
 constexpr double kAbortsNewRequestsMin = 8;
-// Of readings. By Markov's inequality a tenth of them can be ten times above the mean.
+// This test counts polls of HAProxy's counters instead of requests. Its margin is 0.1 because, by Markov's inequality,
+// up to a tenth of the polls can show ten times the mean response time.
 constexpr share::Standard kSlower{.seen = {1, 0.5}, .proven = {1, 0.1}, .evidence_with_history = 14};
 constexpr double kSlowdown = 10;
 constexpr Duration kUnevenFor = 1min;
@@ -28,7 +31,9 @@ constexpr Duration kHistoryFadesIn = 10s;
 constexpr double kLatestRequests = 40;
 constexpr double kLatestFailuresMin = 8;
 constexpr double kShareForErrors = 0.2;
-constexpr double kShareForUseless = 0.8;  // Of one reading, in which some requests have only begun.
+// A poll with this fraction of failures counts as all failures. It is below 1 because some of the requests have only
+// just begun.
+constexpr double kShareForUseless = 0.8;
 
 constexpr Duration kStallMin = 2s;
 constexpr Duration kStallMinOnTrial = 500ms;
@@ -36,7 +41,8 @@ constexpr Duration kStallMinWithoutPeers = 5s;
 constexpr int kStallResponseTimes = 10;
 constexpr Duration kAnswerCountsFor = 60s;
 
-/// Each of a backend's servers is tested, so chance has as many tries.
+/// Raises the thresholds to allow for testing many servers, each of which could raise a false alarm (a Bonferroni
+/// correction).
 share::Standard for_one_of(std::uint32_t servers, share::Standard standard) {
   standard.evidence_in_window += std::log(servers);
   standard.evidence_with_history += std::log(servers);
@@ -125,7 +131,8 @@ double OutlierDetector::failing_share(Instant now) const {
 
 bool OutlierDetector::fails(Instant now, const ServerTraffic& traffic, const BackendSample& backend) {
   const Outcomes last = outcomes_of(traffic.last());
-  // Successes that excuse it must not hide for long that it has stopped having any.
+  // A server's successes can shift the blame for its failures to its sticky clients. In that case restart the test
+  // sooner, so that old successes do not hide that the server has begun to fail everything.
   const bool has_excuse = is_proven_ && failures_.own().good() > 0;
   if ((is_proven_ && !blames_clients()) || !failures_.is_open() ||
       now - opened_at_ > (has_excuse ? kHistoryFadesIn : kWindowMax)) {
@@ -133,7 +140,8 @@ bool OutlierDetector::fails(Instant now, const ServerTraffic& traffic, const Bac
     own_bound_ = peers_bound_ = 0;
     opened_at_ = now;
   }
-  // Quick failures overtake the last good responses, which began before the trouble and say nothing of it.
+  // If every newly started request failed, the successes in this poll began before the fault did. Discount them, so
+  // that they do not dilute the failure rate.
   const double started = traffic.last().started;
   const bool overtakes = last.bad > 0 && last.bad == started && bound_requests(traffic, backend) == 0;
   const Outcomes own = overtakes ? Outcomes{std::max(started, last.good()), last.bad} : last;
@@ -146,7 +154,8 @@ bool OutlierDetector::fails(Instant now, const ServerTraffic& traffic, const Bac
 }
 
 bool OutlierDetector::completes_little(const share::Comparison& window) const {
-  constexpr double kByChance = 10;  // `balance random` may pass a server over for a while.
+  // Allow for this many requests, because `balance random` may skip a server for a while.
+  constexpr double kByChance = 10;
   return 4 * window.own().good() + kByChance <= window.peers().good() / peers_;
 }
 
@@ -162,8 +171,9 @@ bool OutlierDetector::is_aborted(const ServerTraffic& traffic, const BackendSamp
   const Outcomes last{static_cast<double>(traffic.last().requests), static_cast<double>(traffic.last().aborts)};
   if (!aborts_.is_open()) given_ = 0;
   aborts_.add(kAborted.seen, last, Outcomes{backend.last.requests, backend.aborts} - last);
-  // Clients end streams by aborting them, and one server may have all the streams: it is older, or their clients are
-  // bound to it. So it must also get new requests, and complete few of those.
+  // Aborts alone prove nothing. Clients normally end a stream by aborting it, and one server may have all the streams
+  // because it is the oldest or has sticky clients. So also require that the server gets new requests and completes few
+  // of them.
   const bool begins_responses = traffic.is_http() && traffic.last().has_answered;
   given_ += begins_responses ? requests_of(traffic, backend).balanced : traffic.last().started;
   if (last.bad == 0 || given_ < std::max(kAbortsNewRequestsMin, 2 * aborts_.own().good())) return false;
@@ -178,19 +188,20 @@ bool OutlierDetector::is_slow(Instant now, const ServerTraffic& traffic, const B
   const std::uint32_t timed_peers = backend.timed - (is_timed ? 1 : 0);
   bool is_late = own_ms > to_ms(backend.slow_above) && timed_peers > 0;
   if (is_late) {
-    // Their geometric mean, which a second slow server moves little.
+    // Use the geometric mean of the peers' response times, which a second slow server barely affects.
     const double peers_ms = std::exp((backend.log_pace - (is_timed ? log_pace_of(traffic) : 0)) / timed_peers);
     is_late = own_ms > kSlowdown * peers_ms;
     own_ms_ = is_late ? own_ms : own_ms_;
     peers_ms_ = is_late ? static_cast<std::uint32_t>(peers_ms) : peers_ms_;
   }
   if (last.timed == 0) {
-    // Where no other server has long requests, a few in a row need not be waited for.
+    // The server has sent no response since the last poll. If its requests are overdue and few peers have long
+    // requests, call it slow at once instead of waiting for several slow responses.
     const std::uint32_t uneven_peers = backend.uneven - (now < uneven_until_ ? 1 : 0);
     return is_late && 4 * uneven_peers < peers_ && backend.answering >= backend.waiting;
   }
   if (is_late) uneven_until_ = now + kUnevenFor;
-  // One long request makes the whole reading slow, so that counts once.
+  // Count the whole poll as one observation, because a single long request can make its mean slow.
   slow_.add(kSlower.seen, {1, is_late ? 1.0 : 0.0}, {backend.last.requests > last.requests ? 100.0 : 0.0, 0});
   return is_late && slow_.is_worse(for_one_of(backend.servers, kSlower), {});
 }
@@ -208,7 +219,7 @@ bool OutlierDetector::stalls(Instant now, const ServerTraffic& traffic, const Ba
       stall_.is_worse_than_peers(is_on_trial) || stall_.has_stopped_answering() || (is_on_trial && stall_.looks_hung());
   const bool is_outlier =
       hangs && backend.answering >= backend.waiting && waited >= (is_on_trial ? kStallMinOnTrial : kStallMin);
-  // Connections that stay open are a fault only beside peers that close theirs.
+  // In TCP mode, long-lived connections count as a stall only if the peers do close their connections.
   is_stalled_ = is_outlier || (traffic.is_http() && waited >= kStallMinWithoutPeers && stall_.looks_hung());
   return is_outlier;
 }

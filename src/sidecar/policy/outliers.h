@@ -1,11 +1,14 @@
-// Whether a server is clearly worse than its peers, and for how long it is ejected then. Pure.
+// Detects servers that do clearly worse than their peers (outliers), and decides for how long to eject them from
+// rotation. It does no I/O. A "reading" is one poll of HAProxy's counters, and a "bound" client is one that sticks to a
+// server.
 //
-// Failures, aborts and slow responses each have a share/comparison.h, so a server that fails everything is found after
-// a handful of requests at any rate. Clients that are bound to a server bring their own failures: they are not held
-// against one that completes as much as its peers do.
+// Failures, aborts and slow responses each have a statistical test (share/comparison.h), which finds a server that
+// fails everything within a handful of requests, whatever the request rate. Bound clients may cause failures
+// themselves, so their failures do not count against a server that completes as many requests as its peers.
 //
-// Stalls. A server that has answered none of several requests, for much longer than the backend's responses take, is an
-// outlier if at least half of the servers with traffic do answer, and if long requests do not explain it (stalls.h).
+// A server is also an outlier if it stalls, meaning that it leaves several requests unanswered for much longer than the
+// backend's usual response time. This applies only if at least half of the servers with traffic do respond, and
+// long-lived requests do not explain the wait (see stalls.h).
 #pragma once
 
 #include <cstdint>
@@ -20,24 +23,24 @@ namespace shoal::sidecar {
 
 using share::Outcomes;
 
-/// The sum over a backend's servers in rotation, at one reading.
+/// A BackendSample sums one reading over all of a backend's servers in rotation.
 struct BackendSample {
   Outcomes last;
-  Outcomes history;  // Before `last`.
+  Outcomes history;  // Covers the readings before `last`.
   std::uint32_t servers = 0;
-  std::uint32_t answering = 0;    // Have answered lately, and owe nothing.
-  std::uint32_t waiting = 0;      // Have not answered since their last requests.
-  std::uint32_t timed = 0;        // Have a response time,
-  std::uint64_t response_ms = 0;  // and the sum of those.
-  double log_pace = 0;            // The sum of the logarithms of their latest response times.
-  std::uint32_t uneven = 0;       // Have had slow responses lately.
-  double aborts = 0;              // Among `last`.
-  double bound = 0;               // Requests of bound clients since the last reading.
+  std::uint32_t answering = 0;    // Counts the servers that responded recently and have no unanswered requests.
+  std::uint32_t waiting = 0;      // Counts the servers that have not responded since receiving their latest requests.
+  std::uint32_t timed = 0;        // Counts the servers whose response time is known.
+  std::uint64_t response_ms = 0;  // Sums the servers' response times.
+  double log_pace = 0;            // Sums the logarithms of the servers' latest response times.
+  std::uint32_t uneven = 0;       // Counts the servers that recently had slow responses.
+  double aborts = 0;              // Counts the aborted requests in `last`.
+  double bound = 0;               // Counts the requests from bound clients since the previous reading.
   StallEvidence::Sample requests;
   Duration slow_above = 250ms;
   bool ejects_slow = false;
-  bool hashes_clients = false;  // Every client is bound.
-  /// It balances by the URL, so one server gets all requests for a broken one.
+  bool hashes_clients = false;  // The backend balances by a hash of the client, so every client is bound.
+  /// The backend balances by URL, so all requests for a broken URL hit the same server.
   bool hashes_urls = false;
 };
 
@@ -45,27 +48,30 @@ enum class Outlier : std::uint8_t { kNo, kFails, kAborts, kStalls, kSlow };
 
 class OutlierDetector {
  public:
-  /// After each reading: first `add_to` for each server in rotation, then `judge` for each.
+  /// Each server has its own detector. After a reading, call add_to() for every server in rotation, and then judge()
+  /// for every such server.
   void add_to(BackendSample& backend, Instant now, const ServerTraffic& traffic) const;
-  /// `is_on_trial`: it has been ejected lately.
+  /// `is_on_trial` is true if the server has just returned from an ejection.
   [[nodiscard]] Outlier judge(Instant now, const ServerTraffic& traffic, const BackendSample& backend,
                               bool is_on_trial);
 
-  /// It gets requests and completes none, whatever its peers do.
+  /// Returns true if the server receives requests but completes none, even if its peers have the same problem.
   [[nodiscard]] bool is_stalled() const { return is_stalled_; }
-  /// By its own latest requests alone: kGood, kErrors or kUseless.
+  /// Returns kGood, kErrors or kUseless, based on the server's recent requests and without comparing it to its peers.
   [[nodiscard]] Health health(Instant now) const;
-  /// Returns the part of its latest requests that have failed, or 0 if its health is good.
+  /// Returns the fraction of the server's recent requests that failed, or 0 if its health is kGood.
   [[nodiscard]] double failing_share(Instant now) const;
-  /// What its peers show it to be, for people: kNo, kAborts or kSlow.
+  /// Returns kAborts or kSlow if the server was recently such an outlier, and kNo otherwise. This is for status
+  /// reports.
   [[nodiscard]] Outlier finding(Instant now) const;
-  /// Of the last verdict kFails: bound clients may be the cause, or most likely are.
+  /// After judge() has returned kFails, may_blame_clients() is true if bound clients could have caused the failures,
+  /// and blames_clients() is true if they probably did.
   [[nodiscard]] bool may_blame_clients() const;
   [[nodiscard]] bool blames_clients() const;
   [[nodiscard]] Instant failing_since() const { return opened_at_; }
   [[nodiscard]] const share::Comparison& failures() const { return failures_; }
   [[nodiscard]] const share::Comparison& aborts() const { return aborts_; }
-  // Response times when it was last slow.
+  // These return the server's and its peers' response times from the last reading at which the server was slow.
   [[nodiscard]] std::uint32_t own_ms() const { return own_ms_; }
   [[nodiscard]] std::uint32_t peers_ms() const { return peers_ms_; }
 
@@ -81,10 +87,12 @@ class OutlierDetector {
   share::Comparison aborts_;
   share::Comparison slow_;
   StallEvidence stall_;
-  double given_ = 0;  // New requests in the window of `aborts_`, without bound ones that it has answered.
-  Outcomes history_;  // Fades with time.
-  Outcomes latest_;   // Its last few dozen requests.
-  // Requests of bound clients in the window of `failures_`.
+  // Counts the requests started during the test window of `aborts_`. Requests from bound clients are left out while the
+  // server is responding.
+  double given_ = 0;
+  Outcomes history_;  // Holds the server's past requests, with counts that decay over time.
+  Outcomes latest_;   // Covers the server's last few dozen requests.
+  // These count the requests from bound clients during the test window of `failures_`.
   double own_bound_ = 0;
   double peers_bound_ = 0;
   double failures_in_a_row_ = 0;
@@ -97,45 +105,49 @@ class OutlierDetector {
   std::uint32_t own_ms_ = 0;
   std::uint32_t peers_ms_ = 0;
   Outlier finding_ = Outlier::kNo;
-  bool is_proven_ = false;  // If it stays for want of room, it is judged afresh.
+  // The last reading showed that the server fails. If it stays in rotation because too few servers would remain, the
+  // test starts over.
+  bool is_proven_ = false;
   bool is_stalled_ = false;
 };
 
-/// A server's ejections: 10 s for the first, twice as long for each that follows soon.
+/// Ejection times one server's ejections. The first lasts 10 s, and each repeat lasts twice as long as the previous
+/// ejection.
 class Ejection {
  public:
   static constexpr Duration kFirstPause = 10s;
   static constexpr Duration kLongestPause = 5min;
-  static constexpr Duration kForgetOneAfter = 1min;  // In rotation.
+  static constexpr Duration kForgetOneAfter = 1min;  // Each such period in rotation undoes one doubling.
   static constexpr Duration kTrial = 5s;
 
   void begin(Instant now, Rng& rng, std::uint32_t level_min = 1);
   void end(Instant now);
-  /// The present ejection is part of a failure of the whole backend. It lasts no longer than a first one, and does not
-  /// make the next one longer.
+  /// Marks the current ejection as caused by a failure of the whole backend. It then lasts only about kFirstPause, and
+  /// does not lengthen the next ejection.
   void pardon(Instant began_at);
-  /// An operator ends the present ejection. The next one counts as the first.
+  /// Ends the current ejection at an operator's request, and resets the doubling.
   void lift(Instant now);
-  /// The server leaves for another reason, and begins afresh if it returns.
+  /// Forgets all ejections. Call this when the server leaves rotation for another reason.
   void cancel() { *this = {}; }
 
   [[nodiscard]] bool is_active() const { return until_ != kNever; }
   [[nodiscard]] Instant until() const { return until_; }
   [[nodiscard]] bool is_lifted() const { return is_lifted_; }
-  /// It has just returned.
+  /// Returns true if the server has just returned from an ejection.
   [[nodiscard]] bool is_on_trial(Instant now) const { return !is_active() && level_ > 0 && now < ended_at_ + kTrial; }
-  /// How many ejections still count against it.
+  /// Returns the number of past ejections that still count toward the doubling.
   [[nodiscard]] std::uint32_t level(Instant now) const;
 
  private:
   Instant until_ = kNever;
   Instant ended_at_{};
   std::uint32_t level_ = 0;
-  bool is_pardoned_ = false;  // The last ejection is part of `level_`, but does not count.
+  bool is_pardoned_ = false;  // The last ejection was pardoned, so the next ejection does not increment `level_`.
   bool is_lifted_ = false;
 };
 
-/// No ejection for a while: twice as long each time that one is needed again soon. All zero at first.
+/// An EjectionPause suspends ejections for a while. Its length doubles if it is needed again soon after it ends.
+/// Zero-filled memory is a valid initial state.
 struct EjectionPause {
   Instant until{};
   Duration length{};
@@ -143,25 +155,27 @@ struct EjectionPause {
   void begin(Instant now, Rng& rng, Duration least = Ejection::kFirstPause);
 };
 
-/// What makes a server an outlier.
+/// OutlierFacts holds the measurements that made a server an outlier.
 struct OutlierFacts {
   Outlier cause = Outlier::kNo;
-  Outcomes own;  // kStalls: its unanswered requests.
+  Outcomes own;  // For kStalls, `own.requests` is the number of unanswered requests.
   Outcomes peers;
-  std::uint32_t own_ms = 0;  // kSlow
+  std::uint32_t own_ms = 0;  // The two response times apply only to kSlow.
   std::uint32_t peers_ms = 0;
 
   [[nodiscard]] static OutlierFacts of(Outlier cause, const OutlierDetector& seen, const ServerTraffic& traffic);
 };
 
-/// With what led to the last one.
+/// EjectionState combines a server's ejection timer with the reasons for its latest ejection.
 struct EjectionState : Ejection, OutlierFacts {
-  EjectionPause for_load;  // The others have done no better without it.
+  EjectionPause for_load;  // This pause begins if the other servers did no better while this server was ejected.
   Instant began_at{};
-  double harm = 0;           // The part of the backend's requests that it failed.
-  bool may_be_cold = false;  // Its first, and for being slow.
+  double harm = 0;  // The server failed this fraction of the whole backend's requests.
+  // This is the server's first ejection and it is for slowness, so a cold start may explain it.
+  bool may_be_cold = false;
   bool may_blame_clients = false;
-  bool is_proposed = false;  // Until the next decision.
+  // An ejection has been proposed, and the next decision about the backend will accept or reject it.
+  bool is_proposed = false;
 };
 
 }  // namespace shoal::sidecar

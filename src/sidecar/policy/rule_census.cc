@@ -10,7 +10,8 @@ namespace {
 // A task that has failed this recently may be restarting or cut off, so its version still exists.
 constexpr Duration kFailedVersionExists = 1min;
 
-/// Only a rollback moves clients away from the share that it sets, and that share is the rule's last.
+/// Returns the bit of the share that the rule itself shows to be rolled back, or 0. The most recently set share is the
+/// last in the rule, and only a rollback sets a share to 0% together with `move-clients`.
 std::uint8_t rollback_in_text(const share::Rule& rule) {
   const auto last = static_cast<share::Side>(rule.shares.size() - 1);
   return rule.moves_clients && rule.shares[last].amount == 0 ? share::side_bit(last) : std::uint8_t{0};
@@ -62,7 +63,9 @@ RuleCensus RuleCensus::of_next_rule(const share::Rule& last, const share::Rule& 
 
 bool RuleCensus::adopt(const share::RuleMemory& remembered) {
   const bool was_decided = is_decided();
-  // The maker of an incomplete memory saw no tasks. A sidecar that sees the rule being set may know better.
+  // Accept the other sidecar's record of which versions were rolled back, with one exception. If that sidecar saw no
+  // tasks (its record is incomplete) and we have just seen the rule being set (`due_at_` is zero), our own count may be
+  // better.
   if (remembered.is_complete || due_at_ != Instant{}) undecided_ = 0;
   if (remembered.is_complete) {
     due_at_ = kNever;
@@ -94,7 +97,8 @@ bool RuleCensus::take_if_due(Instant now, const Registry& registry, std::string_
     found_.is_complete = true;
     count_task(task, undecided_, found_);
   }
-  // If another sidecar has said meanwhile which shares of 0% are rollbacks, its answer replaces ours.
+  // If another sidecar has meanwhile reported which 0% shares are rollbacks, `undecided_` is 0 and our findings are
+  // dropped.
   found_.rolled_back &= undecided_;
   memory_.merge(std::exchange(found_, {}));
   undecided_ = 0;

@@ -1,7 +1,10 @@
-// Makes and keeps the memory (share/rule_memory.h) of one rule at this sidecar.
+// RuleCensus builds this sidecar's RuleMemory for one traffic-splitting rule. The memory records which versions were
+// running when the rule was set, and which of the rule's 0% shares are rollbacks. Setting a running version to 0% is a
+// rollback, whereas setting 0% before a version is deployed is not.
 //
-// A sidecar that sees a rule being set notes at once which versions run. A sidecar that starts later gets the memory
-// with the rule. If none comes, as from older members, it notes the versions that it finds.
+// A sidecar that sees the rule being set takes the census (lists the running versions) at once. A sidecar that starts
+// later normally receives the memory along with the rule. Older shoal members send no memory, and the sidecar then
+// lists the versions that it finds.
 #pragma once
 
 #include <cstdint>
@@ -17,42 +20,47 @@ struct TaskRecord;
 
 class RuleCensus {
  public:
-  /// Begins the census of a rule that is older than this sidecar.
+  /// Begins the census for a rule that was set before this sidecar started.
   [[nodiscard]] static RuleCensus of_found_rule(const share::Rule& rule, bool is_from_settings);
-  /// Begins the census of the rule that has just replaced `last`, which is this object's. `last` may be empty.
+  /// Begins the census for `next`, which has just replaced the rule `last`. Call this on the census of `last`, which
+  /// may be an empty rule.
   [[nodiscard]] RuleCensus of_next_rule(const share::Rule& last, const share::Rule& next, bool has_successors) const;
 
-  /// Takes what others remember of the rule. Returns true if anything has changed.
+  /// Merges a memory received from another member. Returns true if anything changed.
   bool adopt(const share::RuleMemory& remembered);
   /// Adds the versions of the backend's tasks to the memory once `due_at` has come. Returns true if it did so.
   bool take_if_due(Instant now, const Registry& registry, std::string_view backend);
-  /// A new sidecar may see a rule being set before it has heard of every task. This adds the tasks that have announced
-  /// themselves since, but started before `set_at_ms`. Returns true if the memory has changed.
+  /// A newly started sidecar may see a rule being set before it has discovered every task. This adds such
+  /// late-discovered tasks to the memory, if they started before the rule was set at `set_at_ms`. Returns true if the
+  /// memory changed.
   bool add_late_tasks(const Registry& registry, std::string_view backend, std::uint64_t set_at_ms);
-  /// Tells the census that no further task is late.
+  /// Call this once all tasks have been discovered. add_late_tasks() does nothing afterwards.
   void on_all_heard() { awaits_late_tasks_ = false; }
-  /// Tells the census of a live task. It waits for the others until `all_heard_at`, and counts this one even if it has
-  /// left by then.
+  /// Records a live task, and schedules the census for `all_heard_at`, when the other tasks should be known too. The
+  /// task counts even if it has left by that time.
   void on_task_seen(const TaskRecord& task, Instant all_heard_at);
   [[nodiscard]] Instant due_at() const { return due_at_; }
 
   [[nodiscard]] const share::RuleMemory& memory() const { return memory_; }
-  /// Returns true if the memory may be passed on.
+  /// Returns true once it is known which 0% shares are rollbacks. Only then may the memory be sent to other members.
   [[nodiscard]] bool is_decided() const { return undecided_ == 0; }
-  /// Returns a bit for each side that is rolled back, or may turn out to be.
+  /// Returns a bit for each of the rule's shares that is a rollback, or may still turn out to be one.
   [[nodiscard]] std::uint8_t rolled_back() const { return memory_.rolled_back | undecided_; }
 
  private:
-  /// Adds the task's version to `into`. A running task also makes its share a rollback, if `at_zero` has that share.
+  /// Adds the task's version to `into`. If the task is running and its share's bit is set in `at_zero`, also marks that
+  /// share as a rollback.
   void count_task(const TaskRecord& task, std::uint8_t at_zero, share::RuleMemory& into) const;
 
   share::RuleMemory memory_;
   // This collects the versions seen until `due_at_`. It is dropped if another member sends a complete memory first.
   share::RuleMemory found_;
-  std::uint8_t undecided_ = 0;  // A bit for each share of 0% that is a rollback if the census finds tasks of it.
-  bool keeps_seen_ = false;     // The census adds no version, because successors are taking over.
+  // Has a bit for each 0% share that will count as a rollback if the census finds a task of its version.
+  std::uint8_t undecided_ = 0;
+  // The census adds no versions, because a newly deployed version is taking over and must still count as new.
+  bool keeps_seen_ = false;
   bool awaits_late_tasks_ = false;
-  std::uint8_t newly_at_zero_ = 0;  // This keeps the bits of `undecided_` for the late tasks.
+  std::uint8_t newly_at_zero_ = 0;  // Keeps the initial value of `undecided_` for add_late_tasks().
   Instant due_at_ = kNever;
 };
 
