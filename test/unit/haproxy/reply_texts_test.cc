@@ -12,7 +12,7 @@ using Words = std::vector<std::string>;
 
 TEST_CASE("the pid is found in a whole line of its own") {
   CHECK(pid_in_info("Name: HAProxy\nPid: 4711\nUptime: 0d\n") == 4711);
-  CHECK(pid_in_info("Pid: 47") == 0);  // The number may go on.
+  CHECK(pid_in_info("Pid: 47") == 0);  // Without the newline, more digits may still arrive.
   CHECK(pid_in_info("Xpid: 1\nPid:2\nPid: x\n") == 0);
   CHECK(pid_in_info("Pid: 0\n") == 0);
   CHECK(pid_in_info("Pid: 99999999999\n") == 0);

@@ -8,7 +8,7 @@ namespace shoal::haproxy::server_id_test {
 
 namespace {
 Endpoint at_port(std::uint16_t port) { return {IpAddress::v4(10, 0, 0, 1), port}; }
-/// Where HAProxy begins a server's points on the ring.
+/// Returns the value from which HAProxy derives a server's points on its consistent-hash ring.
 std::uint32_t position(const ServerId& id) { return id.value() * 4096U; }
 }  // namespace
 

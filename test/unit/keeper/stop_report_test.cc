@@ -8,7 +8,7 @@
 namespace shoal::keeper::stop_report_test {
 namespace {
 
-// These lines are shortened from the answers of HAProxy 2.6.
+// The texts in the next three functions are shortened from real responses of HAProxy 2.6.
 std::string client(const std::string& buffers) {
   return "     12 : st=0x000021 back=0 cflg=0x00000300 fe=shoal_www " + buffers + " .exp=29s xprt=RAW\n";
 }

@@ -17,7 +17,8 @@ Bundle bundle(Texts names, std::int64_t not_before_ms, std::int64_t not_after_ms
   return {{std::move(names), not_before_ms, not_after_ms, is_rsa}, "PEM\n"};
 }
 
-/// HAProxy's certificates and its crt-list "/list". A command that HAProxy would refuse fails the test.
+/// Simulates HAProxy's certificate store and a crt-list named "/list". A command that the real HAProxy would refuse
+/// fails the test.
 class Haproxy {
  public:
   [[nodiscard]] Texts commands_for(const CertificateList& list) const {
@@ -66,8 +67,8 @@ class Haproxy {
     lines_[file + ":" + std::to_string(++last_line_)] = take_until(rest, '\n');
   }
 
-  std::map<std::string, bool> files_;         // And whether each has a certificate.
-  std::map<std::string, std::string> lines_;  // The names, by FILE:NUMBER.
+  std::map<std::string, bool> files_;         // Maps each file name to whether a certificate has been committed to it.
+  std::map<std::string, std::string> lines_;  // Maps each crt-list entry, written as FILE:NUMBER, to its host names.
   std::string open_;
   int last_line_ = 0;
 };

@@ -18,7 +18,7 @@ using Names = std::vector<std::string>;
 
 constexpr std::int64_t kDayMs = 86'400'000;
 
-/// One of those that OpenSSL has made.
+/// Returns the contents of a test certificate or key that was generated with OpenSSL.
 std::string file(const std::string& name) {
   std::ostringstream text;
   text << std::ifstream(source_path("test/unit/tls/pem/" + name), std::ios::binary).rdbuf();
@@ -39,7 +39,7 @@ std::string pem_of(const std::string& der) {
   return "-----BEGIN CERTIFICATE-----\n" + std::string(as_text(base64)) + "\n-----END CERTIFICATE-----\n";
 }
 
-/// A certificate with only the parts that shoal reads.
+/// Builds a synthetic certificate that has only the fields that shoal reads.
 struct MadeUp {
   [[nodiscard]] std::string der() const {
     const auto date = [](const std::string& text) { return element(text.size() == 13 ? '\x17' : '\x18', text); };
@@ -58,7 +58,7 @@ struct MadeUp {
   std::string not_after = "700401000000Z";
 };
 
-/// What HAProxy would get, or what is wrong.
+/// Returns the PEM text that shoal would send to HAProxy for these file contents, or the error message.
 std::string outcome(const std::vector<std::string>& files) {
   const Result<Bundle> bundle = read_bundle(files);
   return bundle.ok() ? bundle.value().pem : bundle.error().message;
@@ -130,7 +130,8 @@ TEST_CASE_FIXTURE(Files, "An authority's certificate or parameters in the direct
 TEST_CASE("Of a certificate's names only host names are taken") {
   const Names names = {"A.Example.COM", "a.com\n/etc/other.pem", "b.com [verify none]", "!c.com", "*", "", "*.d.com"};
   CHECK(MadeUp{names}.read().value().certificate.names == Names{"a.example.com", "*.d.com"});
-  CHECK_FALSE(MadeUp{{"*"}}.read().ok());  // As for clients, the subject does not count then.
+  // Like TLS clients, shoal ignores the subject if a certificate has DNS names, even unusable ones.
+  CHECK_FALSE(MadeUp{{"*"}}.read().ok());
 }
 
 TEST_CASE("A certificate's dates are read in both forms") {

@@ -1,4 +1,4 @@
-# proxy: one doctest binary; each *_test.cc mirrors a file of src/proxy/.
+# Builds the unit tests of src/proxy/ as one doctest binary. Each *_test.cc tests the source file of the same name.
 unit_proxy_sources = files('acme_test.cc', 'certificate_intake_test.cc',
   'backend_tables_test.cc',
   'certificate_list_test.cc', 'certificate_test.cc', 'order_book_test.cc', 'proxy_config_test.cc')

@@ -8,7 +8,8 @@ namespace shoal::proxy::order_book_test {
 namespace {
 
 struct Orders {
-  /// As soon as it may; the proxy is restarted at every step. Without an outcome it is killed while lego runs.
+  /// Orders a certificate at the earliest allowed time, and simulates a restart of the proxy after each step. `outcome`
+  /// is the error message of the ACME client (lego), "" for success, or null if the proxy is killed while lego runs.
   void order(const std::string& host, const char* outcome, std::int64_t due_ms = 0) {
     now_ms = std::max(now_ms, book.may_order_at_ms(host, due_ms));
     book.on_begin(now_ms, host, due_ms, rng);

@@ -1,4 +1,5 @@
-// Whether HAProxy takes the file, and what it then does, is for the interop tests.
+// Tests the text of the haproxy.cfg that `shoal proxy` generates. The interop tests check that a real HAProxy accepts
+// the file and behaves as intended.
 #include "proxy/proxy_config.h"
 
 #include <doctest/doctest.h>
@@ -15,7 +16,7 @@ std::string text_of(const Lines& lines, const Backends& backends = {"api", "web"
   return config_template({.files = Files("/state"), .http = Endpoint{{}, 80}}, lines, backends);
 }
 
-/// From its first line to the empty line behind it.
+/// Returns the section of `text` that begins with `head`, up to the next empty line, or "" if there is no such section.
 std::string section(const std::string& text, const std::string& head) {
   const std::size_t start = text.find("\n" + head);
   return start == std::string::npos ? "" : text.substr(start, text.find("\n\n", start) - start);

@@ -39,7 +39,7 @@ void check_block(const OwnedFd& listener, const IpAddress& host) {
   const Endpoint to{host, bound_endpoint(listener.get()).port};
   const OwnedFd queued = begin_connect(to);
   REQUIRE(becomes(listener, POLLIN, 5000));
-  const int seconds = 60;  // The next handshake ends only with its client's first byte.
+  const int seconds = 60;  // TCP_DEFER_ACCEPT keeps the next connection half-open until its client sends a byte.
   REQUIRE(::setsockopt(listener.get(), IPPROTO_TCP, TCP_DEFER_ACCEPT, &seconds, sizeof seconds) == 0);
   const OwnedFd half_open = begin_connect(to);
   REQUIRE(becomes(half_open, POLLOUT, 5000));

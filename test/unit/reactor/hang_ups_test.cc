@@ -12,7 +12,6 @@
 namespace shoal::reactor::hang_ups_test {
 namespace {
 
-/// Both ends of a connection.
 std::array<OwnedFd, 2> pair_of_sockets() {
   std::array<int, 2> ends{};
   REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) == 0);
@@ -61,7 +60,7 @@ TEST_CASE("hang-ups: one that was ended here is closed and not told; its place g
   const HangUps::Id next = f.hang_ups.add(std::move(next_near), 9);
   CHECK(next != 0);
   CHECK(next != id);
-  f.hang_ups.end(id);  // A late call for the earlier one.
+  f.hang_ups.end(id);  // A stale id must not close the new connection.
   CHECK(f.hang_ups.size() == 1);
   f.t.run_for(20ms);
   CHECK(f.ended.empty());

@@ -13,7 +13,7 @@ namespace {
 
 using namespace std::string_view_literals;
 
-/// What the probe makes of a server that answers so, and closes the connection or not.
+/// Returns the probe's result for a server that sends `answer` and, if `closes` is set, then closes the connection.
 std::optional<bool> result_of(std::string_view answer, bool closes = false) {
   auto listener = listen_service({IpAddress::v4(127, 0, 0, 1), 0}, 16);
   REQUIRE(listener.ok());

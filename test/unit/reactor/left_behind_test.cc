@@ -13,7 +13,8 @@
 namespace shoal::reactor::left_behind_test {
 namespace {
 
-/// What `script`, run by a shell that ends, leaves behind; that is ended then.
+/// Runs `script` in a shell, and returns the processes that left_behind_by() finds when the shell exits. Kills all
+/// leftover processes before it returns. `more` holds extra environment variables.
 std::vector<LeftBehind> after(const std::string& script, bool any, std::vector<std::string> more = {}) {
   REQUIRE(become_subreaper().ok());
   TestLoop t;
@@ -39,14 +40,14 @@ TEST_CASE("left behind: who ends alone has left nobody behind") { CHECK(after("s
 TEST_CASE("left behind: a server in the group of a shell that has ended is found with its name") {
   const auto left = after("sleep 30 & until [ -e /proc/$! ]; do :; done; exit 0", false);
   REQUIRE(left.size() == 1);
-  CHECK((left[0].name == "sleep" || left[0].name == "sh"));  // It may not have come to its exec.
+  CHECK((left[0].name == "sleep" || left[0].name == "sh"));  // The child may not have called exec yet.
 }
 
 TEST_CASE(
     "left behind: one that has left the group is found by the listener that it was started with, or where any counts") {
-  // Until it sleeps: in the middle of an exec, /proc shows no environment.
+  // The script waits until its child sleeps, because /proc shows no environment in the middle of an exec.
   const std::string stranger = "setsid sleep 30 & until grep -q '(sleep) S' /proc/$!/stat; do :; done; exit 0";
-  // LISTEN_PID as spawn() gives it where a listener is passed.
+  // Set LISTEN_PID to the shell's pid, as spawn() does when it passes a listening socket.
   const std::string daemon = "LISTEN_PID=$$ " + stranger;
   CHECK(after(daemon, false).size() == 1);
   CHECK(after(stranger, false).empty());

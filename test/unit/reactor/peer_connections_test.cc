@@ -12,7 +12,7 @@
 namespace shoal::reactor::peer_connections_test {
 namespace {
 
-/// A TCP connection on loopback whose far end can be made deaf.
+/// Holds both ends of a loopback TCP connection. The far end can be made to drop all incoming packets.
 struct Connection {
   Connection() {
     const OwnedFd listener(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
@@ -28,7 +28,8 @@ struct Connection {
     far = OwnedFd(::accept4(listener.get(), nullptr, nullptr, SOCK_CLOEXEC));
     peer = {IpAddress::v4(127, 0, 0, 1), ntohs(address.sin_port)};
   }
-  /// By asking for a higher TTL than the near end sends, which unlike a socket filter needs no capability.
+  /// Makes the far end drop all packets, or accept them again. To drop them, it demands a higher TTL than the near end
+  /// sends. Unlike a socket filter, this needs no Linux capability.
   bool set_deaf(bool is_deaf) const {
     const int sent = 64;
     const int least = is_deaf ? 255 : 0;
@@ -54,7 +55,8 @@ TEST_CASE("the kernel tells what waits for a peer, and aborts only connections t
   REQUIRE(::send(c.near.get(), "x", 1, 0) == 1);
   for (int i = 0; i < 100 && connections_to(c.peer, 100ms, false).stuck == 0; ++i) t.run_for(100ms);
   CHECK(connections_to(c.peer, 100ms, false).stuck == 1);
-  const bool is_aborted = connections_to(c.peer, 100ms, true).aborted == 1;  // Not every kernel can.
+  // Not every kernel supports aborting connections.
+  const bool is_aborted = connections_to(c.peer, 100ms, true).aborted == 1;
   char byte = 0;
   CHECK(::recv(c.near.get(), &byte, 1, MSG_DONTWAIT) == -1);
   CHECK(errno == (is_aborted ? ECONNABORTED : EAGAIN));

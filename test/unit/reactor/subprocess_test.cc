@@ -35,7 +35,7 @@ struct Bench {
     return [this](const ProcessResult& result) { results.push_back(result); };
   }
   ProcessResult wait() {
-    results.clear();  // A result that came inside the start does not count.
+    results.clear();  // The result must arrive from the event loop, so discard any that was delivered during start().
     REQUIRE(t.run_until([this] { return !results.empty(); }));
     return results.back();
   }
@@ -50,7 +50,8 @@ struct Bench {
   std::vector<ProcessResult> results;
 };
 
-/// A Witness is a pipe that a script and its children have as descriptor 3. It closes when all of them have exited.
+/// A Witness is a pipe that a script and its children inherit as descriptor 3. The pipe closes when all of these
+/// processes have exited.
 struct Witness {
   explicit Witness(TestLoop& loop) : t(loop), pipe(loop.loop, [this] { read(); }), write_end(pipe.open()) {}
 

@@ -29,11 +29,11 @@ TEST_CASE("a port has connections from the client's connect until the server's e
   const std::uint16_t port = listener->bound.port;
   CHECK(connections_at(port, {}) == Connections::kNone);
   OwnedFd client = client_of(port);
-  CHECK(connections_at(port, {}) == Connections::kSome);  // Not accepted yet: its request waits.
+  CHECK(connections_at(port, {}) == Connections::kSome);  // A connection counts even before the server accepts it.
   OwnedFd server(::accept(listener->fd.get(), nullptr, nullptr));
   CHECK(connections_at(port, {}) == Connections::kSome);
   REQUIRE(::shutdown(client.get(), SHUT_WR) == 0);
-  CHECK(connections_at(port, {}) == Connections::kSome);  // It may wait for its answer.
+  CHECK(connections_at(port, {}) == Connections::kSome);  // A half-closed client may still expect a response.
   server.reset();
   client.reset();
   CHECK(connections_at(port, {}) == Connections::kNone);
@@ -52,7 +52,7 @@ TEST_CASE("the kernel tells what waits to be read on a connection, and since whe
     }));
     return seen.size();
   };
-  CHECK(look() == 0);  // The listener itself is none.
+  CHECK(look() == 0);  // The listening socket does not count as a connection.
   OwnedFd client = client_of(port);
   OwnedFd server(::accept(listener->fd.get(), nullptr, nullptr));
   REQUIRE(look() == 1);
@@ -70,11 +70,11 @@ TEST_CASE("the kernel tells what waits to be read on a connection, and since whe
   CHECK(seen[0].since_received <= 10s);
   REQUIRE(::shutdown(client.get(), SHUT_WR) == 0);
   REQUIRE(look() == 1);
-  CHECK(seen[0].unread == 0);  // That it has said all is no request.
+  CHECK(seen[0].unread == 0);  // The client's FIN does not count as unread data.
   OwnedFd another = client_of(port);
   int calls = 0;
   CHECK(each_connection_at(port, {}, [&calls](const TcpConnection&) { return ++calls > 1; }));
-  CHECK(calls == 1);  // Ended by the first answer.
+  CHECK(calls == 1);  // The iteration stopped because the first call returned false.
 }
 
 TEST_CASE("a listener takes its own address, and a wildcard those of its families") {
@@ -112,7 +112,8 @@ TEST_CASE("connections to the same port at another address are somebody else's")
   CHECK(connections_at(port, {{mine}}) == Connections::kNone);
   CHECK(connections_at(port, {{theirs}}) == Connections::kSome);
 
-  // What a server leaves behind does not block its port, although the neighbour still listens.
+  // A closed server's lingering connections do not prevent reserving its port again, even while another server listens
+  // on the same port at a different address.
   OwnedFd last_client = client_of(port, 2);
   OwnedFd(::accept(listener->fd.get(), nullptr, nullptr)).reset();
   listener->fd.reset();

@@ -1,4 +1,5 @@
-// While it lives, the thread has no effective capability, so that a test sees the same for root and for any user.
+// WithoutCapabilities drops the thread's effective Linux capabilities for the lifetime of the object, so that a test
+// behaves the same for root and for other users.
 #pragma once
 
 #include <doctest/doctest.h>

@@ -1,4 +1,5 @@
-// Made-up routes and entries, and a plain reading of how HAProxy looks a request up in the map.
+// Generates random routes, route table entries and requests for tests, and models how HAProxy looks up a request in the
+// route map.
 #pragma once
 
 #include <array>
@@ -10,7 +11,7 @@
 
 namespace shoal::route {
 
-/// From few words, so that routes often overlap.
+/// Returns a random route. There are only a few hosts and path segments, so that routes often overlap.
 inline std::string any_route(Rng& rng) {
   constexpr std::array<const char*, 4> kHosts = {"a.example.com", "b.example.com", "*.example.com", "example.com"};
   constexpr std::array<const char*, 3> kSegments = {"/api", "/apix", "/v1"};
@@ -50,12 +51,14 @@ struct AnyRequest {
     for (std::uint64_t depth = 1 + rng.below(3); depth > 0; --depth) path += kSegments[rng.below(kSegments.size())];
   }
 
-  /// As the frontend's three `map_beg` rules. Empty: no route.
+  /// Looks up this request in `map` as the three `map_beg` rules of the proxy's frontend do: by exact host, by wildcard
+  /// host, and by "*". Returns "" if no route matches.
   [[nodiscard]] std::string value_in(const MapEntries& map) const {
     const std::size_t dot = host.find('.');
     for (const std::string& name : {host, dot == std::string::npos ? "*" : "*" + host.substr(dot), std::string("*")}) {
       const std::string sample = name + path + "/";
-      for (auto entry = map.rbegin(); entry != map.rend(); ++entry) {  // A longer prefix sorts later.
+      // Iterating in reverse finds the longest matching prefix first.
+      for (auto entry = map.rbegin(); entry != map.rend(); ++entry) {
         if (sample.starts_with(entry->first)) return entry->second;
       }
     }

@@ -8,7 +8,8 @@
 namespace shoal::route::mixed_backends_test {
 namespace {
 
-/// Returns the description of the backend `web` if tasks with these routes make it mixed, or nothing.
+/// Gives the backend `web` one task for each list of routes in `declarations`. If the backend is then mixed (no route
+/// is common to all its tasks), returns the description of its tasks. Otherwise returns "".
 std::string verdict_on(const std::vector<std::string>& declarations, const Routes& fixed = {}) {
   std::vector<Router::Task> tasks = {{"other", {"other.test"}, true}};
   for (const std::string& routes : declarations) tasks.push_back({"web", {routes}, true});

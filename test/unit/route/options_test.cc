@@ -23,7 +23,8 @@ std::string parse_digits(std::string_view text, std::string& value) {
   return text.find_first_not_of("0123456789") == std::string_view::npos ? "" : "is not a number";
 }
 
-// Some of these names begin like another one, or like the word that stands for strip_prefix.
+// These option names are easy to confuse on purpose: "a" is a prefix of two others, and "strip" is also how the
+// strip_prefix option is serialized.
 constexpr OptionSpec kTexts[] = {
     {"a", &parse_anything}, {"a1", &parse_anything}, {"a_", &parse_anything}, {"strip", &parse_anything}};
 constexpr OptionSpec kNumbers[] = {{"limit", &parse_digits}, {"timeout", &parse_digits}};

@@ -19,7 +19,8 @@ struct Peer {
 struct Pair {
   Pair() { asker.sync.on_sidecar(now, "other", true); }
 
-  /// Until nothing is due, as the program does it. Returns the number of requests.
+  /// Delivers the requests of `asker` to `asked`, and the responses back, until no more requests are due. Returns the
+  /// number of requests.
   std::size_t ask(Peer& asked) {
     std::size_t requests = 0;
     while (const auto request = asker.sync.poll(now)) {
@@ -32,7 +33,8 @@ struct Pair {
     }
     return requests;
   }
-  /// Answers the next request when it is due. Returns the pause that follows.
+  /// Advances the clock to the next request of `asker` and responds with `page`; null means no response. Returns the
+  /// delay until the following request.
   Duration reply(const Page* page) {
     now = asker.sync.next_deadline();
     REQUIRE(asker.sync.poll(now).has_value());
@@ -60,7 +62,8 @@ struct Cost {
   std::uint64_t allocations = 0;
 };
 
-/// Services of ten routes each start at one proxy. A new proxy hears of their tasks, copies the table and stores it.
+/// Measures the cost of this scenario: `services` services with ten routes each register at one proxy. A new proxy then
+/// learns of their tasks, copies the route table from the first proxy, and serializes it.
 Cost cost_of_joining(Router::TaskId services) {
   const test::Counting counting;
   const Cost start{test::cpu_seconds(), test::allocations()};

@@ -44,7 +44,7 @@ std::string text_of(const Routes& routes, const Rows& rows) {
   return map_file_text(routes, table);
 }
 
-/// As `show map FILE` answers.
+/// Formats `map` like HAProxy's response to `show map FILE`.
 std::string listing(const MapEntries& map) {
   std::string out;
   for (const auto& [key, value] : map) out.append("0x55d0c8a3b2f0 ").append(key).append(" ").append(value) += '\n';
@@ -55,7 +55,8 @@ void execute(std::string_view command, MapEntries& map) {
   const std::string_view verb = take_word(command);
   REQUIRE((take_word(command) == "map" && take_word(command) == "/m"));
   const std::string key(take_word(command));
-  REQUIRE(map.erase(key) == (verb == "add" ? 0 : 1));  // HAProxy would add a key twice, and use the first.
+  // `add` must not name an existing key, because HAProxy would keep both entries and use the older one.
+  REQUIRE(map.erase(key) == (verb == "add" ? 0 : 1));
   if (verb != "del") map[key] = take_word(command);
 }
 

@@ -15,7 +15,7 @@ namespace {
 using namespace std::string_view_literals;
 using test::contains;
 
-/// The route, or what is wrong with it.
+/// Returns the normalized route, or the error message if `text` is invalid.
 std::string parsed(std::string_view text) {
   std::string route;
   const std::string wrong = parse_route(text, route);

@@ -19,7 +19,8 @@ struct Proxy {
                       std::string_view pairs = "") {
     return router.set_task(now_ms, id, {backend, {routes, Options(strips, pairs)}, true});
   }
-  /// What the program does after each input.
+  /// Re-evaluates the tasks' routes if needed, as the real proxy does after each input. Returns the tasks whose result
+  /// changed.
   Ids settle() { return router.needs_review() ? router.review(now_ms) : Ids{}; }
   Ids pass(std::int64_t ms) {
     now_ms += ms;
@@ -185,7 +186,7 @@ TEST_CASE_FIXTURE(Proxy, "Only the default backend's tasks without a route get t
   CHECK(backend_of("*") == "none");
   CHECK(claim(3, "shoal", "").granted == Names{"*"});
   CHECK(backend_of("*") == "shoal");
-  router.set_rules({});  // A plain sidecar.
+  router.set_rules({});  // Empty rules have no default backend, as in a sidecar that is not `shoal proxy`.
   CHECK(backend_of("*") == "none");
 }
 
@@ -207,7 +208,7 @@ TEST_CASE_FIXTURE(Proxy, "Tasks with different options all serve, and the route'
   CHECK(router.review(now_ms).empty());
   CHECK(entry("a.com") == first);
   router.remove_task(1);
-  REQUIRE(router.has_unsettled());  // That makes the proxy review its tasks at intervals.
+  REQUIRE(router.has_unsettled());  // While has_unsettled() is true, the real proxy calls review() periodically.
   CHECK(router.review(now_ms) == Ids{2});
   CHECK(entry("a.com").target.options.text() == "a=2");
   CHECK((entry("a.com").since_ms == first.since_ms && entry("a.com").version > first.version));
@@ -241,7 +242,7 @@ TEST_CASE("Proxies that see tasks with different options come to rest") {
   }
   CHECK(without.entry("a.com") == with.entry("a.com"));
   CHECK(without.entry("a.com").target.options.text() == "a=1");
-  // A change of its own tasks is a reason to try again.
+  // When its own tasks change, the proxy `without` tries again to apply their options to the route.
   without.now_ms = now_ms;
   without.claim(2, "api", "a.com");
   CHECK(without.entry("a.com").target == Target{"api"});

@@ -14,7 +14,7 @@ using Lookup = AddressTracker::Lookup;
 constexpr AddressTracker::Check kPresent{.present = true};
 constexpr AddressTracker::Check kMissing{.present = false};
 
-/// Empty for "".
+/// Parses an IP address. Returns the empty address for "".
 IpAddress ip(const char* text) { return IpAddress::parse(text).value_or(IpAddress{}); }
 
 struct Host {
@@ -23,7 +23,7 @@ struct Host {
     tracker.start(now, true);
   }
 
-  /// Runs the next check and describes its changes.
+  /// Advances the clock to the tracker's next check, runs the check, and returns the resulting changes as text.
   std::string check(const AddressTracker::Check& seen, const std::vector<IpAddress>& candidates = {}) {
     now = tracker.next_deadline();
     const AddressTracker::Changes changes = tracker.on_check(now, seen, candidates);

@@ -1,4 +1,5 @@
-// A node that reads and asks the cluster without being a member, and what members make of its queries.
+// Tests the observer, a gossip node that reads the member list and sends queries without joining the cluster. Also
+// tests how members handle an observer's queries.
 #include <doctest/doctest.h>
 
 #include <set>
@@ -32,7 +33,8 @@ class Observer : public LoneNode {
     return out;
   }
 
-  /// A push/pull with 10.0.0.2, which answers this. Gives what the observer has said.
+  /// Runs a push/pull (a full state exchange) with 10.0.0.2, which responds with `entries` and `state`. Returns the
+  /// messages that the observer sent, as text.
   Lines pull(const std::vector<StateEntry>& entries, Bytes state = {}) {
     command([&] { node.join(now, peer(2), out()); });
     const swim::StreamId id = connects.rbegin()->first;

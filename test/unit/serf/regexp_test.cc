@@ -255,7 +255,8 @@ TEST_CASE("a Unicode class that is repeated beyond the memory limit matches ASCI
   CHECK(tag_matches("^[\\pL\\pN-]{1,63}$", "web-17"));
   CHECK(tag_matches("^\\pL{255}$", std::string(255, 'a')));
   CHECK_FALSE(tag_matches("^[\\pL\\pN-]{1,63}$", "web_17"));
-  CHECK_FALSE(tag_matches("^\\pL{1,63}", "€"));  // Its first byte is a letter in Latin-1.
+  // The first UTF-8 byte of "€" must not be mistaken for a Latin-1 letter.
+  CHECK_FALSE(tag_matches("^\\pL{1,63}", "€"));
 }
 
 TEST_CASE("what is not UTF-8 in a text is a character that nobody wrote, as in Go") {

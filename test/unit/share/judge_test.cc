@@ -5,7 +5,8 @@
 namespace shoal::share {
 namespace {
 
-/// 0 if there is none in two minutes.
+/// Feeds a Judge the same request counts every second, and returns how many seconds it takes to find the new version
+/// clearly worse. Returns 0 if that does not happen within two minutes.
 int seconds_to_alarm(const SideCounts& each_second, bool has_control = true, const Limits& limits = {}) {
   Judge judge(limits, {10000, 0});
   for (int second = 1; second <= 120; ++second) {
@@ -25,7 +26,8 @@ TEST_CASE("an alarm takes five seconds however many requests fail, and twenty wi
   CHECK(seconds_to_alarm({{50000, 50000}, {950000, 0}}) == 5);
   CHECK(seconds_to_alarm({{50, 10}, {950, 0}}) == 5);
   const int alone = seconds_to_alarm({{1000, 1000}, {}}, false);
-  CHECK((alone == 20 || alone == 21));  // Twenty twentieths may round to less than one.
+  // In floating point, adding 1/20 of the alarm threshold 20 times may fall just short of the threshold.
+  CHECK((alone == 20 || alone == 21));
 }
 
 TEST_CASE("neither an outage of both sides nor a tolerated rate is evidence") {

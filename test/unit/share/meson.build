@@ -1,4 +1,4 @@
-# share: one doctest binary; each *_test.cc mirrors a file of src/share/.
+# Builds the unit tests of src/share/ as one doctest binary. Each *_test.cc tests the source file of the same name.
 unit_share_sources = files(
   'comparison_test.cc',
   'judge_test.cc',

@@ -5,14 +5,15 @@
 namespace shoal::share {
 namespace {
 
-/// A rollout of 5% and 100%, and its one sidecar.
+/// Simulates a rollout that gives the new version 5% and then 100% of the requests, in a cluster with one sidecar.
 struct RolloutStage {
   using Phase = Rollout::Phase;
   using Reason = Rollout::Reason;
 
   void look() { rollout.on_look(now, {is_replaced, is_applied, {sidecar}}); }
 
-  /// Until the rule has to change, or for that long. Returns the time that has passed.
+  /// Adds `new_side` to the new version's request counters every second, until the rollout wants to change the traffic
+  /// split, the rollout ends, or `most` has elapsed. Returns the elapsed time.
   Duration serve(const Counts& new_side, Duration most = 10min) {
     const Instant began = now;
     if (rollout.must_set_rule()) look();
@@ -157,7 +158,8 @@ TEST_CASE_FIXTURE(RolloutStage, "a step passes only by a check that began after 
   SUBCASE("fails") { passes = false; }
   rollout.on_check(now, passes);
   look();
-  if (!passes) CHECK(serve({50, 0}) == 10s);  // The old tasks might fail next.
+  // The rollback waits 10 s to see whether the old tasks fail too, which would indicate a shared outage.
+  if (!passes) CHECK(serve({50, 0}) == 10s);
   CHECK(rollout.amount() == (passes ? kWhole : 0));
 }
 

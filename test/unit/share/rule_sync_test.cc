@@ -20,7 +20,8 @@ struct Node final : RuleSync::Host {
   [[nodiscard]] std::size_t members() const override { return 10; }
   [[nodiscard]] std::string pick_task(Rng& /*rng*/) const override { return task; }
   [[nodiscard]] DigestText tag() const { return digest_text(book.digest()); }
-  /// Moves the time on to the next request.
+  /// Advances the clock until this node has a request to send, and returns the request, or nullopt if none is
+  /// scheduled.
   std::optional<RuleSync::Request> next() {
     for (;;) {
       if (auto request = sync.poll(now)) return request;
@@ -28,7 +29,7 @@ struct Node final : RuleSync::Host {
       now = sync.next_deadline();
     }
   }
-  /// One exchange; the number of its requests.
+  /// Runs one complete exchange of rules with `other`. Returns the number of requests sent.
   int exchange_with(Node& other) {
     int requests = 0;
     for (auto request = next(); request; request = sync.poll(now), ++requests) {
@@ -107,7 +108,7 @@ TEST_CASE("A silent sidecar is asked less and less often, and no more once it ha
     const Instant before = task.now;
     REQUIRE(task.next().has_value());
     pause = task.now - before;
-    task.sync.on_sidecar(task.now, "proxy", "AAAAAB");  // The same tag is no reason to hurry.
+    task.sync.on_sidecar(task.now, "proxy", "AAAAAB");  // Seeing the same digest again must not reset the backoff.
     task.sync.on_answer(task.now, "proxy", nullptr);
   }
   CHECK(pause > RuleSync::kRetryMost / 2);
@@ -183,13 +184,15 @@ TEST_CASE("A new sidecar fetches the rules that an announcement has no room for"
   Node task(false);
   for (std::uint64_t i = 1; i <= 40; ++i) task.book.merge(rule_of("web-" + std::to_string(i), i));
   fresh.sync.on_announced(kStart, "task", page_for(task.book, ""));
-  fresh.sync.on_other(kStart, "task");  // Gossip may tell of it later than it speaks.
+  // Gossip may report the task as a member only after the task's announcement has arrived.
+  fresh.sync.on_other(kStart, "task");
   CHECK(fresh.book.find("web-40") != nullptr);
   CHECK(fresh.sync.awaits_rules());
   fresh.exchange_with(task);
   CHECK(fresh.book.digest() == task.book.digest());
   CHECK_FALSE(fresh.sync.awaits_rules());
-  fresh.sync.on_sidecar(kStart, "other", "AAAAAB");  // The task may be behind.
+  // The task's rules may be stale, so `fresh` also waits for a sidecar that advertises a different digest.
+  fresh.sync.on_sidecar(kStart, "other", "AAAAAB");
   CHECK(fresh.sync.awaits_rules());
 }
 

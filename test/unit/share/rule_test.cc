@@ -19,7 +19,7 @@ Rule rule_of(const std::string& text) {
   return rule;
 }
 
-/// The new rule, or what is wrong.
+/// Applies `change` to the rule `before`. Returns the text of the new rule, or the error message.
 std::string changed(const std::string& before, const std::string& change) {
   Rule rule = rule_of(before);
   const std::string wrong = change_rule(rule, rule_of(change));
@@ -32,7 +32,8 @@ std::uint32_t sum_wanted(const Rule& rule) {
   return sum;
 }
 
-/// Often no rule: tags repeat, and the sum may be too high.
+/// Returns the text of a random rule. The rule is often invalid, because tags may repeat and the shares may exceed
+/// 100%.
 std::string random_text(Rng& rng, std::uint64_t shares_max) {
   std::string text;
   for (std::uint64_t left = 1 + rng.below(shares_max); left > 0; --left) {
