@@ -1,4 +1,4 @@
-// Texts as people save them, and as accidents leave them.
+// Helpers that make test input for parsers: a text as different editors would save it, or with random damage.
 #pragma once
 
 #include <string>
@@ -17,7 +17,8 @@ inline std::string with_line_ends(std::string_view text, std::string_view line_e
   return out;
 }
 
-/// The same lines from other editors and systems. REQUIRES: ASCII, with a final line end.
+/// Returns variants of `text` with other line endings, encodings and whitespace, as other editors and systems would
+/// save it. REQUIRES: `text` is ASCII and ends with a newline.
 inline std::vector<std::string> saved_forms(const std::string& text) {
   const std::string windows = with_line_ends(text, "\r\n");
   std::string utf16 = "\xff\xfe";
@@ -31,7 +32,7 @@ inline std::vector<std::string> saved_forms(const std::string& text) {
           text.substr(0, text.size() - 1)};
 }
 
-/// With up to three bytes or pieces changed, added, repeated or dropped.
+/// Returns `text` after one to three random edits. Each edit replaces or inserts a byte, or repeats or deletes a range.
 inline std::string damaged(Rng& rng, std::string text) {
   constexpr std::string_view kMarks = " \t\r\n;\\\"'#$<>&|,()[]{}*?/.:-%@0123456789aZ";
   for (std::uint64_t changes = 1 + rng.below(3); changes > 0; --changes) {

@@ -15,7 +15,7 @@ struct Api final : ApiResponder {
   void respond(std::uint64_t request_id, int status, std::string_view body, Content) override {
     answers[request_id] = std::to_string(status) + " " + std::string(body);
   }
-  /// Returns the status and the body, or an empty text if there is no answer yet.
+  /// Sends a request and returns "STATUS BODY", or an empty string if the handler has not responded yet.
   std::string ask(ApiPath path, std::string_view body = {}, std::uint64_t from = 0) {
     dispatcher.dispatch(path.endpoint(), {body, from}, ApiReply(*this, ++requests));
     return answers[requests];

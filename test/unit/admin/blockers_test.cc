@@ -17,7 +17,7 @@ Blockers one(std::string_view reason, bool fails_ready, Logged logged = Logged::
 }
 
 struct Bench {
-  /// The lines that are logged when the list has been so for `time`.
+  /// Reports `blockers` unchanged for the duration `time`, and returns the lines that were logged meanwhile.
   std::vector<std::string> keep(const Blockers& blockers, Duration time = BlockerLog::kLasts) {
     lines.clear();
     blocker_log.update(now, blockers, log);

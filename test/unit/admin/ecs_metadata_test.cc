@@ -17,7 +17,8 @@ namespace {
 
 std::string plain(const std::string& body) { return "HTTP/1.1 200 OK\r\n\r\n" + body; }
 
-/// Without the last, empty chunk and the line end before it.
+/// Returns an HTTP response with `body` in chunks of random size. The response stops right after the body's last byte,
+/// so it lacks the final CRLF and the terminating empty chunk.
 std::string chunked(std::string_view body, Rng& rng) {
   std::string out = "HTTP/1.1 200 OK\r\ntransfer-ENCODING: Chunked\r\n";
   while (!body.empty()) {

@@ -16,11 +16,11 @@ namespace {
 using Lines = std::vector<std::string>;
 using Drain = Announcer::Drain;
 
-/// Service 0 is in the backends web and mobile, service 1 in admin.
+/// Simulates a task with two services. Service 0 is in the backends "web" and "mobile", and service 1 is in "admin".
 struct Task {
   Instant now{};
   AnnouncerSet set{std::vector<AnnouncerSet::Target>{{0, "web"}, {0, "mobile"}, {1, "admin"}}, 1000, Rng(1), now};
-  std::map<std::string, std::uint64_t> last_token;  // By "SIDECAR BACKEND".
+  std::map<std::string, std::uint64_t> last_token;  // The key has the form "SIDECAR BACKEND".
   std::set<std::uint64_t> tokens;
 
   std::string describe(const SendQuery& query, const std::string& backend) {
@@ -76,7 +76,7 @@ struct Task {
     respond(backend, answer);
   }
 
-  /// In all backends of the sidecar "a".
+  /// Makes both services ready, and has sidecar "a" accept the task in all three backends.
   void serve() {
     sidecar("a");
     ready(0);

@@ -14,7 +14,7 @@ struct Client {
     Instant at;
     std::uint64_t token = 0;
     Route route = Route::kDirectUdp;
-    std::string text;  // "NODE ADDRESS QUERY PAYLOAD"
+    std::string text;  // The format is "NODE ADDRESS QUERY PAYLOAD".
   };
 
   Instant now{};
@@ -22,7 +22,7 @@ struct Client {
   std::vector<Attempt> sent;
   std::vector<std::uint64_t> timeouts;
 
-  /// Name and payload are gone after the call.
+  /// Starts a query. The node name and the payload are temporaries, which checks that DirectQueries copies them.
   std::optional<std::uint64_t> try_start(const std::string& node, Instant deadline = kNever) {
     const std::string payload = "for-" + node;
     const Endpoint to{IpAddress::v4(10, 0, 0, 1), 7947};
@@ -43,7 +43,7 @@ struct Client {
     }
     while (const auto token = queries.poll_timeout(now)) timeouts.push_back(*token);
   }
-  /// Polls at the next deadline.
+  /// Advances the clock to the next deadline and polls.
   void step() {
     now = queries.next_deadline();
     poll();

@@ -17,7 +17,7 @@ struct Fixture {
   Lifelines lines{Rng(3)};
   Lifelines::Outbox opened;
 
-  /// Until the next connect, which is given; nothing when none comes.
+  /// Advances the clock to the next connection attempt and returns that attempt, or nullopt if none is scheduled.
   std::optional<Lifelines::Open> next() {
     if (lines.next_deadline() == kNever) return std::nullopt;
     now = std::max(now, lines.next_deadline());
@@ -80,7 +80,7 @@ TEST_CASE("lifelines: none to a sidecar that has gone; one that comes back is of
   CHECK(f.lines.is_wanted(open->number));
   f.lines.withdraw("proxy");
   CHECK_FALSE(f.lines.is_wanted(open->number));
-  f.lines.on_end(f.now, open->number);  // Too late: nobody waits for it.
+  f.lines.on_end(f.now, open->number);  // The sidecar was withdrawn, so no reconnect is scheduled.
   CHECK(f.lines.next_deadline() == kNever);
   f.lines.offer(f.now, "proxy", other_at);
   CHECK(same_place(f.next()->to, other_at));

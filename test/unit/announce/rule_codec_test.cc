@@ -55,7 +55,8 @@ void check_same(const share::RulePage& a, const share::RulePage& b) {
 }  // namespace
 
 TEST_CASE("Any page comes back as it was, also behind the longest announcement, and fits beside the longest name") {
-  constexpr std::size_t kRoom = 1024 - 255 - 140;  // Serf's limit, less the name and the envelope.
+  // The payload may use serf's message size limit, minus the longest node name and the message's other fields.
+  constexpr std::size_t kRoom = 1024 - 255 - 140;
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
     CAPTURE(seed);
     Rng rng(seed);

@@ -9,7 +9,9 @@ constexpr Instant kNow{1h};
 
 Endpoint at(std::uint8_t host, std::uint16_t port = 7946) { return {IpAddress::v4(10, 0, 0, host), port}; }
 
-/// "a" on host 1 has the task, in its watch 11 of the process 101.
+/// Returns a history in which the task has announced itself to sidecar "a" on host 1, which responded with {11, 101}.
+/// The first number is the watch id, which changes when the sidecar restarts or misses an HAProxy reload. The second is
+/// a hash of the HAProxy processes that the sidecar monitors.
 SidecarHistory with_one(std::size_t capacity = 4) {
   SidecarHistory history(capacity);
   history.on_announced_to("a", at(1));
@@ -56,9 +58,9 @@ TEST_CASE("a sidecar elsewhere, or of another HAProxy, is no successor") {
 
 TEST_CASE("a new watch of another process leaves doubt until it is old") {
   SidecarHistory history = with_one();
-  history.on_answer(at(1), {11, 102});  // A reload that it has seen.
+  history.on_answer(at(1), {11, 102});  // HAProxy has reloaded, and the sidecar saw the reload.
   CHECK_FALSE(history.is_unsure(kNow));
-  history.on_answer(at(1), {12, 0});  // Restarted, and not connected yet.
+  history.on_answer(at(1), {12, 0});  // The sidecar has restarted and is not yet connected to HAProxy.
   CHECK(history.is_unsure(kNow));
   history.on_answer(at(1), {12, 102});
   CHECK_FALSE(history.is_unsure(kNow));

@@ -14,7 +14,7 @@ namespace {
 bool has(const std::string& text, const std::string& words) { return text.find(words) != std::string::npos; }
 
 struct Fixture {
-  /// The password out of a file with this in it; after a "!", why there is none.
+  /// Writes `content` to the password file. Returns the password read from it, or "!" followed by the error message.
   std::string password(const std::string& content) {
     etcd.password_file = folder / "password";
     REQUIRE(reactor::replace_file(etcd.password_file, content, 0600).ok());

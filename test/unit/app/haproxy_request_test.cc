@@ -25,7 +25,7 @@ constexpr HaproxyRequest::Options kQuestion = {
       return text.ends_with('.');
     }};
 
-/// A Bench has a request, and plays the HAProxy that it goes to.
+/// Bench owns the request under test and acts as the HAProxy that receives it.
 struct Bench {
   explicit Bench(const HaproxyRequest::Options& options = kQuestion)
       : request(t.loop, socket, options, [this](Reply& reply) { on_reply(reply); }) {
@@ -42,7 +42,7 @@ struct Bench {
     REQUIRE(::bind(listener.get(), address->get(), address->size) == 0);
     REQUIRE(::listen(listener.get(), 4) == 0);
   }
-  /// The port refuses connections until the test listens on it.
+  /// Points the request at a TCP port, which refuses connections until the test listens on it.
   void use_tcp() {
     Result<reactor::ServiceListener> port = reactor::reserve_port({IpAddress::v4(127, 0, 0, 1), 0});
     REQUIRE(port.ok());

@@ -9,7 +9,7 @@ namespace shoal::lazy_array_test {
 namespace {
 
 struct Value {
-  int number = 7;  // Not zero, which untouched memory would be anyway.
+  int number = 7;  // The default is nonzero so that a constructed value differs from untouched memory.
 };
 
 TEST_CASE("a lazy array makes values up to the highest index written to, and none for reading") {

@@ -9,7 +9,7 @@ namespace safe_text_test {
 
 using namespace shoal;
 
-/// The UTF-8 of a JSON string's content.
+/// Decodes the JSON escapes in `escaped` and returns the result as UTF-8.
 std::string decoded(const std::string& escaped) {
   const std::string json = "\"" + escaped + "\"";
   std::string out;

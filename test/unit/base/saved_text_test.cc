@@ -10,7 +10,7 @@ using namespace shoal;
 
 namespace {
 
-/// ASCII as UTF-16.
+/// Encodes ASCII `text` as UTF-16, in little-endian order if `little` is true.
 std::string wide(std::string_view text, bool little) {
   std::string out;
   for (const char c : text) {
@@ -35,7 +35,8 @@ TEST_CASE("a byte-order mark goes, at the start and where files were put togethe
                        "a = 1\n\xef\xbb\xbf"
                        "b = 2\n") == "a = 1\nb = 2\n");
   CHECK(text_from_file("\xef\xbb\xbf\xef\xbb\xbf") == "");
-  CHECK(text_from_file("a\xef\xbb\xbf") == "a\xef\xbb\xbf");  // In the middle of a line it is somebody's mistake.
+  // A byte-order mark in the middle of a line is an error in the file, so it is kept.
+  CHECK(text_from_file("a\xef\xbb\xbf") == "a\xef\xbb\xbf");
 }
 
 TEST_CASE("UTF-16 is known by its mark, or by its zeros") {
@@ -49,10 +50,10 @@ TEST_CASE("UTF-16 is known by its mark, or by its zeros") {
                                    "a\0",
                                    6)) ==
         "\xef\xbf\xbd"
-        "a");  // Half a pair.
+        "a");  // An unpaired surrogate becomes U+FFFD.
   CHECK(text_from_file(std::string("\xff\xfe"
                                    "a\0\n",
-                                   5)) == "a\n");  // Half a character.
+                                   5)) == "a\n");  // The last code unit lacks its second byte.
 }
 
 TEST_CASE("carriage returns alone are line ends") { CHECK(text_from_file("a = 1\rb = 2\r") == "a = 1\nb = 2\n"); }

@@ -1,4 +1,4 @@
-// Answers of a running shoal, for the tests of what the commands make of them.
+// Builds sample API responses of a running shoal, as input for the tests of the CLI commands.
 #pragma once
 
 #include <string>
@@ -16,7 +16,7 @@ using Lines = std::vector<std::string>;
 
 inline bool has(const std::string& text, std::string_view part) { return text.find(part) != std::string::npos; }
 
-/// Returns a task's server that is in rotation in its only HAProxy.
+/// Returns the server of the task `node`. There is one HAProxy, and it has the server in rotation.
 inline admin::Server serving(const std::string& node, const std::string& backend, const std::string& version = "v1") {
   std::vector<admin::Server> read;
   const bool is_read = from_json(R"({"servers":[{"state":"serving","told_by":"gossip"}]})", read);
@@ -35,8 +35,8 @@ inline admin::Member living(const std::string& name, const admin::TagPairs& tags
   return {name, "10.0.0.1", 7946, shoal::admin::MemberState::kAlive, tags, {}, {}, {}};
 }
 
-/// Returns the answer of the sidecars a and b, which have both applied "version=v2 25%" to the backend web as
-/// version 7.
+/// Returns a response in which sidecars "a" and "b" have both applied the traffic-splitting rule "version=v2 25%" to
+/// the backend "web". The rule's own version number is 7.
 inline admin::ShareAnswer applied_share() {
   admin::ShareAnswer answer;
   admin::BackendShares web;

@@ -147,7 +147,8 @@ TEST_CASE("shoals that share a living member are of one cluster") {
   CHECK(is_one_cluster({proxy, {member("a", 7947), member("proxy", 7946)}}));
   CHECK_FALSE(is_one_cluster({proxy, {member("b", 7948)}}));
   CHECK_FALSE(is_one_cluster({proxy, {member("b", 7948), member("old", 7950, "failed")}}));
-  CHECK_FALSE(is_one_cluster({proxy, {member("proxy", 8946)}}));  // Another cluster's.
+  // A member with the same name but a different port belongs to another cluster.
+  CHECK_FALSE(is_one_cluster({proxy, {member("proxy", 8946)}}));
 }
 
 TEST_CASE("members must match every filter") {

@@ -27,7 +27,8 @@ struct Task {
   std::string refusal{};
 };
 
-/// One sidecar that applies each rule at once. The command starts the tasks in `started`.
+/// Simulates a cluster with one sidecar, which applies each traffic-splitting rule immediately. When the deployment
+/// runs the user's start command, the tasks in `started` join the cluster.
 struct Site {
   Site() {
     options.backend = "web";
@@ -93,7 +94,7 @@ struct Site {
     }
   }
 
-  /// Returns the result. The deployment is interrupted once there have been `steps_most` steps.
+  /// Runs a deployment and returns its result, or "interrupted" once `steps` has `steps_most` entries.
   std::string deploy(std::size_t steps_most = 100) {
     Deployment deployment(options, kUnixMs);
     for (elapsed = {}; steps.size() < steps_most && elapsed < 10min; elapsed += 500ms) {
@@ -120,7 +121,7 @@ struct Site {
   DeployOptions options;
   std::vector<Task> tasks = {{"old", "1"}};
   std::vector<Task> started = {{"new", "2"}};
-  int command_status = 0;  // The command does not end if this is negative.
+  int command_status = 0;  // A negative status means that the start command never exits.
   int rollout_status = 0;
   const char* rule_after_rollout = "v=2 100%";
   std::function<void(DeployLook&)> meanwhile;

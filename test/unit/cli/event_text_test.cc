@@ -1,4 +1,4 @@
-// What people read of events and servers.
+// Tests how the CLI prints events and servers.
 #include "cli/event_text.h"
 
 #include <doctest/doctest.h>

@@ -1,4 +1,5 @@
-# cli: the parser with a small table, and the commands' texts. app/command_table_test.cc tests the program's own table.
+# Tests the commands' output, and the command-line parser with a small sample command table. app/command_table_test.cc
+# tests the real command table.
 unit_cli_sources = files(
   'command_test.cc',
   'consent_text_test.cc',

@@ -14,7 +14,7 @@ namespace {
 using Lines = std::vector<std::string>;
 using Kind = RenewedRotation::Kind;
 
-/// One sidecar of two HAProxies has a server of the task "a".
+/// Returns a view of a cluster in which one sidecar manages two HAProxies and has a server for task "a" on `port`.
 ClusterLook look_with(int port, std::uint32_t proxies_in_rotation) {
   admin::Server server;
   server.node = "a";

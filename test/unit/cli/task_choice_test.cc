@@ -51,7 +51,7 @@ TaskChoice choose(Names names, Names tags = {}, const char* backend = "") {
   return choose_tasks(command, members(), {server("a", "web"), server("b", "api"), server("c", "web")}, {});
 }
 
-/// `shoal drain --tag version=v1` where a has v1 and c has v2.
+/// Sets up `shoal drain --tag version=v1` in a cluster where task "a" has version=v1 and task "c" has version=v2.
 struct Drain {
   Drain() {
     command.wish = "drain";

@@ -1,4 +1,5 @@
-// These cases are hard to set up with a real proxy. test_explain_urls.py compares the others with HAProxy's answers.
+// Tests judge_url(), which explains how the proxy would handle a URL, in cases that are hard to set up with a real
+// proxy. test_explain_urls.py checks the remaining cases against a real HAProxy.
 #include "cli/url_verdict.h"
 
 #include <doctest/doctest.h>

@@ -25,7 +25,7 @@ void take_out(admin::Server& row, const char* state) {
   row.proxies_in_rotation = 0;
 }
 
-/// Two sidecars of two HAProxies each, where `new` and `old` serve.
+/// Describes a cluster of two sidecars with two HAProxies each. The tasks "new" and "old" are in rotation in all four.
 struct Cluster {
   Cluster() {
     for (const char* name : {"a", "b"})

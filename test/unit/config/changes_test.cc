@@ -47,7 +47,7 @@ TEST_CASE("what can change is taken over, what cannot is named each time") {
   const Changes again = take_changes(anew, in_force);
   CHECK(again.taken.empty());
   CHECK(again.waiting == changes.waiting);
-  // What is gone from the file has its default again.
+  // A setting that is removed from the file reverts to its default.
   CHECK(take_changes(read(""), in_force).taken.size() == 4);
   CHECK(in_force.config.haproxy.removal_floor == 50);
   CHECK(in_force.config.haproxy.by_backend.empty());

@@ -1,5 +1,5 @@
-// The tests of the settings give flags on a command line. This small table stands in for the program's, so that they
-// need not be linked with the whole program.
+// Parses command-line flags for the tests of the settings. It uses a small command table instead of the real one, so
+// that the tests do not have to link the whole program.
 #pragma once
 
 #include <array>

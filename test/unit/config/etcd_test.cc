@@ -1,4 +1,4 @@
-// The settings of [etcd], gossip.enabled, and the written configuration file: what they mean together.
+// Tests the [etcd] settings, how they interact with gossip.enabled, and the settings for generating haproxy.cfg.
 #include <doctest/doctest.h>
 
 #include <optional>

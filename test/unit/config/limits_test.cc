@@ -11,7 +11,7 @@
 namespace shoal::config::limits_test {
 namespace {
 
-/// `count` times the pattern, with a running number for its @.
+/// Returns `pattern` repeated `count` times. An @ in the pattern is replaced by the index of the repetition.
 std::string numbered(const std::string& pattern, std::size_t count) {
   const std::size_t mark = pattern.find('@');
   std::string out;
@@ -68,7 +68,8 @@ TEST_CASE("strings and comments neither count towards a limit nor hide what foll
     std::string text = "a = [" + quote;
     for (auto left = rng.below(pieces.size()); left > 0; --left) text += pieces[rng.below(pieces.size())];
     text += quote;
-    // The parser tells whether this is valid TOML, by a twin that is far from any limit.
+    // Skip random texts that are not valid TOML. To find out, parse a copy in which '.', '[' and '{' are replaced by
+    // 'x', so that the copy cannot exceed a limit.
     std::string twin = text;
     std::replace_if(
         twin.begin() + 5, twin.end(), [](char c) { return c == '.' || c == '[' || c == '{'; }, 'x');

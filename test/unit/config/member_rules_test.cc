@@ -24,7 +24,7 @@ Loaded load_file(const std::string& text) {
   return load(sources);
 }
 
-/// The rules of the one backend that has some.
+/// Loads the settings in `text`, which must configure exactly one backend, and returns that backend's `members` rules.
 PoolMembers rules_of(const std::string& text) {
   const Loaded loaded = load_file(text);
   for (const Problem& error : loaded.errors) FAIL_CHECK(error.text);
@@ -32,7 +32,7 @@ PoolMembers rules_of(const std::string& text) {
   return loaded.config.haproxy.by_backend.begin()->second.members.value();
 }
 
-/// The one error, or else the one warning, of a backend's list.
+/// Sets a backend's `members` to `value` and returns the resulting error message, or the warning if there is no error.
 std::string fault(const std::string& value, const std::string& before = "") {
   const Loaded loaded = load_file(before + "[haproxy.backend.admin]\nmembers = " + value + "\n");
   const std::vector<Problem>& problems = loaded.errors.empty() ? loaded.warnings : loaded.errors;
@@ -136,7 +136,7 @@ TEST_CASE("a tag's rule needs gossip, and all lists together name 256 tags at th
     }
     return load_file(text + "]\n").errors.size();
   };
-  CHECK(errors_with(255) == 0);  // And `same`, in several lists.
+  CHECK(errors_with(255) == 0);  // The 256th tag is same=1, which appears in several lists but counts once.
   CHECK(errors_with(256) == 1);
 }
 

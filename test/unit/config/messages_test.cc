@@ -1,4 +1,4 @@
-// These tests check what people are told about bad settings. The interop tests check that a message reaches them.
+// Tests the error messages for bad settings. The interop tests check that the program actually prints such messages.
 #include <doctest/doctest.h>
 
 #include <initializer_list>
@@ -39,7 +39,7 @@ Given flag(const std::string& name, std::string_view key, const Words& words) {
   return given;
 }
 
-/// Checks that the settings are refused briefly, and that the errors contain each of `parts`.
+/// Checks that the error messages are short and contain each of `parts`.
 void check_refused(const Loaded& loaded, std::initializer_list<std::string_view> parts) {
   std::string errors;
   for (const Problem& error : loaded.errors) errors.append(error.text).append("\n");
