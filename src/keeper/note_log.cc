@@ -32,7 +32,7 @@ void log_note(Log& log, const Note& note, const NoteContext& context) {
     case Kind::kProxyExited: return ended("HAProxy ended");
     case Kind::kProxyFailedAtStart:
       return log.error("HAProxy ended before it was up; its own words stand above", {{"status", note.number}});
-    case Kind::kProxyNotStarted: return;  // The caller has logged it with its reason.
+    case Kind::kProxyNotStarted: return;  // The caller has already logged this failure and its cause.
     case Kind::kProxyInBackground:
       return log.error("HAProxy ended with status 0 and nobody answers; it must stay in the foreground (-db)",
                        {{"socket", context.socket}});
@@ -45,7 +45,7 @@ void log_note(Log& log, const Note& note, const NoteContext& context) {
                       {{"elapsed_ms", note.elapsed},
                        {"fix", "see why the sidecar is down or slow; HAProxy is reloaded again once it has rendered"}});
     case Kind::kSidecarExited: return ended("the sidecar ended");
-    case Kind::kSidecarNotStarted: return;  // The caller has logged it with its reason.
+    case Kind::kSidecarNotStarted: return;  // The caller has already logged this failure and its cause.
     case Kind::kSidecarRetry: return log.info("the sidecar is started again", {{"in_ms", note.elapsed}});
     case Kind::kStopRequested:
       return log.info("stop of HAProxy requested", {{"fast", note.number != 0}, {"elapsed_ms", note.elapsed}});

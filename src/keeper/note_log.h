@@ -1,4 +1,4 @@
-// Each Note of the Keeper becomes a line of the log here.
+// Logs the events (Notes) reported by the Keeper, which supervises the HAProxy and sidecar processes.
 #pragma once
 
 #include <string_view>
@@ -8,12 +8,12 @@
 
 namespace shoal::keeper {
 
-/// A NoteContext holds the facts that a line may name and the Keeper does not know.
+/// Holds extra details for the log messages, which the Keeper itself does not have.
 struct NoteContext {
   std::string_view socket;
-  std::string_view connect_failure;  // It is empty unless the last attempt to open the socket has failed.
-  int proxy_pid = 0;                 // shoal has started or adopted this process.
-  int answering_pid = 0;             // This process has last answered on the socket.
+  std::string_view connect_failure;  // This is the error from the last connect to `socket`, or empty.
+  int proxy_pid = 0;                 // This is the HAProxy process that shoal supervises.
+  int answering_pid = 0;             // This is the HAProxy process that last responded on `socket`.
   bool is_stopping = false;
 };
 

@@ -37,7 +37,8 @@ constexpr std::array kRoutineMessages = {
     RoutineMessage{"Server ", " remains in forced drain mode"},
 };
 
-// A stop ends with SIGTERM, and so with the code 143, when only idle connections are left.
+// These messages are routine only during shutdown. Exit code 143 is expected, because shoal sends HAProxy SIGTERM once
+// only idle connections remain.
 constexpr std::array kRoutineInStop = {
     RoutineMessage{"Current worker ", " exited with code 0 "},
     RoutineMessage{"Current worker ", " exited with code 143 "},
@@ -45,7 +46,8 @@ constexpr std::array kRoutineInStop = {
     RoutineMessage{"All workers exited."},
 };
 
-/// Returns "Server a/b ..." for "[WARNING]  (7) : CLI : Backup Server a/b ...", and nothing for a line of another form.
+/// Strips the prefixes from an HAProxy log line, so that "[WARNING] (7) : CLI : Backup Server a/b ..." becomes "Server
+/// a/b ...". Returns an empty string if the line has a different format.
 std::string_view message_in(std::string_view line) {
   const std::string_view level = take_word(line);
   if (level != "[NOTICE]" && level != "[WARNING]" && level != "[ALERT]") return {};

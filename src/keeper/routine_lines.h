@@ -1,5 +1,5 @@
-// HAProxy prints a [WARNING] for each step of a reload or a stop, and for each server whose state is set. Under
-// `shoal proxy` these steps are routine, and shoal logs them itself.
+// RoutineLines recognises the lines of HAProxy's stderr that `shoal proxy` can hide. HAProxy prints a warning for each
+// step of a reload or shutdown and for each change of a server's state, but shoal causes and logs these events itself.
 #pragma once
 
 #include <string_view>
@@ -8,7 +8,7 @@ namespace shoal::keeper {
 
 class RoutineLines {
  public:
-  /// Takes the next line of HAProxy's stderr, without its newline. A line that is not known here is never routine.
+  /// Returns true if the line is a known routine message. Pass every line in order, without its newline.
   [[nodiscard]] bool is_routine(std::string_view line);
 
  private:

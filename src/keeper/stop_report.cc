@@ -12,8 +12,9 @@ constexpr std::size_t kLineSizeMax = 4096;
 
 bool line_has(std::string_view line, std::string_view part) { return line.find(part) != std::string_view::npos; }
 
-/// Returns true if this line of `show fd` is a client's connection with bytes in a buffer. No stream exists before a
-/// request's head is complete, nor while the end of a response waits for a slow client.
+/// Returns true if this `show fd` line is a client connection with buffered data. This catches two cases that `show
+/// sess` does not list: a request whose headers are still arriving, and a finished response that a slow client is still
+/// reading.
 bool is_buffering_client(std::string_view line) {
   if (!line_has(line, " back=0 ")) return false;
   constexpr std::array<std::string_view, 4> kBuffers = {".ibuf=", ".obuf=", ".dbuf=", ",h=["};
@@ -28,7 +29,8 @@ bool is_buffering_client(std::string_view line) {
 std::string stop_question(std::span<const int> workers) {
   std::string question;
   for (const int worker : workers) {
-    // `show fd` sees an incomplete request, and `show sess` a complete one. In this order, none slips between them.
+    // A request appears in `show fd` while its headers arrive, and afterwards in `show sess`. Querying in the same
+    // order ensures that we cannot miss it.
     for (const std::string_view command : {"show fd", "show sess all", "show info"}) {
       question.append("@!").append(std::to_string(worker)).append(" ").append(command).append(";");
     }

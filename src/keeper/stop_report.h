@@ -1,8 +1,9 @@
-// Asks the workers of a stopping HAProxy, through its master, whether a request is still in flight.
+// Finds out, through the master socket, whether the worker processes of a stopping HAProxy still have requests in
+// flight. If they have none, shoal can terminate them early.
 //
-// With `option idle-close-on-response`, a stopping worker waits for each idle client's next request. That keeps a
-// reload from failing requests, but in a stop it only keeps the port closed for longer. So does a websocket, which has
-// no end to wait for.
+// HAProxy might otherwise take very long to exit, while its port is already closed. It waits for websockets, which may
+// never end. With `option idle-close-on-response`, it also waits for each idle client's next request, which is useful
+// during a reload but not during a shutdown.
 #pragma once
 
 #include <cstddef>
@@ -12,17 +13,18 @@
 
 namespace shoal::keeper {
 
-/// The line for the master's socket. The master closes the connection after the last answer.
+/// Returns the commands to send to the master socket, given the worker pids. The master closes the connection after its
+/// last response.
 [[nodiscard]] std::string stop_question(std::span<const int> workers);
 
-/// Reads the answer in pieces of any size, and keeps only the current line.
+/// Parses the response to stop_question() in chunks of any size, buffering only the current line.
 class StopReport {
  public:
   explicit StopReport(std::size_t workers = 0) : workers_(workers) {}
 
   void read(std::string_view piece);
-  /// Returns true if every worker has answered, is stopping, and has nothing left but idle connections and websockets.
-  /// An answer that is cut off or has an unknown form counts as busy.
+  /// Returns true if every worker process has responded, is stopping, and has only idle connections and websockets
+  /// left. A truncated or unrecognised response counts as busy.
   [[nodiscard]] bool is_idle() const;
 
  private:
@@ -32,7 +34,7 @@ class StopReport {
   std::string line_;
   std::size_t stopping_workers_ = 0;
   std::size_t streams_ = 0;
-  std::size_t command_streams_ = 0;  // Connections to the runtime API, ours among them.
+  std::size_t command_streams_ = 0;  // This counts connections to the runtime API, including our own.
   std::size_t websockets_ = 0;
   bool has_buffered_bytes_ = false;
 };

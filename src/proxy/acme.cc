@@ -29,7 +29,8 @@ std::vector<std::string> lego_argv(const LegoOrder& order, bool is_lego_5) {
 std::string_view challenge_token_in(std::string_view line) {
   const std::string_view method = take_word(line);
   const std::string_view target = take_word(line);
-  const std::size_t at = target.find(kChallengePath);  // From HTTP/2, it has a scheme and a host.
+  // The path may not be at the start, because HAProxy forwards HTTP/2 requests with an absolute URL.
+  const std::size_t at = target.find(kChallengePath);
   if (method != "GET" || at == std::string_view::npos) return {};
   const std::string_view token = target.substr(at + kChallengePath.size());
   const auto is_base64url = [](char c) { return is_ascii_letter(c) || is_ascii_digit(c) || c == '-' || c == '_'; };

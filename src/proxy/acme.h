@@ -1,4 +1,5 @@
-// lego speaks ACME for shoal. These functions build its command line, and read the authority's HTTP challenge.
+// shoal orders TLS certificates by running lego, an external ACME client. These functions build lego's command line and
+// parse the certificate authority's HTTP challenge requests.
 #pragma once
 
 #include <string>
@@ -18,7 +19,8 @@ struct LegoOrder {
 /// Returns the command that orders one certificate. Since version 5, lego expects its flags after the word `run`.
 [[nodiscard]] std::vector<std::string> lego_argv(const LegoOrder& order, bool is_lego_5);
 
-/// Returns the token that an HTTP request line asks for, which is safe as a file name, or nothing for other requests.
+/// Returns the ACME challenge token in an HTTP request line, or an empty string if the request is not a challenge. The
+/// token is safe to use as a file name.
 [[nodiscard]] std::string_view challenge_token_in(std::string_view line);
 
 }  // namespace shoal::proxy

@@ -14,13 +14,14 @@ namespace shoal::proxy {
 namespace {
 
 constexpr Duration kTableCheckGap = 2s;
-// A warning waits this long, because every backend looks unused at the first start, until its tasks claim routes.
+// Warnings are delayed by this long, because at first startup every backend looks unused until its tasks have announced
+// their routes.
 constexpr Duration kWarningGrace = 4s;
 constexpr std::size_t kBypassesMax = 32;
 
 using Names = std::set<std::string, std::less<>>;
 
-/// Returns the words of a line with one space between two, and nothing for a comment.
+/// Returns the line's words separated by single spaces, or an empty string for a comment line.
 std::string normal_form(std::string_view line) {
   std::string out;
   for (std::string_view word; !(word = take_word(line, " \t")).empty();)
@@ -28,7 +29,8 @@ std::string normal_form(std::string_view line) {
   return out.starts_with('#') ? "" : out;
 }
 
-/// A backend among the user's own sections has that section's lines, and not those of its table.
+/// Groups the user's custom haproxy.cfg lines by backend. If the user has written a whole section for a backend in
+/// proxy.lines.sections, that section replaces the lines from the TOML table [haproxy.backend.NAME].
 route::Router::BackendLines lines_by_backend(const Lines& lines) {
   route::Router::BackendLines out;
   for (const auto& [place, text] : lines) {
@@ -38,7 +40,9 @@ route::Router::BackendLines lines_by_backend(const Lines& lines) {
       const std::string line = normal_form(take_until(rest, '\n'));
       std::string_view words = line;
       const std::string_view keyword = take_word(words);
-      if (haproxy::begins_section(keyword)) {  // "sections" sorts after the tables.
+      // Discard any lines from the TOML table. They were read first, because the key "backend.NAME" sorts before
+      // "sections".
+      if (haproxy::begins_section(keyword)) {
         const bool is_backend = keyword == "backend" || keyword == "listen";
         its_lines = is_backend ? &(out[std::string(take_word(words, " \"'#"))] = {}) : nullptr;
       } else if (its_lines != nullptr && !line.empty()) {
@@ -49,7 +53,7 @@ route::Router::BackendLines lines_by_backend(const Lines& lines) {
   return out;
 }
 
-/// Returns the keys that each table sets, as in "lines, eject".
+/// Returns, for each backend, the keys that its [haproxy.backend.NAME] table sets, as in "lines, eject".
 std::map<std::string, std::string> keys_by_backend(const config::Config& config) {
   std::map<std::string, std::string> out;
   const auto add = [&out](const std::string& backend, std::string_view key) {
@@ -68,7 +72,8 @@ std::map<std::string, std::string> keys_by_backend(const config::Config& config)
   return out;
 }
 
-/// The user's own rules may send requests to a backend that has no route. One that computes the name may mean any.
+/// Returns true if one of the user's `use_backend` or `default_backend` lines can select this backend. A dynamic name
+/// (`%[...]`) is assumed to match every backend.
 bool is_chosen_by_lines(const Lines& lines, std::string_view backend) {
   for (const auto& [place, text] : lines) {
     for (std::string_view rest = text; !rest.empty();) {
@@ -91,8 +96,8 @@ admin::Finding table_finding(const std::string& backend, std::string seen, std::
           backend};
 }
 
-/// UnroutedTables writes the finding for each [haproxy.backend.NAME] table whose backend has no route. It indexes the
-/// routes once, so that many such tables do not each search all routes.
+/// UnroutedTables builds the warning for a [haproxy.backend.NAME] table whose backend has no route. It indexes the
+/// routes once, to avoid searching them all for each table.
 class UnroutedTables {
  public:
   explicit UnroutedTables(const route::Router& router) : router_(router), routes_(router.in_force()) {
@@ -118,7 +123,7 @@ class UnroutedTables {
   }
 
  private:
-  // Only this many findings get a "did you mean", because each compares its name with the names of all backends.
+  // The number of "did you mean" suggestions is limited, because each requires a comparison with every backend name.
   static constexpr std::size_t kGuessesMax = 8;
 
   const route::Router& router_;
@@ -129,7 +134,7 @@ class UnroutedTables {
   std::size_t guesses_ = 0;
 };
 
-/// Returns whether the line turns some requests away, as a password or a list of addresses does.
+/// Returns true if the line can reject requests, as a password check or an IP allowlist does.
 bool restricts_access(std::string_view line) {
   const std::string_view stage = take_word(line);
   if (stage == "tcp-request") take_word(line);
@@ -137,8 +142,8 @@ bool restricts_access(std::string_view line) {
          haproxy::is_one_of(take_word(line), "auth deny reject tarpit silent-drop");
 }
 
-/// Returns the route that would get this route's requests if it were removed. It never returns the default route.
-/// Otherwise a password on the default route would have every other route reported as bypassing it.
+/// Returns the route that would get the requests of `inner` if `inner` were removed. The default route is excluded,
+/// because if it had a password, every other route would be reported as a bypass.
 route::Routes::const_iterator enclosing_route(const route::Routes& routes, const std::string& inner) {
   for (const std::string& candidate : route::routes_matching(inner)) {
     if (candidate == inner || candidate == route::kAnyHost) continue;

@@ -1,6 +1,8 @@
-// The settings under [haproxy.backend.NAME] follow a backend's name, which tasks may change. This tells the router
-// which lines a route must not lose, and tells people of settings that apply to no request, and of routes that
-// bypass a password.
+// BackendTables checks the [haproxy.backend.NAME] tables in shoal's TOML settings, which can add haproxy.cfg lines
+// (such as a password check) to a backend. Tasks choose their own backend names, so a table can silently stop applying.
+//
+// This class warns about tables that apply to no request, and about routes that bypass a password. It also gives each
+// backend's lines to the router, so that a route does not move to a backend that lacks them.
 #pragma once
 
 #include <map>
@@ -18,13 +20,14 @@ namespace shoal::proxy {
 
 class BackendTables {
  public:
-  /// All outlive this.
+  /// All arguments must outlive this object.
   BackendTables(const config::Config& config, Log& log, route::Router& router)
       : config_(config), log_(log), router_(router) {}
 
-  /// Takes the lines that HAProxy has loaded. Newer ones in the settings protect nothing yet.
+  /// Sets the user's haproxy.cfg lines. Pass the version that HAProxy has loaded, because newer edits are not in
+  /// effect.
   void set_loaded_lines(const Lines& lines);
-  /// Logs each finding once, after it has lasted for a few seconds. Call this at the end of each turn of the loop.
+  /// Logs each problem once, after it has persisted for a few seconds. Call this after each event loop iteration.
   void poll(Instant now);
   void find_trouble(std::vector<admin::Finding>& out) const;
 
@@ -37,8 +40,9 @@ class BackendTables {
   Log& log_;
   route::Router& router_;
   Lines loaded_;
-  std::set<std::string> restricted_;        // These backends have a rule such as `http-request auth` or `deny`.
-  std::map<std::string, Instant> warn_at_;  // The key is a finding's `about`. The time is kNever once it is logged.
+  std::set<std::string> restricted_;  // These backends have a rule such as `http-request auth` or `deny`.
+  // Maps a problem (Finding::about) to the time when it should be logged, or to kNever once it has been logged.
+  std::map<std::string, Instant> warn_at_;
   Instant check_at_{};
 };
 

@@ -47,7 +47,7 @@ Result<std::vector<PemBlock>> read_blocks(std::string_view text) {
     block.der.resize(*size);
   }
   if (text.find('-') != std::string_view::npos && text.find_first_not_of("-BEGIN\r\n\t ") == std::string_view::npos) {
-    return Error{0, kCutOff};  // In the first line of the next block.
+    return Error{0, kCutOff};  // The text ends partway through the next "-----BEGIN".
   }
   return blocks;
 }
@@ -63,7 +63,7 @@ bool is_private_key(const PemBlock& block) {
   return block.label == "PRIVATE KEY" || block.label == "RSA PRIVATE KEY" || block.label == "EC PRIVATE KEY";
 }
 
-/// RFC 5280, section 4.1.2.5.
+/// Parses a validity time (RFC 5280, section 4.1.2.5) into Unix milliseconds.
 std::optional<std::int64_t> read_time(const tls::Element& element) {
   constexpr std::uint8_t kUtcTime = 0x17;
   std::string_view text = as_text(element.content);
@@ -85,7 +85,8 @@ std::optional<std::int64_t> read_time(const tls::Element& element) {
   return seconds * 1000;
 }
 
-/// What follows the object identifier `oid` in one of these sequences, each of which begins with one.
+/// Searches a list of DER sequences for the one that starts with `oid`, and returns the content of its last field.
+/// `is_in_sets` means that each sequence is wrapped in a SET.
 Bytes find_by_oid(Bytes list, std::string_view oid, bool is_in_sets) {
   for (ByteReader in(list); in.ok() && in.left() > 0;) {
     const Bytes item = tls::next_element(in).content;

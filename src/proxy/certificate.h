@@ -1,4 +1,4 @@
-// Reads a certificate with its chain and key from PEM text. Whether HAProxy can use them is for HAProxy to say.
+// Parses a certificate, its chain and its private key from PEM text. Full validation is left to HAProxy.
 #pragma once
 
 #include <cstddef>
@@ -12,15 +12,15 @@
 namespace shoal::proxy {
 
 struct Certificate {
-  std::vector<std::string> names;  // Those that route::parse_host takes. Never empty.
-  std::int64_t not_before_ms = 0;  // Unix time.
+  std::vector<std::string> names;  // These are the host names that route::parse_host accepts (at least one).
+  std::int64_t not_before_ms = 0;  // Times are in milliseconds since the Unix epoch.
   std::int64_t not_after_ms = 0;
   bool is_rsa = false;
 
   [[nodiscard]] bool is_valid_at(std::int64_t now_ms) const { return not_before_ms <= now_ms && now_ms < not_after_ms; }
-  /// When a third of its life is left.
+  /// Returns when renewal is due, which is when a third of the certificate's lifetime remains.
   [[nodiscard]] std::int64_t renew_at_ms() const { return not_after_ms - (not_after_ms - not_before_ms) / 3; }
-  /// When a sixth of its life is left, and at most 14 days: a renewal is overdue.
+  /// Returns when to warn of an overdue renewal: a sixth of the lifetime before expiry, or 14 days if that is less.
   [[nodiscard]] std::int64_t warn_at_ms() const;
   friend bool operator==(const Certificate&, const Certificate&) = default;
 };
@@ -29,13 +29,15 @@ struct Bundle {
   static constexpr std::size_t kFileSizeMax = std::size_t{256} << 10;
 
   Certificate certificate;
-  std::string pem;  // The key, then the certificates, written anew: nothing else of the input is in it.
+  std::string pem;  // This holds the re-encoded key, then the certificates. All other input is dropped.
 };
 
-/// Error::code for PEM of another kind: a CA's certificate without its key, or parameters.
+/// read_bundle() returns this Error::code for PEM that is not meant as a server certificate, such as a CA certificate
+/// without a key, or DH parameters.
 inline constexpr int kNoServerCertificate = 1;
 
-/// `files`: the contents of one file, or of the certificate's and the key's. An error says what is wrong, and the fix.
+/// `files` holds the contents of either one combined file, or a certificate file and a key file. An error message
+/// describes the problem and how to fix it.
 [[nodiscard]] Result<Bundle> read_bundle(const std::vector<std::string>& files);
 
 }  // namespace shoal::proxy

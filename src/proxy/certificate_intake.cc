@@ -7,7 +7,7 @@
 namespace shoal::proxy {
 namespace {
 
-/// certbot's old certificates and its other keys, and what a file system brings.
+/// These directories are not searched. Apart from lost+found, they hold certbot's old certificates and unrelated keys.
 constexpr std::array<std::string_view, 5> kOtherDirectories = {"archive", "accounts", "csr", "keys", "lost+found"};
 
 std::string key_beside(const std::string& name, const std::set<std::string>& names) {

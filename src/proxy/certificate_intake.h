@@ -1,4 +1,4 @@
-// These functions decide by their names which files are certificates, and explain why HAProxy refuses one.
+// Recognises certificate and key files by their names, and explains why HAProxy rejects a certificate.
 #pragma once
 
 #include <map>
@@ -8,14 +8,15 @@
 
 namespace shoal::proxy {
 
-/// Returns the certificates among the files of one directory, each with the file of its key. That name is empty if the
-/// key can only be in the certificate's own file.
+/// Given the file names in one directory, returns a map from each certificate file to its key file. The key's name is
+/// empty if there is no separate key file.
 [[nodiscard]] std::map<std::string, std::string> pair_with_keys(const std::set<std::string>& names);
 
-/// Returns false for a subdirectory that is not to be searched.
+/// Returns false if the search for certificates should skip a subdirectory with this name.
 [[nodiscard]] bool may_hold_certificates(std::string_view name);
 
-/// Returns what `haproxy -c` has said in the line that names `copy`, worded to follow "the certificate".
+/// Extracts the error about the certificate file `copy` from the output of `haproxy -c`. The result is a sentence
+/// without its subject, such as "is refused by HAProxy: ...".
 [[nodiscard]] std::string certificate_refusal(std::string_view said, const std::string& copy);
 
 }  // namespace shoal::proxy

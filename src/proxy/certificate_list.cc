@@ -13,7 +13,7 @@ CertificateList::CertificateList(const ByFile& bundles, std::int64_t now_ms) {
   const auto rank = [now_ms](const ByFile::value_type* file) {
     return std::pair(file->second.certificate.is_valid_at(now_ms), file->second.certificate.not_after_ms);
   };
-  std::map<std::pair<std::string, bool>, const ByFile::value_type*> best;  // By name and kind of key.
+  std::map<std::pair<std::string, bool>, const ByFile::value_type*> best;  // The key is (host name, is_rsa).
   std::set<std::string> covered;
   for (const auto& file : bundles) {
     const Certificate& certificate = file.second.certificate;
@@ -71,8 +71,8 @@ route::MapEntries CertificateList::hosts() const {
 Result<std::vector<std::string>> CertificateList::commands(const std::string& list_file, std::string_view loaded,
                                                            std::string_view listed) const {
   if (!listed.starts_with('#')) return Error{0, "HAProxy does not use " + list_file};
-  std::set<std::string> served;    // The files that have their line already.
-  std::vector<std::string> stale;  // Lines, as FILE:NUMBER.
+  std::set<std::string> served;    // These files already have the correct line in HAProxy's crt-list.
+  std::vector<std::string> stale;  // These crt-list lines, given as FILE:NUMBER, must be deleted.
   std::set<std::string> stale_files;
   while (!listed.empty()) {
     std::string_view names = take_until(listed, '\n');
@@ -85,7 +85,7 @@ Result<std::vector<std::string>> CertificateList::commands(const std::string& li
     if (wanted == entries_.end()) stale_files.insert(file);
   }
   std::vector<std::string> out;
-  // After a session that broke off, HAProxy would apply the next upload to the transaction that it has left open.
+  // Abort any transaction that an interrupted update has left open, or HAProxy would apply our next upload to it.
   if (std::size_t open = loaded.find("\n*/"); open != std::string_view::npos) {
     std::string_view line = loaded.substr(open + 2);
     out.push_back("abort ssl cert " + std::string(take_word(line)));

@@ -1,4 +1,5 @@
-# proxy: the decisions of `shoal proxy`: its haproxy.cfg, which certificates it serves, when it orders one.
+# This library holds the logic of `shoal proxy`, which generates haproxy.cfg, chooses the certificates to serve, and
+# decides when to order new ones.
 proxy_sources = files('acme.cc', 'backend_tables.cc', 'certificate.cc', 'certificate_intake.cc', 'certificate_list.cc', 'order_book.cc',
   'proxy_config.cc')
 proxy_lib = static_library('proxy', proxy_sources, implicit_include_directories: false, cpp_args: proxy_root,

@@ -11,10 +11,12 @@
 namespace shoal::proxy {
 namespace {
 
-// 1, 4, 16, 64 minutes and so on: Let's Encrypt allows five failures an hour.
+// Retries wait 1, 4, 16, 64 minutes and so on, to stay within Let's Encrypt's limit of five failures per hour.
 constexpr Duration kFirstRetry = 1min;
 constexpr Duration kLongestRetry = 12h;
-constexpr Duration kAfterSuccess = 10min;  // A network file system may show others the certificate a minute late.
+// After a successful order, the same host is not ordered again for this long, because other proxies that share a
+// network file system may see the new certificate a minute late.
+constexpr Duration kAfterSuccess = 10min;
 constexpr Duration kForgetAfter = 7 * 24h;
 constexpr std::int64_t kLatestMs = std::int64_t{1} << 60;
 constexpr std::size_t kErrorSizeMax = 400;
@@ -109,7 +111,7 @@ std::string lego_error(std::string_view output) {
   std::string_view last;
   while (!output.empty()) {
     std::string_view line = take_until(output, '\n');
-    line.remove_prefix(std::min(line.find_first_not_of("0123456789/: \t"), line.size()));  // Its time.
+    line.remove_prefix(std::min(line.find_first_not_of("0123456789/: \t"), line.size()));  // Strip the timestamp.
     if (!line.empty() && !line.starts_with("[INFO]")) last = line;
   }
   return plain_text(last.substr(0, kErrorSizeMax));

@@ -30,8 +30,9 @@ std::string_view lines_for(const Lines& lines, std::string_view place) {
 
 bool mentions(std::string_view lines, std::string_view word) { return lines.find(word) != std::string_view::npos; }
 
-/// Returns whether the user's lines rule out haproxy::kLastTryRule. That rule leaks requests beside a filter such as
-/// compression, and its `inspect-delay` would change the user's own `tcp-response` rules.
+/// Returns true if the user's lines conflict with haproxy::kLastTryRule, the rule that limits a request to two workers.
+/// Combined with a filter such as compression, the rule makes requests hang. Its `inspect-delay` would also affect the
+/// user's own `tcp-response` rules.
 bool excludes_last_try(std::string_view lines) {
   while (!lines.empty()) {
     std::string_view line = take_until(lines, '\n');
@@ -41,7 +42,8 @@ bool excludes_last_try(std::string_view lines) {
   return false;
 }
 
-/// HAProxy wants `http-request` before `use_backend`. This is where the latter begin, outside any `.if`.
+/// Returns the offset of the first `use_backend` line, or of the `.if` block that contains it. We insert our
+/// `http-request` rules there, because HAProxy expects them before any `use_backend`.
 std::size_t start_of_switching_rules(std::string_view lines) {
   std::size_t start = 0;
   int depth = 0;
@@ -117,7 +119,8 @@ class ConfigText {
       lines({".if version_atleast(3.1)", "tune.lua.bool-sample-conversion normal", ".endif"});
       line({"lua-load ", files_.hold_script});
     }
-    // For an HTTP client that nothing here uses, HAProxy would read all the system's CAs: most of a reload's time.
+    // By default HAProxy loads all system CAs for its built-in HTTP client, which takes most of the time of a reload.
+    // The generated configuration does not use that client.
     if (options_.has_tls && lines_.empty() && !options_.is_for_editing) {
       line({"httpclient.ssl.verify none   # Unused. Remove this line in a copy."});
     }
@@ -130,7 +133,8 @@ class ConfigText {
     lines({"mode http", "timeout connect 4s   # The kernel repeats a SYN that a full listen queue has dropped."});
     lines({"timeout client 1h", "timeout server 1h", "timeout tunnel 1h", "timeout queue 5s",
            "timeout http-request 75s", "timeout check 1s"});
-    // A load balancer has to close an idle connection first. Cloudflare keeps one for 15 minutes.
+    // Behind a trusted load balancer, our idle timeout must be longer than the balancer's, so that the balancer closes
+    // first. Cloudflare's is 15 minutes.
     line({"timeout http-keep-alive ", options_.trusted.empty() ? "75s" : "16m"});
     lines({".if version_atleast(2.9)", "timeout client-hs 75s", ".endif"});
     line({"# These end an exchange when one side is gone, so the timeouts can be long."});
@@ -246,7 +250,8 @@ class ConfigText {
       line({"http-request redirect code 308 location https://%[var(txn.shoal_host)]", port,
             "%[pathq] if shoal_has_certificate !{ req.hdr(x-forwarded-proto) -i https }", condition});
     };
-    // A client that has named no port came through a mapping from 80, and so there is one from 443.
+    // Redirect to our non-standard HTTPS port only if the Host header has a port. Otherwise the client connected to
+    // port 80, presumably through a port mapping, and we assume that 443 is mapped too.
     if (const std::uint16_t port = options_.https.value_or(Endpoint{}).port; port != 443) {
       redirect(":" + std::to_string(port), " { req.fhdr(host) -m sub : }");
     }
@@ -264,7 +269,8 @@ class ConfigText {
     write_option_variables();
   }
 
-  /// Moves each "&NAME=VALUE" from the end of the map's value (route/route_map.h) into a variable of its own.
+  /// A value in the route map ends with the route's options, each as "&NAME=VALUE" (see route/route_map.h). This writes
+  /// rules that move each option into its own HAProxy variable.
   void write_option_variables() {
     bool has_any = false;
     for (const route::OptionSpec& option : options_.route_options) {
@@ -338,7 +344,8 @@ class ConfigText {
   const ConfigOptions& options_;
   const Files& files_ = options_.files;
   const Lines& lines_;
-  // These lines may apply to the requests of any backend, since the user's sections can have frontends.
+  // A conflicting line in any of these three places disables kLastTryRule for all backends. "sections" is included
+  // because it may define frontends, which can send requests to any backend.
   const bool allows_last_try_ = options_.has_lua && !excludes_last_try(lines_for(lines_, "defaults")) &&
                                 !excludes_last_try(lines_for(lines_, "frontend")) &&
                                 !excludes_last_try(lines_for(lines_, "sections"));

@@ -1,5 +1,6 @@
-// The haproxy.cfg of `shoal proxy`, as a template (haproxy/config/config_template.h). It is packaging/haproxy.cfg with
-// routing by a map, TLS, and a backend for each service. Of what tasks say it has only the backends' checked names.
+// Generates the haproxy.cfg template (see haproxy/config/config_template.h) for `shoal proxy`. It extends
+// packaging/haproxy.cfg with map-based routing, TLS and one backend per service. The only data from tasks that enters
+// the template are validated backend names.
 #pragma once
 
 #include <map>
@@ -14,43 +15,45 @@
 
 namespace shoal::proxy {
 
-/// The proxy's files, all in proxy.dir.
+/// Holds the paths of the proxy's files, which are all in the directory given by the setting proxy.dir.
 struct Files {
   explicit Files(const std::string& directory);
 
   std::string config;
   std::string config_template;
-  std::string good_lines;  // The last of the user's lines that HAProxy has accepted.
+  std::string good_lines;  // This file saves the last version of the user's `Lines` that HAProxy accepted.
   std::string hold_script;
   std::string route_map;
-  std::string https_map;  // The hosts that have a certificate.
+  std::string https_map;  // This map file lists the hosts that have a certificate.
   std::string crt_list;
-  std::string copies;  // A directory: the checked certificates, with their keys.
+  std::string copies;  // This directory holds copies of the validated certificates and their keys.
   std::string admin_socket;
   std::string hand_over_socket;
   std::string reroute_socket;
   std::string challenge_socket;
   std::string lock;
-  std::string closed_mark;  // This empty file exists if the last proxy's gossip was closed to strangers.
+  // This empty file exists if the most recent proxy ran with protected gossip (encrypted, loopback-only or disabled).
+  std::string closed_mark;
 };
 
-/// The user's own lines, by where they go: "global", "defaults", "frontend", "backend", "sections", and kOneBackend
-/// followed by a backend's name.
+/// Holds the user's custom haproxy.cfg lines. The key says where they go: "global", "defaults", "frontend", "backend"
+/// (every backend), "backend.NAME" (one backend), or "sections" (whole additional sections).
 using Lines = std::map<std::string, std::string, std::less<>>;
 inline constexpr std::string_view kOneBackend = "backend.";
 
 [[nodiscard]] std::string to_json(const Lines& lines);
 [[nodiscard]] std::optional<Lines> lines_from_json(std::string_view text);
-/// The names of the sections of that kind ("backend", "frontend", "listen") that the user has written.
+/// Returns the names of the user's additional sections of the given kind ("backend", "frontend" or "listen").
 [[nodiscard]] std::set<std::string, std::less<>> own_sections(const Lines& lines, std::string_view kind);
 
-/// In the process that gets it, the idle connections' last requests are routed by the next process.
+/// This runtime command tells an old HAProxy process that a reload has replaced it. If requests still arrive on its
+/// keep-alive connections, it forwards them to the new process for routing.
 inline constexpr std::string_view kReplacedCommand = "set var proc.shoal_replaced int(1)";
 inline constexpr std::string_view kChallengePath = "/.well-known/acme-challenge/";
 
 struct ConfigOptions {
   Files files;
-  // Without an address: all of the host's.
+  // HAProxy listens on these endpoints. An endpoint without an IP address means all interfaces.
   std::optional<Endpoint> http{};
   std::optional<Endpoint> https{};
   std::vector<Cidr> trusted{};
@@ -64,7 +67,7 @@ struct ConfigOptions {
 };
 
 using Backends = std::set<std::string, std::less<>>;
-/// A backend that the user's sections have is not written again.
+/// Returns the template. No section is generated for a backend that the user has defined in `lines`.
 [[nodiscard]] std::string config_template(const ConfigOptions& options, const Lines& lines, const Backends& backends);
 
 }  // namespace shoal::proxy

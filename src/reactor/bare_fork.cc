@@ -13,7 +13,7 @@
 namespace shoal::reactor {
 namespace {
 
-// Closes the descriptors from `first` to before `end`. It closes them one by one if close_range (Linux 5.9) fails.
+// Closes the descriptors in [first, end), one by one if close_range (Linux 5.9) is unavailable.
 void close_span(int first, int end) {
   if (first >= end || ::syscall(SYS_close_range, first, end - 1, 0U) == 0) return;
   for (int fd = first; fd < end; ++fd) ::close(fd);
@@ -33,7 +33,8 @@ pid_t fork_bare(std::array<int, 3> kept_fds) {
     return pid;
   }
   if (::prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && ::getppid() != parent) ::_exit(1);
-  // A copy of a socket would keep its connection open, or its port bound, after the parent has closed it.
+  // Close inherited descriptors, because the child's copy of a socket would keep the connection open, or the port
+  // bound, after the parent has closed it.
   const int last_kept = *std::max_element(kept_fds.begin(), kept_fds.end());
   int first = STDERR_FILENO + 1;
   for (int fd = first; fd <= last_kept; ++fd) {

@@ -1,4 +1,4 @@
-// A fork whose child shares as little as possible with its parent.
+// Forks a child that shares as little as possible with its parent.
 #pragma once
 
 #include <sys/types.h>
@@ -7,13 +7,14 @@
 
 namespace shoal::reactor {
 
-/// The child has no descriptor from 3 on but `kept_fds` (-1: none), takes no signal, and dies with its parent. Returns
-/// as fork does.
+/// Works like fork(), but the child blocks all signals, is killed when its parent dies, and closes all descriptors
+/// except stdin, stdout, stderr and `kept_fds`. Set unused entries of `kept_fds` to -1.
 [[nodiscard]] pid_t fork_bare(std::array<int, 3> kept_fds);
 
-/// Returns a number above every descriptor that is open.
+/// Returns a number greater than every open file descriptor.
 [[nodiscard]] int end_of_open_fds();
-/// Closes the descriptors from `first` on, except `keep`. All are below `end`. It is safe between fork and exec.
+/// Closes all descriptors from `first` upwards, except `keep`. Pass the result of end_of_open_fds() as `end`. This is
+/// safe to call between fork and exec.
 void close_all_but(int first, int keep, int end);
 
 }  // namespace shoal::reactor

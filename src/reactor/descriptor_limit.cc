@@ -7,7 +7,7 @@
 namespace shoal::reactor {
 namespace {
 
-// Of the process, as the limit itself is.
+// This state is global because the limit applies to the whole process.
 rlimit original_limit{};
 bool is_raised = false;
 

@@ -1,14 +1,14 @@
-// How many descriptors this process may have. The soft limit is 1024 in many places, for programs that use select();
-// the hard one is what the administrator means.
+// Raises this process's limit on open file descriptors. Many systems keep the soft limit at 1024 only for the sake of
+// programs that use select(), so it is safe for us to go up to the hard limit.
 #pragma once
 
 #include <cstddef>
 
 namespace shoal::reactor {
 
-/// Raises the soft limit to the hard one, and gives what is in force then.
+/// Raises the soft limit to the hard limit, and returns the resulting limit.
 std::size_t raise_descriptor_limit();
-/// In a child before it executes another program: the limit is as it was before that. Async-signal-safe.
+/// Undoes raise_descriptor_limit(). Call this in a child before exec. It is async-signal-safe.
 void restore_descriptor_limit();
 
 }  // namespace shoal::reactor

@@ -1,4 +1,4 @@
-// Lines of the kernel's tables, word by word. Not sscanf: it brings all that it can read into the program, 90 KB.
+// Parses whitespace-separated fields, as found in /proc files. We avoid sscanf because it adds 90 KB to the binary.
 #pragma once
 
 #include <charconv>

@@ -1,19 +1,19 @@
-// Keeps a reader of stdout or stderr that has stopped from stopping those who write there.
+// Prevents writes to stdout or stderr from blocking when the reader at the other end has stalled.
 #pragma once
 
 #include "reactor/fd.h"
 
 namespace shoal::reactor {
 
-/// Opens the pipe or terminal behind `fd` once more, with O_NONBLOCK, which others who write to `fd` then do not share.
-/// The result is not open if `fd` is something else, or belongs to another user.
+/// Reopens the pipe or terminal `fd` with O_NONBLOCK. Unlike setting the flag on `fd`, this does not affect other
+/// writers. Returns a closed OwnedFd if `fd` is neither a pipe nor a terminal, or belongs to another user.
 [[nodiscard]] OwnedFd reopen_without_waiting(int fd);
 
-/// From now on a write to descriptor `fd` fails where it would wait for the reader. It is meant for a child between
-/// fork and exec. A socket cannot be opened again, so its other writers see the same.
+/// Makes writes to `fd` fail instead of blocking. This is meant for a child between fork and exec. A socket cannot be
+/// reopened, so it becomes non-blocking for every process that shares it.
 void stop_waiting_for_reader(int fd);
 
-/// Whether `fd` has no room for a line now.
+/// Returns true if a write to `fd` would currently block.
 [[nodiscard]] bool is_output_full(int fd);
 
 }  // namespace shoal::reactor

@@ -5,8 +5,11 @@
 namespace shoal::haproxy {
 namespace {
 
-constexpr int kSectionRank = 100;          // After all lines for the section above.
-constexpr std::size_t kFixBytesMax = 750;  // Of the description.
+// Insertions at the same position are sorted by rank. A new section gets the highest rank, so that it follows any lines
+// that are appended to the previous section.
+constexpr int kSectionRank = 100;
+// If the description of a fix would exceed this size, the user sees kFixIsLong instead.
+constexpr std::size_t kFixBytesMax = 750;
 constexpr std::string_view kFixIsLong = "it takes several lines, which `shoal doctor --diff` prints as a patch";
 
 bool is_rule(Stage stage) { return stage != Stage::kOption && stage != Stage::kServer; }
@@ -26,12 +29,13 @@ ConfigEdit find_place(const ConfigSection& section, Stage stage, bool is_last) {
   const auto above = [&](const ConfigLine& line) { return insertion(ConfigEdit::Kind::kInsertAbove, section, line); };
   const auto below = [&](const ConfigLine& line) { return insertion(ConfigEdit::Kind::kInsertBelow, section, line); };
   const ConfigLine& end = section.lines.empty() ? section.header : section.lines.back();
-  if (stage == Stage::kServer) return below(end);  // The others keep their ids, and `default-server` applies.
-  // Rules for responses may stand anywhere among those for requests.
+  // A new server goes last, so that the existing servers keep their ids and every `default-server` line applies to it.
+  if (stage == Stage::kServer) return below(end);
+  // HAProxy allows request rules and response rules to be mixed, so the order matters only within each group.
   const auto is_for_responses = [](Stage one) { return one >= Stage::kResponse; };
   const ConfigLine* first_later = nullptr;
   const ConfigLine* last_equal = nullptr;
-  const ConfigLine* server = nullptr;  // The first below all rules.
+  const ConfigLine* server = nullptr;  // This will point to the first server line after the last rule.
   for (const ConfigLine& line : section.lines) {
     const Stage own = stage_of(line);
     if (own == Stage::kOption) continue;
@@ -128,7 +132,8 @@ Fix& Fix::write_last(const ConfigSection& section, std::string_view lines) {
 
 Fix& Fix::write_above(const ConfigSection& section, const ConfigLine& line, std::string_view lines) {
   const Stage stage = stage_of(line);
-  // The first rule of its kind may itself stand too low, and HAProxy would warn of each one beside it.
+  // If `line` is the first rule of its stage, it may be misplaced below rules of a later stage. HAProxy would warn
+  // about new rules next to it too, so insert them where the stage should begin.
   ConfigEdit place = is_rule(stage) && places_.is_first_of_its_stage(section, line)
                          ? places_.find(section, stage, false)
                          : insertion(ConfigEdit::Kind::kInsertAbove, section, line);

@@ -1,4 +1,5 @@
-// The fix of one finding. Each step adds an edit and the words that describe it, so that the two cannot disagree.
+// Fix builds the correction for one problem (a finding) that `shoal doctor` has found in haproxy.cfg. Each method
+// records an edit together with its description for the user, so that the two cannot disagree.
 #pragma once
 
 #include <cstdint>
@@ -11,10 +12,11 @@
 
 namespace shoal::haproxy {
 
-/// The kinds of lines in a proxy's section. HAProxy warns of rules that are written in another order.
+/// Classifies the lines of a frontend or backend. The rules are listed in the order in which HAProxy runs them, and
+/// HAProxy warns if a file has them in a different order.
 enum class Stage : std::uint8_t {
   kOption,
-  kConnection,  // `tcp-request connection` and `session`
+  kConnection,  // `tcp-request connection` and `tcp-request session`
   kContent,     // `tcp-request content`
   kMonitor,
   kRequest,
@@ -27,10 +29,10 @@ enum class Stage : std::uint8_t {
 };
 [[nodiscard]] Stage stage_of(const ConfigLine& line);
 
-/// Where a new line belongs in its section. It remembers, because a long section may have many findings.
+/// Finds where to insert a new line in a section. Results are cached, because a long section may need many fixes.
 class LinePlaces {
  public:
-  /// An insertion without its text.
+  /// Returns an insertion at the right position. The caller copies it and fills in the text.
   [[nodiscard]] const ConfigEdit& find(const ConfigSection& section, Stage stage, bool is_last);
   [[nodiscard]] bool is_first_of_its_stage(const ConfigSection& section, const ConfigLine& line);
 
@@ -39,30 +41,34 @@ class LinePlaces {
   std::map<std::pair<const ConfigSection*, Stage>, const ConfigLine*> firsts_;
 };
 
-/// Valid until the next finding is reported.
+/// A Fix refers to an element of the list of findings, so it is valid only until the next finding is added.
 class Fix {
  public:
-  /// `cause`: the line that the finding is about.
+  /// `cause` is the line that the finding is about.
   Fix(ConfigAdvice& advice, const ConfigLine& cause, LinePlaces& places)
       : advice_(advice), cause_(cause), places_(places) {}
 
-  /// Lines of one stage, with line feeds between them. A rule becomes the first of its kind; a server, the last.
+  /// Inserts `lines`, which are separated by newlines and must all belong to one Stage. Rules go before the existing
+  /// rules of that stage, and servers go at the end of the section.
   Fix& write(const ConfigSection& section, std::string_view lines);
   Fix& write_last(const ConfigSection& section, std::string_view lines);
   Fix& write_above(const ConfigSection& section, const ConfigLine& line, std::string_view lines);
-  /// In place of `line` if that is the section's own. A line of `defaults` stays for the other sections.
+  /// Replaces `line` with `text` if the line is in `section` itself. If `line` is null or inherited from `defaults`,
+  /// where other sections may need it, this adds `text` to the section instead.
   Fix& write_instead(const ConfigSection& section, const ConfigLine* line, std::string_view text);
   Fix& add_section_above(const ConfigSection& section, std::string_view lines);
   Fix& append(const ConfigLine& line, std::string_view words);
-  /// `word` and so many values after it. Empty `words` remove them.
+  /// Replaces the keyword `word` and its arguments with `words`, which may be empty. `values` is the number of
+  /// arguments.
   Fix& replace(const ConfigLine& line, std::string_view word, std::uint32_t values, std::string_view words);
   Fix& replace_word(const ConfigLine& line, std::uint32_t index, std::string_view words);
   Fix& replace_text(const ConfigLine& line, std::string_view old, std::string_view text);
   Fix& remove(const ConfigLine& line);
-  /// `backend` is empty for a setting of [haproxy].
+  /// Changes a setting in shoal's own TOML file, under [haproxy.backend.NAME], or under [haproxy] if `backend` is
+  /// empty.
   Fix& set(std::string_view backend, std::string_view key, std::string_view value);
   Fix& create_hold_script(std::string_view path);
-  /// What a person has to decide, or to know about the edits. It comes last.
+  /// Adds a remark on what the user must decide or know about the edits. Call this after all other methods.
   Fix& note(std::string_view text);
 
  private:

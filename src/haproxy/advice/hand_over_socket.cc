@@ -13,9 +13,9 @@ SocketDirectory::SocketDirectory(const Configuration& config, std::string_view o
   } else if (pidfile != nullptr && pidfile->word(1).starts_with('/')) {
     path = pidfile->word(1).substr(0, pidfile->word(1).rfind('/'));
   } else if (config.find_global("chroot") != nullptr) {
-    path = "/var/run";  // Only root can use `chroot`.
+    path = "/var/run";  // An HAProxy that uses `chroot` starts as root, so it can write here.
   } else {
-    // Unlike /tmp, it can be written in a read-only container, and systemd neither hides nor cleans it.
+    // Unlike /tmp, /dev/shm is writable in a read-only container, and systemd neither hides nor cleans it.
     path = "/dev/shm";
     note =
         "the file names no directory that HAProxy writes to, so its sockets are in /dev/shm; on a host with other "
@@ -24,14 +24,16 @@ SocketDirectory::SocketDirectory(const Configuration& config, std::string_view o
 }
 
 HandOverSocket::HandOverSocket(const ConfigReview& review, std::string_view name) {
-  constexpr std::size_t kSocketPathMax = 97;  // HAProxy binds under a longer name first.
+  // This is less than the kernel's limit, because HAProxy first binds to the path plus a temporary suffix.
+  constexpr std::size_t kSocketPathMax = 97;
   const ConfigLine* const chroot = review.config.find_global("chroot");
   const ConfigLine* const unix_bind = review.config.find_global("unix-bind");
   const std::string_view prefix = unix_bind == nullptr ? "" : word_after(*unix_bind, "prefix");
   std::string_view root = chroot == nullptr ? "" : chroot->word(1);
   while (root.ends_with('/')) root.remove_suffix(1);
 
-  // Two HAProxies on one host may share a directory, but not a runtime socket.
+  // Two HAProxies on one host may share a directory, but never a runtime socket. Hashing the runtime socket's address
+  // into the file name therefore keeps their new sockets apart.
   std::string_view own = review.stats_sockets.empty() ? "" : review.stats_sockets.front()->word(2);
   for (const ConfigLine* line : review.stats_sockets) {
     if (socket_path(own).empty() && !socket_path(line->word(2)).empty()) own = line->word(2);
@@ -44,7 +46,8 @@ HandOverSocket::HandOverSocket(const ConfigReview& review, std::string_view name
   const std::string directory = !root.empty() ? std::string(root) : !prefix.empty() ? std::string(prefix) : usual.path;
   if (root.empty() && prefix.empty()) note = usual.note;
   const std::string file = file_name(directory.size() + file_name(name).size() <= kSocketPathMax ? name : "");
-  // `chroot auto` is an empty directory without a name.
+  // Fall back to an abstract socket if no path would work. With `chroot auto`, HAProxy's root is an empty, unnamed
+  // directory, so it can reach no socket file.
   if (root == "auto" || !concat({directory, "/"}).starts_with(prefix) ||
       directory.size() + file.size() > kSocketPathMax) {
     bind = server = "abns@" + file_name("").substr(1);

@@ -1,4 +1,6 @@
-// Where the sockets that a fix adds can be, given the `chroot`, `user` and `unix-bind` of a configuration.
+// Chooses addresses for the UNIX sockets that `shoal doctor` adds to haproxy.cfg, taking `chroot`, `user` and
+// `unix-bind` into account. An old HAProxy process uses a hand-over socket to forward requests to the new process after
+// a reload.
 #pragma once
 
 #include <string>
@@ -8,23 +10,24 @@
 
 namespace shoal::haproxy {
 
-/// A directory in which HAProxy can create a socket, whether root starts it or, as in its official image, another user.
+/// Finds a directory in which HAProxy can create a socket, even if it does not start as root (as in its official
+/// image).
 struct SocketDirectory {
   /// `other_socket` is the path of a socket that the configuration has already, or empty.
   SocketDirectory(const Configuration& config, std::string_view other_socket);
 
   std::string path;
-  std::string_view note;  // What a person has to know about it; may be empty.
+  std::string_view note;  // This holds a warning for the user about the directory, or is empty.
 };
 
 struct HandOverSocket {
-  /// `name` tells it from other sockets of this configuration; empty for the one that HTTP backends share.
+  /// `name` makes the socket unique within the configuration. It is empty for the socket that all HTTP backends share.
   HandOverSocket(const ConfigReview& review, std::string_view name);
 
-  std::string bind;       // The address for the `bind`,
-  std::string server;     // and for the `server`, which connects from within the chroot.
-  std::string rights;     // For the `bind`, each word with a space before it.
-  std::string_view note;  // What a person has to know about it; may be empty.
+  std::string bind;       // The `bind` line listens on this address.
+  std::string server;     // The `server` line connects to this address, which is relative to the chroot.
+  std::string rights;     // These permissions are appended to the `bind` line, as in " mode 600".
+  std::string_view note;  // This holds a warning for the user about the socket, or is empty.
 };
 
 }  // namespace shoal::haproxy

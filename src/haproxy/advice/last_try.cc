@@ -24,7 +24,8 @@ std::string LastTry::obstacle_in(const ReviewedBackend& backend) const {
   if (!review_.sidecar.has_lua) return "without Lua";
   if (review_.calls_hold && hold_script_line(review_.config) == nullptr) return "without shoal's own hold.lua";
   if (!review_.sidecar.version.empty() && !review_.is_at_least({2, 6})) return "before HAProxy 2.6";
-  // kLastTryRule needs a long `inspect-delay`, and that delay would also apply to the operator's `tcp-response` rules.
+  // shoal's retry-limiting rule (kLastTryRule) needs a long `inspect-delay`, which would also apply to the operator's
+  // own `tcp-response` rules.
   for (const ConfigLine* line : review_.config.find_all(*backend.section, "tcp-response")) {
     if (line->text() != kLastTryDelay && !line->mentions("lua.shoal_last_try")) return "beside `tcp-response`";
   }

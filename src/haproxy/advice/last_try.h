@@ -1,4 +1,5 @@
-// Says in which backends the rule kLastTryRule can limit a request to two workers.
+// LastTry decides which backends can use kLastTryRule. That haproxy.cfg rule stops retries once a request has reached
+// two workers, so that a request that crashes its worker cannot crash them all.
 #pragma once
 
 #include <map>
@@ -10,14 +11,15 @@
 
 namespace shoal::haproxy {
 
-/// It reads each section once, because a frontend may lead to thousands of backends.
+/// The constructor scans every section once and caches the result, because thousands of backends may share a frontend.
 class LastTry {
  public:
   explicit LastTry(const ConfigReview& review);
 
-  /// Returns a keyword such as `compression` if the backend or one of its frontends has a filter, or else nothing.
+  /// If the backend or one of its frontends uses an HAProxy filter, returns the filter's keyword, such as
+  /// `compression`. Otherwise returns an empty string.
   [[nodiscard]] std::string_view filter_of(const ReviewedBackend& backend) const;
-  /// Returns words such as "without Lua" that say why the backend cannot have the rule, or nothing if it can.
+  /// Returns the reason why the backend cannot use the rule, such as "without Lua", or an empty string if it can.
   [[nodiscard]] std::string obstacle_in(const ReviewedBackend& backend) const;
 
  private:
@@ -25,7 +27,8 @@ class LastTry {
 
   const ConfigReview& review_;
   std::map<const ConfigSection*, std::string_view> filters_;
-  std::string_view filter_for_all_;  // A frontend that computes a backend's name has this filter.
+  // This is the filter keyword, if any, of a frontend with a dynamic `use_backend`, which can reach every backend.
+  std::string_view filter_for_all_;
 };
 
 }  // namespace shoal::haproxy

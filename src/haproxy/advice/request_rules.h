@@ -1,5 +1,5 @@
-// Rules that keep ordinary requests from doing harm. packaging/haproxy.cfg and `shoal proxy` have them, and
-// `shoal doctor` writes them into other files.
+// Defines haproxy.cfg rules that protect workers from truncated uploads and from repeated retries.
+// packaging/haproxy.cfg and `shoal proxy` use them, and `shoal doctor` adds them to the user's configuration.
 #pragma once
 
 #include <string_view>
@@ -8,20 +8,22 @@
 
 namespace shoal::haproxy {
 
-/// Some releases before 3.4, such as 2.6.12 and 3.0.11, reuse a worker's connection after an HTTP/2 client has ended
-/// its upload short of its Content-Length. The worker then reads another client's request as the rest of that body.
+/// Closes the connection to the worker after an HTTP/2 upload. Some HAProxy releases before 3.4, such as 2.6.12 and
+/// 3.0.11, reuse the connection even if the client sent less than its Content-Length. The worker then reads another
+/// client's request as the rest of the body.
 inline constexpr std::string_view kUploadGuard =
     "http-request set-header Connection close if { fc_http_major 2 } { req.hdr_val(content-length) gt 0 }";
 
-/// With these two lines a request reaches at most two workers, whatever `retries` says. hold.lua explains them. They do
+/// These two lines limit a request to two workers, regardless of `retries`. packaging/hold.lua explains how. They do
 /// not work in a `defaults` section.
 inline constexpr std::string_view kLastTryDelay = "tcp-response inspect-delay 24d";
 inline constexpr std::string_view kLastTryRule =
     "tcp-response content lua.shoal_last_try unless { method GET HEAD OPTIONS TRACE PUT DELETE } "
     "{ var(txn.shoal_tries,0),add(1),set-var(txn.shoal_tries) -m int eq 1 }";
 
-/// Takes the first two words of a line of haproxy.cfg. If the line adds a HAProxy filter, such as compression or a
-/// cache, this returns the keyword that does so. With a filter, HAProxy never ends a request that kLastTryRule answers.
+/// Given the first two words of a haproxy.cfg line, returns the keyword that enables a filter (such as compression or a
+/// cache), or an empty string. kLastTryRule must not be combined with a filter, because a request would hang when the
+/// rule sends its 502 response.
 [[nodiscard]] inline std::string_view filter_keyword(std::string_view first, std::string_view second) {
   if (is_one_of(first, "compression filter use-fcgi-app")) return first;
   return is_one_of(second, "cache-use cache-store") ? second : std::string_view();

@@ -9,7 +9,7 @@
 namespace shoal::haproxy {
 namespace {
 
-/// Ordered so that AND is the minimum and OR the maximum.
+/// The values are ordered so that std::min computes AND and std::max computes OR.
 enum class Truth : std::uint8_t { kNo, kMaybe, kYes };
 using RuleWords = std::span<const std::string>;
 using AclValues = std::map<std::string_view, Truth>;
@@ -17,7 +17,7 @@ using AclValues = std::map<std::string_view, Truth>;
 Truth truth_of(bool value) { return value ? Truth::kYes : Truth::kNo; }
 Truth negated(Truth value) { return value == Truth::kMaybe ? value : truth_of(value == Truth::kNo); }
 
-/// `method -i get head`
+/// Evaluates an ACL expression, such as `method -i get head`, for a request with the given method.
 Truth match_acl(RuleWords words, std::string_view method) {
   if (words.empty() || words[0] != "method") return Truth::kMaybe;
   bool ignores_case = false;
@@ -28,7 +28,7 @@ Truth match_acl(RuleWords words, std::string_view method) {
     if (word == "-i") {
       ignores_case = true;
     } else if (word.starts_with('-') || word.starts_with('$')) {
-      return Truth::kMaybe;  // A file, a pattern or a variable.
+      return Truth::kMaybe;  // We do not evaluate pattern files, other match types or variables.
     } else if (std::equal(word.begin(), word.end(), method.begin(), method.end(), same)) {
       return Truth::kYes;
     }
@@ -43,7 +43,7 @@ Truth match_named_acl(std::string_view name, const AclValues& acls, std::string_
   return name.starts_with("METH_") ? truth_of(name.substr(5) == method) : Truth::kMaybe;
 }
 
-/// `if a !b || { method POST }`, `unless ...`, or nothing.
+/// Evaluates a rule's condition, such as `if a !b || { method POST }` or `unless a`. An empty condition is true.
 Truth match_condition(RuleWords words, const AclValues& acls, std::string_view method) {
   if (words.empty()) return Truth::kYes;
   Truth any = Truth::kNo;
@@ -88,7 +88,7 @@ bool disables_retry(std::span<const ConfigLine* const> lines, std::string_view m
     const RuleWords words = line->words;
     if (words.size() < 2 || words[0] != "http-request") continue;
     const auto applies = [&] { return match_condition(words.subspan(2), acls, method); };
-    if (words[1] == "allow" && applies() != Truth::kNo) return false;  // It skips the rules below.
+    if (words[1] == "allow" && applies() != Truth::kNo) return false;  // `allow` skips all later rules.
     if (words[1] == "disable-l7-retry" && applies() == Truth::kYes) return true;
   }
   return false;

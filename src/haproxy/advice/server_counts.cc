@@ -9,14 +9,17 @@ namespace {
 
 constexpr std::size_t kCountsOfAclMax = 32;
 
-/// The backend that the fetch or converter at `at` is about; empty if it is computed. `text` gets all of its name.
+/// Returns the name of the backend that the fetch or converter at `word[at]` refers to, or an empty string if the name
+/// is computed at run time. On entry `text` is the keyword ("nbsrv"), and on return the whole expression
+/// ("nbsrv(web)").
 std::string_view counted_backend(std::string_view word, std::size_t at, std::string_view own, std::string_view& text) {
   const std::size_t end = at + text.size();
   if (at > 0 && word[at - 1] == ',') {
     const std::size_t begin = word.rfind('[', at) + 1;
     const std::string_view input = word.substr(begin, at - begin);
     if (input.size() < 6 || !input.starts_with("str(") || input.find(')') != input.size() - 2) {
-      text = word.substr(at - 1, end - at + 1);  // With its comma, which tells it from the fetch.
+      // Keep the leading comma, which distinguishes the converter from the fetch of the same name.
+      text = word.substr(at - 1, end - at + 1);
       return {};
     }
     text = word.substr(begin, end - begin);
@@ -59,7 +62,8 @@ std::vector<ServerCount> counts_in(ConfigReview& review, const ConfigSection& se
 
 std::vector<CountingRule> counting_rules(ConfigReview& review, const ConfigSection& section,
                                          const std::vector<const ConfigLine*>& lines) {
-  std::map<std::string_view, std::vector<ServerCount>> acls;  // A later line adds to an ACL that is in use already.
+  // Collect all ACLs first, because an `acl` line below a rule can still extend an ACL that the rule uses.
+  std::map<std::string_view, std::vector<ServerCount>> acls;
   for (const ConfigLine* line : lines) {
     if (line->word(0) != "acl") continue;
     for (const ServerCount& count : counts_in(review, section, *line)) {

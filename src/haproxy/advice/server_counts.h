@@ -1,4 +1,4 @@
-// The rules of a section that depend on how many servers a backend has, directly or through an ACL.
+// Finds the rules in a haproxy.cfg section that depend on a backend's number of servers, directly or through an ACL.
 #pragma once
 
 #include <cstddef>
@@ -9,22 +9,23 @@
 
 namespace shoal::haproxy {
 
-/// A sample fetch or converter that counts the servers of a backend, or their free connections.
+/// Describes one use of a sample fetch or converter that counts a backend's servers or their free connections.
 struct ServerCount {
   std::string_view fetch;
-  const ReviewedBackend* backend = nullptr;  // Null: its name is computed.
+  const ReviewedBackend* backend = nullptr;  // This is null if the backend's name is computed at run time.
   const ConfigLine* line = nullptr;
-  std::string_view text;  // As it is written there: "nbsrv(web)".
+  std::string_view text;  // This is the expression as written in `line`, such as "nbsrv(web)".
 };
 
 struct CountingRule {
-  std::size_t index = 0;  // Into the lines.
+  std::size_t index = 0;  // This is the rule's index in the `lines` argument of counting_rules().
   ServerCount count;
 };
 
 [[nodiscard]] std::vector<ServerCount> counts_in(ConfigReview& review, const ConfigSection& section,
                                                  const ConfigLine& line);
-/// `lines`: the section's, after those of its defaults. Holds and the hand-over are left out.
+/// Returns the rules that count servers, except for the rules that shoal itself adds. `lines` must hold the lines
+/// inherited from `defaults`, followed by the section's own lines.
 [[nodiscard]] std::vector<CountingRule> counting_rules(ConfigReview& review, const ConfigSection& section,
                                                        const std::vector<const ConfigLine*>& lines);
 

@@ -16,11 +16,11 @@ namespace {
 
 using EditKind = ConfigEdit::Kind;
 
-/// A line that can stand in a shared section.
+/// Describes a line that `shoal doctor` added to a backend and that can move into a shared `defaults` section.
 struct SharedLine {
   const AddedLine* row = nullptr;
   std::string text;
-  const ConfigLine* source = nullptr;  // Where a backend has it; null in a shared section.
+  const ConfigLine* source = nullptr;  // This points to the original line, or is null if no backend supplied it.
 
   [[nodiscard]] bool is_rule() const { return row->sharing >= AddedLine::Sharing::kRule; }
 };
@@ -30,7 +30,7 @@ bool contains(const SharedLines& lines, std::string_view text) {
   return std::any_of(lines.begin(), lines.end(), [text](const SharedLine& line) { return line.text == text; });
 }
 
-/// Returns the row of a line that can be shared, or null.
+/// Returns the line's entry in the table of added_lines.h, or null if the line cannot move into `defaults`.
 const AddedLine* sharable_row(const ConfigLine& line) {
   const AddedLine* const row = find_added_line(line.text());
   const auto needs_no_quotes = [](const std::string& word) { return config_word(word) == word; };
@@ -38,7 +38,7 @@ const AddedLine* sharable_row(const ConfigLine& line) {
   return can_share && std::all_of(line.words.begin(), line.words.end(), needs_no_quotes) ? row : nullptr;
 }
 
-/// A backend with the added lines that can leave it.
+/// Collects the added lines of one backend that can move into a shared `defaults` section.
 class SharingBackend {
  public:
   SharingBackend(const Configuration& config, const ConfigSection& backend, const IsAdded& is_added)
@@ -46,7 +46,8 @@ class SharingBackend {
     const ConfigLine* const mode = config.find(backend, "mode");
     is_http = mode != nullptr && mode->word(1) == "http";
     takes_rules_ = is_http && !backend.is_frontend();
-    // The rules of `defaults` run first, so a rule moves only if it stands above those that stay.
+    // Inherited rules run before the backend's own. To preserve the order, once one rule has to stay in the backend,
+    // all later rules of the same stage stay too. `closed` holds the stages where this has happened.
     std::set<Stage> closed;
     for (const ConfigLine& line : backend.lines) {
       const Stage stage = stage_of(line);
@@ -66,7 +67,7 @@ class SharingBackend {
     }
   }
 
-  /// Whether the backend behaves as before if it inherits these lines and gives up its own copies.
+  /// Returns true if the backend would behave the same after inheriting these lines and dropping its own copies.
   [[nodiscard]] bool can_inherit(const SharedLines& shared) const {
     const auto is_lost = [&](const SharedLine& own) { return own.is_rule() && !contains(shared, own.text); };
     return std::none_of(lines.begin(), lines.end(), is_lost) &&
@@ -98,12 +99,14 @@ class SharingBackend {
 
  private:
   bool takes_rules_ = false;
-  bool takes_allow_ = true;  // It has no rule that the next process must run, too.
+  // After a reload, the old HAProxy process forwards requests to the new one, where an `allow` rule skips the backend's
+  // rules for them. This is false if an inherited `allow` would skip a rule that must run in both processes.
+  bool takes_allow_ = true;
 };
 
-/// A shared section and the backends that are to inherit from it.
+/// Describes a shared `defaults` section and the backends that will inherit from it.
 struct SharedSection {
-  std::string name;  // It is empty until a new section gets its name.
+  std::string name;  // A new section has an empty name until write_new() assigns one.
   bool is_http = false;
   SharedLines lines;
   std::vector<const SharingBackend*> members;
@@ -113,8 +116,9 @@ struct SharedSection {
   }
 };
 
-/// Returns a new section with the backend's lines. A hand-over gets all its `allow` rules, which later members and the
-/// operator's later rules may need.
+/// Returns a new shared section with the backend's lines. If those lines forward requests to the new HAProxy process
+/// after a reload, the section also gets the `allow` rules that keep other rules from running twice. This backend may
+/// not need them all, but backends and rules that are added later may.
 SharedSection section_for(const SharingBackend& backend) {
   SharedSection shared{{}, backend.is_http, backend.lines, {}};
   const auto hands_over = [](const SharedLine& line) {
@@ -132,7 +136,8 @@ SharedSection section_for(const SharingBackend& backend) {
   return shared;
 }
 
-/// Under another condition such a file has other `defaults`, and a `from` would name the wrong one, or none.
+/// Returns true if a `defaults` section begins inside an `.if` block. A `from` that we add could then refer to a wrong
+/// or missing section when the condition changes.
 bool has_conditional_defaults(std::span<const ConfigFile> files) {
   for (const ConfigFile& file : files) {
     int depth = 0;
@@ -152,7 +157,8 @@ class DefaultsWriter {
     for (const ConfigSection& section : config.sections()) names_.insert(section.name);
   }
 
-  /// Returns the `defaults` that the section inherits its lines from, or null. One that only passes them on is skipped.
+  /// Returns the `defaults` section that `section` inherits from, or null. Empty, unnamed `defaults` sections are
+  /// skipped.
   [[nodiscard]] const ConfigSection* parent_of(const ConfigSection& section) const {
     if (section.defaults == ConfigSection::kNone) return nullptr;
     const ConfigSection& parent = config_.sections()[section.defaults];
@@ -175,7 +181,7 @@ class DefaultsWriter {
             std::none_of(all.begin(), all.end(), is_namesake));
   }
 
-  /// Notes a section that an earlier patch has written, so that further backends can join it.
+  /// Records the section if an earlier `shoal doctor` patch created it, so that more backends can inherit from it.
   void add_if_shared(const ConfigSection& section) {
     if (section.kind != SectionKind::kDefaults || !section.name.starts_with("shoal-")) return;
     const ConfigLine* const mode = config_.find(section, "mode");
@@ -189,10 +195,11 @@ class DefaultsWriter {
     existing_[parent_of(section)].emplace_back(&section, std::move(shared));
   }
 
-  /// `backends` have this parent, which may be null, and are in the order of the files.
+  /// Moves the backends' added lines into shared sections. `backends` must be in file order and all inherit from
+  /// `parent`, which may be null.
   void share(const ConfigSection* parent, const std::vector<SharingBackend>& backends) {
     std::vector<SharedSection> sections = group(parent, backends);
-    // Options alone are not worth a new section for one backend.
+    // A new section is not worthwhile if it has no rules and only one backend would use it.
     std::erase_if(sections, [](const SharedSection& one) {
       return one.name.empty() && !one.has_rules() && one.members.size() < 2;
     });
@@ -208,12 +215,12 @@ class DefaultsWriter {
  private:
   [[nodiscard]] std::vector<SharedSection> group(const ConfigSection* parent,
                                                  const std::vector<SharingBackend>& backends) {
-    constexpr std::size_t kSectionsMax = 16;  // Further backends keep their lines.
+    constexpr std::size_t kSectionsMax = 16;  // Backends that would need yet another section keep their lines.
     std::vector<SharedSection> sections;
     for (const auto& [section, shared] : existing_[parent]) {
       if (section < backends.front().section) sections.push_back(shared);
     }
-    // Those with the most lines come first, so that the others can join their sections.
+    // Start with the backends that have the most lines, so that the remaining backends can reuse their sections.
     std::vector<const SharingBackend*> ordered;
     ordered.reserve(backends.size());
     for (const SharingBackend& backend : backends) ordered.push_back(&backend);
@@ -233,10 +240,10 @@ class DefaultsWriter {
     return sections;
   }
 
-  /// Gives the new sections their names, and writes them below their parent, or else above the first backend.
+  /// Names the new sections and inserts them below `parent`, or above the first backend if `parent` is null.
   void write_new(const ConfigSection* parent, const ConfigSection& first, std::vector<SharedSection>& sections) {
     ConfigEdit place = parent == nullptr ? above(first) : below(*parent);
-    // The new sections take their indentation from the first line of the section that they stand next to.
+    // The new sections copy the indentation of the adjacent section's first line.
     const ConfigSection& neighbour = parent == nullptr ? first : *parent;
     if (!neighbour.lines.empty()) place.first_line = neighbour.lines.front().number;
     const std::string from = parent == nullptr ? "" : " from " + name_of(*parent);
@@ -284,7 +291,7 @@ class DefaultsWriter {
     return {EditKind::kAddSection, file, lines + 1, {}};
   }
 
-  /// A `from` needs a name, so a section without one gets it here.
+  /// Returns the section's name. An unnamed section is given a name first, so that `from` can refer to it.
   std::string name_of(const ConfigSection& defaults) {
     if (!defaults.name.empty()) return defaults.name;
     std::string name = new_name("base");
@@ -304,7 +311,7 @@ class DefaultsWriter {
   std::span<const ConfigFile> files_;
   std::multiset<std::string> names_;
   std::map<std::string, std::size_t> last_numbers_;
-  /// The shared sections of earlier patches, by their parent.
+  /// Maps a `defaults` section to the shared sections that earlier patches derived from it.
   std::map<const ConfigSection*, std::vector<std::pair<const ConfigSection*, SharedSection>>> existing_;
 };
 
@@ -317,7 +324,8 @@ std::vector<ConfigEdit> move_into_defaults(const Configuration& config, std::spa
   std::map<const ConfigSection*, std::vector<SharingBackend>> by_parent;
   for (const ConfigSection& section : config.sections()) {
     writer.add_if_shared(section);
-    // An old form of `listen` has an address behind its name, and a `from` may name a section that is not there.
+    // Skip headers whose `from` we cannot safely set: the obsolete `listen NAME ADDRESS`, and headers that already
+    // inherit from an unknown section.
     const bool has_plain_header = section.header.words.size() == 2 ||
                                   (section.header.word(2) == "from" && section.defaults != ConfigSection::kNone);
     if (!section.is_backend() || !has_plain_header) continue;

@@ -1,4 +1,5 @@
-// Moves the lines that fixes have added to backends into named `defaults` sections, so that a patch has them once:
+// Shortens the patch that `shoal doctor` prints. Lines that the patch would add to each backend (left) are moved into a
+// named `defaults` section that the backends share (right):
 //
 //   defaults                      defaults base
 //       mode http                     mode http
@@ -11,8 +12,9 @@
 //       http-request lua.shoal_hold ...
 //       server a 10.0.0.1:80
 //
-// Every section behaves as before. HAProxy lets neither a `listen` section nor another `defaults` inherit rules, so a
-// `listen` keeps its rules, and a backend keeps all its lines if its `defaults` has rules.
+// The move does not change how any section behaves. HAProxy does not let `listen` or `defaults` sections inherit rules
+// such as `http-request`. Rules are therefore never moved out of a `listen` section, and nothing is moved out of a
+// backend whose existing `defaults` section contains rules.
 #pragma once
 
 #include <span>
@@ -24,7 +26,7 @@
 
 namespace shoal::haproxy {
 
-/// `config` was read from `files`. REQUIRES: HAProxy is 2.6 or newer.
+/// `config` must be the result of parsing `files`. REQUIRES: HAProxy is 2.6 or newer.
 [[nodiscard]] std::vector<ConfigEdit> move_into_defaults(const Configuration& config, std::span<const ConfigFile> files,
                                                          const IsAdded& is_added);
 

@@ -34,10 +34,11 @@ void load_hold_script(const ConfigReview& review, Fix& fix) {
   if (hold_script_line(review.config) != nullptr) return;
   const bool has_shared = review.config.find_global("lua-load") != nullptr;
   const bool has_lua = has_shared || review.config.find_global("lua-load-per-thread") != nullptr;
-  if (has_lua && review.calls_hold) return;  // It has the script under another name.
+  if (has_lua && review.calls_hold) return;  // The configuration already loads hold.lua under another name.
   std::string lines =
       (has_lua && !has_shared ? "lua-load-per-thread " : "lua-load ") + config_word(review.sidecar.hold_script);
-  // It must come before every script, and changes what others do. With those, HAProxy warns already.
+  // This setting avoids a warning from HAProxy 3.1 and later, and must precede every `lua-load`. Omit it if the user
+  // has other scripts, because it would change their behaviour and the user already gets the warning.
   if (!has_lua && review.config.find_global("tune.lua.bool-sample-conversion") == nullptr) {
     lines.insert(0, ".if version_atleast(3.1)\ntune.lua.bool-sample-conversion normal\n.endif\n");
   }

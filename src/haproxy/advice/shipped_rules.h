@@ -1,4 +1,6 @@
-// The hold and the hand-over as packaging/haproxy.cfg has them, for the fixes that write them into other files.
+// Lets `shoal doctor` add two features of packaging/haproxy.cfg to the user's configuration:
+// - The "hold" (hold.lua) makes requests wait while a backend has no servers, for example right after a reload.
+// - The "hand-over" makes an old HAProxy process forward requests to the new process after a reload.
 #pragma once
 
 #include <cstdint>
@@ -8,9 +10,9 @@
 
 namespace shoal::haproxy {
 
-/// The sidecar steers the hold and the hand-over of a process that has this variable.
+/// This `global` line declares the variable that lets the sidecar control the hold and the hand-over.
 inline constexpr std::string_view kSteeringLine = "set-var proc.shoal_hold_until";
-// Conditions.
+// These ACL conditions are used in the rules of the hold and the hand-over.
 inline constexpr std::string_view kIsEmpty = "{ nbsrv le 1 } { be_conn_free eq 0 } !{ stopping }";
 inline constexpr std::string_view kIsFilling = "{ var(proc.shoal_hold_until) -m int gt 0 }";
 inline constexpr std::string_view kHasRoom = "{ be_conn lt 1000 }";
@@ -18,38 +20,43 @@ inline constexpr std::string_view kIsStale =
     "{ stopping } !{ date(0,ms),sub(proc.shoal_serve_until) lt 0 } || { stopping } { be_conn_free eq 0 }";
 inline constexpr std::string_view kGoesToNext = "{ var(txn.shoal_next) -m found }";
 inline constexpr std::string_view kCameFromOld = "{ var(txn.shoal_backend) -m found }";
-/// Of the hand-over's server. A stick table falls back on the id of a server whose line is gone, so it must be one that
-/// no other has had: HAProxy counts from 1, and shoal gives no server a multiple of 2^20 (server_id.h).
+/// This is the id of the server through which the hand-over forwards requests. It must never have belonged to another
+/// server, because a stick table looks up a removed server by id. HAProxy assigns ids from 1 upwards, and shoal never
+/// gives a task's server a multiple of 2^20 (server_id.h).
 inline constexpr std::string_view kHandOverId = "id 1048576";
 
-/// With more connections than this, no request waits for a backend that is truly empty. hold.lua has the same rule.
+/// Returns the number of connections above which requests for an empty backend fail instead of waiting (unless HAProxy
+/// has just started). hold.lua uses the same formula.
 [[nodiscard]] constexpr std::uint32_t crowded_at(std::uint32_t maxconn) { return maxconn - maxconn / 4; }
 
-/// Whether a new process holds requests until the sidecar releases them, whatever servers it has.
+/// Returns true if a new HAProxy process makes requests wait for the sidecar even when the backend has servers.
 [[nodiscard]] bool starts_held(const ConfigReview& review);
 /// Writes the lines that load hold.lua, unless the configuration loads it already.
 void load_hold_script(const ConfigReview& review, Fix& fix);
-/// Makes the `lua-load` line `script` name this release's hold.lua, and creates that file if it is missing.
+/// Points `script`, a `lua-load` line, at this release's hold.lua, and creates that file if it is missing.
 void replace_hold_script(const ConfigReview& review, Fix& fix, const ConfigLine& script);
-/// Unless the configuration has it as it is needed.
+/// Adds kSteeringLine to `global` if it is missing, or corrects its initial value if necessary.
 void write_steering_variable(const ConfigReview& review, Fix& fix);
 
 struct HoldRule {
-  Stage stage = Stage::kRequest;  // Or kContent.
-  std::string_view at_start_for;  // The backend of a hold that ends after the start; empty for a backend's own hold.
+  Stage stage = Stage::kRequest;  // The stage is either kRequest or kContent.
+  // If this names a backend, requests wait for that backend's servers, but only just after HAProxy starts. If it is
+  // empty, the rule belongs in a backend, and requests wait whenever that backend has no servers.
+  std::string_view at_start_for;
   bool has_inspect_delay = false;
-  std::string_view only_url{};   // Of a hold at the start; empty for all requests.
-  std::string_view stats_uri{};  // A backend's own hold spares the requests for this page; it may be empty.
+  std::string_view only_url{};   // With `at_start_for`, a non-empty value limits the rule to this URL.
+  std::string_view stats_uri{};  // Without `at_start_for`, requests for this stats page (if any) never wait.
 };
-/// With all that it needs in `global`.
+/// Adds a hold rule to `section`, and the lines that the rule depends on to `global`.
 void write_hold(const ConfigReview& review, Fix& fix, const ConfigSection& section, const HoldRule& rule);
 
-/// Whether the next process has to run the rule as well, or it belongs to the hand-over itself.
+/// Returns true if the rule must not be skipped when the new process receives a request that was handed over. This
+/// includes the hand-over's own rules.
 [[nodiscard]] bool runs_in_both_processes(const ConfigLine& line);
-/// Whether the frontend receives the hand-over of TCP backends, and sends it to the backend that its `bind` names.
+/// Returns true if the frontend picks the backend by the `name` on its `bind` line, as the hand-over does in TCP mode.
 [[nodiscard]] bool routes_by_bind_name(const Configuration& config, const ConfigSection& frontend);
 
-/// The next review then finds that it is missing.
+/// Removes a faulty hand-over. The next pass over the configuration then finds it missing and adds a correct one.
 void remove_hand_over(Fix fix, const ServerLine& server);
 
 }  // namespace shoal::haproxy

@@ -5,7 +5,8 @@
 namespace shoal::haproxy {
 namespace {
 
-/// `check` is the `option` or `type` line of `section` that names the kind of check.
+/// Returns `check`, or null if it is a `tcp-check` that only connects to the server's port. `check` is the `option` or
+/// `type` line that selects the section's health check.
 const ConfigLine* unless_it_only_connects(const Configuration& config, const ConfigSection& section,
                                           const ConfigLine* check) {
   if (check == nullptr || check->word(1) != "tcp-check") return check;
@@ -31,7 +32,7 @@ const ConfigLine* find_application_check(const Configuration& config, const Conf
       "external-check";
   const ConfigLine* check = nullptr;
   for (const ConfigLine* line : config.find_all(backend, "option")) {
-    if (is_one_of(line->word(1), kOptions)) check = line;  // The last one counts.
+    if (is_one_of(line->word(1), kOptions)) check = line;  // HAProxy uses the last check option.
   }
   return unless_it_only_connects(config, backend, check);
 }
@@ -48,7 +49,7 @@ const ConfigLine* find_application_check(const Configuration& config, const Conf
 }
 
 bool slots_have_application_check(const Configuration& config, const ConfigSection& backend) {
-  constexpr std::size_t kFirstOption = 4;  // server-template PREFIX RANGE ADDRESS
+  constexpr std::size_t kFirstOption = 4;  // The options follow `server-template PREFIX RANGE ADDRESS`.
   for (const ConfigLine* line : config.find_all(backend, "server-template")) {
     if (line->words.size() < kFirstOption) continue;
     ServerWords words = default_server_of(config, backend);

@@ -29,7 +29,8 @@ std::vector<std::string> ConfigCheck::argv() const {
 
 std::vector<std::string> variables_for_check(std::span<const ConfigFile> files, std::span<const std::string> all) {
   std::vector<std::string> variables = variables_named_in(files, all);
-  // HAProxy's own variables, and those that say which code a process runs, stay as we have them.
+  // Do not copy the running HAProxy's internal variables, or variables that control which programs and libraries are
+  // loaded. The check inherits these from shoal's own environment instead.
   std::erase_if(variables, [](std::string_view text) {
     constexpr std::array<std::string_view, 7> kOurs = {
         "HAPROXY_MWORKER", "HAPROXY_PROCESSES", "PATH=", "LD_", "LUA_", "OPENSSL_", "GCONV_"};

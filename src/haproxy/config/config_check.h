@@ -1,4 +1,4 @@
-// These functions build the command line of `haproxy -c`, and read what it prints.
+// Builds the command line for `haproxy -c` and parses its output.
 #pragma once
 
 #include <span>
@@ -14,24 +14,26 @@ namespace shoal::haproxy {
 struct ConfigCheck {
   std::string program;
   std::vector<std::string> files{};
-  std::string directory{};                // HAProxy changes into it first, unless it is empty.
+  std::string directory{};                // If set, this becomes HAProxy's working directory.
   std::vector<std::string> variables{};   // Each NAME=VALUE is added to the environment.
-  bool ignores_unresolved_names = false;  // The servers' host names need not resolve where the check runs.
+  bool ignores_unresolved_names = false;  // If true, a server's host name that does not resolve is not an error.
 
   [[nodiscard]] std::vector<std::string> argv() const;
 };
 
-/// Returns those of a running HAProxy's variables that a check of these files needs, and can safely be given.
+/// Returns the environment variables that `files` refer to and that are safe to pass to `haproxy -c`. `all` is the
+/// environment of the running HAProxy.
 [[nodiscard]] std::vector<std::string> variables_for_check(std::span<const ConfigFile> files,
                                                            std::span<const std::string> all);
 
-/// Returns the line of `text` that the first alert names as "FILE:NUMBER", or nothing if it names none.
+/// Returns the configuration line that the first alert in `output` refers to as "FILE:NUMBER", or an empty string.
+/// `text` is the content of `file`.
 [[nodiscard]] std::string_view line_named_in(std::string_view output, const std::string& file, std::string_view text);
 
 [[nodiscard]] std::vector<std::string> warnings_and_alerts(const std::string& output);
 
-/// Returns each message of `after` that `before` lacks, once. Digits are not compared, because line numbers and the pid
-/// differ between two runs.
+/// Returns the messages that are in `after` but not in `before`, without duplicates. The comparison ignores digits,
+/// because line numbers and the pid differ between runs.
 [[nodiscard]] std::vector<std::string> new_messages(std::span<const std::string> before,
                                                     std::span<const std::string> after);
 

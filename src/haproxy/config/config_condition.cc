@@ -14,7 +14,7 @@ namespace {
 
 constexpr int kMaxConditionDepth = 100;
 
-/// Of A.B.C.D-devN-COMMITS, in the order in which they are compared. A release sorts behind its dev and rc versions.
+/// Converts a version of the form A.B.C.D-devN-COMMITS into a sort key. A release sorts after its dev and rc versions.
 std::array<unsigned, 7> version_numbers(std::string_view text) {
   std::array<unsigned, 7> out = {0, 0, 0, 0, 3, 0, 0};
   const auto number = [&text](unsigned& value) {
@@ -40,7 +40,7 @@ std::array<unsigned, 7> version_numbers(std::string_view text) {
   return out;
 }
 
-/// For the predicates that ask how HAProxy was built or started.
+/// Guesses the value of a predicate that depends on how HAProxy was built or started.
 bool usually_holds(std::string_view predicate, const std::string& argument) {
   constexpr std::string_view kRare =
       " KQUEUE EVPORTS OPENSSL_AWSLC OPENSSL_WOLFSSL DEVICEATLAS 51DEGREES WURFL OT SERVER-SSL-VERIFY-NONE ";
@@ -105,7 +105,8 @@ class ConditionParser {
     const std::string name(rest_.substr(0, rest_.find_first_of(" \t()&|")));
     rest_.remove_prefix(name.size());
     is_valid_ = is_valid_ && !name.empty();
-    if (name.empty() || !is_ascii_letter(name[0])) {  // Numbers are rare, and strtol costs memory (base/ascii.h).
+    // Call strtol only if the name could be a number, because it pages in libc's locale tables (see base/ascii.h).
+    if (name.empty() || !is_ascii_letter(name[0])) {
       char* end = nullptr;
       const bool is_nonzero = std::strtol(name.c_str(), &end, 0) != 0;
       if (*end == '\0') return {is_nonzero, true};
@@ -131,7 +132,8 @@ class ConditionParser {
     return {usually_holds(name, first), false};
   }
 
-  /// From the `(` or `,` before it. Arguments have a second level of quotes and escapes.
+  /// Parses one argument of a predicate, starting at the preceding `(` or `,`. HAProxy removes quotes and escapes once
+  /// for the whole line and again for each argument; this function does the second pass.
   std::string argument() {
     constexpr std::string_view kWritten = " \\'\"tnr";
     constexpr std::string_view kMeant = " \\'\"\t\n\r";

@@ -1,4 +1,4 @@
-// The condition of an `.if` or `.elif` line of haproxy.cfg.
+// Evaluates the condition of an `.if` or `.elif` line in haproxy.cfg.
 #pragma once
 
 #include <string_view>
@@ -9,12 +9,12 @@ namespace shoal::haproxy {
 
 struct ConditionResult {
   bool holds = false;
-  bool is_certain = true;  // False: `holds` is what a distribution's build of HAProxy on Linux would say.
+  bool is_certain = true;  // If this is false, `holds` is a guess that assumes a typical Linux build of HAProxy.
 };
 
 [[nodiscard]] constexpr ConditionResult negated(ConditionResult result) { return {!result.holds, result.is_certain}; }
 
-/// One side that is certainly false decides.
+/// Returns `a && b`. The result is certain if both operands are certain, or if either is certainly false.
 [[nodiscard]] constexpr ConditionResult conjunction(ConditionResult a, ConditionResult b) {
   return {a.holds && b.holds,
           (a.is_certain && b.is_certain) || (a.is_certain && !a.holds) || (b.is_certain && !b.holds)};
@@ -24,7 +24,8 @@ struct ConditionResult {
   return negated(conjunction(negated(a), negated(b)));
 }
 
-/// `text`: the words behind the directive, joined by spaces. `version`: HAProxy's, or empty.
+/// `text` holds the words after `.if` or `.elif`, joined by spaces. `version` is HAProxy's version, or empty if
+/// unknown.
 [[nodiscard]] ConditionResult evaluate_condition(std::string_view text, std::string_view version,
                                                  ConfigVariables& variables);
 

@@ -13,8 +13,8 @@ namespace {
 
 using EditKind = ConfigEdit::Kind;
 
-/// The words as they are written, with their quotes. The only comment that is ever edited is a template's marker, whose
-/// words are those of its servers.
+/// Splits a line into words, keeping their quotes. A leading `#` is skipped, so that the server options in a template's
+/// `# shoal: servers OPTIONS` line can be edited too. No other comment line is ever edited.
 std::vector<std::string_view> written_words(std::string_view line) {
   std::vector<std::string_view> words;
   for (std::size_t at = line.find_first_not_of(" \t#"); at < line.size() && line[at] != '#';
@@ -67,7 +67,7 @@ std::string with_words_edited(std::string_view line, const ConfigEdit& edit) {
   return out;
 }
 
-/// Finds the places and the indentation for new lines.
+/// Finds the position and the indentation for new lines.
 class ConfigLayout {
  public:
   explicit ConfigLayout(const EditedText& text) : text_(text), opened_by_(text.lines() + 2) {
@@ -82,11 +82,12 @@ class ConfigLayout {
     if (usual_indentation_.empty()) usual_indentation_ = "    ";
   }
 
-  /// The line that the new ones follow.
+  /// Returns the number of the line after which the new lines go.
   [[nodiscard]] std::size_t place_of(const ConfigEdit& edit) const {
     std::size_t at = edit.line;
     while (opened_by_[at] > edit.header) at = opened_by_[at];
-    // Nothing comes between a template's marker and the servers below it.
+    // If the target is a `# shoal: servers` comment, insert above it instead, because the generated `server` lines must
+    // follow that comment directly.
     if (edit.kind == EditKind::kInsertBelow && !content(at).starts_with('#')) {
       const auto end = closed_at_.find(at);
       return end == closed_at_.end() ? at : end->second;
@@ -105,7 +106,7 @@ class ConfigLayout {
 
  private:
   const EditedText& text_;
-  std::vector<std::size_t> opened_by_;  // For each line, the `.if` around it; 0 if there is none.
+  std::vector<std::size_t> opened_by_;  // Maps each line number to that of the enclosing `.if`, or to 0.
   std::map<std::size_t, std::size_t> closed_at_;
   std::string usual_indentation_;
 };
@@ -122,7 +123,7 @@ void insert_lines(const ConfigEdit& edit, const ConfigLayout& layout, EditedText
   if (is_section) text.insert_after(place, "");
 }
 
-/// Returns the first line of a new section that is no comment.
+/// Returns the first line of a new section that is not a comment.
 std::string header_of(std::string_view section) {
   for (const std::string& line : split_list(section, '\n')) {
     if (line[0] != '#') return line;
@@ -130,7 +131,8 @@ std::string header_of(std::string_view section) {
   return {};
 }
 
-/// Both texts begin the same section. This adds the lines of `more` that follow their common beginning.
+/// Merges two versions of the same new section by appending `more` to `section`, without the leading lines that they
+/// have in common.
 void add_further_lines(std::string_view more, std::string& section) {
   const auto differs = std::mismatch(more.begin(), more.end(), section.begin(), section.end()).first;
   if (differs != more.end()) section += more.substr(more.rfind('\n', differs - more.begin()));
@@ -152,7 +154,7 @@ void apply_edits(std::vector<ConfigEdit> edits, EditedText& text) {
   });
   const auto inserts = [](const ConfigEdit& edit) { return edit.kind <= EditKind::kAddSection; };
   std::multimap<int, const ConfigEdit*> insertions;
-  std::map<std::string, ConfigEdit*> new_sections;  // Several fixes may each begin the same one.
+  std::map<std::string, ConfigEdit*> new_sections;  // Edits that add sections with the same header are merged.
   for (ConfigEdit& edit : edits) {
     if (edit.kind == EditKind::kAddSection && edit.text.find('\n') != std::string::npos) {
       const auto [first, is_first] = new_sections.try_emplace(header_of(edit.text), &edit);
@@ -172,7 +174,7 @@ void apply_edits(std::vector<ConfigEdit> edits, EditedText& text) {
       text.replace(edit.line, with_words_edited(text.line(edit.line), edit));
     }
   }
-  text.end_last_line();  // HAProxy takes a file without that for a truncated one.
+  text.end_last_line();  // HAProxy considers a file truncated if it lacks the final newline.
   text.commit();
 }
 

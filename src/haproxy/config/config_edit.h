@@ -1,4 +1,4 @@
-// Edits of haproxy.cfg, applied to its text so that comments, indentation and line endings stay as they are.
+// Applies edits to the text of haproxy.cfg, preserving comments, indentation and line endings.
 #pragma once
 
 #include <cstdint>
@@ -12,40 +12,43 @@ namespace shoal::haproxy {
 
 struct ConfigEdit {
   enum class Kind : std::uint8_t {
-    kInsertAbove,  // Above the line's comment. Both insertions stay out of the section's `.if` blocks.
+    // Inserts `text` above the line and the comments that precede it. If the line is in an `.if` block within its
+    // section, both kInsertAbove and kInsertBelow insert outside that block.
+    kInsertAbove,
     kInsertBelow,
-    kAddSection,   // Above the line, which is a header, or the one after the last.
-    kAppend,       // After the last word.
-    kReplace,      // The last word that is `old`, with the `values` words after it.
-    kReplaceWord,  // The word at the index `values`, however it is written.
-    kReplaceText,  // Each `old` within the words.
-    kRewrite,      // All words. With no text, the line becomes a comment.
-    kComment,      // After the last word, unless the line has a comment.
-    kRemove,       // The whole line.
+    kAddSection,   // Inserts a section above the line, which is a section header or one past the file's end.
+    kAppend,       // Appends `text` after the line's last word.
+    kReplace,      // Replaces the last occurrence of the keyword `old`, and its `values` arguments.
+    kReplaceWord,  // Replaces the word whose index is `values`.
+    kReplaceText,  // Replaces every occurrence of the substring `old`, except in the line's comment.
+    kRewrite,      // Replaces all words of the line, or comments the line out if `text` is empty.
+    kComment,      // Appends `text` as a comment, unless the line already has one.
+    kRemove,       // Deletes the whole line.
   };
   Kind kind = Kind::kAppend;
   std::uint32_t file = 0;
   std::uint32_t line = 0;
-  std::string text;  // Of an insertion: lines without indentation, with line feeds between them.
+  std::string text;  // For an insertion, this holds unindented lines separated by newlines.
   std::string old{};
   std::uint32_t values = 0;
-  // Of an insertion:
-  std::uint32_t header = 0;      // The line that begins the section.
-  std::uint32_t first_line = 0;  // The section's first line, for the indentation; 0 if it has none.
-  int rank = 0;                  // Orders those at one place.
+  // Only insertions use the remaining fields.
+  std::uint32_t header = 0;      // This is the line number of the section's header.
+  std::uint32_t first_line = 0;  // New lines copy this line's indentation. It is 0 if the section is empty.
+  int rank = 0;                  // Insertions at the same position appear in ascending order of rank.
 };
 
-/// A new value for one of shoal's settings under [haproxy], or under [haproxy.backend.NAME].
+/// Sets a value in shoal's own TOML file, under [haproxy.backend.NAME], or under [haproxy] if `backend` is empty.
 struct SettingEdit {
   std::string backend;
   std::string key;
   std::string value;
 };
 
-/// A backend's name as a part of a TOML key.
+/// Returns a backend's name for use in a TOML key, quoted if necessary.
 [[nodiscard]] std::string toml_key(std::string_view name);
 
-/// Those of one file. Equal edits count once, and one whose words are not in the line has no effect.
+/// Applies `edits`, which must all be for the same file. Duplicates are applied only once. A replacement does nothing
+/// if the line does not contain the text to replace.
 void apply_edits(std::vector<ConfigEdit> edits, EditedText& text);
 
 }  // namespace shoal::haproxy

@@ -15,13 +15,13 @@ namespace {
 constexpr std::size_t kFoundBytesMax = 60;
 constexpr std::string_view kSpaces = " \t\r";
 
-/// Returns the line without its comment. Unless `keeps_quoted`, what stands in quotes is left out too.
+/// Returns the line without its comment. Quoted text is removed too, unless `keeps_quoted` is true.
 std::string code_of(std::string_view line, bool keeps_quoted) {
   std::string code;
   char quote = '\0';
   for (std::size_t at = 0; at < line.size(); ++at) {
     const char c = line[at];
-    // Jinja's comments are `{# ... #}`, and ERB's begin with `<%#`.
+    // A `#` does not start an HAProxy comment if it is part of Jinja's `{# ... #}` or ERB's `<%#`.
     const bool is_in_tag = code.ends_with('{') || code.ends_with("<%") || line.substr(at + 1).starts_with('}');
     if (c == '#' && quote == '\0' && !is_in_tag) break;
     if (c == '\\' && quote != '\'') {
@@ -35,17 +35,18 @@ std::string code_of(std::string_view line, bool keeps_quoted) {
   return code;
 }
 
-/// Returns the line's first placeholder, or nothing.
+/// Returns the line's first template placeholder, or an empty string.
 std::string placeholder_in(std::string_view line) {
   std::string_view rest = line;
   const std::string_view keyword = take_word(rest, kSpaces);
-  // Other lines may have JSON or a regular expression in quotes.
+  // Search quoted text only in `bind` and server lines. Elsewhere it may be JSON or a regular expression, which can
+  // look like a placeholder.
   const std::string code = code_of(line, is_one_of(keyword, "bind server server-template"));
   const auto from_to = [&code](std::size_t begin, std::string_view closing) {
     const std::size_t end = code.find(closing, begin + 2);
     return code.substr(begin, std::min(end == std::string::npos ? end : end + closing.size() - begin, kFoundBytesMax));
   };
-  // A log format has such pairs of its own: `{%ci}`, `%{+Q}o` and `{{%[src]}}`.
+  // HAProxy's log formats can look like template tags, as in `{%ci}`, `%{+Q}o` and `{{%[src]}}`.
   const bool has_format = keyword.find("-format") != std::string_view::npos || code.find("%[") != std::string::npos;
   constexpr std::array<std::pair<std::string_view, std::string_view>, 6> kTags = {
       {{"{{", "}}"}, {"{% ", "%}"}, {"{%-", "%}"}, {"<%", "%>"}, {"{#", "#}"}, {"%{ ", "}"}}};
@@ -57,7 +58,7 @@ std::string placeholder_in(std::string_view line) {
   if (keyword == "%") return from_to(code.find('%'), ":");
   if (const std::size_t at = code.find("${ "); at != std::string::npos) return from_to(at, "}");
   if (keyword.starts_with("%{")) return from_to(code.find("%{"), "}");
-  // Outside double quotes, HAProxy expands a variable only within an address.
+  // HAProxy expands an unquoted `${NAME}` only in an address, so on a line without an address it must be a placeholder.
   const bool has_no_address =
       keyword.starts_with('$') || (begins_section(keyword) && keyword != "listen") ||
       is_one_of(keyword, "timeout maxconn mode balance retries nbthread default_backend use_backend");

@@ -1,4 +1,4 @@
-// Recognises a haproxy.cfg that a person does not edit directly: a template for one, or a file that a program writes.
+// Detects whether a haproxy.cfg is really a template or a generated file, and so should not be patched directly.
 #pragma once
 
 #include <cstddef>
@@ -9,14 +9,14 @@
 namespace shoal::haproxy {
 
 struct FoundWords {
-  std::size_t line = 0;  // It counts from 1.
-  std::string words;     // They are abridged, and may hold any bytes.
+  std::size_t line = 0;  // Line numbers start at 1.
+  std::string words;     // The matched text may be truncated, and may contain arbitrary bytes.
 };
 
-/// Returns the first placeholder of Jinja, Go, ERB, Terraform, envsubst or the like that HAProxy cannot read.
+/// Returns the first template placeholder (Jinja, Go, ERB, Terraform, envsubst and so on) that HAProxy cannot parse.
 [[nodiscard]] std::optional<FoundWords> find_placeholder(std::string_view text);
 
-/// Returns the comment at the top of the file that says that a program writes it, such as "Ansible managed".
+/// Returns the comment at the top of the file that marks it as generated, such as "Ansible managed".
 [[nodiscard]] std::optional<FoundWords> find_generator_comment(std::string_view text);
 
 }  // namespace shoal::haproxy

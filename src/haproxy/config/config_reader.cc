@@ -15,13 +15,14 @@ constexpr std::size_t kMaxConfigLines = 1'000'000;
 constexpr std::size_t kMaxDefaultsDepth = 32;
 constexpr std::size_t kMaxUnresolved = 8;
 
-// The first five in the order of SectionKind.
+// The first five keywords must be in the same order as SectionKind.
 constexpr std::array<std::string_view, 21> kSectionKeywords = {
     "global",    "defaults", "frontend",       "backend",     "listen",      "acme",        "cache",
     "crt-store", "fcgi-app", "healthcheck",    "http-errors", "log-forward", "log-profile", "mailers",
     "peers",     "program",  "namespace_list", "resolvers",   "ring",        "traces",      "userlist"};
 
-// HAProxy sets these itself: before, while or after it reads its files, depending on version and mode.
+// HAProxy sets these variables itself. Whether they are already set when it parses its files depends on its version and
+// mode.
 constexpr std::array<std::string_view, 6> kRuntimeVariables = {"HAPROXY_CFGFILES",  "HAPROXY_CLI",
                                                                "HAPROXY_LOCALPEER", "HAPROXY_MASTER_CLI",
                                                                "HAPROXY_MWORKER",   "HAPROXY_STARTUP_VERSION"};
@@ -36,7 +37,7 @@ constexpr std::array<LogFormatVariable, 5> kLogFormatVariables = {{{"HAPROXY_HTT
                                                                    {"HAPROXY_HTTP_CLF_LOG_FMT", {3, 1}},
                                                                    {"HAPROXY_TCP_CLF_LOG_FMT", {3, 1}}}};
 
-/// Whether the words from `first` on begin with those of `keyword`.
+/// Returns true if `keyword`, which may be several words, appears in the line at word index `first`.
 bool has_keyword_at(const ConfigLine& line, std::size_t first, std::string_view keyword) {
   for (std::size_t i = first; !keyword.empty(); ++i) {
     const std::string_view word = keyword.substr(0, keyword.find(' '));
@@ -50,7 +51,7 @@ bool switches_off(const ConfigLine& line, std::string_view keyword) {
   return (line.word(0) == "no" || line.word(0) == "default") && has_keyword_at(line, 1, keyword);
 }
 
-/// The last line that sets the keyword or switches it off.
+/// Returns the section's last line that sets the keyword or switches it off, or null.
 const ConfigLine* last_mention(const ConfigSection& section, std::string_view keyword) {
   for (auto line = section.lines.rbegin(); line != section.lines.rend(); ++line) {
     if (line->starts_with(keyword) || switches_off(*line, keyword)) return &*line;
@@ -69,7 +70,7 @@ void hide_secrets(ConfigLine& line) {
 
 }  // namespace
 
-/// One pass over the files.
+/// ConfigParser makes a single pass over the files.
 class ConfigParser {
  public:
   ConfigParser(const ConfigEnvironment& environment, ConfigVariables variables)
@@ -117,15 +118,15 @@ class ConfigParser {
   }
 
   [[nodiscard]] const ConfigVariables& variables() const { return variables_; }
-  /// Those that a line depended on before the file changed them.
+  /// Returns the names of the variables that the file changes after an earlier line has used them.
   [[nodiscard]] const std::vector<std::string>& changed_after_use() const { return changed_after_use_; }
 
  private:
-  /// An open `.if`.
+  /// Holds the state of an `.if` block whose `.endif` has not been reached yet.
   struct Block {
-    ConditionResult outer;    // Whether the lines around it count.
-    ConditionResult settled;  // Whether an earlier branch was chosen.
-    ConditionResult active;   // Whether the lines of the present branch count.
+    ConditionResult outer;    // This is true if the enclosing block is active.
+    ConditionResult settled;  // This is true if an earlier branch was taken.
+    ConditionResult active;   // This is true if the current branch is active.
   };
 
   [[nodiscard]] ConditionResult active() const {
@@ -144,7 +145,7 @@ class ConfigParser {
     ConfigLine line{std::move(split.words), file, number, split.is_certain};
     if (++line_count_ > kMaxConfigLines) return note_unresolved(line);
     if (line.word(0).starts_with('.')) return parse_directive(line);
-    // For HAProxy an empty word is the end of the line.
+    // HAProxy treats an empty word as the end of the line.
     line.words.erase(std::find(line.words.begin(), line.words.end(), std::string()), line.words.end());
 
     const ConditionResult counts = active();
@@ -170,7 +171,7 @@ class ConfigParser {
     if (name == ".if") blocks_.push_back({active(), {}, {}});
     if (blocks_.empty()) return;
     if (name == ".endif") return blocks_.pop_back();
-    if (name != ".if" && name != ".elif" && name != ".else") return;  // .notice, .warning and the like.
+    if (name != ".if" && name != ".elif" && name != ".else") return;  // Ignore .notice, .warning and so on.
 
     Block& block = blocks_.back();
     const ConditionResult reached = conjunction(block.outer, negated(block.settled));
@@ -213,7 +214,8 @@ class ConfigParser {
     is_in_section_ = true;
   }
 
-  /// `counts` is false for a line that was left out by a guess: what it would change is uncertain from here on.
+  /// Applies a line that changes the environment, such as `setenv`. `counts` is false if the line is in an `.if` branch
+  /// that we only guess is inactive. In that case the variable keeps its value but is marked uncertain.
   void change_variables(const ConfigLine& line, bool counts) {
     const auto change = [&](std::string_view name, std::optional<std::string> value) {
       ConfigVariable& variable = variables_.entry(name);
@@ -286,10 +288,12 @@ Configuration Configuration::read(std::span<const ConfigFile> files, const Confi
     Configuration out = parser.parse(files);
     if (parser.changed_after_use().empty()) return out;
     if (environment.is_after_parsing) {
-      // What these were when HAProxy started cannot be seen any more.
+      // The file has overwritten these variables, so their values at HAProxy's start are unknown.
       for (const std::string& name : parser.changed_after_use()) variables.entry(name).is_certain = false;
     } else if (!environment.has_master && !(parse_version(environment.version).value_or(Version()) < Version{3, 1})) {
-      variables = parser.variables();  // HAProxy's first pass, in which it looks for `master-worker`, leaves them so.
+      // HAProxy 3.1+ parses the files twice, first only to look for `master-worker`. The second pass starts with the
+      // variables that the first pass has set.
+      variables = parser.variables();
     } else {
       return out;
     }

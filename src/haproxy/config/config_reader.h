@@ -1,5 +1,5 @@
-// haproxy.cfg as the running HAProxy has read it: sections and their lines, with quotes, variables and conditional
-// blocks resolved. Text in, no I/O. It knows the format, not what the keywords mean.
+// Configuration parses haproxy.cfg into sections and lines, resolving quotes, variables and conditional blocks as
+// HAProxy does. It handles only the syntax, not the meaning of keywords, and does no I/O.
 #pragma once
 
 #include <cstddef>
@@ -14,33 +14,35 @@
 namespace shoal::haproxy {
 
 struct ConfigFile {
-  std::string name;  // For messages.
+  std::string name;  // The name identifies the file in messages.
   std::string text;
 };
 
-/// What variables and conditions are resolved with.
+/// Describes the HAProxy process, so that variables and conditions can be resolved.
 struct ConfigEnvironment {
-  std::string version;                 // Of HAProxy; empty = not known.
-  std::vector<std::string> variables;  // NAME=VALUE
-  bool is_known = true;                // False: a variable that is not listed may be set all the same.
-  bool is_after_parsing = false;       // As `show env` has them: the file's own `setenv` lines have had their effect.
-  bool has_master = true;              // Without one, 3.1 and later carry out the `setenv` lines twice.
+  std::string version;                 // This is HAProxy's version, or empty if unknown.
+  std::vector<std::string> variables;  // Each entry has the form NAME=VALUE.
+  bool is_known = true;                // If false, `variables` may be incomplete.
+  // If true, `variables` came from `show env`, so it already reflects the file's `setenv` lines.
+  bool is_after_parsing = false;
+  bool has_master = true;  // Without a master process, HAProxy 3.1+ executes `setenv` lines twice.
 };
 
-/// A variable whose value is not known stays in its word as `$NAME`. Passwords and keys are replaced by `***`.
+/// Holds one parsed line. A variable with an unknown value is kept as `$NAME`. Passwords and keys are replaced by
+/// `***`.
 struct ConfigLine {
-  std::vector<std::string> words;  // Never empty.
-  std::uint32_t file = 0;          // Index into the files.
-  std::uint32_t number = 0;        // From 1.
-  bool is_certain = true;          // False if it depends on a condition or a variable that could not be resolved.
+  std::vector<std::string> words;  // There is always at least one word.
+  std::uint32_t file = 0;          // This is an index into the files passed to Configuration::read().
+  std::uint32_t number = 0;        // Line numbers start at 1.
+  bool is_certain = true;          // This is false if the line depends on an unresolved condition or variable.
 
-  /// `keyword` may have several words: "timeout connect".
+  /// `keyword` may consist of several words, as in "timeout connect".
   [[nodiscard]] bool starts_with(std::string_view keyword) const;
-  /// Whether some word contains `text`.
+  /// Returns true if any word contains `text`.
   [[nodiscard]] bool mentions(std::string_view text) const;
-  /// Empty past the end.
+  /// Returns an empty string if `index` is out of range.
   [[nodiscard]] std::string_view word(std::size_t index) const;
-  /// The words from `first` on, with one space between them.
+  /// Returns the words from index `first` onwards, joined by spaces.
   [[nodiscard]] std::string text(std::size_t first = 0) const;
 };
 
@@ -52,13 +54,14 @@ struct ConfigSection {
   SectionKind kind = SectionKind::kOther;
   std::string name;
   ConfigLine header;
-  std::size_t defaults = kNone;  // Index of the section that it inherits from; always an earlier one.
+  std::size_t defaults = kNone;  // This is the index of the inherited `defaults`, always an earlier section.
   std::vector<ConfigLine> lines;
-  bool is_certain = true;  // False if a line is uncertain, or was left out by a condition that could not be resolved.
+  // This is false if any line is uncertain, or was omitted because of a condition that could not be resolved.
+  bool is_certain = true;
 
   [[nodiscard]] bool is_backend() const { return kind == SectionKind::kBackend || kind == SectionKind::kListen; }
   [[nodiscard]] bool is_frontend() const { return kind == SectionKind::kFrontend || kind == SectionKind::kListen; }
-  /// It is the section's own, and not one of its defaults.
+  /// Returns true if the line is in this section itself, rather than inherited from `defaults`.
   [[nodiscard]] bool has(const ConfigLine& line) const {
     return !lines.empty() && line.file == header.file && line.number > header.number &&
            line.number <= lines.back().number;
@@ -67,23 +70,24 @@ struct ConfigSection {
 
 class Configuration {
  public:
-  /// `files` in the order in which HAProxy loads them. Any bytes are accepted.
+  /// Parses `files`, which must be in the order in which HAProxy loads them. Parsing never fails, whatever the input.
   [[nodiscard]] static Configuration read(std::span<const ConfigFile> files, const ConfigEnvironment& environment);
 
   [[nodiscard]] const std::vector<ConfigSection>& sections() const { return sections_; }
-  /// The `backend` or `listen` section of that name, or null.
+  /// Returns the `backend` or `listen` section with this name, or null.
   [[nodiscard]] const ConfigSection* backend(std::string_view name) const;
-  /// The last line with that keyword in the section, or else in its defaults. Null if there is none, or if the last
-  /// word on it is `no KEYWORD`.
+  /// Returns the section's last line that starts with `keyword`, falling back to its `defaults`. Returns null if there
+  /// is no such line, or if a later `no KEYWORD` cancels it.
   [[nodiscard]] const ConfigLine* find(const ConfigSection& section, std::string_view keyword) const;
-  /// All lines with that keyword: those of its defaults first, then its own.
+  /// Returns all lines that start with `keyword`: first the inherited lines, then the section's own.
   [[nodiscard]] std::vector<const ConfigLine*> find_all(const ConfigSection& section, std::string_view keyword) const;
-  /// The last line with that keyword in any `global` section, or null.
+  /// Returns the last line in any `global` section that starts with `keyword`, or null.
   [[nodiscard]] const ConfigLine* find_global(std::string_view keyword) const;
   [[nodiscard]] std::vector<const ConfigSection*> globals() const;
-  /// "FILE:LINE"
+  /// Returns the line's position as "FILE:LINE".
   [[nodiscard]] std::string location(const ConfigLine& line) const;
-  /// "FILE:LINE" of the first few conditions and variables that could not be resolved, and of limits that were hit.
+  /// Returns "FILE:LINE" for the first few lines that have an unresolved condition or variable, or exceed a parser
+  /// limit.
   [[nodiscard]] const std::vector<std::string>& unresolved() const { return unresolved_; }
 
  private:

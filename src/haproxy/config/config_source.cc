@@ -33,7 +33,7 @@ CommandLine parse_command_line(std::span<const std::string> arguments) {
       for (const std::string& path : arguments.subspan(i + 1)) out.paths.push_back(path);
       break;
     }
-    // HAProxy knows the options that have a value by their first letter.
+    // These options take a value. HAProxy looks only at their first letter.
     if (word.size() < 2 || word[0] != '-' || std::string_view("fCnmNLpxS").find(word[1]) == std::string::npos) continue;
     const std::string& value = arguments[++i];
     if (word[1] == 'f') out.paths.push_back(value);
@@ -56,7 +56,8 @@ bool is_loaded_from_directory(std::string_view name) {
 bool is_among_paths(std::string_view file, std::span<const std::string> paths) {
   const std::string_view directory = file.substr(0, file.rfind('/'));
   return std::any_of(paths.begin(), paths.end(), [&](const std::string& path) {
-    return path == file || path == directory;  // HAProxy joins the two with a slash, even behind another.
+    // A trailing slash needs no special handling, because for `-f dir/` HAProxy reports the file as `dir//name`.
+    return path == file || path == directory;
   });
 }
 
@@ -83,7 +84,8 @@ std::optional<ProcessReport> parse_report(std::string_view answer) {
   ProcessReport out{*info, {}, {}};
   answer.remove_prefix(info_end);
   const std::size_t heading = answer.rfind(kBackendsHeading);
-  if (heading == std::string_view::npos || !answer.ends_with(kEndOfReply)) return out;  // Cut off: trust no part.
+  // If the response is truncated, ignore the variables and backends, because both lists may be incomplete.
+  if (heading == std::string_view::npos || !answer.ends_with(kEndOfReply)) return out;
   out.variables = split_list(answer.substr(0, heading), '\n');
   std::erase_if(out.variables, [](const std::string& line) { return line.find('=') == std::string::npos; });
   out.backends = split_list(answer.substr(heading + kBackendsHeading.size()), '\n');
@@ -92,7 +94,7 @@ std::optional<ProcessReport> parse_report(std::string_view answer) {
 }
 
 std::string backend_mismatch(const Configuration& config, std::span<const std::string> backends, bool may_be_added) {
-  // `add backend` copies a `defaults` section, by its name.
+  // `add backend` copies a named `defaults` section, so no backend can have been added unless the file has one.
   const auto is_model = [](const ConfigSection& s) { return s.kind == SectionKind::kDefaults && !s.name.empty(); };
   const bool has_all = config.unresolved().empty() &&
                        !(may_be_added && std::any_of(config.sections().begin(), config.sections().end(), is_model));

@@ -1,5 +1,5 @@
-// Where a running HAProxy has its configuration from, by its command line and by what it says on its runtime socket;
-// and whether some files can be that configuration.
+// Finds a running HAProxy's configuration files from its command line and its runtime socket, and checks whether given
+// files match the running process.
 #pragma once
 
 #include <optional>
@@ -14,43 +14,46 @@
 namespace shoal::haproxy {
 
 struct CommandLine {
-  std::vector<std::string> paths;  // Files and directories of `-f` and behind `--`, in their order.
-  std::string directory;           // Of `-C`: relative paths start there.
+  std::vector<std::string> paths;  // These are the files and directories given with `-f` or after `--`, in order.
+  std::string directory;           // This is the argument of `-C`, against which relative paths are resolved.
 };
 
-/// `arguments`: without the program.
+/// `arguments` must not include the program name.
 [[nodiscard]] CommandLine parse_command_line(std::span<const std::string> arguments);
-/// The program in a command that may begin with wrappers (`env A=b nice haproxy ...`), and its arguments. Empty if no
-/// word is HAProxy's name.
+/// Strips wrappers from a command such as `env A=b nice haproxy ...`, and returns the haproxy program with its
+/// arguments. Returns an empty span if the command does not mention haproxy.
 [[nodiscard]] std::span<const std::string> haproxy_in_command(std::span<const std::string> command);
-/// Whether `-f DIRECTORY` loads a regular file of this name. It loads them in the order of their bytes.
+/// Returns true if `haproxy -f DIRECTORY` loads a regular file with this name. HAProxy loads such files sorted bytewise
+/// by name.
 [[nodiscard]] bool is_loaded_from_directory(std::string_view name);
-/// Whether `file` is one of these paths, or directly in one of them. Compares the text alone.
+/// Returns true if `paths` contains `file` or its parent directory. Paths are compared as plain strings.
 [[nodiscard]] bool is_among_paths(std::string_view file, std::span<const std::string> paths);
 
-/// What a process says about itself.
+/// Holds an HAProxy process's responses to `show info`, `show env` and `show backend`.
 struct ProcessReport {
   Info info;
-  std::vector<std::string> variables;                // NAME=VALUE; none on a socket below level operator.
-  std::optional<std::vector<std::string>> backends;  // Sorted.
+  // Each entry is NAME=VALUE. The list is empty if the socket's level is below `operator`.
+  std::vector<std::string> variables;
+  std::optional<std::vector<std::string>> backends;  // The names are sorted.
 
-  /// Empty if it is not set.
+  /// Returns the variable's value, or an empty string if it is not set.
   [[nodiscard]] std::string_view variable(std::string_view name) const;
 };
 
-/// The line that asks for a report.
+/// Returns the runtime commands whose response parse_report() expects.
 [[nodiscard]] std::string_view report_request(bool is_master);
-/// Nothing more is to be expected. The master's socket stays open behind its answer.
+/// Returns true once the whole response has arrived. The caller cannot wait for EOF, because the master socket stays
+/// open after responding.
 [[nodiscard]] bool is_report_complete(std::string_view answer);
 [[nodiscard]] std::optional<ProcessReport> parse_report(std::string_view answer);
 
-/// Why this cannot be the configuration of a process with these backends (sorted); empty if it can.
-/// `may_be_added`: some may come from `add backend`.
+/// Compares `config` with `backends`, the sorted backend names of a running HAProxy. Returns a description of the
+/// mismatch, or an empty string. Set `may_be_added` if backends may have been created at run time with `add backend`.
 [[nodiscard]] std::string backend_mismatch(const Configuration& config, std::span<const std::string> backends,
                                            bool may_be_added = false);
-/// Whether both say the same, apart from comments, layout and the `server` lines that shoal writes.
+/// Returns true if the configurations are equal, ignoring comments, layout and the `server` lines that shoal writes.
 [[nodiscard]] bool has_same_settings(const Configuration& a, const Configuration& b, std::string_view server_prefix);
-/// Those of the variables (NAME=VALUE) whose names occur in the files. The others may be secrets, and are not kept.
+/// Returns the variables (NAME=VALUE) whose names occur in the files. The rest are dropped because they may be secrets.
 [[nodiscard]] std::vector<std::string> variables_named_in(std::span<const ConfigFile> files,
                                                           std::span<const std::string> variables);
 

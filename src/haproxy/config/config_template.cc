@@ -19,7 +19,7 @@ namespace {
 constexpr std::string_view kBlanks = " \t\r\n";
 constexpr const char* kHowTo = "write `# shoal: servers` in a line of its own inside a `backend` section";
 
-/// Every word that begins a section, up to HAProxy 3.3.
+/// These are the keywords that begin a section, as of HAProxy 3.3.
 constexpr std::array<std::string_view, 20> kAllSections = {
     "global",   "defaults",  "frontend",  "backend", "listen",      "peers",       "mailers",
     "userlist", "resolvers", "cache",     "ring",    "log-forward", "log-profile", "http-errors",
@@ -31,7 +31,7 @@ std::string_view trimmed(std::string_view text) {
   return text.substr(begin, text.find_last_not_of(kBlanks) + 1 - begin);
 }
 
-/// Takes the first word off. HAProxy lets words stand in quotes, section names too.
+/// Removes the first word from `text` and returns it unquoted. HAProxy allows quotes in any word, even a section name.
 std::string take_word(std::string_view& text) {
   text = trimmed(text);
   std::string word;
@@ -52,7 +52,8 @@ std::string take_word(std::string_view& text) {
   return word;
 }
 
-/// The words behind the marker, when the line is one. Blanks and capitals are as people type them.
+/// If the line is the marker `# shoal: servers`, returns the text that follows the marker. Case and spacing are
+/// ignored.
 std::optional<std::string_view> marker_words(std::string_view line) {
   line = trimmed(line);
   const auto take = [&line](std::string_view expected) {
@@ -79,7 +80,7 @@ bool read_number(const std::string& text, T& out) {
   return error == std::errc{} && end == text.data() + text.size();
 }
 
-/// A line as `render` writes it: server NAME ADDRESS id N weight N [disabled] [proto h2] ...
+/// Parses a line in the format that render() writes: `server NAME ADDRESS id N weight N [disabled] [proto h2] ...`.
 std::optional<FileServer> read_server(std::string_view line, const BackendName& pool, std::string_view prefix) {
   if (take_word(line) != "server") return std::nullopt;
   const auto name = ServerName::parse(take_word(line));
@@ -122,7 +123,8 @@ Result<ConfigTemplate> ConfigTemplate::parse(std::string_view bytes, std::string
   out.text_ = text_from_file(bytes);
   std::string& text = out.text_;
   if (text.find('\0') != std::string::npos) return Error{0, "has a NUL in it and is not text"};
-  if (!text.empty() && text.back() != '\n') text += '\n';  // HAProxy takes a last line without it for a torn file.
+  // HAProxy considers a file truncated if it lacks the final newline.
+  if (!text.empty() && text.back() != '\n') text += '\n';
   std::string section;
   std::string name;
   bool is_below_marker = false;
@@ -208,7 +210,7 @@ RenderedConfig ConfigTemplate::render(std::vector<FileServer> servers, const Opt
         std::find_if(servers.begin(), servers.end(), [&marker](const FileServer& s) { return s.pool == marker.pool; });
     for (auto server = first; server != servers.end() && server->pool == marker.pool; ++server) {
       if (server != first && server->name == std::prev(server)->name) continue;
-      // HAProxy refuses a file in which two have the same.
+      // Find an unused id, because HAProxy rejects a file in which two servers of a backend have the same id.
       ServerId free_id(server->address);
       while (!ids.emplace(free_id.value(), server->address).second) {
         free_id.on_taken(same_place(ids[free_id.value()], server->address));
@@ -244,7 +246,7 @@ std::string retell_faults(std::string_view said, std::string_view checked, std::
     const std::size_t end = std::min(said.find('\n'), said.size());
     std::string_view line = trimmed(said.substr(0, end));
     said.remove_prefix(std::min(end + 1, said.size()));
-    // "[ALERT]    (4711) : config : parsing [FILE:12] : ..."
+    // An alert looks like "[ALERT] (4711) : config : parsing [FILE:12] : ...".
     if (line.substr(0, 7) != "[ALERT]") continue;
     if (const std::size_t colon = line.find(" : "); colon != std::string_view::npos) line.remove_prefix(colon + 3);
     if (line.substr(0, 9) == "config : ") line.remove_prefix(9);

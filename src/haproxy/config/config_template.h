@@ -1,17 +1,17 @@
-// HAProxy's configuration file as the operator writes it, with a marker where shoal's servers belong. Text in and out.
+// ConfigTemplate generates the text of haproxy.cfg from the operator's template, in which a marker comment shows where
+// shoal's `server` lines go:
 //
 //   backend web
 //       balance roundrobin
 //       # shoal: servers
 //
-// To HAProxy the marker is a comment, so the template itself is a valid file. It stands in a line of its own in a
-// `backend` or `listen` section, once, and the section names the pool. What stands behind it is written behind the
-// options of each server (`# shoal: servers cookie {name}`), with its own name for {name} and id for {id}.
-// All else is left as it is.
+// The template is itself a valid haproxy.cfg. Each `backend` or `listen` section (a "pool" in this code) may have one
+// marker, on a line of its own. Any text after the marker, as in `# shoal: servers cookie {name}`, is appended to each
+// `server` line, with {name} and {id} replaced by the server's name and id. All other lines are copied unchanged.
 //
-// What a render writes below a marker is known again by its form and replaced by the next one; so a written file can
-// be read back, and can serve as a template too. Nothing that came over a network gets into the file but names,
-// addresses and numbers, each printed from its checked type.
+// The parser recognises previously generated `server` lines by their format, and render() replaces them, so a generated
+// file can also serve as a template. To prevent injection, the only data from the network that reaches the file are
+// names, addresses and numbers, all printed from validated types.
 #pragma once
 
 #include <cstdint>
@@ -29,42 +29,45 @@ namespace shoal::haproxy {
 struct FileServer {
   BackendName pool;
   ServerName name;
-  Endpoint address;  // REQUIRES: an address and a port.
+  Endpoint address;  // REQUIRES: both the IP address and the port are set.
   std::uint16_t weight = 0;
-  bool is_disabled = false;  // It starts in maintenance.
+  bool is_disabled = false;  // A disabled server starts in maintenance.
   bool speaks_http2 = false;
   friend bool operator==(const FileServer& a, const FileServer& b) = default;
 };
 
-/// Whether a line with this first word begins a section.
+/// Returns true if a line that starts with this word begins a section.
 [[nodiscard]] bool begins_section(std::string_view word);
 
-/// A written file, and where each of its lines comes from.
+/// Holds a generated haproxy.cfg.
 struct RenderedConfig {
   std::string text;
-  std::vector<std::uint32_t> lines;  // Of the template, from 1 on, for each line of `text`. A server's is its marker's.
+  // Maps each line of `text` to its line number in the template, counted from 1. A generated `server` line maps to the
+  // marker's line.
+  std::vector<std::uint32_t> lines;
 };
 
 class ConfigTemplate {
  public:
-  /// The server options of a pool.
+  /// Returns the server options for the given backend.
   using OptionsOf = std::function<std::string_view(std::string_view pool)>;
 
-  /// `server_prefix` begins the names of shoal's own servers. An error names the line and what to write there.
+  /// `server_prefix` is the name prefix of shoal's servers. An error message gives the line number and how to fix it.
   [[nodiscard]] static Result<ConfigTemplate> parse(std::string_view bytes, std::string_view server_prefix);
 
-  /// The same text for the same servers, in whatever order they come. Servers of a pool without a marker are left out.
+  /// Generates the file. The order of `servers` does not affect the result. Servers whose backend has no marker are
+  /// omitted.
   [[nodiscard]] RenderedConfig render(std::vector<FileServer> servers, const OptionsOf& options) const;
 
   [[nodiscard]] bool has_pool(std::string_view pool) const;
-  /// Those that stood below the markers: what an earlier render wrote.
+  /// Returns the previously generated servers that parse() found below the markers.
   [[nodiscard]] const std::vector<FileServer>& found() const { return found_; }
 
  private:
   struct Marker {
     BackendName pool;
-    std::size_t end = 0;     // In text_, behind its line.
-    std::size_t resume = 0;  // Behind the servers that an earlier render has left there.
+    std::size_t end = 0;     // This is the offset in text_ just past the marker's line.
+    std::size_t resume = 0;  // This is the offset just past the previously generated `server` lines.
     std::string indent;
     std::string words;
     std::string line_end;
@@ -74,8 +77,8 @@ class ConfigTemplate {
   std::vector<FileServer> found_;
 };
 
-/// What `haproxy -c` said against a rendered file, for one line of a log: the places in `checked` told as places in
-/// `template_path`, at most so many bytes.
+/// Condenses the alerts in the output of `haproxy -c` into one log line of at most `size_max` bytes. Locations in the
+/// generated file, whose path is `checked`, are translated to locations in `template_path`.
 [[nodiscard]] std::string retell_faults(std::string_view said, std::string_view checked, std::string_view template_path,
                                         const RenderedConfig& rendered, std::size_t size_max = 600);
 

@@ -23,7 +23,7 @@ class LineSplitter {
         may_be_no_word_ = false;
       } else if (c == quote_) {
         quote_ = '\0';
-        is_in_word_ = is_in_word_ || !may_be_no_word_;  // "" is a word.
+        is_in_word_ = is_in_word_ || !may_be_no_word_;  // An empty pair of quotes still counts as a word.
       } else if (c == '\\' && quote_ != '\'') {
         add(escaped());
       } else if (c == '$' && quote_ == '"') {
@@ -46,7 +46,7 @@ class LineSplitter {
 
   void end_word() {
     if (is_in_word_ && out_.words.size() < ConfigWords::kMaxWords) {
-      out_.words.emplace_back(word_.c_str());  // A \x00 ends it.
+      out_.words.emplace_back(word_.c_str());  // c_str() truncates the word at an escaped \x00, as HAProxy does.
     }
     word_.clear();
     is_in_word_ = false;
@@ -58,7 +58,8 @@ class LineSplitter {
     return true;
   }
 
-  /// What a backslash and the text behind it stand for. Before any other character it stands for itself.
+  /// Consumes the escape sequence after a backslash and returns the character that it stands for. If the sequence is
+  /// not valid, this consumes nothing and returns the backslash.
   char escaped() {
     constexpr std::string_view kWritten = " \\#'\"tnr$";
     constexpr std::string_view kMeant = " \\#'\"\t\n\r$";
@@ -75,7 +76,7 @@ class LineSplitter {
     return kMeant[index];
   }
 
-  /// Behind a `$`: NAME, {NAME}, {NAME-default}, {NAME[*]} or {NAME[*]-default}.
+  /// Expands the variable reference after a `$`: NAME, {NAME}, {NAME-default}, {NAME[*]} or {NAME[*]-default}.
   void expand() {
     const bool has_braces = skip("{");
     std::size_t length = rest_.starts_with('.') ? 1 : 0;
@@ -99,7 +100,9 @@ class LineSplitter {
     if (value && fits) {
       variables_.bytes_left -= value->size();
       for (const char c : *value) is_word_list&& separates_words(c) ? end_word() : add(c);
-    } else if (!(variable.is_certain && fits) && !is_directive()) {  // A condition is tried with nothing in its place.
+      // If the value is unknown, keep the text `$NAME`. Directives such as `.if` get an empty string instead, so that
+      // their condition can still be evaluated.
+    } else if (!(variable.is_certain && fits) && !is_directive()) {
       add('$');
       word_ += name;
     }
@@ -113,7 +116,8 @@ class LineSplitter {
   std::string word_;
   char quote_ = '\0';
   bool is_in_word_ = false;
-  bool may_be_no_word_ = false;  // Within the quotes that are open.
+  // This is true if the current quoted string contains a "${NAME[*]}" that may expand to zero words.
+  bool may_be_no_word_ = false;
 };
 
 }  // namespace

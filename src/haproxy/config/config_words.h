@@ -1,4 +1,5 @@
-// One line of haproxy.cfg as words: quotes, escapes, comments and variables (section 2 of HAProxy's manual).
+// Splits a haproxy.cfg line into words, handling quotes, escapes, comments and variables as section 2 of HAProxy's
+// manual describes.
 #pragma once
 
 #include <cstddef>
@@ -16,37 +17,40 @@ namespace shoal::haproxy {
 }
 
 struct ConfigVariable {
-  std::optional<std::string> value;  // Nothing: not set.
+  std::optional<std::string> value;  // The value is nullopt if the variable is not set.
   bool is_certain = true;
   bool was_read = false;
 };
 
-/// The environment while the files are read.
+/// Tracks HAProxy's environment variables while the configuration is parsed.
 struct ConfigVariables {
   static constexpr std::size_t kMaxExpandedBytes = std::size_t{4} << 20U;
 
   std::map<std::string, ConfigVariable, std::less<>> by_name;
-  bool others_are_unset = true;                // False: nothing is known of those that are not listed.
-  std::size_t bytes_left = kMaxExpandedBytes;  // For all expansions: `setenv A "$A$A"` doubles with each line.
+  // If true, variables missing from `by_name` are unset. If false, their values are unknown.
+  bool others_are_unset = true;
+  // All expansions share this budget, because repeating `setenv A "$A$A"` would use exponential memory.
+  std::size_t bytes_left = kMaxExpandedBytes;
 
-  // Whether "${NAME[*]}" is no word at all, instead of an empty one that ends the line.
-  bool skips_unset_list = true;  // Since 2.9.
-  bool skips_empty_list = true;  // Since 3.3.
+  // These flags say whether "${NAME[*]}" is skipped when the variable is unset or empty. Older HAProxy versions expand
+  // it to an empty word instead, which ends the line.
+  bool skips_unset_list = true;  // This is true since HAProxy 2.9.
+  bool skips_empty_list = true;  // This is true since HAProxy 3.3.
 
-  /// Adds the variable if it is not listed.
+  /// Returns the variable, adding it to `by_name` if it is missing.
   ConfigVariable& entry(std::string_view name);
-  /// As entry(), and notes that something depends on it.
+  /// Returns entry(name) after setting its `was_read` flag.
   const ConfigVariable& read(std::string_view name);
 };
 
 struct ConfigWords {
   static constexpr std::size_t kMaxWords = 256;  // HAProxy's own limit is 64.
 
-  std::vector<std::string> words;  // May have empty ones.
+  std::vector<std::string> words;  // A word may be an empty string.
   bool is_certain = true;
 };
 
-/// `line` is without its line feed. What HAProxy would refuse, such as an open quote, is read as far as it goes.
+/// `line` must not include its newline. Invalid syntax, such as an unclosed quote, is parsed on a best-effort basis.
 [[nodiscard]] ConfigWords split_config_line(std::string_view line, ConfigVariables& variables);
 
 }  // namespace shoal::haproxy

@@ -1,5 +1,5 @@
-// An option on a `server` line overrides `default-server`, so shoal's default options must be left out where the
-// operator's are to apply.
+// Removes from shoal's default server options those that the operator has set with `default-server`. If shoal wrote
+// them on its `server` lines, they would override the operator's values.
 #pragma once
 
 #include <functional>
@@ -13,7 +13,7 @@ namespace shoal::haproxy {
 
 using OptionsByBackend = std::map<std::string, std::string, std::less<>>;
 
-/// Returns, for each backend that has a `default-server` line, the words of `built_in` that this line does not set.
+/// For each backend with a `default-server` line, returns the options in `built_in` that the line does not set.
 [[nodiscard]] OptionsByBackend reduced_options(const Configuration& config, const ServerWords& built_in);
 
 }  // namespace shoal::haproxy

@@ -6,7 +6,8 @@ namespace shoal::haproxy {
 namespace {
 
 constexpr std::string_view kWorkerEnd = "\n> ";
-constexpr std::string_view kMasterEnd = "\nmaster";  // Then either or both of the next, or nothing, then "> ".
+// In the master's prompt, kMasterEnd is followed by an optional kReloadFailed, an optional kExperimentalMark, and "> ".
+constexpr std::string_view kMasterEnd = "\nmaster";
 constexpr std::string_view kReloadFailed = "[ReloadFailed]";
 constexpr std::string_view kExperimentalMark = "(x)";
 
@@ -50,7 +51,9 @@ bool ends_with_master_prompt(std::string_view text) {
 }
 
 bool is_no_such_worker(std::string_view reply) {
-  const std::size_t prompt = reply.starts_with("master") ? reply.find("> ") : std::string_view::npos;  // encode_for
+  // Skip a leading prompt, which is the master's response to the `experimental-mode on` that we send before some
+  // commands.
+  const std::size_t prompt = reply.starts_with("master") ? reply.find("> ") : std::string_view::npos;
   if (prompt != std::string_view::npos) reply.remove_prefix(prompt + 2);
   return reply.starts_with("Can't find the target PID ");
 }

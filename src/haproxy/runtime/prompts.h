@@ -1,8 +1,9 @@
-// Reads the prompts between the answers of HAProxy's runtime socket, a worker's and the master's.
+// Splits the output of an HAProxy runtime socket into responses. Here "master" and "worker" mean HAProxy's processes.
 //
-// Framing (the only one that holds on all versions): interactive mode (`prompt`), one command a line, and the end of
-// each answer is "\n> ". On the master's socket it is "\nmaster> ", or "\nmaster[ReloadFailed]> " after a reload that
-// failed, and "@1 " in front of a command sends it to the current worker.
+// We use interactive mode (`prompt`) with one command per line, which is the only framing that works on all versions.
+// On a worker's socket, each response ends with "\n> ". On the master's socket, it ends with "\nmaster> ", or with
+// "\nmaster[ReloadFailed]> " after a failed reload. The master forwards commands prefixed with "@1 " to the current
+// worker.
 #pragma once
 
 #include <cstddef>
@@ -12,27 +13,28 @@
 
 namespace shoal::haproxy {
 
-/// Where one answer ends and the next begins.
+/// Finds the boundaries between responses.
 struct Framing {
   bool is_master = false;
 
   struct End {
-    std::size_t size = 0;  // The answer's, from the beginning of the text.
-    std::size_t next = 0;  // Where the next one begins.
+    std::size_t size = 0;  // The response ends at this offset in the text, before the prompt.
+    std::size_t next = 0;  // The next response begins at this offset.
   };
-  /// The first end at or after `from`. Nothing while it is not complete; then `resume_at` is where to go on looking
-  /// when more has come.
+  /// Finds the first complete prompt at or after offset `from`. If there is none yet, wait for more data and search
+  /// again from the offset that resume_at() returns.
   [[nodiscard]] std::optional<End> find(std::string_view text, std::size_t from) const;
   [[nodiscard]] std::size_t resume_at(std::string_view text, std::size_t from) const;
 };
 
-/// What came after `prompt` on a new connection.
+/// Says which kind of process responded to the `prompt` command on a new connection.
 enum class Greeting : std::uint8_t { kIncomplete, kWorker, kMaster };
 [[nodiscard]] Greeting parse_greeting(std::string_view text);
 
-/// The master speaks again on a connection that was a session with its worker: that one has ended.
+/// Returns true if `text` ends with the master's prompt. During a session with a worker through the master's socket,
+/// this means that the session has ended.
 [[nodiscard]] bool ends_with_master_prompt(std::string_view text);
-/// The master's answer to a line for a worker that it does not have any more.
+/// Returns true if the master replied that the addressed worker does not exist.
 [[nodiscard]] bool is_no_such_worker(std::string_view reply);
 
 }  // namespace shoal::haproxy

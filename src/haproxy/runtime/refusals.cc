@@ -6,16 +6,17 @@ namespace shoal::haproxy {
 namespace {
 
 struct Cure {
-  std::string_view words;  // Of HAProxy, the same from 2.6 to 3.4 unless a line says otherwise.
+  // This is a substring of HAProxy's error message. The messages are the same from 2.6 to 3.4, except where noted.
+  std::string_view words;
   std::string_view cure;
 };
 
 constexpr std::string_view kNotLoaded =
     "HAProxy loads files only at startup: name this one in haproxy.cfg too, on a `server` line with `disabled`";
 
-// The first that fits.
+// The first matching entry is used.
 constexpr std::array kCures = {
-    Cure{"' : unable to load ", kNotLoaded},  // ca-file, crl-file
+    Cure{"' : unable to load ", kNotLoaded},  // HAProxy reports this for `ca-file` and `crl-file`.
     Cure{"unable to stat SSL certificate", kNotLoaded},
     Cure{"no CA file specified", "add `ca-file FILE` or `verify none` to haproxy.server_options"},
     Cure{"unknown keyword", "this version does not know it: remove it from haproxy.server_options, or update HAProxy"},
@@ -24,9 +25,12 @@ constexpr std::array kCures = {
     Cure{"MUX protocol is not usable",
          "`proto` needs a backend with `mode http`: remove it from this backend's server_options"},
     Cure{"unknown MUX protocol", "this HAProxy was built without it: change `proto` in haproxy.server_options"},
-    Cure{"healthcheck section", "add that section to haproxy.cfg, or correct haproxy.server_options"},     // 3.4
-    Cure{"directive is experimental", "add that line to haproxy.cfg, or correct haproxy.server_options"},  // 3.3
-    Cure{"uses mode log", "such a backend serves no requests; set task.backend to another"},               // 3.4
+    // This message comes from HAProxy 3.4.
+    Cure{"healthcheck section", "add that section to haproxy.cfg, or correct haproxy.server_options"},
+    // This message comes from HAProxy 3.3.
+    Cure{"directive is experimental", "add that line to haproxy.cfg, or correct haproxy.server_options"},
+    // This message comes from HAProxy 3.4.
+    Cure{"uses mode log", "such a backend serves no requests; set task.backend to another"},
 };
 
 }  // namespace

@@ -1,11 +1,11 @@
-// What an operator changes when HAProxy refuses a server: its own words name the symptom, and often not the cause.
+// Suggests a fix to the operator when HAProxy rejects a server, because HAProxy's error often does not name the cause.
 #pragma once
 
 #include <string_view>
 
 namespace shoal::haproxy {
 
-/// For HAProxy's answer to `add server`. Never empty.
+/// Returns advice for HAProxy's error response to `add server`. The result is never empty.
 [[nodiscard]] std::string_view cure_of(std::string_view refusal);
 
 }  // namespace shoal::haproxy

@@ -5,15 +5,23 @@
 namespace shoal::haproxy {
 namespace {
 
-constexpr Duration kReloadPause = 200ms;  // The master may still be busy when its new worker answers.
+// We pause before a reload, because HAProxy's master may still be finishing the previous one even though its new worker
+// process already responds.
+constexpr Duration kReloadPause = 200ms;
 constexpr Duration kCrowdedTimeout = 10s;
 constexpr Duration kCrowdedPoll = 250ms;
 constexpr Duration kMasterPoll = 20ms;
-constexpr Duration kMasterStartMax = 3s;  // After its worker answers. Milliseconds on an idle machine.
+// We assume that the master accepts signals at most this long after its worker first responds. On an idle machine it
+// takes only milliseconds.
+constexpr Duration kMasterStartMax = 3s;
 constexpr Duration kRepeatLostAfter = 2s;
-constexpr Duration kFollowsWithin = 60s;  // A new process this soon after a request is taken as its result.
-constexpr int kRepeatsMax = 2;            // The first may be lost in a load that began before the write.
-constexpr int kMissesMax = 5;             // For a HAProxy that has followed before; 1 for the others.
+// A new process that appears within this time of a reload request is assumed to result from that request.
+constexpr Duration kFollowsWithin = 60s;
+// A missed reload is repeated twice, because HAProxy ignores the first repeat if it is still loading an older file.
+constexpr int kRepeatsMax = 2;
+// We stop waiting for an HAProxy after it has ignored this many reloads that worked for the others. The limit is 1 for
+// an HAProxy that we have never reloaded successfully.
+constexpr int kMissesMax = 5;
 
 }  // namespace
 
@@ -37,10 +45,11 @@ void Reloader::observe(Instant now, std::size_t index, Process process, bool is_
   const bool is_new = std::exchange(socket.last_process, process) != process;
   if (is_new) socket.first_seen = now;
   if (socket.progress == Progress::kWasDown) {
-    // Which file it has loaded is unknown, and its absence may be why the request has failed.
+    // This HAProxy was down at the last reload request and is back. It may need another reload, because we do not know
+    // which file it loaded, and the request may have failed only because it was down.
     socket.progress = Progress::kNotAwaited;
     target->repeats = 0;
-    // A command succeeds even if its signal goes to a master that is starting, with an older file.
+    // A starting master ignores the reload signal and may have read an older file, yet the command reports success.
     const bool was_starting =
         is_new && now < target->requested_at + kConfirmTimeout && !any(*target, Progress::kReplaced);
     const bool is_unconfirmed =
@@ -52,7 +61,7 @@ void Reloader::observe(Instant now, std::size_t index, Process process, bool is_
     if (socket.progress != Progress::kAwaited) return;
     socket.progress = Progress::kReplaced;
     if (target->phase == Phase::kCommandRunning || confirm(now, *target)) return;
-    // The command is slow to work. The others get their time from now on.
+    // One HAProxy reloaded after the timeout, so the command is slow but works. Restart the timeout for the rest.
     if (target->phase == Phase::kTimedOut) enter(*target, Phase::kLoading, now + kConfirmTimeout);
   }
 }
@@ -65,7 +74,7 @@ void Reloader::on_file_written(Instant now) {
     if (target.is_backing_off()) {
       target.deadline = std::min(target.deadline, std::max(target.retry.not_before(), now + kReloadPause));
     }
-    // HAProxies that do follow the command must not wait for the back-off of one that does not.
+    // Skip the back-off if some HAProxies did reload, so that one failing HAProxy does not delay the working ones.
     const bool has_partly_worked = target.is_backing_off() && any(target, Progress::kReplaced);
     if (target.phase == Phase::kIdle || has_partly_worked) enter(target, Phase::kQueued, now + pause_after_write_);
   }
@@ -77,7 +86,8 @@ void Reloader::compare(Instant now, std::uint64_t file_hash, std::uint64_t file_
     for (Target& target : targets_) target.repeats = 0;
   }
   const auto is_older = [&](const Socket& s) { return s.process.pid != 0 && s.process.start_time_sec < file_time_sec; };
-  // A difference in the servers does not say whose it is. It counts only if no HAProxy is known to be behind.
+  // `servers_match` does not say which HAProxy differs from the file. A mismatch therefore reloads all of them, unless
+  // it is explained by an HAProxy that we already know to be outdated.
   bool is_explained = servers_match;
   for (std::size_t i = 0; i < sockets_.size(); ++i) {
     const Socket& socket = sockets_[i];
@@ -108,7 +118,7 @@ void Reloader::reset_backoff(Instant now) {
 
 void Reloader::on_command_exit(Instant now, const std::string& error) {
   Target& target = targets_.front();
-  // If it has failed, only new processes can show that it has worked all the same.
+  // Even a command that exits with an error counts as successful if new HAProxy processes have appeared.
   if ((error.empty() || any(target, Progress::kReplaced)) && confirm(now, target)) return;
   if (!error.empty()) return fail(now, target, Phase::kFailed, error);
   if (may_be_lost(target)) return enter(target, Phase::kMaybeLost, now + rng_.jittered(kRepeatLostAfter));
@@ -150,7 +160,8 @@ std::string_view Reloader::failure(std::size_t socket) const {
 bool Reloader::will_reload_first(Instant now) const {
   if (sockets_.empty() || sockets_.front().misses_left == 0) return false;
   const Target& target = targets_.front();
-  // A reload that takes longer may have failed, and the next one would wait for its timeout.
+  // If the file changed during the current reload, another will follow. Count on that only while the current reload is
+  // recent, because a slow one may have failed and would have to time out first.
   const bool is_prompt = target.phase != Phase::kIdle && now < target.requested_at + kRepeatLostAfter;
   return target.phase == Phase::kQueued || (is_prompt && target.is_outdated);
 }
@@ -186,7 +197,7 @@ void Reloader::request(Instant now, Target& target) {
   enter(target, Phase::kLoading, now + kConfirmTimeout);
 }
 
-/// Ends the reload if nobody is waited for any more.
+/// If every awaited HAProxy has reloaded, records the success and returns true.
 bool Reloader::confirm(Instant now, Target& target) {
   if (any(target, Progress::kAwaited)) return false;
   effects_.push_back({Effect::Kind::kLoaded, target.first, now - target.requested_at});
@@ -206,7 +217,7 @@ void Reloader::time_out(Instant now, Target& target) {
     is_answering = is_answering || socket.process.pid != 0;
     if (!any(target, Progress::kReplaced)) continue;
     if (socket.process.pid == 0) {
-      socket.progress = Progress::kWasDown;  // No reason to reload the others again.
+      socket.progress = Progress::kWasDown;  // An HAProxy that is down must not make us reload the working ones again.
     } else if (--socket.misses_left == 0) {
       socket.progress = Progress::kNotAwaited;
       socket.is_reported = false;
@@ -252,7 +263,8 @@ bool Reloader::may_be_lost(const Target& target) const {
   });
 }
 
-/// It is a second socket of a HAProxy that is reloaded by way of another. A master socket is preferred.
+/// Returns true if this socket belongs to an HAProxy that we already reload through another socket. Where there is a
+/// choice, we reload through the master socket.
 bool Reloader::is_alias(std::size_t socket) const {
   bool has_twin = false;
   for (const Target& target : targets_) {

@@ -1,16 +1,20 @@
-// Decides which HAProxy is reloaded when, after the configuration file has changed (haproxy.mode = "reload").
+// Reloader decides when to reload each HAProxy after shoal has rewritten haproxy.cfg (haproxy.mode = "reload"). It does
+// no I/O: the caller reports what it observes, and carries out the returned effects.
 //
-// A target is what one request reloads: all HAProxies if there is a reload command; otherwise each one that has a
-// master socket, and the supervised one. Targets do not wait for each other. Each has one reload at a time, since a
-// signal that arrives during a reload is lost. A reload is confirmed when a new process answers, however late.
+// A "target" is the set of HAProxies that one reload request covers. If the operator has configured a reload command,
+// all HAProxies form a single target. Otherwise, each HAProxy that has a master socket or is supervised by shoal is its
+// own target. Targets are independent. Each runs one reload at a time, because HAProxy loses a signal that arrives
+// during a reload. A reload is confirmed when a new process responds on the runtime socket, even after the timeout.
 //
-// A master ignores SIGUSR2 until a moment after its new worker answers, and a reload command usually sends just that.
-// So a request waits for the master. Where the master cannot be seen, one that follows a start closely is soon
-// repeated.
+// Most reload commands just send SIGUSR2, which HAProxy's master ignores until shortly after its new worker process
+// starts responding. We therefore delay a request until the master is ready. If we cannot inspect the master and
+// HAProxy has only just started, we send the request anyway, and repeat it soon if nothing happens.
 //
-// A failed reload is retried with a back-off that a change of servers does not shorten. It grows further while the file
-// stays the same, since HAProxy may refuse connections during each try. Nobody says which HAProxies the command
-// reloads: one that stays while others follow is waited for only a limited number of times.
+// A failed reload is retried with a back-off, even if the servers change in the meantime. While the file is unchanged
+// the back-off grows longer still, because HAProxy may refuse connections during each attempt.
+//
+// We do not know which HAProxies the reload command affects. If it keeps reloading some but not others, we declare the
+// others "out of reach" and stop waiting for them.
 #pragma once
 
 #include <cstdint>
@@ -25,34 +29,36 @@ namespace shoal::haproxy {
 
 class Reloader {
  public:
-  static constexpr Duration kConfirmTimeout = 20s;  // 10,000 servers on a busy machine take 2 s.
+  static constexpr Duration kConfirmTimeout = 20s;  // A reload with 10,000 servers takes 2 s on a busy machine.
   static constexpr Duration kSameFileMaxWait = 5min;
   static constexpr std::string_view kFix =
       "see HAProxy's log (a `bind` whose port is taken passes `haproxy -c`), and check the master's socket, or "
       "haproxy.reload_command and its pid file; SIGHUP retries at once";
 
   struct Options {
-    std::vector<bool> is_master;  // One entry for each runtime socket.
+    std::vector<bool> is_master;  // For each runtime socket, this says whether it is a master socket.
     bool has_command = false;
-    bool is_supervised = false;  // shoal runs the HAProxy of the first socket.
-    bool is_prompt = false;      // No pause after a write: the caller batches, and the master can be seen.
+    bool is_supervised = false;  // If true, shoal itself runs the HAProxy behind the first socket.
+    // If true, a reload follows a write without delay. Set this only if the caller batches its writes and can inspect
+    // the master.
+    bool is_prompt = false;
   };
   struct Process {
-    std::uint64_t pid = 0;  // 0: nobody answers.
+    std::uint64_t pid = 0;  // The pid is 0 if no process responds.
     std::uint64_t start_time_sec = 0;
     friend bool operator==(const Process&, const Process&) = default;
   };
-  /// Whether HAProxy's master would act on a reload signal now. kReady also if there is none.
+  /// Says whether HAProxy's master process would act on a reload signal. An HAProxy without a master counts as kReady.
   enum class Master : std::uint8_t { kReady, kLoading, kUnknown };
   struct Effect {
     enum class Kind : std::uint8_t {
-      kRunCommand,    // Answer with on_command_exit.
+      kRunCommand,    // Run the reload command, and report the result to on_command_exit().
       kAskMaster,     // Send `reload` to `socket`.
       kSignalMaster,  // Send SIGUSR2 to the parent of the worker on `socket`.
-      kLoaded,        // After `elapsed`.
-      kFailed,        // Once for each `reason`.
-      kOutOfReach,    // Nothing reloads the HAProxy on `socket`.
-      kOtherFile,     // A HAProxy was reloaded and still differs from the file.
+      kLoaded,        // The reload succeeded and took `elapsed`.
+      kFailed,        // The reload failed. Repeated failures with the same `reason` are reported once.
+      kOutOfReach,    // We have no way to reload the HAProxy on `socket`.
+      kOtherFile,     // An HAProxy still does not match the file after reloading, so it may be loading another file.
     };
     Kind kind = Kind::kLoaded;
     std::size_t socket = 0;
@@ -62,16 +68,17 @@ class Reloader {
 
   Reloader(const Options& options, Rng rng);
 
-  /// Who answers on the socket. `is_crowded`: it has as many old processes as can be asked for their requests. A
-  /// reload then waits a little, so that a stopping task is not called drained too early.
+  /// Reports which process currently responds on the socket. `is_crowded` means that the sidecar already tracks as many
+  /// old processes of this HAProxy as it can. Reloads are then delayed for a while, because losing track of an old
+  /// process could make a task look drained too early.
   void observe(Instant now, std::size_t socket, Process process, bool is_crowded);
-  /// Needed only before an on_deadline that is due.
+  /// This only needs to be called just before on_deadline(), once next_deadline() has passed.
   void observe_master(std::size_t socket, Master master) { sockets_[socket].master = master; }
   void on_file_written(Instant now);
-  /// Finds a reload that was lost, e.g. in a restart of the sidecar, and repeats it, at most twice for one content of
-  /// the file. `servers_match`: every HAProxy that answers has exactly the servers of the file.
+  /// Detects a missed reload (for example after a sidecar restart) and requests it again, at most twice per version of
+  /// the file. `servers_match` is true if every responding HAProxy has exactly the servers in the file.
   void compare(Instant now, std::uint64_t file_hash, std::uint64_t file_time_sec, bool servers_match);
-  /// The operator has acted: a new template, or SIGHUP.
+  /// Retries failed reloads right away. Call this when the operator changes the template or sends SIGHUP.
   void reset_backoff(Instant now);
   /// `error` is empty after a success.
   void on_command_exit(Instant now, const std::string& error);
@@ -79,42 +86,42 @@ class Reloader {
   void on_deadline(Instant now);
 
   [[nodiscard]] Instant next_deadline() const;
-  /// Why the last reload of that HAProxy has failed; empty once one has worked.
+  /// Returns why the last reload of this socket's HAProxy failed, or an empty string if it succeeded.
   [[nodiscard]] std::string_view failure(std::size_t socket) const;
-  /// Another reload of the first socket's HAProxy is about to be requested.
+  /// Returns true if a reload of the first socket's HAProxy is about to be requested.
   [[nodiscard]] bool will_reload_first(Instant now) const;
-  /// The first socket's HAProxy has been told to reload, and its new process has not answered yet.
+  /// Returns true if the first socket's HAProxy was asked to reload and its new process has not responded yet.
   [[nodiscard]] bool is_loading() const { return !targets_.empty() && targets_.front().phase == Phase::kLoading; }
-  /// The first socket's HAProxy has loaded the last file that was written, as far as is known.
+  /// Returns true if, as far as we know, the first socket's HAProxy has loaded the latest file.
   [[nodiscard]] bool is_idle() const { return targets_.empty() || targets_.front().phase == Phase::kIdle; }
-  /// How many reloads have been confirmed.
+  /// Returns the number of confirmed reloads.
   [[nodiscard]] std::uint64_t confirmed() const { return confirmed_; }
   [[nodiscard]] std::vector<Effect> take_effects() { return std::exchange(effects_, {}); }
 
  private:
   enum class Phase : std::uint8_t { kIdle, kQueued, kCommandRunning, kMaybeLost, kLoading, kTimedOut, kFailed };
-  /// Of one HAProxy, since its target's last request.
+  /// Records what has happened to one HAProxy since the last reload request.
   enum class Progress : std::uint8_t { kNotAwaited, kWasDown, kAwaited, kReplaced };
   struct Socket {
     Process process{};
-    Process last_process{};  // The last one that answered.
-    Instant first_seen{};    // Of last_process.
+    Process last_process{};  // Unlike `process`, this keeps its value while HAProxy is down.
+    Instant first_seen{};    // This is when last_process first responded.
     Master master = Master::kReady;
-    bool may_have_missed = false;  // Its master may still have been starting at the last request.
+    bool may_have_missed = false;  // The master may have been starting, and so ignored the last request.
     Progress progress = Progress::kNotAwaited;
-    int misses_left = 0;  // How often it may stay while others are reloaded. 0: out of reach.
+    int misses_left = 0;  // The HAProxy may miss this many more reloads. At 0 it is out of reach.
     bool is_crowded = false;
-    bool is_reported = false;  // As out of reach.
+    bool is_reported = false;  // This is true once kOutOfReach has been emitted.
   };
   struct Target {
     Effect::Kind request = Effect::Kind::kRunCommand;
-    std::size_t first = 0, end = 0;  // Its sockets.
+    std::size_t first = 0, end = 0;  // The target covers the sockets in [first, end).
     Phase phase = Phase::kIdle;
     Instant deadline = kNever;
     Instant requested_at{};
     Instant held_since = kNever;
     bool is_outdated = false;  // The file has changed since the request.
-    int repeats = 0;           // How often `compare` has found it behind the present file.
+    int repeats = 0;           // This counts the mismatches that compare() has found for the current file.
     RetryState retry{};
     std::uint32_t same_file_failures = 0;
     std::string failure{};

@@ -11,7 +11,7 @@ pid_t pid_in_info(std::string_view text) {
   constexpr std::string_view kKey = "Pid: ";
   for (std::size_t begin = 0; begin < text.size();) {
     const std::size_t end = text.find('\n', begin);
-    if (end == std::string_view::npos) return 0;  // The number may go on.
+    if (end == std::string_view::npos) return 0;  // The line is incomplete, so more digits may follow.
     const std::string_view line = text.substr(begin, end - begin);
     begin = end + 1;
     if (line.substr(0, kKey.size()) != kKey) continue;

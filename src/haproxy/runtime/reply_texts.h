@@ -1,4 +1,4 @@
-// Each of these functions picks one fact out of a text that HAProxy has sent or printed.
+// Extracts pids, error messages and paths from HAProxy's responses and output.
 #pragma once
 
 #include <sys/types.h>
@@ -10,18 +10,18 @@
 
 namespace shoal::haproxy {
 
-/// Returns the number in the line "Pid: N" of `show info`, or 0 while that line is not complete.
+/// Returns N from the "Pid: N" line of `show info`, or 0 if that line has not fully arrived.
 [[nodiscard]] pid_t pid_in_info(std::string_view text);
 
-/// Returns HAProxy's first alert, or else the first line. The pid is left out, because it would make the reason of each
-/// attempt look new.
+/// Returns HAProxy's first alert, or the first line if there is no alert. The alert's pid is removed, so that repeated
+/// failures with the same cause compare equal.
 [[nodiscard]] std::string reload_failure_in(std::string_view text);
 
-/// Returns why a change of a map or a certificate had no effect: the first reply that does not report a success.
+/// Explains why an update of a map or certificate had no effect, by quoting the first reply that is not a success.
 [[nodiscard]] std::string refused_change_in(std::span<const std::string> replies);
 
-/// Splits HAProxy's list of configuration files at the semicolons. If one path is relative, it returns none, because we
-/// do not know HAProxy's working directory.
+/// Splits HAProxy's semicolon-separated list of configuration files. Returns an empty list if any path is relative,
+/// because we do not know HAProxy's working directory.
 [[nodiscard]] std::vector<std::string> absolute_paths_in(std::string_view files);
 
 }  // namespace shoal::haproxy

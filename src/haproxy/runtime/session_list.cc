@@ -6,7 +6,7 @@ namespace {
 constexpr std::size_t kSessionLineBytes = 512;
 constexpr std::size_t kSessionIdSizeMax = 18;
 
-/// What follows `key` up to a space or a comma; empty without it.
+/// Returns the text after `key`, up to the next space or comma. Returns an empty string if `key` is missing.
 std::string_view session_field(std::string_view line, std::string_view key) {
   const std::size_t at = line.find(key);
   if (at == std::string_view::npos) return {};
@@ -19,7 +19,8 @@ std::string_view session_field(std::string_view line, std::string_view key) {
 std::optional<ListedSession> parse_session(std::string_view line) {
   const std::size_t end = line.find_first_not_of("0123456789abcdef", 2);
   if (!line.starts_with("0x") || end <= 2 || end > kSessionIdSizeMax || line[end] != ':') return std::nullopt;
-  // The state of the server's side, HAProxy's `enum sc_state`: 8 is established, and 9 and 10 follow it.
+  // `scb` starts with the state of the server connection (HAProxy's `enum sc_state`). Values below 8 mean that it is
+  // not yet established.
   const std::string_view state = session_field(line, " scb=[");
   return ListedSession{line.substr(0, end), session_field(line, " be="), session_field(line, " srv="),
                        state.size() == 1 && state[0] < '8'};

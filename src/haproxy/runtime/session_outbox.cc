@@ -5,7 +5,8 @@
 namespace shoal::haproxy {
 namespace {
 
-// In one call on the main stream; the rest follows the answers.
+// At most this many bytes of commands are written to the main HAProxy connection at once. The remaining commands are
+// sent as responses arrive.
 constexpr std::size_t kWriteBytesMax = std::size_t{64} * 1024;
 
 }  // namespace

@@ -12,7 +12,7 @@ enum StatField : std::uint8_t {
   kSvname,
   kQcur,
   kScur,
-  kStot,  // Required.
+  kStot,  // The fields up to and including this one are required.
   kEcon,
   kEresp,
   kWretr,
@@ -44,7 +44,8 @@ std::string_view take_stat_line(std::string_view& rest) {
   return line;
 }
 
-/// A check's text is in quotes where it has a comma. Most cells are too short for a search to pay.
+/// Removes and returns the first CSV cell. HAProxy quotes a cell that contains commas, such as a health check's
+/// message. Most cells are so short that a plain loop is faster than find().
 std::string_view take_cell(std::string_view& line) {
   std::size_t end = 0;
   for (bool is_quoted = false; end < line.size() && (is_quoted || line.data()[end] != ','); ++end) {

@@ -1,4 +1,4 @@
-// The counters of `show stat`, for servers and for backends.
+// Parses the server and backend counters in the reply to HAProxy's `show stat`.
 #pragma once
 
 #include <array>
@@ -7,55 +7,60 @@
 
 namespace shoal::haproxy {
 
-/// These only grow, until a reload or `clear counters all`.
+/// These counters only increase, until a reload or `clear counters all` resets them. The comments name HAProxy's
+/// columns. A response's status is counted as soon as its headers arrive.
 struct Totals {
-  std::uint64_t started = 0;     // stot: requests, or connections in TCP mode. Each attempt counts.
-  std::uint64_t answered = 0;    // hrsp_2xx and hrsp_3xx. These five count heads, as they come.
-  std::uint64_t status_1xx = 0;  // An upgrade has no other head.
-  std::uint64_t status_3xx = 0;  // Among the answered.
+  std::uint64_t started = 0;     // `stot` counts requests (connections in TCP mode), including retries.
+  std::uint64_t answered = 0;    // This is the sum of `hrsp_2xx` and `hrsp_3xx`.
+  std::uint64_t status_1xx = 0;  // A protocol upgrade (101) appears in no other status counter.
+  std::uint64_t status_3xx = 0;  // These responses are also included in `answered`.
   std::uint64_t status_4xx = 0;
-  std::uint64_t status_5xx = 0;     // With hrsp_other. One that was retried is not among them.
-  std::uint64_t refused = 0;        // econ: no connection, and no retry.
-  std::uint64_t broken = 0;         // eresp: no whole response. Once or twice for each, and on 3.x for some retries.
-  std::uint64_t retries = 0;        // wretr. A retried response counts twice in this and the next together.
-  std::uint64_t redispatches = 0;   // wredis
-  std::uint64_t server_aborts = 0;  // srv_abrt: cut or timed out after the head.
-  std::uint64_t client_aborts = 0;  // cli_abrt: once or twice for each. On 3.0 also a server's timeout after the head.
-  std::uint64_t balanced = 0;       // lbtot: chosen by `balance`, and not by a cookie or a stick table.
-  std::uint64_t bytes_out = 0;      // bout
+  std::uint64_t status_5xx = 0;  // This includes `hrsp_other`, but not responses that HAProxy retried.
+  std::uint64_t refused = 0;     // `econ` counts failed connects that were not retried.
+  // `eresp` rises by 1 or 2 for each missing or incomplete response. HAProxy 3.x also counts some retries here.
+  std::uint64_t broken = 0;
+  std::uint64_t retries = 0;        // This is `wretr`. A retried response adds 2 to `wretr` + `wredis`.
+  std::uint64_t redispatches = 0;   // This is `wredis`.
+  std::uint64_t server_aborts = 0;  // `srv_abrt` counts responses that broke off or timed out after the headers.
+  // `cli_abrt` rises by 1 or 2 for each abort. HAProxy 3.0 also counts server timeouts after the headers here.
+  std::uint64_t client_aborts = 0;
+  std::uint64_t balanced = 0;   // `lbtot` counts requests routed by `balance`, not by cookie or stick table.
+  std::uint64_t bytes_out = 0;  // This is `bout`.
 
   [[nodiscard]] std::uint64_t heads() const { return answered + status_4xx + status_5xx; }
 };
 
-/// One row; views into the reply.
+/// Holds one row of `show stat`. The string views point into the reply.
 struct CountRow {
   std::string_view backend;
   std::string_view server;
-  std::uint64_t in_flight = 0;  // Those in its queue too.
+  std::uint64_t in_flight = 0;  // This includes queued requests.
   std::uint64_t queued = 0;
   Totals totals;
   std::uint32_t id = 0;
-  /// HAProxy's moving average: until the response's head, or in TCP mode of the whole connection.
+  /// This is HAProxy's moving average of the time to the response headers, or of the connection's duration in TCP mode.
   std::uint32_t response_ms = 0;
   bool is_http = false;
-  std::uint64_t status_other = 0;    // hrsp_other, which is part of `totals.status_5xx`.
-  std::uint32_t active_servers = 0;  // act: a backend's servers that are up, have a weight and are not backups.
+  std::uint64_t status_other = 0;    // `hrsp_other` is also included in `totals.status_5xx`.
+  std::uint32_t active_servers = 0;  // `act` counts a backend's non-backup servers that are up, with weight > 0.
 
   [[nodiscard]] bool is_backend() const { return server == "BACKEND"; }
 };
 
-/// The rows of a reply, one by one. Columns are found by their names, since their set differs between versions.
+/// Iterates over the rows of a reply. Columns are located by name, because they differ between HAProxy versions.
 class CountReader {
  public:
   explicit CountReader(std::string_view reply);
   [[nodiscard]] bool is_table() const { return is_table_; }
-  /// Skips rows without the names, qcur, scur or stot. Another counter that is missing is 0.
+  /// Reads the next row, or returns false at the end. Rows that lack `qcur`, `scur` or `stot` are skipped. Other
+  /// missing counters read as 0.
   [[nodiscard]] bool next(CountRow& row);
 
  private:
   std::string_view rest_;
-  std::array<std::uint8_t, 128> field_of_column_{};  // Plus 1; 0 = the column is not read.
-  std::size_t columns_ = 0;                          // Up to the last one that is read.
+  // Maps each CSV column to its field index plus 1, or to 0 if the column is ignored.
+  std::array<std::uint8_t, 128> field_of_column_{};
+  std::size_t columns_ = 0;  // Only this many leading columns need to be parsed.
   bool is_table_ = false;
 };
 

@@ -11,7 +11,7 @@ using DnsStatus = DnsReply::Status;
 
 constexpr int kNoRoute = 3;
 
-/// Lower is better.
+/// Ranks an address as a destination to connect to. A lower value is better.
 int preference_of(const IpAddress& addr) {
   const std::optional<IpAddress> source = source_address_towards({addr, 0});
   if (!source) return kNoRoute;
@@ -51,7 +51,7 @@ bool NameSearch::advance(Instant now, Instant deadline, Servers& servers) {
   const Duration age = now - began_;
   const auto waves = static_cast<int>(conf_.servers.size());
   const bool is_over = now >= deadline || age >= conf_.timeout * conf_.attempts + kStagger * waves;
-  bool is_blocked = false;  // By a better candidate.
+  bool is_blocked = false;  // This becomes true if an earlier, preferred candidate name still awaits its answer.
   bool may_change = false;
   DnsStatus worst = DnsStatus::kBadName;
   for (std::size_t i = 0; i < candidates_.size() && (!is_blocked || age >= kStagger); ++i) {
@@ -84,7 +84,7 @@ NameSearch::CombinedReply NameSearch::poll(std::size_t candidate, DnsType type, 
     const bool is_due = reply.asked == 0 ? !waits || age >= kStagger * static_cast<int>(i)
                                          : reply.status == DnsStatus::kFailed && reply.asked < conf_.attempts;
     if (is_due && !is_over) servers.ask(i, candidates_[candidate], type, reply);
-    // An alias may lead to no address.
+    // A successful reply may contain only a CNAME and no address.
     if (DnsAddresses found;
         reply.status == DnsStatus::kFound && !is_srv_ && !add_addresses_in(reply.packet, type, found)) {
       reply.status = DnsStatus::kNoRecord;
@@ -99,7 +99,7 @@ NameSearch::CombinedReply NameSearch::poll(std::size_t candidate, DnsType type, 
   return {waits ? DnsStatus::kOpen : failure};
 }
 
-/// False: the other family is still waited for.
+/// Stores the answers in addresses_, best first. Returns false if we should keep waiting for the A or AAAA reply.
 bool NameSearch::take_addresses(const CombinedReply& v4, const CombinedReply& v6, Instant now) {
   if (v4.status == DnsStatus::kOpen) return false;
   v4_found_at_ = earlier(v4_found_at_, now);

@@ -1,13 +1,15 @@
-// The search for one name: each of its full names, at each name server, for A and AAAA or for SRV.
+// NameSearch resolves one DNS name to A and AAAA records, or to SRV records. It tries each candidate (the name alone,
+// and with each search domain appended) at each name server.
 //
-// glibc asks these one after the other, so a silent server costs its timeout for every search domain. Here the order
-// only says which answer counts; whatever is late does not hold up the other queries:
+// glibc sends these queries one after another, so an unresponsive server costs a full timeout per search domain. We
+// overlap the queries, and use their order only to choose between answers:
 //
-// - After each kStagger one more server is asked, and after the first, all full names are.
-// - An address from any server counts at once. "No such name" ends the search only when the servers before that one
-//   have failed or had their time: a public resolver may stand behind the one that knows the private names.
-// - A full name counts when those before it do not exist or have failed.
-// - With an IPv4 address that this host has a route to, AAAA is waited for only kStagger: some servers drop it.
+// - We start with the first server and add another every kStagger. After the first kStagger, we query all
+//   candidates in parallel.
+// - A positive answer from any server is accepted at once. "No such name" is final only after all earlier servers
+//   have failed or timed out, because a public resolver may be listed after the one that knows private names.
+// - A candidate's answer is used only after all earlier candidates have failed or turned out not to exist.
+// - Once we have a routable IPv4 address, we wait at most kStagger for AAAA, because some servers drop AAAA queries.
 #pragma once
 
 #include <cstddef>
@@ -25,38 +27,39 @@ namespace shoal::reactor {
 class NameSearch {
  public:
   static constexpr Duration kStagger = 250ms;
-  /// The longest that a usable answer waits for one that may be better.
+  /// After a negative answer, we wait for earlier servers only until the search has run for this long.
   static constexpr Duration kBetterAnswerWait = 5s;
 
   enum class Kind : std::uint8_t { kHost, kSrv, kSrvTarget };
   struct Servers {
-    /// Sends a query to the server with this place in the order.
+    /// Sends a query to the name server with index `server`.
     virtual void ask(std::size_t server, const std::string& full_name, DnsType type, DnsReply& reply) = 0;
 
    protected:
     ~Servers() = default;
   };
 
-  /// `conf` has to outlive this.
+  /// `conf` must outlive this object.
   explicit NameSearch(const ResolvConf& conf) : conf_(conf) {}
-  /// Addresses and the names in /etc/hosts are answered without a query. The memory of the last search is reused.
+  /// Starts a search, reusing the previous search's buffers. IP literals and names in /etc/hosts need no query.
   void begin(std::string_view name, Kind kind, Instant now);
 
-  /// Asks what is due. True: it has ended, at `deadline` at the latest.
+  /// Sends any queries that are due. Returns true once the search has finished, which is at `deadline` at the latest.
   bool advance(Instant now, Instant deadline, Servers& servers);
 
-  // When it has ended.
+  // The results below are valid once advance() has returned true.
   [[nodiscard]] DnsReply::Status status() const { return status_; }
-  /// Those that this host has a route to come first; of them global IPv6 before IPv4 before other IPv6 (RFC 6724).
+  /// Returns the addresses in order of preference (RFC 6724): global IPv6, IPv4, other IPv6, and finally addresses to
+  /// which this host has no route.
   [[nodiscard]] const DnsAddresses& addresses() const { return addresses_; }
   [[nodiscard]] const std::string& srv_packet() const { return srv_packet_; }
 
  private:
-  /// What all servers together say to one query.
+  /// Summarises the replies of all servers to one query.
   struct CombinedReply {
     DnsReply::Status status = DnsReply::Status::kBadName;
     const DnsReply* found = nullptr;
-    bool may_change = false;  // A server before the one that said no has yet to answer.
+    bool may_change = false;  // This is true if the answer is negative but an earlier server has yet to reply.
   };
   CombinedReply poll(std::size_t candidate, DnsType type, Duration age, bool is_over, Servers& servers);
   bool take_addresses(const CombinedReply& v4, const CombinedReply& v6, Instant now);
@@ -66,7 +69,7 @@ class NameSearch {
   Instant began_{};
   Instant v4_found_at_ = kNever;
   std::vector<std::string> candidates_;
-  std::vector<DnsReply> replies_;  // By candidate, type and server.
+  std::vector<DnsReply> replies_;  // This is a flattened array, indexed by [candidate][record type][server].
   DnsReply::Status status_ = DnsReply::Status::kOpen;
   DnsAddresses addresses_;
   std::string srv_packet_;

@@ -1,6 +1,6 @@
 #include "reactor/dns/name_server.h"
 
-#define CARES_NO_DEPRECATED  // Their successors are not in 1.18.
+#define CARES_NO_DEPRECATED  // We use deprecated functions, because c-ares 1.18 lacks their replacements.
 #include <ares.h>
 #include <arpa/nameser.h>
 #include <net/if.h>
@@ -22,11 +22,11 @@
 namespace shoal::reactor {
 namespace {
 
-constexpr int kResendFirstMs = 1000;  // It doubles.
-constexpr int kSendsMax = 6;          // Enough to hear a server that takes resolv.conf's longest timeout, 30 s.
+constexpr int kResendFirstMs = 1000;  // The interval doubles after each resend.
+constexpr int kSendsMax = 6;          // Six tries keep a query open beyond 30 s, resolv.conf's longest timeout.
 constexpr int kAddressesInAnswerMax = 64;
 
-/// A channel that takes nothing from resolv.conf. Null when there is no memory.
+/// Creates a c-ares channel that ignores resolv.conf. Returns null if memory runs out.
 ares_channel make_channel(ares_options settings, int given) {
   char nothing[] = "/dev/null";
   settings.resolvconf_path = nothing;
@@ -36,7 +36,8 @@ ares_channel make_channel(ares_options settings, int given) {
 
 DnsReply::Status status_of_reply(int code, const unsigned char* packet, int size) {
   using Status = DnsReply::Status;
-  // Neither authoritative nor recursive: an empty answer of such a server only refers to others.
+  // If neither the AA (authoritative) nor the RA (recursion available) flag is set, an empty answer is only a referral
+  // to other servers, and does not prove that the record is missing.
   const bool is_referral = size >= NS_HFIXEDSZ && (packet[2] & 0x04) == 0 && (packet[3] & 0x80) == 0;
   switch (code) {
     case ARES_SUCCESS: return Status::kFound;
@@ -68,7 +69,9 @@ bool set_server(ares_channel channel, const std::string& address) {
 #if ARES_VERSION >= 0x011a00
   const auto text = joined("[", bare, "]%", interface, std::string_view("\0", 1));
 #else
-  ::ares_set_local_dev(channel, interface);  // It knows no scopes. Without privilege this needs Linux 5.7.
+  // c-ares before 1.26 cannot parse `%interface`, so bind to the interface instead. Before Linux 5.7 this needs
+  // privileges.
+  ::ares_set_local_dev(channel, interface);
   const auto text = joined(bare, std::string_view("\0", 1));
 #endif
   return ::ares_set_servers_ports_csv(channel, text.view().data()) == ARES_SUCCESS;
@@ -102,7 +105,7 @@ void srv_targets_in(const std::string& packet, std::size_t most, std::vector<Srv
   };
   InlineVector<const ares_srv_reply*, 64> sorted;
   for (const ares_srv_reply* r = records; r != nullptr && !sorted.full(); r = r->next) {
-    // RFC 2782: the target "." says that the service is decidedly not there.
+    // The target "." means that the service is not available (RFC 2782).
     if (r->host[0] == '\0' || std::strcmp(r->host, ".") == 0) continue;
     sorted.push_back(r);
     for (std::size_t i = sorted.size() - 1; i > 0 && before(sorted[i], sorted[i - 1]); --i) {
@@ -149,7 +152,7 @@ DnsAddresses with_those_in_hosts_file(std::string_view name, DnsAddresses out) {
 void add_addresses_in_hosts_file(std::string_view name, DnsAddresses& out) {
   if (name.ends_with('.')) name.remove_suffix(1);
   out = guarded_value("/etc/hosts", out, [&] { return with_those_in_hosts_file(name, out); });
-  if (out.empty() && name == "localhost") {  // c-ares 1.18 fails to say so where there is no /etc/hosts.
+  if (out.empty() && name == "localhost") {  // c-ares 1.18 does not resolve localhost if /etc/hosts is missing.
     out.push_back(IpAddress::v4(127, 0, 0, 1));
     add_address(out, &in6addr_loopback, sizeof in6addr_loopback);
   }
@@ -173,7 +176,7 @@ void NameServer::open(const ResolvConf& conf, const std::string& address, std::u
   is_open_ = true;
   ares_options settings{};
   settings.flags = ARES_FLAG_NOCHECKRESP | (conf.use_tcp ? ARES_FLAG_USEVC : 0) | (conf.use_edns ? ARES_FLAG_EDNS : 0);
-  // Over TCP nothing is lost, and c-ares 1.18 would give the query up instead of sending it again.
+  // Use the full timeout over TCP, which needs no resends. c-ares 1.18 abandons a TCP query at its first timeout.
   settings.timeout = conf.use_tcp ? static_cast<int>(to_ms(conf.timeout)) : kResendFirstMs;
   settings.tries = kSendsMax;
   settings.udp_port = settings.tcp_port = port;
@@ -184,7 +187,7 @@ void NameServer::open(const ResolvConf& conf, const std::string& address, std::u
   int given = ARES_OPT_FLAGS | ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES | ARES_OPT_UDP_PORT | ARES_OPT_TCP_PORT |
               ARES_OPT_SOCK_STATE_CB;
 #ifdef ARES_OPT_MAXTIMEOUTMS
-  settings.maxtimeout = kResendFirstMs << kSendsMax;  // Else it doubles only up to 5 s.
+  settings.maxtimeout = kResendFirstMs << kSendsMax;  // By default, c-ares caps the resend interval at 5 s.
   given |= ARES_OPT_MAXTIMEOUTMS;
 #endif
   channel_ = make_channel(settings, given);
@@ -220,8 +223,8 @@ void NameServer::watch_socket(int fd, bool read, bool write) {
     if (socket->watch.fd() == fd || (found == nullptr && !socket->watch.is_open())) found = socket.get();
   }
   if (found == nullptr) found = sockets_.emplace_back(std::make_unique<Socket>(*this)).get();
-  if (!read && !write) return found->watch.close();  // c-ares closes the descriptor itself, next.
-  // If the loop has no room for it, the query runs into its deadline.
+  if (!read && !write) return found->watch.close();  // c-ares closes the descriptor after this callback.
+  // If the event loop cannot watch the socket, the query simply times out.
   if (found->watch.is_open() || found->watch.borrow(fd).ok()) found->watch.want(read, write);
 }
 

@@ -1,5 +1,5 @@
-// One name server, asked through c-ares on the loop. c-ares builds and checks the packets, sends a query again while it
-// is unanswered, and changes to TCP for a long answer.
+// NameServer queries one DNS server from the event loop, using c-ares. c-ares builds and validates the packets, resends
+// unanswered queries, and switches to TCP for long answers.
 #pragma once
 
 #include <cstdint>
@@ -19,57 +19,59 @@ namespace shoal::reactor {
 
 enum class DnsType : std::uint8_t { kA = 1, kAaaa = 28, kSrv = 33 };
 
-/// What a server says to one query.
+/// Holds a server's reply to one query.
 struct DnsReply {
-  /// Of several reasons why a search has found nothing, the last one here is told.
+  /// kOpen means that the reply is still pending. The order of the errors matters: if the queries for one name fail in
+  /// different ways, the error with the highest value is reported.
   enum class Status : std::uint8_t {
     kOpen,
     kFound,
     kBadName,
     kNoSuchName,
-    kNoRecord,  // The name exists.
+    kNoRecord,  // The name exists, but has no record of the requested type.
     kTimedOut,
     kUnreachable,
     kFailed,
     kRefused,
   };
   Status status = Status::kOpen;
-  int asked = 0;       // Times.
-  std::string packet;  // With kFound.
+  int asked = 0;       // This counts the calls to ask() for this query.
+  std::string packet;  // The raw DNS response is valid only if the status is kFound.
 };
 
 struct SrvTarget {
   FixedString<255> host;
   std::uint16_t port = 0;
-  bool is_preferred = false;  // It has the lowest priority.
+  bool is_preferred = false;  // This is true if the record has the best (numerically lowest) SRV priority.
 };
 
-using DnsAddresses = InlineVector<IpAddress, 128>;  // Of both families.
+using DnsAddresses = InlineVector<IpAddress, 128>;  // The list may mix IPv4 and IPv6 addresses.
 
-/// Adds the addresses in an answer to kA or kAaaa. False if it has none.
+/// Appends the addresses in an A or AAAA response to `out`. Returns false if the response has none.
 bool add_addresses_in(const std::string& packet, DnsType type, DnsAddresses& out);
-/// The best `most` targets in an answer to kSrv: by priority, then by weight.
+/// Fills `out` with the best targets of an SRV response, sorted by priority and then weight. `most` limits their
+/// number.
 void srv_targets_in(const std::string& packet, std::size_t most, std::vector<SrvTarget>& out);
-/// What /etc/hosts has for the name, or RFC 6761 for localhost.
+/// Appends the name's addresses from /etc/hosts to `out`. "localhost" resolves even without an entry (RFC 6761).
 void add_addresses_in_hosts_file(std::string_view name, DnsAddresses& out);
 
 class NameServer {
  public:
-  /// `wake` is made to fire when a reply may have changed.
+  /// The NameServer fires the timer `wake` whenever a DnsReply may have changed.
   NameServer(Loop& loop, Timer& wake);
   ~NameServer();
   NameServer(const NameServer&) = delete;
   NameServer& operator=(const NameServer&) = delete;
 
-  /// `address`: one of conf.servers. REQUIRES: not open.
+  /// `address` is one of conf.servers. REQUIRES: !is_open().
   void open(const ResolvConf& conf, const std::string& address, std::uint16_t port);
-  /// Writes to the replies that are still open.
+  /// Cancels pending queries. This writes an error status to their DnsReply objects, which must still exist.
   void close();
   [[nodiscard]] bool is_open() const { return is_open_; }
 
-  /// `reply` has to last until `close`. It may be complete when the call returns.
+  /// Sends a query. `reply` must stay valid until close(), and may already be filled in when this call returns.
   void ask(const std::string& full_name, DnsType type, DnsReply& reply);
-  /// Sends again what is due. To be called a few times a second.
+  /// Resends queries that have timed out. Call this a few times per second.
   void resend();
 
  private:
@@ -79,7 +81,8 @@ class NameServer {
   Loop& loop_;
   Timer& wake_;
   bool is_open_ = false;
-  ares_channeldata* channel_ = nullptr;  // 74 kB with c-ares 1.18. Null: it could not be made.
+  // The channel takes 74 kB with c-ares 1.18. It is null while closed, or if it could not be created.
+  ares_channeldata* channel_ = nullptr;
   std::vector<std::unique_ptr<Socket>> sockets_;
 };
 

@@ -16,10 +16,11 @@ namespace {
 
 constexpr std::size_t kResolvConfBytesMax = 1 << 20;
 
-/// As glibc reads it; empty if it is no address. A port is shoal's addition.
+/// Parses a `nameserver` address as glibc does, except that a port is allowed too. Returns an empty string if the
+/// address is invalid.
 std::string server_of(std::string_view word) {
   in_addr v4{};
-  if (::inet_aton(std::string(word).c_str(), &v4) != 0) {  // Also 127.1 and 0x7f000001.
+  if (::inet_aton(std::string(word).c_str(), &v4) != 0) {  // inet_aton also accepts forms such as 127.1 and 0x7f000001.
     const auto address = IpAddress::from_raw({reinterpret_cast<const std::uint8_t*>(&v4), sizeof v4});
     return !address || address->is_unspecified() ? "127.0.0.1" : std::string(to_text(*address).view());
   }

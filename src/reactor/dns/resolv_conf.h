@@ -1,4 +1,4 @@
-// resolv.conf(5), read here because the versions of c-ares understand different parts of it.
+// Parses resolv.conf(5). We do not leave this to c-ares, because its versions support different subsets of the format.
 #pragma once
 
 #include <cstddef>
@@ -14,15 +14,18 @@ struct ResolvConf {
   static constexpr std::size_t kServersMax = 8;
   static constexpr std::size_t kDomainsMax = 32;
 
-  /// What is not understood is ignored, and numbers are cut to glibc's limits.
+  /// Unknown lines and options are ignored, and numbers are clamped to glibc's limits.
   [[nodiscard]] static ResolvConf parse(std::string_view text);
-  /// The file, with what the host's name, LOCALDOMAIN and RES_OPTIONS add to it. A missing file is an empty one.
+  /// Reads the file and applies the environment variables LOCALDOMAIN and RES_OPTIONS. The search domain defaults to
+  /// the domain part of the host name. A missing file is treated as empty.
   [[nodiscard]] static ResolvConf read(const std::string& path);
 
-  /// The full names that `name` may stand for, best first, each with a dot at its end. The memory of `out` is reused.
+  /// Fills `out` with the fully qualified names to try for `name`, in order, each with a trailing dot. If `as_is_first`
+  /// is true, the name without a search domain comes first regardless of `ndots`. The memory of `out` is reused.
   void candidates(std::string_view name, bool as_is_first, std::vector<std::string>& out) const;
 
-  /// At least one. An address, perhaps with a port; a link-local one with `%` and its interface.
+  /// There is always at least one server. Each is an IP address with an optional port, or a link-local address followed
+  /// by `%interface`.
   std::vector<std::string> servers;
   std::vector<std::string> domains;
   int ndots = 1;

@@ -1,4 +1,5 @@
-// Names in the file system. Every call blocks for as long as a local disk takes; for others see stall_guard.h.
+// Lists directories, and inspects and removes files. All calls block. On a remote file system that hangs, they can time
+// out as described in stall_guard.h.
 #pragma once
 
 #include <sys/types.h>
@@ -12,18 +13,18 @@
 
 namespace shoal::reactor {
 
-/// The names of the regular files in it, and of links to such, in no order. `code` of the error is ENOTDIR for what is
-/// no directory, EFBIG when it has more than `entries_max` entries.
+/// Returns the unsorted names of the directory's regular files, including symlinks to regular files. Fails with ENOTDIR
+/// if the path is not a directory, and with EFBIG if it has more than `entries_max` entries.
 [[nodiscard]] Result<std::vector<std::string>> regular_files_in(const std::string& directory, std::size_t entries_max);
-/// The same for its subdirectories.
+/// Works like regular_files_in(), but returns subdirectories.
 [[nodiscard]] Result<std::vector<std::string>> directories_in(const std::string& directory, std::size_t entries_max);
-/// One that is not there, or cannot be removed, is left as it is.
+/// Removes the file, ignoring all errors.
 void remove_file(const std::string& path);
-/// Nothing when there is no such file.
+/// Returns nullopt if the file does not exist.
 [[nodiscard]] std::optional<uid_t> owner_of(const std::string& path);
-/// Both exist and are one file or directory.
+/// Returns true if both paths exist and refer to the same file or directory.
 [[nodiscard]] bool is_same_file(const std::string& one, const std::string& other);
-/// Absolute and without links; `path` itself where that cannot be found out.
+/// Returns the absolute path with symlinks resolved, or `path` unchanged on failure.
 [[nodiscard]] std::string real_path(const std::string& path);
 
 }  // namespace shoal::reactor

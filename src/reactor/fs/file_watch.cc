@@ -24,7 +24,7 @@ int FileWatch::number_of(const std::string& path) {
 
 bool FileWatch::follow(const std::vector<std::string>& paths) {
   files_.clear();
-  watch_.close();  // Forgets what was watched.
+  watch_.close();  // Closing the inotify descriptor removes all its watches.
   OwnedFd fd(::inotify_init1(IN_NONBLOCK | IN_CLOEXEC));
   if (paths.empty() || !fd.open() || !watch_.open(std::move(fd)).ok()) return false;
   for (const std::string& path : paths) {

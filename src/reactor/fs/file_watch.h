@@ -1,4 +1,4 @@
-// Tells when somebody opens or replaces one of a few files.
+// FileWatch uses inotify to report when any process opens or replaces one of a small set of files.
 #pragma once
 
 #include <functional>
@@ -11,13 +11,13 @@ namespace shoal::reactor {
 
 class FileWatch {
  public:
-  /// `touched` may come without a cause, and once for several.
+  /// `touched` may be called spuriously, and one call may cover several events.
   FileWatch(Loop& loop, std::function<void()> touched);
 
-  /// These from now on, none but these. False when not every one of them can be watched: then none is.
+  /// Replaces the set of watched files. If any path cannot be watched, this returns false and watches nothing.
   [[nodiscard]] bool follow(const std::vector<std::string>& paths);
-  /// Whether the paths still lead to the files that are watched, which another name or link can have changed without a
-  /// trace. Otherwise `touched` is called, and the others are followed.
+  /// Checks whether each path still refers to the watched file, because changing a symlink or renaming a parent
+  /// directory produces no event. If a path refers to a different file, this watches the new file and calls `touched`.
   void look_again();
 
   [[nodiscard]] bool is_following() const { return !files_.empty(); }
@@ -25,7 +25,7 @@ class FileWatch {
  private:
   struct File {
     std::string path;
-    int number = -1;  // The kernel's, the same for the same file.
+    int number = -1;  // This is the inotify watch descriptor, which stays the same for the same inode.
   };
   [[nodiscard]] int number_of(const std::string& path);
   void on_events();

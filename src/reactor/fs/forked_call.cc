@@ -25,7 +25,7 @@ ForkedCalls& forked_calls() {
   return calls;
 }
 
-/// Does the work, and packs whether it has succeeded, the error's code, and the bytes or the error's message.
+/// Runs `work` and serialises its result as a success flag, an error code, and either the value or the error message.
 std::string report_of(const ForkedCall::Work& work) {
   const bool was_inside = std::exchange(forked_calls().is_inside, true);
   const Result<std::string> result = work();
@@ -85,7 +85,7 @@ void ForkedCall::read_report() {
   const ssize_t size = ::read(report_.get(), piece.data(), piece.size());
   if (size > 0) bytes_.append(piece.data(), static_cast<std::size_t>(size));
   if (size > 0 || (size < 0 && errno == EINTR)) return;
-  // A Reaper may have been quicker, which is why the result does not come as an exit status.
+  // shoal's SIGCHLD handling (Reaper) may already have reaped the child, so we do not rely on the exit status.
   while (::waitpid(pid_, nullptr, 0) < 0 && errno == EINTR) {
   }
   pid_ = 0;

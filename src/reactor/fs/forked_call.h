@@ -1,5 +1,5 @@
-// A function that runs in a forked copy of this process, and the bytes that it returns. No system call on a file has a
-// timeout, so this is the only way to stop waiting for a file system that hangs.
+// ForkedCall runs a function in a forked child process and collects the bytes that it returns. File system calls have
+// no timeout, so this is the only way to stop waiting for a file system that hangs.
 #pragma once
 
 #include <sys/types.h>
@@ -17,7 +17,7 @@
 
 namespace shoal::reactor {
 
-/// The descriptors from 3 on that the copy keeps; -1 stands for none.
+/// Lists the descriptors that the child keeps open besides stdin, stdout and stderr. Unused entries are -1.
 using KeptFds = std::array<int, 2>;
 inline constexpr KeptFds kNoFds = {-1, -1};
 
@@ -25,28 +25,29 @@ class ForkedCall {
  public:
   using Work = std::function<Result<std::string>()>;
 
-  /// `work` sees the memory as it is now. It must not count on changing memory, nor on not changing it: where no
-  /// process can be started it is done here and now. `path` is what people are told that it waits for.
+  /// Starts `work` in a child. If forking fails, `work` runs synchronously in this process instead, so its changes to
+  /// memory may or may not be visible to the caller. `path` names the file being accessed, for use in messages.
   ForkedCall(std::string path, const Work& work, KeptFds kept_fds);
-  /// Kills a copy that is still at work, and does not wait for it: the kernel may not let it die yet.
+  /// Kills the child if it is still running. This does not wait for the exit, because the child may be stuck in the
+  /// kernel.
   ~ForkedCall();
   ForkedCall(const ForkedCall&) = delete;
   ForkedCall& operator=(const ForkedCall&) = delete;
 
-  /// Blocks for at most `most`. Returns whether the result is there.
+  /// Blocks until the result is ready or the given time has passed. Returns true if the result is ready.
   [[nodiscard]] bool wait(Duration most);
   /// REQUIRES: `wait` has returned true.
   [[nodiscard]] Result<std::string> take_result();
-  /// This descriptor becomes readable when `wait` has something to do. It is -1 once the result is there.
+  /// Returns a descriptor that becomes readable when wait() can make progress, or -1 once the result is ready.
   [[nodiscard]] int fd() const { return report_.get(); }
-  /// Whether the copy waits for a processor, and so not for a file.
+  /// Returns true if the child is running or waiting for a CPU, rather than blocked on I/O.
   [[nodiscard]] bool is_runnable() const;
   [[nodiscard]] Duration age() const;
   [[nodiscard]] const std::string& path() const { return path_; }
 
-  /// All calls of this process whose result is not there yet.
+  /// Returns all of this process's unfinished calls.
   [[nodiscard]] static const std::vector<const ForkedCall*>& pending();
-  /// Whether the caller is itself the work of a call.
+  /// Returns true when called from within the `work` function of a ForkedCall.
   [[nodiscard]] static bool is_inside();
 
  private:

@@ -19,7 +19,8 @@ namespace {
 
 Error input_error() { return {errno, std::strerror(errno)}; }
 
-/// False at the deadline. A FIFO that no writer has opened yet is not readable, although read() would give its end.
+/// Waits until `fd` is readable, and returns false on timeout. If no writer has opened a FIFO yet, poll() waits for
+/// one, whereas read() would report EOF at once.
 bool wait_for_input(int fd, std::chrono::steady_clock::time_point deadline) {
   for (;;) {
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
@@ -56,7 +57,7 @@ Result<InputFile> read_input(const std::string& path, std::size_t size_max_bytes
   if (S_ISDIR(info.st_mode)) return Error{EISDIR, "it is a directory"};
   InputFile out{{}, !S_ISREG(info.st_mode)};
   if (out.is_stream && wait == Duration{}) return Error{EINVAL, "it is not a regular file"};
-  // An inherited socket, or another user's pipe, cannot be opened by its name.
+  // Duplicate an inherited descriptor, because a socket or another user's pipe cannot be reopened through /dev/fd.
   const int inherited = out.is_stream ? descriptor_named(path).value_or(-1) : -1;
   const OwnedFd fd(inherited >= 0 ? ::fcntl(inherited, F_DUPFD_CLOEXEC, 0)
                                   : ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY));

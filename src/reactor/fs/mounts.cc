@@ -14,8 +14,9 @@
 namespace shoal::reactor {
 namespace {
 
-constexpr int kLinksMax = 40;  // The kernel follows no more symbolic links in one path either.
-/// These answer a lookup from the kernel's memory. A type that is unknown here counts as remote, which costs only time.
+constexpr int kLinksMax = 40;  // This matches the kernel's limit on symbolic links in one path.
+/// These file system types are local, so a lookup never waits for a server. All other types count as remote, which
+/// makes access slower but is always safe.
 constexpr std::string_view kLocalTypes =
     " bcachefs btrfs cgroup cgroup2 devpts devtmpfs erofs ext2 ext3 ext4 f2fs overlay proc ramfs squashfs sysfs tmpfs "
     "xfs zfs ";

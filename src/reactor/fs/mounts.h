@@ -1,4 +1,5 @@
-// Tells whether a path leads onto a file system that depends on a server, such as NFS or FUSE, without touching it.
+// RemoteMounts detects whether a path is on a remote file system, such as NFS or FUSE. It never accesses that file
+// system, so it works even if the file server hangs.
 #pragma once
 
 #include <string>
@@ -14,8 +15,9 @@ class RemoteMounts {
   /// `table` has the format of /proc/self/mounts. If it cannot be read, every path counts as local.
   explicit RemoteMounts(const char* table = "/proc/self/mounts");
 
-  /// Returns the mount point of the first remote file system on the way to `path`, symbolic links included, or nothing.
-  /// The root counts as local, since this program itself is loaded from it. The view is good until the next call.
+  /// Resolves `path`, following symlinks, and returns the first remote mount point that it crosses, or an empty string.
+  /// The root file system counts as local, because this program was loaded from it. The result is valid until the next
+  /// call.
   [[nodiscard]] std::string_view on_way_to(std::string_view path);
 
  private:
@@ -23,7 +25,7 @@ class RemoteMounts {
 
   OwnedFd table_;
   std::vector<std::string> points_;
-  // The path so far, and what is left of it. They are members so that an idle program does not allocate.
+  // on_way_to() keeps the resolved and the remaining part of the path here, to avoid allocating on every call.
   std::string reached_;
   std::string rest_;
 };

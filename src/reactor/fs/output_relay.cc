@@ -20,13 +20,15 @@
 namespace shoal::reactor {
 namespace {
 
-constexpr int kRelayPipeBytes = 1 << 20;  // The most that an ordinary user gets. It bridges a short stall.
+// A large pipe absorbs log output while the file system stalls briefly. 1 MiB is the maximum for unprivileged users.
+constexpr int kRelayPipeBytes = 1 << 20;
 
 std::string path_of_descriptor(int fd) { return "/proc/self/fd/" + std::to_string(fd); }
 
 void become_relay(int to) {
   ::prctl(PR_SET_NAME, "shoal-log");
-  ::setpgid(0, 0);  // HAProxy survives a kill of shoal's process group, and still needs its log.
+  // Leave shoal's process group, because HAProxy survives when that group is killed and still needs us to copy its log.
+  ::setpgid(0, 0);
   for (const int fd : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
     if (fd != to) ::close(fd);
   }
@@ -35,7 +37,8 @@ void become_relay(int to) {
 void copy_until_end(int from, int to) {
   std::array<char, 65'536> piece{};
   for (ssize_t size = 0; (size = ::read(from, piece.data(), piece.size())) > 0;) {
-    static_cast<void>(!::write(to, piece.data(), static_cast<std::size_t>(size)));  // A full disk loses lines.
+    // Write errors are ignored, so output is lost while the disk is full.
+    static_cast<void>(!::write(to, piece.data(), static_cast<std::size_t>(size)));
   }
 }
 
@@ -58,15 +61,15 @@ void copy_lines_until_end(int from, const FilteredStderr::Drops& drops) {
   if (!line.empty()) pass_on();
 }
 
-/// Starts a process that keeps only the descriptor `to`, and calls `copy` with the reading end of a new pipe. Returns
-/// the writing end, which is not open after a failure.
+/// Creates a pipe and starts a relay process, which calls `copy` with the read end. The only other descriptor that the
+/// relay keeps is `to`. Returns the write end, or a closed OwnedFd on failure.
 OwnedFd start_relay(int to, const std::function<void(int from)>& copy) {
   std::array<int, 2> ends{};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0) return {};
   const OwnedFd reading(ends[0]);
   OwnedFd writing(ends[1]);
   ::fcntl(writing.get(), F_SETPIPE_SZ, kRelayPipeBytes);
-  // The relay is a grandchild: it must outlive this process, which ends all its children on the way out.
+  // Fork twice, because the relay must outlive this process, which kills its direct children when it exits.
   const pid_t child = fork_bare({reading.get(), -1, -1});
   if (child == 0) {
     const pid_t grandchild = ::fork();
@@ -91,7 +94,7 @@ void relay(int fd) {
 }  // namespace
 
 void relay_remote_output() {
-  if (::getpid() == 1) return;  // The relay would be a child, and would die with this process.
+  if (::getpid() == 1) return;  // If we are PID 1, the relay would become our child and could not outlive us.
   RemoteMounts mounts;
   const auto is_remote_file = [&mounts](int fd) {
     struct stat info {};
@@ -109,7 +112,8 @@ void relay_appended_stdout() {
   struct stat info {};
   if (::fstat(STDOUT_FILENO, &info) != 0 || !S_ISREG(info.st_mode)) return;
   if ((::fcntl(STDOUT_FILENO, F_GETFL) & O_APPEND) == 0) return;
-  ::lseek(STDOUT_FILENO, 0, SEEK_END);  // This saves the earlier lines even where there can be no relay.
+  // HAProxy clears O_APPEND, so seek to the end to protect the existing lines even if no relay can be started.
+  ::lseek(STDOUT_FILENO, 0, SEEK_END);
   if (::getpid() != 1) relay(STDOUT_FILENO);
 }
 
@@ -127,7 +131,8 @@ void FilteredStderr::flush() const {
   };
   if (!pipe_.open()) return;
   wait_until_read();
-  // The relay reads this empty line only after it has written all that it read before.
+  // The relay may not yet have written what it has read. Send an empty line, which it reads only after finishing those
+  // writes, and then discards.
   if (::write(fd(), "\n", 1) == 1) wait_until_read();
 }
 

@@ -1,5 +1,5 @@
-// A separate process writes a log file when writing it directly would do harm: a remote file system can hang, and
-// HAProxy overwrites a file that it should append to. Such a process can also leave lines out.
+// Relays log output through a separate process. This protects shoal from a log file on a remote file system that hangs,
+// keeps HAProxy from overwriting a log that it should append to, and allows lines to be filtered out.
 #pragma once
 
 #include <functional>
@@ -9,26 +9,28 @@
 
 namespace shoal::reactor {
 
-/// If stdout or stderr is a remote file, a pipe takes its place, and a process of its own copies from the pipe to the
-/// file. That process ends when the last writer has gone. To be called before this process becomes a subreaper.
+/// If stdout or stderr is a file on a remote file system, replaces it with a pipe, which a relay process copies to the
+/// file. The relay exits when the last writer closes the pipe. Call this before this process becomes a subreaper, or it
+/// would adopt the relay as its child.
 void relay_remote_output();
 
-/// Relays stdout in the same way if it is a file that was opened for appending, as by `>>` or nohup. HAProxy clears
-/// O_APPEND when it first logs to a descriptor, and would then write over the file's earlier lines.
+/// Sends stdout through a relay process if it is a file opened for appending, as by `>>` or nohup. HAProxy clears
+/// O_APPEND when it first logs to a descriptor, and would then overwrite the file's earlier lines.
 void relay_appended_stdout();
 
-/// A pipe whose lines a process of its own copies to stderr. That process lives as long as any writer, so a child that
-/// outlives this process keeps its log. Lines are lost while nobody reads stderr.
+/// FilteredStderr is a pipe whose lines a relay process filters and copies to stderr. The relay runs until the last
+/// writer closes the pipe, so a child that outlives this process can still log. Lines are dropped while stderr is
+/// blocked.
 class FilteredStderr {
  public:
-  /// The other process calls this for each line that is not empty, without its newline.
+  /// Returns true to drop a line. The relay process calls this for each non-empty line, without the newline.
   using Drops = std::function<bool(std::string_view line)>;
 
   FilteredStderr() = default;
   /// Call this before this process becomes a subreaper.
   explicit FilteredStderr(const Drops& drops);
 
-  /// Returns the descriptor to write to, or -1 if there is no such process.
+  /// Returns the descriptor to write to, or -1 if no relay process was started.
   [[nodiscard]] int fd() const { return pipe_.get(); }
   /// Waits, for 200 ms at most, until the lines that have been written so far have reached stderr.
   void flush() const;

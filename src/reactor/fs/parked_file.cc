@@ -11,7 +11,7 @@
 namespace shoal::reactor {
 namespace {
 
-/// One byte with room for one descriptor.
+/// Holds a socket message with one dummy byte of data and space for one descriptor (SCM_RIGHTS).
 struct DescriptorMessage {
   DescriptorMessage() {
     header.msg_iov = &data;

@@ -1,8 +1,8 @@
-// Keeps a file open, and so locked, without a descriptor of it in this process.
+// ParkedFile keeps a file open, and therefore locked, without keeping a descriptor for it in this process.
 //
-// To close a descriptor on NFS or FUSE is to wait for the server. Every child closes the descriptors that it has
-// inherited, and so does a process that exits. With one such descriptor, a stall would stop all jobs and the exit. So
-// the descriptor waits as a message in a pair of sockets, from which a forked call can borrow it.
+// On NFS or FUSE, close() waits for the server. If we held such a descriptor while the server hangs, every forked child
+// would block when closing its copy, and this process would block on exit. So we "park" the descriptor: we send it over
+// a socket pair (SCM_RIGHTS) and leave the message unread. A forked child can obtain a copy by peeking at the message.
 #pragma once
 
 #include <array>
@@ -16,19 +16,20 @@ namespace shoal::reactor {
 
 class ParkedFile {
  public:
-  /// Lets go of the file, if there is one, and makes room for another.
+  /// Releases any parked file and creates a new socket pair. Call this before park().
   [[nodiscard]] Result<void> reserve();
-  /// Lets go of the file and of the room.
+  /// Closes the socket pair, which also releases the parked file.
   void close() { ends_ = {}; }
-  /// A forked call that keeps these can use the functions below, and its parent sees their effect.
+  /// Returns the socket pair. A forked child that keeps both descriptors open can park, borrow or release the file on
+  /// its parent's behalf.
   [[nodiscard]] KeptFds fds() const { return {ends_[0].get(), ends_[1].get()}; }
 
   [[nodiscard]] Result<void> park(int fd) const;
-  /// If `path` is remote, parks `file` in a new room and closes the descriptor.
+  /// If `path` is on a remote file system, parks `file` in a new socket pair and closes the original descriptor.
   void take_if_remote(OwnedFd& file, const std::string& path);
-  /// Returns a descriptor of the file, which stays parked. It is not open if there is no file.
+  /// Returns a new descriptor for the file, which stays parked. Returns a closed OwnedFd if no file is parked.
   [[nodiscard]] OwnedFd borrow() const;
-  /// Lets go of the file.
+  /// Releases the parked file, but keeps the socket pair.
   void release() const;
 
  private:

@@ -10,20 +10,25 @@ namespace {
 
 using StallClock = std::chrono::steady_clock;
 
-constexpr Duration kPatienceMost = 500ms;  // If the loop waited longer, other members would suspect this node.
+// A mount's "patience" is its time budget for blocking the event loop. Waiting uses up the budget, and it refills over
+// time up to this maximum. If the loop blocked for longer, other gossip members would suspect that this node has
+// failed.
+constexpr Duration kPatienceMost = 500ms;
 constexpr Duration kPatienceLeast = 100ms;
 constexpr int kTimePerPatience = 5;  // The loop spends at most a fifth of its time waiting for one mount.
 constexpr Duration kPatienceSlice = 20ms;
 constexpr Duration kStarvedCallMost = 2s;
 constexpr Duration kLocalStartMost = 10s;
-constexpr Duration kRefusalsEndAfter = 2s;  // A caller that got kStalled tries again within a second.
+// A stall is considered over when no call has failed for this long. Callers retry within a second after kStalled, so a
+// continuing stall would have caused another failure.
+constexpr Duration kRefusalsEndAfter = 2s;
 
 struct GuardedMount {
   std::string point;
   Duration patience = kPatienceMost;
   StallClock::time_point earned_at = StallClock::now();
   std::unique_ptr<ForkedCall> late_call{};
-  // The present series of refusals; the path is empty if there is none.
+  // These fields describe the current series of kStalled failures. The path is empty if the mount is not stalled.
   std::string refused_path{};
   StallClock::time_point first_refused_at{};
   StallClock::time_point last_refused_at{};
@@ -37,7 +42,8 @@ struct GuardedMount {
     if (late_call == nullptr && now - last_refused_at > kRefusalsEndAfter) refused_path.clear();
   }
 
-  /// Time in which the call waits for a processor is not the file system's fault, and costs no patience.
+  /// Waits for the call, and returns false if the time budget runs out. During the first kStarvedCallMost, time that
+  /// the child spends waiting for a CPU is not charged, because the file system is not at fault.
   bool wait_for(ForkedCall& call) {
     while (!call.wait(kPatienceSlice)) {
       if (call.age() > kStarvedCallMost || !call.is_runnable()) patience -= kPatienceSlice;
@@ -48,7 +54,7 @@ struct GuardedMount {
 };
 
 struct StallGuard {
-  std::optional<RemoteMounts> remote;  // None while the guard is off.
+  std::optional<RemoteMounts> remote;  // This is empty until guard_against_stalls() is called.
   std::vector<GuardedMount> mounts;
   std::uint64_t refusals = 0;
 
@@ -60,7 +66,8 @@ struct StallGuard {
 };
 
 StallGuard& stall_guard() {
-  static_cast<void>(ForkedCall::pending());  // The guard's destructor uses this static list, so it is made first.
+  // Construct the static list of pending calls first, so that it outlives `guard`, whose destructor uses it.
+  static_cast<void>(ForkedCall::pending());
   static StallGuard guard;
   return guard;
 }
@@ -100,7 +107,7 @@ Result<std::string> call_guarded(const std::string& path, const ForkedCall::Work
 Result<std::string> call_at_start(const std::string& path, const ForkedCall::Work& work, KeptFds kept_fds,
                                   Duration most) {
   ForkedCall call(path, work, kept_fds);
-  // A local disk is often slow while its machine boots.
+  // A local disk gets a longer timeout, because it is often slow while the machine boots.
   const bool is_remote = !RemoteMounts().on_way_to(path).empty();
   return call.wait(is_remote ? most : kLocalStartMost) ? call.take_result() : stall_error(path);
 }

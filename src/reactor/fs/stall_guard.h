@@ -1,11 +1,11 @@
-// Keeps a remote file system that hangs from freezing the loop.
+// Prevents a hung remote file system from freezing the event loop.
 //
-// Once the guard is on, the functions of this folder look at a remote path through a ForkedCall, and wait for it for
-// half a second at most. If it takes longer, they fail with kStalled. So does every further call for that file system,
-// at once and without a new process, until the late one has returned. A file system that is merely slow may take a
-// fifth of the loop's time.
+// After guard_against_stalls(), the functions in reactor/fs access remote paths from a forked child, and fail with
+// kStalled if the child takes more than half a second. Until that child finishes, all further calls for the same file
+// system fail with kStalled immediately, without forking. A file system that is merely slow may block the loop for at
+// most a fifth of the time.
 //
-// Local paths are read directly. Writing can wait for any disk, so it belongs in a BackgroundJob.
+// Local paths are read directly. Writes can block even on a local disk, so they belong in a BackgroundJob.
 #pragma once
 
 #include <cerrno>
@@ -22,16 +22,18 @@ namespace shoal::reactor {
 inline constexpr int kStalled = ETIME;
 [[nodiscard]] Error stall_error(const std::string& path);
 
-/// Turns the guard on for the rest of this process's life. Before that, a start waits for the files that it needs.
+/// Enables the guard permanently. Until this is called, file access has no timeout, so that startup can wait for the
+/// files it needs.
 void guard_against_stalls();
 
-/// Returns true if guard_against_stalls has been called, and `path` leads onto a remote file system such as NFS.
+/// Returns true if the guard is enabled and `path` is on a remote file system such as NFS.
 [[nodiscard]] bool may_stall(const std::string& path);
-/// Runs `work` in a forked copy. After kStalled the work may still be carried out. REQUIRES: the guard is on.
+/// Runs `work` in a forked child. The work may still complete after this has returned kStalled. REQUIRES: the guard is
+/// enabled.
 [[nodiscard]] Result<std::string> call_guarded(const std::string& path, const ForkedCall::Work& work,
                                                KeptFds kept_fds = kNoFds);
-/// For a start, which can do without `path`: gives up after `most`, or somewhat later on a local disk, and kills
-/// the work.
+/// Runs `work` in a forked child during startup, for a file that is not essential. On timeout, kills the child and
+/// returns kStalled. The timeout is `most` for a remote path, and 10 s for a local one.
 [[nodiscard]] Result<std::string> call_at_start(const std::string& path, const ForkedCall::Work& work,
                                                 KeptFds kept_fds = kNoFds, Duration most = 3s);
 
@@ -48,20 +50,22 @@ template <typename T, typename F>
   return packed.ok() ? Unpacker(packed.value()).take_value<T>() : if_stalled;
 }
 
-/// Tells a stalled file from a missing one, for the callers of functions that return no error.
+/// Lets a caller distinguish a stalled file system from a missing file, after using a function that returns no error
+/// code.
 class StallCheck {
  public:
   StallCheck();
-  /// Whether a call has failed with kStalled since this object was made.
+  /// Returns true if any call has failed with kStalled since this object was created.
   [[nodiscard]] bool has_met_one() const;
 
  private:
   std::uint64_t refusals_before_;
 };
 
-/// Collects the late calls that have returned. Returns whether something is still waited for, however briefly.
+/// Cleans up timed-out calls that have since finished. Returns true if any forked call is still running, or a call has
+/// recently failed with kStalled.
 [[nodiscard]] bool poll_stalls();
-/// The paths for which this process has waited for kStallReportedAfter or longer, BackgroundJobs included.
+/// Returns the paths that have been stalled for at least kStallReportedAfter, including those of BackgroundJobs.
 [[nodiscard]] std::vector<std::string> stalled_paths();
 inline constexpr Duration kStallReportedAfter = 5s;
 

@@ -18,8 +18,8 @@
 namespace shoal::reactor {
 namespace {
 
-// The filter sees a packet from its TCP header on. A connection that is being made inherits it, so it drops nothing
-// but a SYN.
+// Attaches a filter that drops SYN packets. All other packets must pass, because connections whose handshake is in
+// progress inherit the filter. Offsets are relative to the TCP header.
 bool attach_syn_filter(int fd) {
   constexpr unsigned kFlagsOffset = 13;
   constexpr unsigned kSyn = 0x02;
@@ -43,7 +43,8 @@ void set_int_option(const OwnedFd& fd, int level, int option, int value) {
   ::setsockopt(fd.get(), level, option, &value, sizeof value);
 }
 
-/// From every peer of the same IP version as `any`. The key is no secret: nobody accepts at a sink.
+/// Makes `sink`, a dummy listener that exists only to drop SYNs, require a TCP MD5 signature from all peers with the IP
+/// version of `any`. The key need not be secret, because we never accept connections on a sink.
 bool require_md5_signature(const OwnedFd& sink, const sockaddr_storage& any) {
   tcp_md5sig key{};
   key.tcpm_addr = any;
@@ -52,7 +53,8 @@ bool require_md5_signature(const OwnedFd& sink, const sockaddr_storage& any) {
   return ::setsockopt(sink.get(), IPPROTO_TCP, TCP_MD5SIG_EXT, &key, sizeof key) == 0;
 }
 
-/// Gives every SYN to one of the sockets that share an address. They are numbered in the order of their listen().
+/// Steers every SYN to the socket with this index in the SO_REUSEPORT group. The kernel numbers the sockets from 0, in
+/// the order of their listen() calls.
 bool steer_syns_to(const OwnedFd& sink, unsigned index) {
   sock_filter code = BPF_STMT(BPF_RET | BPF_K, index);
   const sock_fprog program{1, &code};
@@ -75,7 +77,7 @@ Result<OwnedFd> open_sink(const OwnedFd& listener) {
   if (!require_md5_signature(sink, any) || !require_md5_signature(sink, any_v4.storage)) {
     return system_error(errno, "cannot set TCP_MD5SIG");
   }
-  // Sockets share an address only if they agree in owner, device and IP versions.
+  // Sockets can join the same SO_REUSEPORT group only if they have the same owner, bound device and IPV6_V6ONLY.
   struct stat status {};
   const bool has_other_owner = ::fstat(listener.get(), &status) == 0 && status.st_uid != ::geteuid();
   if (has_other_owner && ::fchown(sink.get(), status.st_uid, status.st_gid) != 0) {
@@ -117,8 +119,9 @@ Result<void> ConnectionBlock::add(int listener) {
   return {};
 }
 
-// N listeners of one address get N sinks, and the last call steers to socket N, the first sink. The kernel fills the
-// place of a listener that closes with the last socket, so N stays a sink for as long as a listener is left.
+// Adds one sink per listener. With N listeners on an address, the listeners have the indexes 0 to N-1 and the sinks N
+// to 2N-1, and SYNs end up steered to index N. When a listener closes, the kernel moves the last sink into its
+// position. Having N sinks ensures that index N still exists until the last listener closes.
 Result<void> ConnectionBlock::add_sink(Blocked& blocked) const {
   blocked.reused_port = get_int_option(blocked.listener, SOL_SOCKET, SO_REUSEPORT);
   set_int_option(blocked.listener, SOL_SOCKET, SO_REUSEPORT, 1);

@@ -1,10 +1,11 @@
-// Makes listening sockets drop new connections while those that they have go on. To a client it looks like a silent
-// host: its connect times out.
+// ConnectionBlock makes listening sockets drop new connections without affecting established ones. A new client's
+// connect times out, as if the host were down.
 //
-// A socket filter does it where the kernel allows one: newer ones want CAP_NET_ADMIN for that, and MPTCP has none.
-// Otherwise a sink does, without privilege: a second listener that shares the port (SO_REUSEPORT), is given every SYN,
-// and drops it for lack of a TCP MD5 signature. The same demand on the real listener would also break the handshakes
-// under way, whose clients have already sent their requests.
+// Where possible, we attach a socket filter that drops SYNs. Newer kernels require CAP_NET_ADMIN for that, and MPTCP
+// sockets do not support it. The unprivileged fallback is a "sink": a second listener on the same port (SO_REUSEPORT)
+// to which we steer every SYN. The sink requires a TCP MD5 signature, so the kernel drops the unsigned SYNs. We cannot
+// require the signature on the real listener, because that would also break handshakes in progress, whose clients have
+// already sent their requests.
 #pragma once
 
 #include <sys/types.h>
@@ -16,7 +17,7 @@
 
 namespace shoal::reactor {
 
-/// A descriptor of another process. Takes Linux 5.6 and the right to trace that process.
+/// Duplicates a descriptor of another process. This requires Linux 5.6 and permission to ptrace that process.
 Result<OwnedFd> copy_descriptor(pid_t pid, int its_descriptor);
 
 class ConnectionBlock {
@@ -26,9 +27,10 @@ class ConnectionBlock {
   ConnectionBlock& operator=(const ConnectionBlock&) = delete;
   ~ConnectionBlock() { clear(); }
 
-  /// Blocks at this listener of our own. Of listeners that share an address, all must be added.
+  /// Blocks new connections to `listener`, a descriptor in this process. If several listeners share an address, the
+  /// caller must add them all.
   Result<void> add(int listener);
-  /// Lets connections through for a moment, or blocks them again.
+  /// Lifts the block temporarily if `is_suspended` is true, and restores it otherwise.
   void suspend(bool is_suspended);
   /// Ends the block, and closes our copies of the listeners.
   void clear();
@@ -38,9 +40,9 @@ class ConnectionBlock {
  private:
   struct Blocked {
     OwnedFd listener;
-    OwnedFd sink;             // Not open: the listener has a filter.
-    unsigned sink_index = 0;  // Among the sockets that share the address.
-    int reused_port = 0;      // The listener's SO_REUSEPORT before the block.
+    OwnedFd sink;             // The sink is closed if a socket filter is used instead.
+    unsigned sink_index = 0;  // This is the sink's index in the SO_REUSEPORT group.
+    int reused_port = 0;      // This saves the listener's original SO_REUSEPORT value.
   };
 
   Result<void> add_sink(Blocked& blocked) const;
