@@ -32,7 +32,8 @@ TagMarks marks(const Admission& rules, const std::map<std::string, std::string>&
   });
 }
 
-/// A sidecar whose pool `shoal` takes 10.0.0.1 to 10.0.0.3, and who has the tag.
+/// Returns sidecar options under which the backend `shoal` admits members with the tag team=web and, if `by_address` is
+/// set, also any member in 10.0.0.0/30.
 Options guarded(bool by_address = true) {
   Options options = Harness::default_options();
   MemberRules rules{name_of("shoal"), {}, {{"team", "web"}}, "10.0.0.0/30, tag team=web"};
@@ -41,7 +42,7 @@ Options guarded(bool by_address = true) {
   return options;
 }
 
-/// Gossip says that the member at 10.0.0.`last` has the tag, or has it not.
+/// Simulates gossip reporting the member at 10.0.0.`last`, with or without the tag team=web.
 void tagged(Harness& h, std::string_view node, int last, bool has_tag) {
   h.member(node, last);
   h.core->registry()[h.core->registry().find(node)].tags = TagMarks(has_tag ? 1 : 0);
@@ -89,7 +90,7 @@ TEST_CASE("a task that is no member of its backend is told so, counted once, and
         "10.0.0.0/30, tag team=web; change that list, or set task.backend to another");
   CHECK(h.core->counts().members_refused == 1);
   h.serve("web-1", 1);
-  h.announce("web-9", Harness::word(1, 5, 8080, "other"));  // No rules there.
+  h.announce("web-9", Harness::word(1, 5, 8080, "other"));  // The backend `other` has no admission rules.
   h.run(1s);
   CHECK(h.standing("web-9").in_rotation);
 }
@@ -104,7 +105,8 @@ TEST_CASE("a member that loses its tag leaves as one that departs, with its requ
   REQUIRE(h.standing("web-1").in_rotation);
   for (int round = 1; round <= 3; ++round) {
     CAPTURE(round);
-    h.leaving_result = ConnectResult::kConnected;  // It still answers: that holds nobody who is not allowed.
+    // A member that is not admitted must leave the rotation even if its port still accepts connections.
+    h.leaving_result = ConnectResult::kConnected;
     tagged(h, "web-1", 8, false);
     h.run(100ms);
     CHECK(h.standing("web-1").out);
@@ -112,7 +114,8 @@ TEST_CASE("a member that loses its tag leaves as one that departs, with its requ
     CHECK(h.standing("web-2").in_rotation);
     CHECK(h.core->counts().members_refused == static_cast<std::uint64_t>(round));
     h.run(round == 2 ? 1min : 1s);
-    CHECK(h.haproxy().count("shoal") == (round == 2 ? 1 : 2));  // Deleted, once it has been quiet.
+    // Only round 2 waits long enough for the idle server to be deleted.
+    CHECK(h.haproxy().count("shoal") == (round == 2 ? 1 : 2));
     tagged(h, "web-1", 8, true);
     h.run(1s);
     CHECK(h.standing("web-1").in_rotation);

@@ -15,7 +15,7 @@ std::string row(const char* server, int requests, int errors = 0, int others = 0
 }
 
 struct Metering : ConnectedParts {
-  /// The sidecar is younger than its HAProxy.
+  /// Starts with an HAProxy that has already served 5000 requests before the sidecar started.
   Metering() {
     options.meters_backends = true;
     add_serving(1);
@@ -50,7 +50,7 @@ TEST_CASE_FIXTURE(Metering, "Each request is divided by the servers of its time,
   const BackendTraffic traffic = take();
   CHECK(traffic.requests == 300);
   CHECK(traffic.requests_per_task == 50 + 25 + 10);
-  CHECK(traffic.errors == 7);  // Clients that have left are no errors.
+  CHECK(traffic.errors == 7);  // The 30 requests in hrsp_other, which their clients aborted, do not count as errors.
   CHECK(traffic.tasks == 4);
 }
 

@@ -55,7 +55,7 @@ TEST_CASE("A drained task gets a server in a new HAProxy where a cookie or a sti
       h.announce(node, Harness::word(1, 1));
     }
     h.run(10s);
-    REQUIRE(h.haproxy().count("shoal") == 1);  // Not the one that does not answer.
+    REQUIRE(h.haproxy().count("shoal") == 1);  // web-2 gets no server, because it refuses connections.
     CHECK(h.haproxy().find("shoal", "shoal-web-1-1")->admin == 8);
     CHECK(h.haproxy().only("shoal")->weight == 0);
     CHECK(h.sent("add server") == 1);

@@ -14,7 +14,7 @@ using namespace shoal;
 using namespace shoal::sidecar;
 using Weights = std::array<int, 3>;
 
-/// An active server and two backups, all in rotation.
+/// Models a backend with one active server (index 0) and two backup servers. All three start in rotation.
 struct Database {
   Database() {
     servers.fill({.position = Position::kServing, .is_verified = true, .weight = 9, .present_weight = 9});

@@ -45,7 +45,7 @@ TEST_CASE_FIXTURE(Fixture, "Single rows are asked for only where that is cheaper
   batch.query_rows();
   CHECK(table[row].retry.expects_row());
   const std::vector<std::string> lines = send();
-  REQUIRE(lines.size() == 2);  // The first waits for HAProxy's threads.
+  REQUIRE(lines.size() == 2);  // The first command only synchronizes HAProxy's threads.
   CHECK(lines[1] == "show stat shoal 4 1");
 }
 

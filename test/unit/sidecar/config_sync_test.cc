@@ -23,12 +23,13 @@ struct Bench {
   explicit Bench(bool dry_run = false)
       : sync({"shoal-", [](std::string_view) { return std::string_view("check"); }, dry_run}, Rng(1)) {}
 
-  /// Goes to the deadline. False if there is nothing to write.
+  /// Advances the clock to the next deadline and begins an attempt to write haproxy.cfg. Returns false if there is
+  /// nothing to write.
   bool begin() {
     now = std::max(now, sync.next_deadline());
     return sync.begin(now, wanted);
   }
-  /// Goes on until something is to be written, and says how long that took.
+  /// Advances the clock until an attempt to write begins, or until 600 s have passed. Returns the elapsed time.
   Duration until_attempt() {
     const Instant from = now;
     while (!begin() && now < from + 600s) continue;
@@ -134,7 +135,8 @@ TEST_CASE("A refused template is retried until it passes, and the servers go int
   b.accept();
   CHECK(b.events() == Kinds{Kind::kRefused, Kind::kWrittenFromFallback});
   for (const Duration wait : {5s, 10s, 20s, 40s, 60s, 60s}) {
-    b.sync.on_template_read(b.now, template_named("acl"));  // Touched only.
+    // Rereading an unchanged template must not reset the backoff.
+    b.sync.on_template_read(b.now, template_named("acl"));
     CHECK(is_about(b.until_attempt(), wait));
     CHECK(b.renders("# acl"));
     b.refuse();

@@ -24,7 +24,7 @@ struct Asked {
   std::uint64_t ask(Connect::Before before, std::uint16_t port, Connects::Asker asker = {}) {
     return connects.ask(before, asker, place(port));
   }
-  /// The places whose connects begin now.
+  /// Starts as many queued connection attempts as the limit allows, and returns their ports.
   std::vector<int> begin() {
     while (const auto next = connects.next()) connects.begin(now, *next, out);
     std::vector<int> ports;
@@ -40,7 +40,7 @@ TEST_CASE("A place is connected to once for all who ask before that begins, and 
   Asked a;
   const std::uint64_t first = a.ask(kLeaving, 80, {1, 0});
   CHECK(a.connects.ask(kLeaving, {7, 1}, *Endpoint::parse("[::ffff:10.0.0.1]:80")) == first);
-  CHECK(a.ask(kLeaving, 80, {1, 0}) == first);  // It has forgotten that it asked.
+  CHECK(a.ask(kLeaving, 80, {1, 0}) == first);  // The same caller repeats its request.
   CHECK(a.ask(kLeaving, 81, {2, 0}) != first);
   CHECK(a.begin() == std::vector{80, 81});
   const std::uint64_t later = a.ask(kLeaving, 80, {3, 0});
@@ -61,11 +61,11 @@ TEST_CASE("Neither the places of servers that come nor those of servers that lea
     Asked a;
     std::vector<std::uint64_t> ids;
     for (std::uint16_t port = 1; port <= 200; ++port) ids.push_back(a.ask(storm, port));
-    CHECK(a.ask(storm, 201) == 0);  // No room for more of these ...
+    CHECK(a.ask(storm, 201) == 0);  // The queue for the kind `storm` is full.
     CHECK(a.begin().size() == 64);
-    CHECK(a.ask(other, 1000) != 0);  // ... and all for the others.
+    CHECK(a.ask(other, 1000) != 0);  // The kind `other` has a queue of its own.
     CHECK(a.begin() == std::vector{1000});
-    // Who waits has its turn in the order in which it came.
+    // When one attempt finishes, the oldest queued attempt starts.
     REQUIRE(a.connects.take(ids[5]));
     CHECK(a.begin() == std::vector{65});
   }
@@ -74,7 +74,7 @@ TEST_CASE("Neither the places of servers that come nor those of servers that lea
 TEST_CASE("A question that nobody waits for any more takes nobody's turn") {
   Asked a;
   const std::uint64_t first = a.ask(kComing, 80);
-  REQUIRE(a.connects.next()->connect.id == first);  // And not begun.
+  REQUIRE(a.connects.next()->connect.id == first);  // Calling next() without begin() discards the attempt.
   CHECK(a.begin().empty());
   CHECK_FALSE(a.connects.take(first));
   CHECK(a.connects.next_deadline() == kNever);

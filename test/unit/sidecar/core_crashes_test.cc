@@ -9,7 +9,7 @@ using namespace shoal::sidecar;
 
 namespace {
 
-/// Two pools with a task each.
+/// Puts one task into rotation in each of the backends `shoal` and `other`.
 void fill(Harness& h) {
   h.serve("web-1", 1);
   h.run(1min);
@@ -59,7 +59,8 @@ TEST_CASE("A pool whose checks HAProxy does not survive serves without them, and
   fill(h);
   int deaths = 0;
   for (int begun = 0, i = 0; i < 600; ++i) {
-    if (h.sent("enable health other/") > begun) {  // As `option external-check` makes it do.
+    // Simulate a crash after `enable health`, which the real HAProxy suffers with `option external-check`.
+    if (h.sent("enable health other/") > begun) {
       begun = h.sent("enable health other/");
       h.run(200ms);
       h.haproxy().restart();

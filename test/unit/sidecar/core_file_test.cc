@@ -1,4 +1,5 @@
-// HAProxy's configuration file: which servers belong in it, and a sidecar that only reads (haproxy.mode = "reload").
+// Tests which servers the sidecar writes into haproxy.cfg. Also tests haproxy.mode = "reload", in which the sidecar
+// uses the runtime socket only for reading.
 #include <doctest/doctest.h>
 
 #include "harness.h"
@@ -59,7 +60,7 @@ TEST_CASE("A restarted sidecar leaves in the file whom it has not had time to he
   h.member("a", 1);
   h.announce("a", Harness::word(1, 1));
   h.cluster_ready();
-  h.run(2min);  // Nobody claims the other, and its place refuses.
+  h.run(2min);  // Task b never announces itself again, and its port refuses connections.
   CHECK(file.write() == "shoal-a-1");
 }
 
@@ -99,7 +100,7 @@ TEST_CASE("With reloads HAProxy is told nothing, and a task is accepted and drai
   file.reload();
   h.run(1s);
   CHECK(h.standing("a").out);
-  CHECK(!h.standing("a").drained);  // The process before has a request for it.
+  CHECK(!h.standing("a").drained);  // The old HAProxy process still has a request in flight for this server.
   CHECK(h.standing("a").in_flight == 1);
   h.haproxy().find_old("shoal", "shoal-a-1")->sessions = 0;
   h.run(1s);

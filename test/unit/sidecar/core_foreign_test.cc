@@ -1,4 +1,4 @@
-// Servers that are not shoal's and have a task's address.
+// Tests how the sidecar treats HAProxy servers that shoal did not create but that have the address of a task.
 #include <doctest/doctest.h>
 
 #include "base/pattern.h"
@@ -17,7 +17,8 @@ Options adopting() {
   return options;
 }
 
-/// As the Go prototype adds it: no check, weight 1.
+/// Adds a server at 10.0.0.`last` directly to HAProxy, with weight 1 and no health check, as shoal's predecessor (a
+/// prototype in Go) does.
 test::FakeHaproxy::Server& put(Harness& h, const std::string& name, int last, std::uint16_t port = 8080) {
   test::FakeHaproxy::Server server;
   server.name = name;
@@ -62,7 +63,7 @@ TEST_CASE("One that shoal may not touch is told of once, and left alone") {
   CHECK(h.core->instance(0).strangers()[0].node == "web-1");
   CHECK(h.sent("node-a") == 0);
   CHECK(h.sent("elsewhere") == 0);
-  h.haproxy().find("shoal", "node-a")->weight = 0;  // Nobody is sent there any more.
+  h.haproxy().find("shoal", "node-a")->weight = 0;  // A server with weight 0 gets no requests, so it is not reported.
   h.run(6s);
   CHECK(h.core->instance(0).strangers().empty());
 }
@@ -75,7 +76,7 @@ TEST_CASE("One that may be taken over goes once shoal's own serves, with the car
   h.member("web-1", 1);
   h.announce("web-1", Harness::word(1, 1));
   h.run(900ms);
-  CHECK(h.sent("node-a") == 0);  // Nothing replaces it yet.
+  CHECK(h.sent("node-a") == 0);  // node-a stays until shoal's own server is in rotation.
   h.answer_coming = true;
   h.run(3s);
   REQUIRE(h.standing("web-1").in_rotation);
@@ -83,11 +84,11 @@ TEST_CASE("One that may be taken over goes once shoal's own serves, with the car
   CHECK(h.haproxy().find("shoal", "node-a")->weight == 0);
   CHECK(count(h, EventKind::kForeignTaken) == 1);
   h.run(1min);
-  CHECK(h.haproxy().find("shoal", "node-a") != nullptr);  // Its request is still under way.
+  CHECK(h.haproxy().find("shoal", "node-a") != nullptr);  // node-a still has a request in flight.
   h.haproxy().find("shoal", "node-a")->sessions = 0;
   h.run(1s);
   CHECK(h.haproxy().find("shoal", "node-a") == nullptr);
-  CHECK(h.haproxy().find("shoal", "node-b")->weight == 1);  // No task has its address.
+  CHECK(h.haproxy().find("shoal", "node-b")->weight == 1);  // node-b is left alone, because no task has its address.
   CHECK(count(h, EventKind::kForeignServer) == 0);
 }
 
@@ -122,7 +123,7 @@ TEST_CASE(
   CHECK(h.sent("del server shoal/c1") == 1);
   CHECK(count(h, EventKind::kForeignKept) == 1);
   h.haproxy().reload();
-  put(h, "c1", 1).is_referred_to = true;  // As configured.
+  put(h, "c1", 1).is_referred_to = true;  // The reload restores c1 from haproxy.cfg.
   h.run(5s);
   CHECK(h.standing("web-1").in_rotation);
   CHECK(h.haproxy().find("shoal", "c1")->admin == 1);
@@ -148,7 +149,8 @@ TEST_CASE("After a restart of HAProxy it serves until shoal's own does") {
 
 TEST_CASE("Where servers are many, too, another one at a newcomer's place is found when that comes") {
   Options options = adopting();
-  options.rows_for_a_question = 1;  // Two are many.
+  // Make the sidecar query single servers instead of the whole server table, as it does when there are many servers.
+  options.rows_for_a_question = 1;
   options.reconcile_interval = 1h;
   Harness h(options);
   h.run(10ms);

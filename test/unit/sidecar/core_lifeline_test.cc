@@ -1,4 +1,6 @@
-// The end of the connection that a task holds to the sidecar: a reason to look, and none to believe.
+// Tests how the sidecar reacts when a task's lifeline closes. The lifeline is a TCP connection that the task keeps open
+// to the sidecar. Its closing does not prove that the task has died, so the sidecar first probes the task's service
+// port.
 #include <doctest/doctest.h>
 
 #include "harness.h"
@@ -24,7 +26,7 @@ TEST_CASE("lifeline: a task whose place refuses is out at once, the last of its 
   h.cut("web-1");
   CHECK(h.now == before);
   CHECK(!serves(h, "web-1"));
-  CHECK(h.haproxy().count("shoal") == 1);  // Gossip says whether it ever returns.
+  CHECK(h.haproxy().count("shoal") == 1);  // The server is deleted only after gossip declares the task failed.
   h.member("web-1", 1, MemberStatus::kFailed);
   h.run(31s);
   CHECK(h.haproxy().count("shoal") == 0);
@@ -53,7 +55,7 @@ TEST_CASE("lifeline: a place that refuses a moment later, or late, is seen soon 
     h.run(later);
     CHECK(serves(h, "web-1"));
     h.leaving_result = ConnectResult::kRefused;
-    h.run(2 * later + 5ms);  // Asked again after as long as it has been.
+    h.run(2 * later + 5ms);  // The delay between probes equals the time since the lifeline closed.
     CHECK(!serves(h, "web-1"));
   }
 }

@@ -1,4 +1,4 @@
-// The core when addresses are reused.
+// Tests that the sidecar stops sending requests to a task's address when another program may have taken it over.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -8,9 +8,11 @@
 namespace shoal::sidecar::core_ownership_test {
 namespace {
 
-constexpr int kConnected = 6, kTimedOut = 7, kBadStatus = 17;  // Results of HAProxy's check.
+// These are HAProxy's check status codes L4OK, L4TOUT and L7STS.
+constexpr int kConnected = 6, kTimedOut = 7, kBadStatus = 17;
 
-/// The task `a` at host 1 is shoal's own, and the only server of its backend. Something accepts at every address.
+/// Sets up a sidecar with one `shoal task`, named `a`, at 10.0.0.1. It is the only server of its backend. By default,
+/// the sidecar's test connections succeed at every address.
 struct Stage : Harness {
   explicit Stage(const Options& options = default_options()) : Harness(options) {
     haproxy().add_backend("other");
@@ -48,7 +50,7 @@ struct Stage : Harness {
     server().check_down = status != kConnected;
     server().unchanged_sec = 0;
   }
-  /// HAProxy's time since the last change runs along.
+  /// Advances the clock, and also the "seconds since the last state change" that HAProxy reports for task a's server.
   void pass(int seconds) {
     for (; seconds > 0; --seconds) {
       ++server().unchanged_sec;
@@ -60,7 +62,7 @@ struct Stage : Harness {
     return registry().endpoints().take_asked(first);
   }
 
-  announce::WorkerKind worker = announce::WorkerKind::kUnknown;  // What answers say.
+  announce::WorkerKind worker = announce::WorkerKind::kUnknown;  // answer() reports this kind of worker to the sidecar.
 };
 
 KeyFact leased_key(std::string_view name, std::string_view backend) {
@@ -228,7 +230,8 @@ TEST_CASE("A task from the state file has to confirm its server, unless its goss
     s.registry().endpoints().withhold(s.registry().find("b"), s.now);
     s.act();
     s.run(20ms);
-    CHECK(!s.standing("b").in_rotation);  // A proven one is enough.
+    // The unconfirmed task b stays out of rotation while the confirmed task `a` can serve.
+    CHECK(!s.standing("b").in_rotation);
     s.depart("a", 1, 2);
     s.run(20ms);
   }
@@ -250,7 +253,7 @@ TEST_CASE("A later key for another backend suspends an earlier one, unless both 
   s.key(leased_key("new", "other"));
   s.run(20ms);
   CHECK(!s.standing("etcd:old", 0).in_rotation);
-  s.run(31s);  // It has outlived a lease.
+  s.run(31s);  // A key that still exists after 30 s must have renewed its lease, so its task is alive.
   CHECK(s.standing("etcd:old", 0).in_rotation);
 }
 
@@ -271,7 +274,8 @@ TEST_CASE("Keys of two tasks that a new sidecar finds at one endpoint serve only
   s.run(5s);
   s.start_sidecar();
   s.run(100ms);
-  s.answer_coming = false;  // The keys are told in one turn, before any probe ends.
+  // Delay the probe results, because a real sidecar receives all etcd keys before any probe finishes.
+  s.answer_coming = false;
   s.key(leased_key("new", "other"));
   s.key(leased_key("old", "shoal"));
   s.lease(Kind::kCanAsk);
@@ -282,7 +286,8 @@ TEST_CASE("Keys of two tasks that a new sidecar finds at one endpoint serve only
   s.lease(Kind::kRenewed, "etcd:new");
   s.run(1s);
   CHECK((!serves("etcd:old") && serves("etcd:new")));
-  s.lease(Kind::kRenewed, "etcd:old");  // Both are one worker's.
+  // Both leases have been renewed, so both keys must belong to the same live worker.
+  s.lease(Kind::kRenewed, "etcd:old");
   s.run(1s);
   lose_etcd();
   CHECK((serves("etcd:old") && serves("etcd:new")));
@@ -445,14 +450,16 @@ TEST_CASE("A key whose endpoint another has named does not return because etcd c
     s.key(leased_key("new", "other"));
     if (is_restarted) s.lease(Kind::kCanAsk);
     s.run(2s);
-    s.lease(Kind::kCannotAsk);  // One call fails, as when the leader changes.
+    s.lease(Kind::kCannotAsk);  // Simulate a single failed lease query, as during an etcd leader change.
     CHECK(!serves_within(3s));
     s.lease(Kind::kCanAsk);
     CHECK(!serves_within(1s));
     s.lease(Kind::kWatchLost);
     CHECK(!serves_within(2min));
     s.lease(Kind::kCanAsk);
-    s.lease(Kind::kCannotAsk);  // This etcd refuses the question, but it would have deleted a dead task's key.
+    // etcd is reachable again but refuses lease queries. The sidecar trusts the key after 30 s anyway, because a dead
+    // task's key would have expired by then.
+    s.lease(Kind::kCannotAsk);
     CHECK(!serves_within(29s));
     CHECK(serves_within(3s));
   }
@@ -471,7 +478,9 @@ TEST_CASE("A key with a lease stays down after a lapse until that is renewed, or
   REQUIRE(server.is_check_stopped);
   CHECK(s.registry().endpoints().lease_questions() == 1);
   CHECK(!s.is_asked());
-  s.lease(Kind::kLongWait, "etcd:k");  // Half of the backend is left.
+  // The next renewal of the lease is far off. The sidecar still waits for it, because half of the backend's servers
+  // remain in rotation.
+  s.lease(Kind::kLongWait, "etcd:k");
   s.run(1s);
   CHECK(server.is_check_stopped);
   SUBCASE("renewed") { s.lease(Kind::kRenewed, "etcd:k"); }

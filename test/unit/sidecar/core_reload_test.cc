@@ -1,4 +1,5 @@
-// A reload keeps all of a server's state (saved_states.h, slow_start.h).
+// Tests that the sidecar restores the full state of each server after HAProxy reloads (see saved_states.h and
+// slow_start.h).
 #include <doctest/doctest.h>
 
 #include "harness.h"
@@ -36,7 +37,7 @@ void reload(Harness& h) {
   h.run(300ms);
 }
 
-/// `server-template shoal- 1-4 127.0.0.1:1 disabled`
+/// Adds the four placeholder servers (slots) that `server-template shoal- 1-4 127.0.0.1:1 disabled` creates.
 void put_slots(Harness& h) {
   for (std::uint32_t id = 1; id <= 4; ++id) {
     h.haproxy().put("shoal", {"shoal-" + std::to_string(id), "127.0.0.1", 1, id, 1, false, 1, true});
@@ -58,7 +59,8 @@ std::string lines_of(Harness& h) {
   return text;
 }
 
-/// One server in each state; the changes by hand have not been read yet.
+/// Creates six servers, each in a different state. The states of d, e and f are set directly in HAProxy, and the
+/// sidecar has not read them yet.
 void make_all_states(Harness& h) {
   int host = 0;
   for (const char* node : {"a", "b", "c", "d", "e", "f"}) h.serve(node, ++host);
@@ -318,9 +320,9 @@ TEST_CASE("Where only the file changes HAProxy, it brings back a maintenance tha
   h.run(6s);
   CHECK(lines_of(h) == "100 disabled, ");
   h.haproxy().reload();
-  h.haproxy().put("shoal", line).admin = 5;  // `disabled`
+  h.haproxy().put("shoal", line).admin = 5;  // HAProxy reports 5 for a server that is `disabled` in haproxy.cfg.
   h.run(6s);
-  shown(h, "a-1").admin = 4;  // Ready again.
+  shown(h, "a-1").admin = 4;  // An operator sets the server to `ready`.
   h.run(6s);
   CHECK(lines_of(h) == "100, ");
   CHECK(h.standing("a").in_rotation);

@@ -1,4 +1,5 @@
-// What the core does for `shoal proxy`: it asks a judge about each task, and gives a server its task's protocol.
+// Tests the sidecar features that `shoal proxy` relies on: a RouteJudge decides whether each task may join its backend,
+// and each server uses the HTTP version that its task announces.
 #include <doctest/doctest.h>
 
 #include "harness.h"

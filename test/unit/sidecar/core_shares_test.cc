@@ -1,4 +1,5 @@
-// The core with rules and zones. A task's tags are in its name: "v2-a1" has version=v2 and zone=a.
+// Tests how the sidecar splits requests between versions (by rules such as "version=v2 5%") and between zones. A task's
+// name encodes its tags: "v2-a1" has version=v2 and zone=a.
 #include <doctest/doctest.h>
 
 #include <cmath>
@@ -54,7 +55,8 @@ struct Sharing : Harness {
     REQUIRE(server != nullptr);
     return *server;
   }
-  /// Of the requests, as HAProxy would send them; -1 if nobody gets any.
+  /// Returns the percentage of requests that HAProxy would send to the tasks whose names contain `part`, or -1 if no
+  /// server gets requests.
   double percent(std::string_view part) {
     double its = 0, all = 0;
     for (const auto& [node, number] : hosts) {
@@ -123,7 +125,7 @@ TEST_CASE_FIXTURE(Sharing, "A rule that moves clients has standby servers in mai
 TEST_CASE_FIXTURE(Sharing, "The old side keeps its weight until HAProxy shows the new one in rotation") {
   start_all({"v1-a1", "v2-a1"});
   rule("version=v2 0%");
-  shown("v2-a1").check_down = true;  // And the sidecar has not seen it.
+  shown("v2-a1").check_down = true;  // The sidecar has not noticed this failed check yet.
   rule("version=v2 100%");
   CHECK(has(100, "v1"));
   CHECK(saw(EventKind::kSideEmpty));
@@ -293,7 +295,7 @@ TEST_CASE_FIXTURE(Sharing, "Tasks of a later version take the places of those th
   depart("v2-a1", 1, 2);
   run(100ms);
   CHECK((has(50) && has(50, "v3")));
-  depart("v2-a2", 1, 2, true);  // It restarts its worker.
+  depart("v2-a2", 1, 2, true);  // The task departs only to restart its worker.
   run(100ms);
   CHECK((has(100, "v3") && !saw(EventKind::kShareLapsed)));
   depart("v2-a2", 1, 3);
@@ -546,7 +548,8 @@ TEST_CASE("The written file has the shares, and the standby steps in there too")
   h.shown("v1-a1").check_down = true;
   h.run(300ms);
   CHECK(weights() == "256 100 ");
-  CHECK(weights() == "256 100 ");  // Though the new process has not checked it yet.
+  // The weights stay the same, although the reloaded HAProxy has not yet marked v1-a1 down again.
+  CHECK(weights() == "256 100 ");
   h.depart("v1-a1", 1, 2);
   h.start("v1-a2");
   h.rule("version=v2 0% move-clients");
@@ -559,7 +562,7 @@ TEST_CASE("Through any changes the rule's share holds, or the living get everyth
     Sharing h;
     h.start_all({"v1-a0"});
     std::set<std::string> living = {"v1-a0"};
-    std::set<std::string> older;  // Than the share of 100%.
+    std::set<std::string> older;  // These tasks were already running when v2 was given 100%.
     std::uint64_t wanted = 50;
     h.rule("version=v2 50%");
     for (int step = 1; step <= 50; ++step) {

@@ -1,4 +1,5 @@
-// Servers that stand in slots of a `server-template`.
+// Tests the mode in which the sidecar assigns tasks to slots, the placeholder servers that a `server-template` line
+// creates, instead of adding servers.
 #include "harness.h"
 
 namespace core_slots_test {
@@ -19,7 +20,7 @@ test::FakeHaproxy::Server& put_slot(Harness& h, int number) {
   return h.haproxy().put("shoal", slot);
 }
 
-/// One that has served that address before, and is free.
+/// Adds a free slot that still has the address 10.0.0.`number` from an earlier use.
 void put_free_slot(Harness& h, int number) {
   test::FakeHaproxy::Server& slot = put_slot(h, number);
   slot.weight = 0;
@@ -41,7 +42,7 @@ test::FakeHaproxy::Server& slot_at(Harness& h, int number) {
 TEST_CASE("Requests of a slot that nobody claims keep drained away through two reloads") {
   Harness h(with_slots());
   put_slot(h, 1).sessions = 1;
-  h.run(100ms);  // As after a restart of the sidecar.
+  h.run(100ms);  // The sidecar finds a busy slot without knowing its task, as it would after a restart.
   for (int i = 0; i < 2; ++i) {
     h.haproxy().reload();
     h.run(200ms);
@@ -65,7 +66,7 @@ TEST_CASE("A task that moves to another one's place takes over its slot, which s
   };
   h.haproxy().find("shoal", "shoal-2")->sessions = 1;
   h.member("b", 1);
-  h.run(5s);  // Its own slot is not free for another address before its last request has ended.
+  h.run(5s);  // Task b cannot give up its old slot until the last request there has finished.
   CHECK(serves("shoal-1"));
   CHECK(!serves("shoal-2"));
   h.haproxy().find("shoal", "shoal-2")->sessions = 0;
@@ -91,15 +92,18 @@ TEST_CASE("The mark on an earlier start's slot does not keep out the next start 
         h.run(100ms);
         h.member("a", 1);
       }
-      h.announce("a", Harness::word(2, 1));  // Before gossip tells where it is.
+      // The restarted task announces itself before gossip reports its new address.
+      h.announce("a", Harness::word(2, 1));
       h.run(6s);
       CHECK(!h.standing("a", 2).in_rotation);
       h.member("a", 2);
       h.run(1s);
       CHECK(h.standing("a", 2).server.view() == "shoal-2");
-      h.run(10s);  // The fake refuses to set an address; the slot has it already.
+
+      h.run(10s);
       CHECK(h.standing("a", 2).in_rotation);
-      CHECK(slot_at(h, 1).admin == 1);  // Nobody claims that address, so a drain is closed as well.
+      // No task has slot 1's address, so the slot goes into maintenance even if the operator had only drained it.
+      CHECK(slot_at(h, 1).admin == 1);
       CHECK(slot_at(h, 1).weight > 0);
     }
   }
@@ -119,7 +123,8 @@ TEST_CASE("The mark on a task's own slot keeps it out when it moves") {
 }
 
 TEST_CASE("A task that moved while no sidecar ran is not drained before the slot at its last address is") {
-  for (const bool has_second_slot : {false, true}) {  // From a sidecar in between.
+  // An earlier run of the sidecar may already have given the task a second slot, at its new address.
+  for (const bool has_second_slot : {false, true}) {
     CAPTURE(has_second_slot);
     Harness h(with_slots());
     put_slot(h, 1).sessions = 1;
@@ -143,7 +148,8 @@ TEST_CASE("Nor before an old process has ended that slot's requests") {
   put_slot(h, 1).sessions = 1;
   h.run(100ms);
   h.haproxy().reload();
-  put_free_slot(h, 2);  // Slot 1 would be restored, and get new requests.
+  // Leave slot 1 out of the new process. Otherwise the sidecar would restore it, and it would get new requests.
+  put_free_slot(h, 2);
   h.run(1s);
   h.member("a", 2);
   h.depart("a", 1, 2);

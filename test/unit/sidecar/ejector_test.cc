@@ -17,8 +17,16 @@ struct Ejecting : DecidingParts {
     for (std::uint32_t host = 1; host <= 4; ++host)
       table.stats_of(table[rows.emplace_back(add_serving(host))])->traffic.on_added(now);
   }
-  /// One letter a server, for each 200 ms: its two requests are good, fail, or hang; or it gets none. `c`: they are
-  /// good, and a bound client's three more fail. `b`: one fails. `s`: they take a second. `a`: their clients give up.
+  /// Simulates traffic for `time`. Every 200 ms, each server that is not ejected gets two requests. `fates` has one
+  /// letter per server, which gives the outcome of these requests:
+  ///   g  Both succeed.
+  ///   f  Both fail.
+  ///   b  One succeeds and one fails.
+  ///   h  Both hang.
+  ///   s  Both succeed after one second.
+  ///   a  The clients abort both.
+  ///   c  Both succeed, but three extra requests fail. These come from a client with a sticky session.
+  ///   -  The server gets no requests.
   void run(std::string_view fates, Duration time) {
     for (const Instant end = now + time; now < end;) {
       now += 200ms;

@@ -1,4 +1,5 @@
-// The file without a HAProxy to ask, and that all modes remove the same servers.
+// Tests which servers the sidecar writes into haproxy.cfg, especially when it cannot reach HAProxy's runtime socket.
+// Also checks that it removes the same servers whether it uses runtime commands, reloads, or no socket at all.
 #include "sidecar/file/file_servers.h"
 
 #include <doctest/doctest.h>
@@ -27,7 +28,7 @@ haproxy::FileServer line(std::string_view name, int host) {
   return {*haproxy::BackendName::parse("shoal"), *haproxy::ServerName::parse(name), {Harness::host(host), 8080}, 100};
 }
 
-/// A sidecar whose tasks have keys. Task N has the host N.
+/// Simulates a sidecar whose tasks register through etcd keys. Task N has the address 10.0.0.N.
 struct Proxy {
   explicit Proxy(Mode its_mode, bool has_joined = true) : mode(its_mode), h(options_of(mode)) {
     if (mode == Mode::kNoSocket) h.haproxy().refuses_connections = true;
@@ -47,7 +48,7 @@ struct Proxy {
     keys.on_deleted_on_purpose(node, true);
   }
   void end(int task) { h.host_result[task] = ConnectResult::kRefused; }
-  /// The tasks that get requests then.
+  /// Runs the sidecar for `time`, and returns the numbers of the tasks that get requests at the end.
   std::set<int> after(Duration time) {
     for (const Instant until = h.now + time; h.now < until; h.run(1s)) {
       keys.on_deadline(h.now);
@@ -95,7 +96,9 @@ TEST_CASE("In each mode, tasks that delete their keys to leave go at once, also 
     p.put(4);
     CHECK(p.after(2s) == std::set{4});
     p.lose(4);
-    CHECK(p.after(2min) == std::set{4});  // What it said of its earlier key does not count.
+    // Task 4 deleted its first key on purpose, but lost this key by accident, so it stays in rotation as the last
+    // server.
+    CHECK(p.after(2min) == std::set{4});
   }
 }
 
@@ -188,7 +191,7 @@ TEST_CASE("Without a HAProxy to ask, the servers of an earlier sidecar stay unti
   Proxy p(Mode::kNoSocket, false);
   for (int host = 1; host <= 6; ++host) p.file.servers.push_back(line("shoal-old-" + std::to_string(host), host));
   p.end(1);
-  CHECK(p.after(3min).size() == 6);  // No seed answers.
+  CHECK(p.after(3min).size() == 6);  // All servers stay while the sidecar has not joined the gossip cluster.
   p.h.cluster_ready();
   CHECK(p.after(12s).size() == 3);
   CHECK(p.after(5min).size() == 3);
@@ -229,7 +232,8 @@ TEST_CASE("The line of a task in maintenance stays when the task is heard of bef
   p.h.announce("a", Harness::word(1, 1));
   p.h.run(100ms);
   std::vector lines{line("shoal-a-1", 1)};
-  CHECK(file_servers(p.h.now, *p.h.core, lines).empty());  // It must not stay open.
+  // An enabled `server` line is dropped, because the task is in maintenance.
+  CHECK(file_servers(p.h.now, *p.h.core, lines).empty());
   lines[0].weight = 0;
   lines[0].is_disabled = true;
   CHECK(file_servers(p.h.now, *p.h.core, lines) == lines);

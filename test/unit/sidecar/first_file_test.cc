@@ -7,7 +7,8 @@
 namespace shoal::sidecar::first_file_test {
 namespace {
 
-/// The backend `web` has v1, v2 and a backup with v2. The backend `api` has v2 and no rule.
+/// Builds the saved state of a sidecar. The backend `web` has a v1 server, a v2 server and a v2 backup server. The
+/// backend `api` has a v2 server and no traffic-splitting rule.
 struct SavedPool {
   SavedPool() {
     pool.rules.emplace_back().version = 1;

@@ -8,7 +8,7 @@
 namespace shoal::sidecar::key_facts_test {
 namespace {
 
-/// Keys, the core and a HAProxy.
+/// Feeds simulated etcd keys through KeyFacts into a sidecar that manages a fake HAProxy.
 struct Store {
   Harness h;
   KeyFacts facts{KeyFacts::Options{}};
@@ -25,7 +25,8 @@ struct Store {
   void tell() {
     for (KeyFact said; facts.next(said);) h.key(said);
   }
-  /// As the shell does it at the end of each turn.
+  /// Advances the clock. Then, for each key that has changed its address, retires the old server if the new server is
+  /// in rotation. The real sidecar does this after each iteration of its event loop.
   void run(Duration duration) {
     h.run(duration);
     facts.end_moves([this](std::string_view node) { return h.standing(node, 0).in_rotation; });
@@ -115,7 +116,7 @@ TEST_CASE("A key serves while it is there, with the weight and in the pool that 
   s.run(50ms);
   CHECK(s.h.sent("shoal-etcd:web-1-8080 weight 7") == 1);
   CHECK(s.serving() == 2);
-  s.remove("web-1");  // Its place refuses: Harness::leaving_result.
+  s.remove("web-1");  // By default, the harness makes a leaving server's port refuse connections.
   s.run(50ms);
   CHECK(s.serving() == 1);
   light = Store::at(2);
@@ -138,14 +139,14 @@ TEST_CASE("The same value again changes nothing, and a key that moves is never w
   s.h.coming_result = ConnectResult::kTimedOut;
   s.put("web-1", Store::at(1, 9090));
   s.run(3s);
-  CHECK(s.serving("etcd:web-1-8080") == 1);  // The new place does not answer.
+  CHECK(s.serving("etcd:web-1-8080") == 1);  // The old server stays while the new port is unreachable.
   CHECK(s.h.sent("add server") == 1);
   CHECK(sent > 0);
   s.h.coming_result = ConnectResult::kConnected;
   s.run(60s);
   CHECK(s.serving("etcd:web-1:2-9090") == 1);
   CHECK(s.serving() == 1);
-  s.put("web-1", Store::at(1));  // And back.
+  s.put("web-1", Store::at(1));  // The key moves back to its first port.
   s.run(60s);
   CHECK(s.serving("etcd:web-1-8080") == 1);
   CHECK(s.serving() == 1);
@@ -171,10 +172,10 @@ TEST_CASE("Backends that stop one after the other are not held for those that ha
   s.run(50ms);
   for (int i = 1; i <= 3; ++i) {
     s.h.host_result[i] = ConnectResult::kConnected;
-    s.remove("web-" + std::to_string(i));  // The worker ends its requests...
+    s.remove("web-" + std::to_string(i));  // The key is deleted while the worker finishes its requests.
     s.run(300ms);
     CHECK(s.serving() == 4 - i);
-    s.h.host_result[i] = ConnectResult::kRefused;  // ...and ends.
+    s.h.host_result[i] = ConnectResult::kRefused;  // The worker exits.
     s.run(300ms);
   }
 }
@@ -207,7 +208,7 @@ TEST_CASE("Keys that are missing just after the store was away take nobody who a
   CHECK(s.serving() == 3);
   s.put("web-1", Store::at(1));
   s.run(10s);
-  CHECK(s.serving() == 2);  // The floor, as ever.
+  CHECK(s.serving() == 2);  // haproxy.removal_floor keeps half of the four servers in rotation.
   CHECK(s.serving("web-1") == 1);
 }
 
@@ -233,7 +234,8 @@ TEST_CASE("Of a task that gossip and a key tell, gossip's word counts, and eithe
   Store s;
   s.h.leaving_result = ConnectResult::kConnected;
   s.h.serve("web-1", 1);
-  s.h.serve("web-2", 2);  // So that the floor has room.
+  // Add two more servers, so that web-1 is not kept merely because too few servers would remain.
+  s.h.serve("web-2", 2);
   s.h.serve("web-3", 3);
   s.put("web-1", Store::at(1));
   s.run(1s);
@@ -247,7 +249,7 @@ TEST_CASE("Of a task that gossip and a key tell, gossip's word counts, and eithe
   CHECK(s.h.sent("state maint") == 0);
   SUBCASE("gossip finds it again") {
     s.h.member("web-1", 1);
-    s.run(2min);  // It may be slow to say its word.
+    s.run(2min);  // The task may take a long time to announce itself again.
     s.h.announce("web-1", Harness::word(1, 2));
     s.remove("web-1");
     s.run(1min);
@@ -295,7 +297,7 @@ TEST_CASE("Gossip that finds a key's task later takes over without a gap") {
   s.h.member("web-1", 1);
   s.h.announce("web-1", Harness::word(1, 1));
   s.run(500ms);
-  CHECK(s.serving("etcd:") == 1);  // The new server's place has not answered yet.
+  CHECK(s.serving("etcd:") == 1);  // The key's server stays until the test connection to the new server succeeds.
   s.h.answer_coming = true;
   s.run(1min);
   CHECK(s.serving("shoal-web-1-") == 1);
@@ -325,7 +327,7 @@ TEST_CASE("What is remembered keeps its name, and what the store has lost is wei
     s.h.remember(server);
     s.facts.remember(server.node, {server.addr, 8080});
   }
-  s.run(10min);  // The store is away.
+  s.run(10min);  // etcd is unreachable during this time.
   CHECK(s.serving() == 3);
   s.put("web-1", Store::at(1));
   s.put("web-2", Store::at(2));

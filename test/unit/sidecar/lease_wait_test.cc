@@ -11,7 +11,12 @@
 namespace shoal::sidecar::lease_wait_test {
 namespace {
 
-/// Each letter is a task: chosen, standby, backup or rolled back. Capitals are usable. The first one is the key.
+/// Returns true if the sidecar stops waiting for the first task in `tasks` to renew its etcd lease. Each letter
+/// describes one task of the backend, and is upper case if that task is able to serve:
+///   c  The task's version is chosen to get requests.
+///   s  The task's version is on standby, with 0% of the requests.
+///   b  The task is a backup server.
+///   r  The task's version was rolled back.
 bool ends(std::string_view tasks, std::uint32_t floor_percent = 50) {
   const auto preference = [](char letter) {
     return static_cast<Preference>(std::string_view("csbr").find(static_cast<char>(std::tolower(letter))));

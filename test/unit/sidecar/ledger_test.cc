@@ -15,8 +15,10 @@ using haproxy::Totals;
 
 struct Ending {
   const char* name;
-  std::vector<std::uint64_t Totals::*> raises;  // As on HAProxy 2.6, 3.0 or 3.2.
-  std::uint32_t Tally::*counts_as;              // Null: a good one.
+  // HAProxy 2.6, 3.0 or 3.2 increments these counters when a request ends this way.
+  std::vector<std::uint64_t Totals::*> raises;
+  // The request should be counted in this field. Null means that it counts as a success.
+  std::uint32_t Tally::*counts_as;
 };
 
 TEST_CASE("Among good requests, each way to end counts once, however the readings fall") {

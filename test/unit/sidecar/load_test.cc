@@ -15,7 +15,8 @@ using namespace shoal::sidecar;
 
 constexpr OverloadLimits kOfEjection{.evidence = 5, .points = 0.05, .delay = 400ms};
 
-/// A backend's only server, with 20 requests a second. Most take no time, some up to a second, and a few up to nine.
+/// Simulates a backend's only server, which gets 20 requests per second. Most requests finish immediately, 14% take up
+/// to 1 s, and 4% take up to 9 s.
 class UnevenServer {
  public:
   explicit UnevenServer(std::uint64_t seed) : rng_(seed) {
@@ -23,10 +24,11 @@ class UnevenServer {
     traffic_.on_added(now_);
   }
 
-  /// From now on each request also waits for its turn, of which there are so many in a second.
+  /// Limits the server to starting `per_second` requests per second. Excess requests wait in a queue.
   void limit_to(int per_second) { turn_ = Duration(1s) / per_second; }
 
-  /// Whether it was taken for overloaded meanwhile. HAProxy is read five times a second.
+  /// Runs the simulation for `time`, sampling the counters every 200 ms. Returns true if the server was judged
+  /// overloaded at any sample.
   bool run(Duration time) {
     bool was_overloaded = false;
     for (const Instant end = now_ + time; now_ < end;) {
@@ -62,7 +64,7 @@ class UnevenServer {
   Instant now_ = Instant{} + 1h;
   Duration turn_{};
   Instant next_turn_{};
-  std::multimap<Instant, Instant> open_;  // When each request ends, and when it began.
+  std::multimap<Instant, Instant> open_;  // Maps the end time of each request in flight to its start time.
   double average_ms_ = 0;
   haproxy::CountRow row_;
   ServerTraffic traffic_;
@@ -77,7 +79,7 @@ TEST_CASE("overload: long requests that meet by chance are seldom taken for a qu
   for (std::uint64_t seed = 1; seed <= 1000; ++seed) {
     UnevenServer server(seed);
     static_cast<void>(server.run(60s));
-    mistaken += server.run(10s) ? 1 : 0;  // As long as a first ejection.
+    mistaken += server.run(10s) ? 1 : 0;  // The 10 s match how long a failing server is first ejected from rotation.
     server.limit_to(14);
     found += server.run(10s) ? 1 : 0;
   }

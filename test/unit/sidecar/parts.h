@@ -1,4 +1,5 @@
-// What the parts of a HaproxyInstance are tested with, each alone: a registry, a server table, and their output.
+// Provides fixtures for testing each component of HaproxyInstance in isolation. They hold a task registry, a server
+// table, and an outbox that collects the component's output.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -36,7 +37,7 @@ inline Endpoint endpoint_number(std::uint32_t host) {
   return {IpAddress::v4(10, 0, static_cast<std::uint8_t>(host / 256), static_cast<std::uint8_t>(host % 256)), 8080};
 }
 
-/// As HAProxy would show a server at that host.
+/// Returns the row of `show servers state` that HAProxy would report for a server at endpoint_number(host).
 inline haproxy::ServerRow shown_at(std::uint32_t host, std::uint32_t admin = 0, std::uint32_t weight = 100) {
   haproxy::ServerRow row;
   row.id = host;
@@ -48,7 +49,7 @@ inline haproxy::ServerRow shown_at(std::uint32_t host, std::uint32_t admin = 0, 
 }
 
 struct Parts {
-  /// A ready task named after its host. Returns its record.
+  /// Registers a ready task named "t<host>". Returns its index in `registry`.
   std::uint32_t add_task(std::uint32_t host, std::string_view backend = "shoal") {
     const std::uint32_t record = set_status(host, MemberStatus::kAlive);
     announce::Announcement announcement;
@@ -61,14 +62,14 @@ struct Parts {
   std::uint32_t set_status(std::uint32_t host, MemberStatus status) {
     return registry.on_member(now, "t" + std::to_string(host), endpoint_number(host).addr, status);
   }
-  /// A task and its row, of which HAProxy shows nothing yet.
+  /// Adds a task and a row for its server, which does not exist in HAProxy yet. Returns the row's index in `table`.
   std::uint32_t add_row(std::uint32_t host, std::string_view backend = "shoal") {
     const std::uint32_t record = add_task(host, backend);
     const std::uint32_t row = table.find_or_add(backend_named(backend), registry[record].server);
     table.claim(row, record);
     return row;
   }
-  /// The same, in rotation.
+  /// Adds a task whose server is already in rotation. Returns the server's index in `table`.
   std::uint32_t add_serving(std::uint32_t host, std::string_view backend = "shoal") {
     const std::uint32_t row = add_row(host, backend);
     table[row].observe(now, shown_at(host));
@@ -98,7 +99,7 @@ struct Parts {
   Reporter report{0, registry, changes, out};
 };
 
-/// For parts that add commands: also a session that is up, and a batch.
+/// Extends Parts with a command batch and a connection to a fake HAProxy, for components that send commands.
 struct ConnectedParts : Parts {
   ConnectedParts() {
     session.on_deadline(now, io_);
@@ -108,7 +109,8 @@ struct ConnectedParts : Parts {
     REQUIRE(session.can_begin());
   }
 
-  /// Sends the batch. Returns its lines, without the `show info` around them; `replies` has HAProxy's answers.
+  /// Sends the batch, and returns the commands that HAProxy received, except `show info`. Stores HAProxy's responses in
+  /// `replies`.
   std::vector<std::string> send() {
     haproxy.received.clear();
     replies.clear();
@@ -154,7 +156,7 @@ struct ConnectedParts : Parts {
   int connection_ = haproxy.open();
 };
 
-/// For the parts that need decisions.
+/// Extends ConnectedParts with a Rotation, which decides whether each server should get requests.
 struct DecidingParts : ConnectedParts {
   void decide_all() {
     schedule.plan_all();

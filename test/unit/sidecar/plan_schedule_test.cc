@@ -11,7 +11,8 @@ using namespace shoal::sidecar;
 
 using Rows = std::vector<std::uint32_t>;
 
-/// The rows of five that are planned; the batch is full at `full_at`.
+/// Runs one planning pass over a table of five rows, and returns the rows visited. The pass stops after row `full_at`,
+/// as if the command batch were full.
 Rows planned(PlanSchedule& schedule, Instant now = {}, std::uint32_t full_at = 99) {
   Rows rows;
   schedule.begin(now, 5);

@@ -61,13 +61,15 @@ TEST_CASE_FIXTURE(Counting, "Without servers there is nothing to ask, and nothin
 
 TEST_CASE_FIXTURE(Counting, "Counters are read while there is traffic, and not when there is none") {
   add_serving(1);
-  tell_info(1, 0);  // Somebody on a runtime socket, or a client that has come and gone.
+  // A new stream with no open client connection comes from a runtime socket, or from a client that has already
+  // disconnected.
+  tell_info(1, 0);
   CHECK(counter.next_deadline() == kNever);
   CHECK(ask(true) == Lines{"show stat -1 2 -1"});
   tell_backend(0, 0);
   CHECK(ask(true).empty());
   now += 1s;
-  tell_info(1, 5);  // Idle clients.
+  tell_info(1, 5);  // Five clients are connected, but send no requests.
   CHECK(counter.next_deadline() == kNever);
   tell_info(2, 5);
   CHECK(ask() == Lines{"show stat -1 2 -1"});
