@@ -32,7 +32,7 @@ std::string errors(const Loaded& all) {
 
 const std::string required = "[gossip]\njoin = \"10.0.0.1\"\n[worker]\ncommand = [\"./w\"]\n";
 
-/// With these lines in [[task.service]] tables.
+/// Loads a task's required settings, followed by the TOML text in `services`.
 Loaded with(const std::string& services) { return loaded(required + services); }
 
 }  // namespace

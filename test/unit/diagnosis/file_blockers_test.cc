@@ -18,7 +18,8 @@ sidecar::Options reading_only() {
   return options;
 }
 
-/// A Bench is a sidecar whose HAProxy gets its servers from the file alone. It starts with one task.
+/// Bench simulates a sidecar that gives HAProxy its servers only by writing haproxy.cfg. The cluster starts with one
+/// task.
 struct Bench {
   Bench() {
     settings.mode = config::Mode::kReload;
@@ -40,7 +41,8 @@ struct Bench {
     REQUIRE(sync.on_checked(h.now, ConfigSync::Check::kPassed, ""));
     sync.on_written(h.now);
   }
-  /// Returns the causes of the blockers, with a mark on those that fail readiness.
+  /// Returns the causes of all blockers, the problems that keep the sidecar from updating HAProxy. A cause is followed
+  /// by " (not ready)" if it fails the sidecar's readiness check.
   std::string causes() {
     blockers.compare(h.now, [this] { return file.servers; });
     admin::Blockers found;

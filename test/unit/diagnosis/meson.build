@@ -1,4 +1,4 @@
-# diagnosis: one doctest binary; each *_test.cc mirrors a file of src/diagnosis/.
+# Builds one doctest binary for src/diagnosis/. Each NAME_test.cc tests the source file of the same name.
 unit_diagnosis_sources = files('certificate_report_test.cc', 'file_blockers_test.cc', 'file_log_test.cc',
   'mixed_backend_finding_test.cc', 'worker_advice_test.cc')
 test('unit-diagnosis', executable('unit-diagnosis', unit_diagnosis_sources, link_with: doctest_main,

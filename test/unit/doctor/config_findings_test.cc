@@ -98,7 +98,8 @@ TEST_CASE_FIXTURE(Review, "an error that an edit corrects is reported until the 
   CHECK(count_seen(found, "old warning") == 0);
   CHECK(found.back().about == "b.cfg");
 
-  context.edited_file = "a.cfg";  // HAProxy may never have loaded the version with the error.
+  // If a.cfg changed after HAProxy started, HAProxy may never have loaded the version that had the error.
+  context.edited_file = "a.cfg";
   CHECK(count_seen(review_edited_config(parsed(), "b.cfg", context, setup, loaded), "old error") == 0);
 }
 

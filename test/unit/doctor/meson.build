@@ -1,4 +1,4 @@
-# doctor: one doctest binary; each *_test.cc mirrors a file of src/doctor/.
+# Builds one doctest binary for src/doctor/. Each NAME_test.cc tests the source file of the same name.
 unit_doctor_sources = files(
   'config_findings_test.cc',
   'hold_script_test.cc',

@@ -38,7 +38,8 @@ PatchInputs inputs_for(const std::string& text, const std::string& settings = ""
   return inputs;
 }
 
-/// Both patched files, and a line for each finding that is left. A second patch must be empty.
+/// Returns the patched haproxy.cfg and shoal.toml, followed by a "left: " line for each finding that the patch does not
+/// fix. Also checks that patching the result again changes nothing.
 std::string patched(const PatchInputs& inputs) {
   const Result<Patch> patch = plan_patch(inputs, kHoldScript);
   REQUIRE(patch.ok());
@@ -50,7 +51,8 @@ std::string patched(const PatchInputs& inputs) {
   return out;
 }
 
-/// It has the texts in this order, and none of those that begin with `~`.
+/// Checks that the output of patched(inputs) contains `texts` in the given order. An entry "~TEXT" instead means that
+/// TEXT must not appear anywhere.
 void expect(const PatchInputs& inputs, const std::vector<std::string>& texts) {
   const std::string result = patched(inputs);
   CAPTURE(result);
@@ -167,7 +169,8 @@ TEST_CASE("TCP backends share one frontend for the hand-over") {
                           "listen web from shoal-tcp", "~left:"});
   const std::string earlier = patched(inputs_for(first));
   expect(earlier + second, {" name db.example\n", " name web\n", "\ndefaults", "~left:"});
-  // A copy of a patched backend would hand its connections to the original.
+  // After a reload, the old HAProxy process passes connections to the new one through the backend's `server next`. If a
+  // user copies a patched backend, that line still leads to the original backend, so the patch must replace it.
   const std::string copy = "listen db.example" + earlier.substr(earlier.find("listen web") + 10);
   expect(earlier + copy,
          {"listen db.example", "  server next unix@/var/run/haproxy/handover-db.example-", "#server next", "~left:"});

@@ -7,7 +7,7 @@ namespace {
 
 using namespace std::string_view_literals;
 
-/// What was read, as JSON; or what is wrong.
+/// Parses the etcd value `text` and returns it re-encoded as JSON, or returns the error message.
 std::string read(std::string_view text) {
   BackendValue value;
   const std::string wrong = read_backend_value(text, value);

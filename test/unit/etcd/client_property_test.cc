@@ -1,5 +1,5 @@
-// Whatever a server says and however its bytes are cut: each call ends once, nothing is wanted for a time that is over,
-// and no connection is asked for without a rest.
+// Tests the etcd client against a server that behaves randomly, with responses split at random points. Each call must
+// end exactly once, and the client must never spin on an expired deadline or reconnect without a delay.
 #include <map>
 
 #include "client_stage.h"
@@ -9,7 +9,8 @@
 namespace shoal::etcd::client_property_test {
 namespace {
 
-/// Uses the client as its owners do, with any order of things, and checks what it is told.
+/// Chaos drives a Client with a random sequence of API calls and network events, and checks the callbacks that it
+/// makes.
 class Chaos final : public CallHandler {
  public:
   explicit Chaos(std::uint64_t seed)
@@ -25,7 +26,7 @@ class Chaos final : public CallHandler {
       act();
       follow();
     }
-    // Time goes on alone: requests end, streams wait or live on.
+    // Let a minute pass without responses. All unary requests must time out, and only watch streams may remain open.
     const Instant until = now_ + 1min;
     for (int turns = 0; now_ < until; ++turns) {
       SHOAL_ASSERT(turns < 2000);
@@ -45,7 +46,8 @@ class Chaos final : public CallHandler {
   int ends = 0;
 
  private:
-  /// In the end a server does all that it should: whatever is still open arrives there, so none was forgotten.
+  /// Connects the client to a well-behaved server and checks that every open call arrives there, which shows that the
+  /// client has not lost any.
   void check_with_good_server() {
     is_over_ = true;
     if (connected_) {
@@ -84,7 +86,7 @@ class Chaos final : public CallHandler {
     CHECK(message.size() <= 100'000);
     const std::string copy(as_text(message));
     if (!is_over_ && rng_.one_in(8)) command();
-    CHECK(as_text(message) == copy);  // It stays, whatever was done with the call.
+    CHECK(as_text(message) == copy);  // The message must stay valid even if the callback cancels the call.
   }
   void on_end(Instant time, CallId call, const CallEnd&) override {
     ++ends;
@@ -139,7 +141,7 @@ class Chaos final : public CallHandler {
       default: return serve();
     }
   }
-  /// Does one thing that a server may do, or should not.
+  /// Makes the server take one random action, which may violate the protocol.
   void serve() {
     if (server_ == nullptr) return;
     if (!server_->calls.empty()) {
@@ -149,7 +151,7 @@ class Chaos final : public CallHandler {
     }
     if (rng_.one_in(100)) server_->go_away(static_cast<std::int32_t>(rng_.below(std::uint64_t{9})), 0, "chance");
     std::string bytes = server_->output();
-    if (rng_.one_in(60)) {  // Damage.
+    if (rng_.one_in(60)) {  // Corrupt the server's output.
       bytes.resize(bytes.size() + 1);
       bytes[rng_.below(std::uint64_t{bytes.size()})] = static_cast<char>(rng_.next());
     }
@@ -177,7 +179,8 @@ class Chaos final : public CallHandler {
     connecting_ = false;
     server_.reset();
   }
-  /// What the driver does after each input.
+  /// Stands in for the I/O layer after each event: opens or closes the connection as the client requests, fires expired
+  /// deadlines, and delivers the client's output to the server.
   void follow() {
     for (int turns = 0;; ++turns) {
       SHOAL_ASSERT(turns < 50);
@@ -232,7 +235,7 @@ TEST_CASE("each call ends once and the client comes to rest, whatever the server
     messages += chaos.messages;
     ends += chaos.ends;
   }
-  // It was no quiet life.
+  // Make sure that the random runs really exercised the client.
   CHECK(connects > 1000);
   CHECK(messages > 1000);
   CHECK(ends > 1000);

@@ -1,4 +1,5 @@
-// A Client and a member of a cluster in memory, on virtual time: what the client wants of its driver is done at once.
+// ClientStage connects an etcd Client to an in-memory gRPC server, on virtual time. It stands in for the I/O layer, and
+// opens connections, closes them and transfers bytes without delay.
 #pragma once
 
 #include <functional>
@@ -22,7 +23,8 @@ struct doctest::StringMaker<std::vector<std::string>> {
 
 namespace shoal::etcd {
 
-/// Writes down what it is told, one line each: "1: hello", "1 ends: 0", "2 ends: 14 etcd at a:1: reset".
+/// Records each callback as a line in `said`. A message is recorded as "CALL_ID: MESSAGE", and the end of a call as
+/// "CALL_ID ends: GRPC_STATUS TEXT", for example "2 ends: 14 etcd at a:1: reset".
 class Listener final : public CallHandler {
  public:
   void on_message(Instant now, CallId call, Bytes message) override {
@@ -48,7 +50,7 @@ class ClientStage {
       : endpoints(options.endpoints.empty() ? std::vector<std::string>{"a:1"} : options.endpoints),
         client(with(std::move(options), endpoints), Rng(seed), now) {}
 
-  /// Does what the client wants, and lets both sides talk until neither has anything to say.
+  /// Runs the client and the server until both are idle, without advancing the clock.
   void settle() {
     for (int turns = 0; turns < 1000; ++turns) {
       const bool stepped = step();
@@ -59,9 +61,9 @@ class ClientStage {
         return;
       }
     }
-    SHOAL_UNREACHABLE();  // It never comes to rest.
+    SHOAL_UNREACHABLE();  // The client or the server is stuck in a loop.
   }
-  /// Time goes on, from one deadline of the client's to the next.
+  /// Advances the clock by `time`, and runs the client at each of its deadlines on the way.
   void pass(Duration time) {
     const Instant until = now + time;
     settle();
@@ -72,7 +74,7 @@ class ClientStage {
     }
     now = until;
   }
-  /// The server ends the connection, or its network does.
+  /// Simulates a connection that is closed by the server or broken by the network.
   void cut(std::string_view why = "connection reset by peer") {
     server.reset();
     open = false;
@@ -89,12 +91,12 @@ class ClientStage {
   Instant now = Instant(1h);
   Client client;
   Listener listener;
-  std::unique_ptr<GrpcServer> server;  // Of the connection that is open.
+  std::unique_ptr<GrpcServer> server;  // Each connection gets a new server. Null while disconnected.
   bool open = false;
-  bool accepts = true;                // Else attempts to connect get no answer.
-  bool is_silent = false;             // Nothing more is heard of the server.
-  std::size_t piece = 0;              // How many bytes the client is given at a time; 0 = as they come.
-  std::vector<std::size_t> connects;  // To which endpoint.
+  bool accepts = true;                // If false, connection attempts hang.
+  bool is_silent = false;             // If true, the server's output does not reach the client.
+  std::size_t piece = 0;              // The client reads this many bytes at a time; 0 means no limit.
+  std::vector<std::size_t> connects;  // Holds the endpoint index of each connection attempt.
 
  private:
   static Client::Options with(Client::Options options, const std::vector<std::string>& endpoints) {

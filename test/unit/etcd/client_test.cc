@@ -101,7 +101,7 @@ TEST_CASE("attempts grow rare, and a steady connection starts them anew") {
   ClientStage stage;
   stage.accepts = false;
   stage.pass(10min);
-  // 2 s each until it is given up, then 1.5 s on average.
+  // Each attempt times out after 2 s and is followed by a backoff of 1.5 s on average, which gives about 170 attempts.
   CHECK(stage.connects.size() > 140);
   CHECK(stage.connects.size() < 210);
   stage.accepts = true;
@@ -200,7 +200,8 @@ TEST_CASE("etcd's words count where its version, or its gRPC proxy, gives them a
     stage.settle();
     return stage.listener.take().at(0).substr(8, 2) + (stage.client.is_up() ? "" : ", left");
   };
-  CHECK(ends_with("9", "etcdserver: rpc not supported for learner") == "14, left");  // 3.6; 14 before.
+  // etcd 3.6 sends the "not supported for learner" error with gRPC status 9, whereas earlier versions send status 14.
+  CHECK(ends_with("9", "etcdserver: rpc not supported for learner") == "14, left");
   CHECK(ends_with("9", "etcdserver: not capable") == "14, left");
   CHECK(ends_with("2", "not a primary lessor") == "14, left");
   CHECK(ends_with("2", "etcdserver: no leader") == "14, left");
@@ -329,7 +330,8 @@ TEST_CASE("a call can be cancelled, and others started, from within its own answ
     stage.client.cancel(watch);
     stage.start(Method::kRange, "next");
   };
-  stage.server->respond(call, std::string(100'000, 'x'));  // In several frames, so that it has to be put together.
+  // This message is large enough to span several HTTP/2 frames, so the client has to reassemble it in a buffer.
+  stage.server->respond(call, std::string(100'000, 'x'));
   stage.server->respond(call, "never told");
   stage.settle();
   CHECK(stage.listener.take() == Lines{"1: " + std::string(100'000, 'x')});
@@ -359,7 +361,7 @@ TEST_CASE("a member can be left from within an answer or from outside: all open 
   }
   SUBCASE("from outside") {
     leave();
-    CHECK(stage.listener.said.empty());  // Commands do not call back.
+    CHECK(stage.listener.said.empty());  // leave_endpoint() and start() never invoke callbacks synchronously.
     stage.settle();
   }
   CHECK(stage.listener.take() == Lines{"1 ends: 14 etcd at " + left + ": its revision went back"});

@@ -1,4 +1,4 @@
-// A cluster that wants a user: tokens come, grow old and are refused.
+// Tests the client against an etcd cluster that requires a login, including tokens that expire and logins that fail.
 #include "client_stage.h"
 #include "doctest/doctest.h"
 #include "etcd/client.h"
@@ -17,7 +17,7 @@ std::string token_message(std::string_view token) {
   return out;
 }
 
-/// A stage whose member waits to say whether it knows the user.
+/// Sets up a client that has sent its Authenticate request and is waiting for the response. A Range request is queued.
 struct UserStage : ClientStage {
   UserStage() : ClientStage({.endpoints = {"a:1", "b:2"}, .user = "lb", .password = "hunter2"}) {
     start(Method::kRange, "first");

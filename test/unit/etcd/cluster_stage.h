@@ -1,5 +1,5 @@
-// A Client against the model of the store, with etcd's checks of users in between, on virtual time. Codes and texts are
-// those of api/v3rpc/rpctypes in etcd 3.4.23 to 3.6.
+// ClusterStage connects a Client to a fake etcd store on virtual time, and imitates etcd's authentication and
+// permission checks. The error codes and messages come from api/v3rpc/rpctypes in etcd 3.4.23 to 3.6.
 #pragma once
 
 #include <algorithm>
@@ -35,7 +35,7 @@ class ClusterStage : public CredentialFiles, public ClientStage {
   explicit ClusterStage(std::uint64_t seed = 1, const char* user = "shoal")
       : ClientStage({.endpoints = {"a:1", "b:2", "c:3"}, .user = user, .credentials = this}, seed) {}
 
-  /// The core under test: `next_deadline` and `on_deadline` of it are called from now on.
+  /// Registers the object under test, so that run() calls its on_deadline() whenever its next_deadline() is reached.
   template <typename Core>
   void drive(Core& core) {
     core_deadline_ = [&core] { return core.next_deadline(); };
@@ -46,7 +46,7 @@ class ClusterStage : public CredentialFiles, public ClientStage {
     for (int turns = 0;; ++turns) {
       settle();
       store.pass(now);
-      SHOAL_ASSERT(turns < 100);  // Or it never rests.
+      SHOAL_ASSERT(turns < 100);  // More turns at one instant indicate a busy loop.
       if (serve()) continue;
       const Instant next = std::min({core_deadline_(), client.next_deadline(), until});
       if (next > now) turns = 0;
@@ -58,20 +58,23 @@ class ClusterStage : public CredentialFiles, public ClientStage {
       }
     }
   }
-  /// As any change of a user or a role does to JWTs, and a restart to simple tokens.
+  /// Invalidates all auth tokens. A real etcd invalidates JWTs when any user or role changes, and its "simple" tokens
+  /// when it restarts.
   void end_tokens() { tokens_.clear(); }
 
   test::EtcdStore store;
   bool has_auth = true;
-  bool checks_leases = true;  // As since 3.5.28 and 3.6.9.
+  // If true, renewing a lease requires a valid token, as it does since etcd 3.5.28 and 3.6.9.
+  bool checks_leases = true;
   bool has_jwt = true;
   Duration token_ttl = 5min;
   std::string password = "right";
   bool is_permitted = true;
-  bool knows_certificate = false;  // Its name counts as a user without any role.
-  std::optional<Refusal> refusal;  // Of every call.
+  // If true, a request without a token runs as the user named in the client's TLS certificate, who has no permissions.
+  bool knows_certificate = false;
+  std::optional<Refusal> refusal;  // If set, every call fails with this error.
   bool is_down = false;
-  std::optional<std::size_t> frozen;  // An endpoint.
+  std::optional<std::size_t> frozen;  // If set, the endpoint with this index responds to no call.
 
   int logins = 0;
   int calls_served = 0;

@@ -1,4 +1,5 @@
-// A drain through etcd: the task's ServiceKey and the sidecars' Departures, with the flags between them.
+// Tests draining a task through etcd. The task (ServiceKey) and the sidecars (Departures) signal each other with flags.
+// A flag is an etcd lease with an ID that both sides can compute, and it is raised while that lease exists.
 #include "etcd/departures.h"
 
 #include <algorithm>
@@ -34,7 +35,8 @@ struct Sidecar {
   std::vector<Reason> reasons;
 };
 
-/// One task with a plain value, and two sidecars that hear at once what becomes of its key.
+/// Simulates one task, whose etcd key holds a plain IP:PORT, and two sidecars that see each change to the key
+/// immediately.
 struct Stage {
   Stage() { ready(); }
   void ready() {
@@ -55,7 +57,8 @@ struct Stage {
       }
     }
   }
-  /// How long the task waits from now on.
+  /// Advances the clock until the task considers itself out of rotation, for at most a minute. Returns the time
+  /// elapsed.
   Duration wait_until_out() {
     const Instant began = now;
     for (pass(10ms); !key.is_out_of_rotation(now) && now < began + 1min;) pass(10ms);

@@ -1,4 +1,5 @@
-// The model of the store answers what a real etcd answered: vectors/etcd/record.py says how to read the recording.
+// Tests that EtcdStore, the fake etcd, gives the same responses as were recorded from a real etcd.
+// test/vectors/etcd/record.py describes the format of the recording.
 
 #include "support/etcd_store.h"
 
@@ -16,7 +17,7 @@ namespace {
 
 using etcd::Method;
 
-/// "0a(76 5000)2b": the byte 76 stands there 5,000 times.
+/// Decodes hex with run-length encoding. For example, "0a(76 5000)2b" is 0x0a, then 5,000 times 0x76, then 0x2b.
 std::string from_words(std::string_view text) {
   std::string out;
   while (!text.empty()) {
@@ -43,7 +44,7 @@ Method method_of(std::string_view word) {
   return Method::kWatch;
 }
 
-/// Does what the steps say, and gives what is to stand behind each.
+/// Replays recorded steps against the fake etcd. step() returns the resulting responses in the recording's format.
 class Replay {
  public:
   explicit Replay(const etcd::ResponseHeader& like) {
@@ -99,7 +100,7 @@ class Replay {
     return out + "= " + std::to_string(call) + " " + std::to_string(static_cast<int>(answer.code)) +
            (is_good ? "" : " " + answer.text) + "\n";
   }
-  void put(const std::string& line) {  // "* KEY VALUE COUNT"
+  void put(const std::string& line) {  // `line` is "* KEY VALUE COUNT", which puts the key COUNT times.
     const std::size_t key = 2, value = line.find(' ', key) + 1, count = line.rfind(' ') + 1;
     for (int i = 0; i < std::stoi(line.substr(count)); ++i) {
       store_.put(from_words(line.substr(key, value - key - 1)), from_words(line.substr(value, count - value - 1)));
@@ -120,7 +121,7 @@ std::string expanded(const std::string& line) {
 
 TEST_CASE("the model answers as the real etcd did") {
   std::ifstream file(source_path("test/vectors/etcd/3.4.23.txt"));
-  std::vector<std::pair<std::string, std::string>> steps;  // What was done, what came of it.
+  std::vector<std::pair<std::string, std::string>> steps;  // Each pair is a recorded action and etcd's responses.
   for (std::string line; std::getline(file, line);) {
     if (line[0] == '#') continue;
     line[0] == '<' || line[0] == '=' ? void(steps.back().second += expanded(line) + "\n")

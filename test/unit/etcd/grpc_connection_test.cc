@@ -1,4 +1,4 @@
-// What a server may answer to one call, and what comes of it.
+// Tests how the gRPC client handles each kind of response, valid or not, that a server may send to a call.
 #include "etcd/grpc_connection.h"
 
 #include "client_stage.h"
@@ -10,7 +10,8 @@ namespace {
 using Lines = ClientStage::Lines;
 using Headers = GrpcServer::Headers;
 
-/// A request that has arrived, and whatever the server makes of it; then what the listener heard.
+/// Starts a call, lets `answer` write the server's response, and returns the client's callbacks as one line each. The
+/// client receives the response `piece` bytes at a time, or all at once if `piece` is 0.
 template <typename Answer>
 Lines after(Method method, Answer&& answer, std::size_t piece = 0) {
   ClientStage stage({.message_bytes_max = 200'000});
@@ -22,7 +23,7 @@ Lines after(Method method, Answer&& answer, std::size_t piece = 0) {
   return stage.listener.take();
 }
 
-/// However the bytes are cut, the same is heard.
+/// Checks that the response written by `answer` causes the callbacks in `lines`, however it is split into reads.
 template <typename Answer>
 void expect(const Lines& lines, Answer&& answer, Method method = Method::kRange) {
   for (const std::size_t piece : {0, 1, 2, 3, 7, 100}) {
@@ -121,7 +122,9 @@ TEST_CASE("answers that nobody wants use nothing up") {
   for (int i = 0; i < 10; ++i) {
     stage.start(Method::kRange, "");
     stage.settle();
-    stage.server->answer(stage.server->calls.back(), std::string(900'000, 'x'));  // The window of all is 2 MB.
+    // Ten discarded responses of this size would exhaust the connection's 2 MB flow-control window if the client did
+    // not replenish the window.
+    stage.server->answer(stage.server->calls.back(), std::string(900'000, 'x'));
     stage.settle();
     REQUIRE(stage.listener.take().size() == 1);
   }

@@ -1,5 +1,5 @@
-// A gRPC server for one connection, in memory: nghttp2's own server side, which does what the test says. It answers
-// nothing by itself but what HTTP/2 wants.
+// GrpcServer is an in-memory gRPC server for one connection, built on nghttp2. The test writes every response. On its
+// own, the server sends only the frames that HTTP/2 requires, such as acknowledgements.
 #pragma once
 
 #include <nghttp2/nghttp2.h>
@@ -24,11 +24,11 @@ class GrpcServer {
   struct Call {
     StreamId id = 0;
     std::map<std::string, std::string> headers;
-    std::vector<std::string> messages;  // From the client, so far.
+    std::vector<std::string> messages;  // Holds the complete messages received from the client.
     bool half_closed = false;
     bool reset = false;
 
-    std::string unread{};  // A message in pieces.
+    std::string unread{};  // Buffers a message that has only partly arrived.
     std::string unsent{};
     Headers trailers{};
     bool ending = false;
@@ -74,7 +74,7 @@ class GrpcServer {
   void on_bytes(Bytes bytes) {
     SHOAL_ASSERT(nghttp2_session_mem_recv(session_, bytes.data(), bytes.size()) == static_cast<ssize_t>(bytes.size()));
   }
-  /// All that it has to say now.
+  /// Removes and returns all bytes that are ready to be sent to the client.
   std::string output() {
     std::string out;
     const std::uint8_t* data = nullptr;
@@ -84,9 +84,9 @@ class GrpcServer {
     return out;
   }
 
-  /// The calls in their order; they stay when they are over.
+  /// Holds all calls in order of arrival, including finished calls.
   std::vector<Call> calls;
-  std::vector<std::string> never_indexed;  // Names of headers that came marked so.
+  std::vector<std::string> never_indexed;  // Lists the request headers that had HPACK's "never indexed" flag.
   int pings = 0;
 
   Call& call(StreamId id) {
@@ -96,7 +96,7 @@ class GrpcServer {
     calls.push_back({.id = id});
     return calls.back();
   }
-  /// The newest call of a method that is still open: "Range", "Watch".
+  /// Returns the most recent call of `method`, such as "Range" or "Watch". There must be such a call.
   Call& last(std::string_view method) {
     for (std::size_t i = calls.size(); i > 0; --i) {
       if (calls[i - 1].headers[":path"].ends_with("/" + std::string(method))) return calls[i - 1];
@@ -111,7 +111,7 @@ class GrpcServer {
     return out.append(message);
   }
 
-  /// Headers of an answer; `respond` sends those of gRPC where there have been none.
+  /// Starts a response with custom headers. If a test does not call this, respond() sends the standard gRPC headers.
   void begin(Call& call, const Headers& headers) {
     nghttp2_data_provider provider{};
     provider.source.fd = call.id;
@@ -134,14 +134,14 @@ class GrpcServer {
     SHOAL_ASSERT(nghttp2_submit_response(session_, call.id, all.data(), all.size(), &provider) == 0);
     begun_.push_back(call.id);
   }
-  /// Bytes of the body as they are.
+  /// Appends `bytes` to the response body without gRPC's message framing.
   void respond_raw(Call& call, std::string_view bytes) {
     if (std::find(begun_.begin(), begun_.end(), call.id) == begun_.end()) begin(call, grpc_headers);
     call.unsent.append(bytes);
     nghttp2_session_resume_data(session_, call.id);
   }
   void respond(Call& call, std::string_view message) { respond_raw(call, framed(message)); }
-  /// The end of an answer. Without trailers the body just ends.
+  /// Ends the response. If `trailers` is empty, the stream ends after the body, without a gRPC status.
   void end(Call& call, Headers trailers = {{"grpc-status", "0"}, {"grpc-message", ""}}) {
     call.trailers = std::move(trailers);
     call.ending = true;
@@ -151,7 +151,7 @@ class GrpcServer {
     respond(call, message);
     end(call);
   }
-  /// One HEADERS that is all of the answer.
+  /// Sends a complete response that consists of a single HEADERS frame.
   void end_at_once(Call& call, const Headers& headers) {
     const std::vector<nghttp2_nv> all = values(headers);
     SHOAL_ASSERT(nghttp2_submit_response(session_, call.id, all.data(), all.size(), nullptr) == 0);

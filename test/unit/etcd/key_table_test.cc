@@ -7,7 +7,8 @@ namespace {
 
 constexpr KeyTable::Limits kLimits{.keys_max = 4, .value_bytes_max = 10, .bytes_max = 30};
 
-/// All changes, as "+name=value", "+name too long" or "-name".
+/// Takes all pending changes from `table`. Formats a put as "+name=value" or "+name too long", and a removal as
+/// "-name".
 std::string changes(KeyTable& table) {
   std::string out;
   while (const KeyTable::Key* const key = table.take_change()) {
@@ -73,7 +74,7 @@ TEST_CASE("a reading changes nothing until its end, and then what differs: first
   CHECK(changes(table) == "+c=2 +d=1 -a");
   table.begin_reading();
   table.read("b", "9");
-  table.begin_reading();  // That one came to nothing.
+  table.begin_reading();  // Starting again discards the unfinished read, including b=9.
   for (const char* name : {"b", "d"}) table.read(name, "1");
   table.read("c", "2");
   table.end_reading(3);

@@ -12,7 +12,8 @@ namespace {
 using namespace std::string_view_literals;
 using Finding = LeaseProbe::Finding;
 
-/// An etcd with the one lease 7. It reads its clock at some point of each round trip.
+/// Leases is a fake etcd with a single lease, whose ID is 7. It computes the lease's remaining TTL at a random moment
+/// between each request and its response.
 struct Leases final : Calls {
   struct Call {
     CallHandler* handler = nullptr;
@@ -45,7 +46,7 @@ struct Leases final : Calls {
   }
   void add(std::uint32_t id = 0) { probe.add(now, {id, 7, now}); }
   void renew() { expires_at = now + granted - 1us; }
-  /// How many results were `finding`.
+  /// Advances the clock by `time`, and returns how often the probe reported `finding` meanwhile.
   int pass(Duration time, Finding finding = Finding::kRenewed) {
     int found = 0;
     for (const Instant end = now + time; now < end; now += 10ms) {
@@ -61,7 +62,7 @@ struct Leases final : Calls {
     }
     return found;
   }
-  /// The next one, which must show no renewal.
+  /// Advances the clock until the probe's next request has been answered, and checks that no renewal is reported.
   void await_answer() {
     for (const CallId last = started; started == last || !open.empty();) CHECK(pass(10ms) == 0);
   }
@@ -158,7 +159,8 @@ TEST_CASE("the first answer may have the thawed leader's TTL under the new term"
     etcd.pass(1s);
     etcd.probe.remove(1);
   }
-  // As a follower of etcd 3.4.23 answers: 3 s are left, and then 8 s, both in term 3.
+  // Imitate an etcd 3.4.23 follower after a leader change. It reports the old leader's TTL of 3 s and then the new
+  // leader's TTL of 8 s, both in Raft term 3, although nobody has renewed the lease.
   ++etcd.term;
   etcd.expires_at = etcd.now + 3500ms;
   etcd.add();

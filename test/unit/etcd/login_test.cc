@@ -1,4 +1,5 @@
-// Credentials that change under a registration and a watcher, and every other error that a retry would fix.
+// Tests that a task's etcd Registration and a sidecar's Watcher survive changes of credentials and other transient
+// errors.
 #include "etcd/login.h"
 
 #include <iterator>
@@ -36,7 +37,7 @@ struct Task : ClusterStage {
     registration.put(now, "1");
   }
   [[nodiscard]] bool has_kept_key() const { return grants == 1 && store.lease_of("/web/a") != 0; }
-  /// Until so much is left of the lease as it stands.
+  /// Runs until the time that lies `left` before the lease's current expiry.
   void run_until_left(Duration left) { run(std::max(renewed_at + ttl - left - now, Duration{})); }
   void change_password(const std::string& to) {
     password = to;
@@ -47,7 +48,8 @@ struct Task : ClusterStage {
   Registration registration;
 };
 
-/// One fault, which ends shortly before the lease would.
+/// Injects one random fault and checks that the task keeps its key. A fault that prevents the task from renewing its
+/// lease ends shortly before the lease would expire.
 void throw_fault(Task& task, Rng& rng) {
   constexpr Duration kLeft = 200ms;
   const std::string old = task.password;
@@ -63,21 +65,21 @@ void throw_fault(Task& task, Rng& rng) {
       if (task.server != nullptr) task.server->go_away((1U << 31) - 1, NGHTTP2_NO_ERROR, "");
       break;
     case 5: task.frozen = task.client.endpoint(); break;
-    case 6:  // etcd first, then the file.
+    case 6:  // The password changes in etcd first, and later in the task's password file.
       task.change_password(fresh);
       task.run_until_left(kLeft);
       task.password_file = fresh;
       break;
-    case 7:  // The file first, however long before.
+    case 7:  // The password changes in the task's password file long before it changes in etcd.
       if (!task.has_auth) break;
       task.end_tokens();
-      task.run(task.ttl);  // The password that it has is known to work.
+      task.run(task.ttl);  // Let the client log in, so that it remembers the old password as a working one.
       task.password_file = fresh;
       task.end_tokens();
       task.run(2 * task.ttl);
       task.change_password(fresh);
       break;
-    case 8:  // By mistake, and back.
+    case 8:  // The password is changed in etcd by mistake, and then changed back.
       task.change_password(fresh);
       task.run_until_left(1100ms);
       task.change_password(old);
@@ -105,7 +107,7 @@ struct Sidecar : ClusterStage {
     watcher.on_deadline(time);
     probe.on_deadline(time);
   }
-  /// A new key is known without any time passing.
+  /// Puts a new key, and returns true if the watcher is healthy and sees the key without any time passing.
   [[nodiscard]] bool follows() {
     const std::size_t before = watcher.keys();
     store.put("/web/" + std::to_string(store.revision()), "1");
@@ -133,7 +135,7 @@ TEST_CASE("no error that ends before the lease costs a task its key") {
     task.run(task.ttl + rng.below(task.ttl));
     const Instant begun = task.now;
     for (int i = 0; i < 6; ++i) throw_fault(task, rng);
-    CHECK(task.calls_served < 10 * ((task.now - begun) / 1s));  // No busy loop.
+    CHECK(task.calls_served < 10 * ((task.now - begun) / 1s));  // The client must not retry in a busy loop.
     CHECK(task.registration.is_there());
     task.end_tokens();
     task.registration.remove(task.now);
@@ -256,7 +258,7 @@ TEST_CASE("a certificate that is denied is replaced by the one in the file, once
 TEST_CASE("a watch goes on through new tokens, and no outage is seen") {
   Sidecar sidecar;
   sidecar.token_ttl = 1s;
-  for (int i = 0; i < 400; ++i) {  // With a whole new read.
+  for (int i = 0; i < 400; ++i) {  // 400 s include one of the watcher's periodic re-reads of all keys.
     sidecar.end_tokens();
     sidecar.run(1s);
     REQUIRE(sidecar.follows());
@@ -271,7 +273,7 @@ TEST_CASE("a watch whose token is refused is sent again with a new one") {
   const int before = sidecar.calls_served;
   sidecar.run(250ms);
   CHECK(sidecar.follows());
-  CHECK(sidecar.calls_served - before == 3);  // Watch, Authenticate, Watch.
+  CHECK(sidecar.calls_served - before == 3);  // The calls are the refused Watch, Authenticate, and a new Watch.
 }
 
 TEST_CASE("an open watch outlives its password and its permission") {

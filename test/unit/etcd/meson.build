@@ -1,5 +1,5 @@
-# etcd: one doctest binary; each *_test.cc mirrors a file of src/etcd/. etcd_store_test.cc compares the model that the
-# others use with a recording of the real one.
+# Builds one doctest binary for src/etcd/. Most test files are named after the source file that they test.
+# etcd_store_test.cc instead checks the tests' fake etcd against a recording of a real etcd.
 unit_etcd_sources = files(
   '../../support/etcd_store.cc',
   'backend_value_test.cc',

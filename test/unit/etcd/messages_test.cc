@@ -10,7 +10,7 @@ namespace {
 
 using namespace std::string_view_literals;
 
-/// A message as a list of fields; text and numbers only.
+/// Builds a protobuf message field by field.
 class Message {
  public:
   Message& number(std::uint32_t field, std::int64_t value) {
@@ -65,7 +65,8 @@ TEST_CASE("requests are written as etcd reads them") {
   CHECK(encode(AuthenticateRequest{.name = "u", .password = "p"}) == "\x0a\x01u\x12\x01p"sv);
   CHECK(encode(WatchCreateRequest{.key = "k", .start_revision = 3, .progress_notify = true, .fragment = true}) ==
         "\x0a\x09\x0a\x01k\x18\x03\x20\x01\x40\x01"sv);
-  CHECK(encode(WatchCreateRequest{}) == "\x0a\x00"sv);  // A member of a union has to be there even when empty.
+  // The create request is a member of a protobuf `oneof`, so it must be encoded even when it is empty.
+  CHECK(encode(WatchCreateRequest{}) == "\x0a\x00"sv);
 }
 
 TEST_CASE("a prefix ends where the next one begins") {
@@ -142,18 +143,18 @@ TEST_CASE("a message that is cut anywhere within a field is refused, one cut bet
   const std::string whole(watch_answer());
   std::size_t accepted = 0;
   for (std::size_t size = 0; size < whole.size(); ++size) {
-    // A copy of exactly that size, so that a sanitizer sees a read behind it.
+    // Copy the prefix into a buffer of exactly its size, so that a sanitizer catches any read past the end.
     const std::vector<char> cut(whole.begin(), whole.begin() + static_cast<std::ptrdiff_t>(size));
     WatchResponse out;
     accepted += decode(as_bytes({cut.data(), cut.size()}), out);
   }
-  CHECK(accepted == 7);  // Before each of the 7 fields.
+  CHECK(accepted == 7);  // The message has 7 fields, and a cut just before any of them leaves a valid message.
 }
 
 TEST_CASE("fields that we do not know are skipped, whatever their kind") {
   const Message message = Message()
-                              .raw("\xc1\x3e\x01\x02\x03\x04\x05\x06\x07\x08"sv)  // 1000: eight bytes.
-                              .raw("\xc5\x3e\x01\x02\x03\x04"sv)                  // Four.
+                              .raw("\xc1\x3e\x01\x02\x03\x04\x05\x06\x07\x08"sv)  // Field 1000 is a fixed64.
+                              .raw("\xc5\x3e\x01\x02\x03\x04"sv)                  // Field 1000 is a fixed32.
                               .raw("\xc2\x3e\x02xy"sv)
                               .raw("\xc0\x3e\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01"sv)
                               .number(3, 8);
@@ -167,14 +168,14 @@ TEST_CASE("damaged messages are refused") {
     LeaseKeepAliveResponse out;
     return !decode(as_bytes(message), out);
   };
-  CHECK(is_refused("\x10\xff\xff\xff\xff\xff\xff\xff\xff\xff\x02"sv));      // 65 bits.
-  CHECK(is_refused("\x10\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01"sv));  // 11 bytes.
-  CHECK(is_refused("\x00\x01"sv));                                          // Field 0.
-  CHECK(is_refused("\x13"sv));                                              // A group.
-  CHECK(is_refused("\x17"sv));                                              // No such kind.
-  CHECK(is_refused("\x12\x01x"sv));                                         // The ID as a text.
-  CHECK(is_refused("\x0a\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01"sv));      // Longer than there is memory.
-  CHECK(is_refused("\x0a\x01\x18"sv));                                      // The damage within the header.
+  CHECK(is_refused("\x10\xff\xff\xff\xff\xff\xff\xff\xff\xff\x02"sv));      // The varint has 65 bits.
+  CHECK(is_refused("\x10\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01"sv));  // The varint has 11 bytes.
+  CHECK(is_refused("\x00\x01"sv));                                          // Field number 0 is invalid.
+  CHECK(is_refused("\x13"sv));                                              // Protobuf groups are not supported.
+  CHECK(is_refused("\x17"sv));                                              // Wire type 7 does not exist.
+  CHECK(is_refused("\x12\x01x"sv));                                         // The lease ID is a string, not a number.
+  CHECK(is_refused("\x0a\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01"sv));      // The field's length is 2^64 - 1.
+  CHECK(is_refused("\x0a\x01\x18"sv));                                      // The nested header message is truncated.
 }
 
 }  // namespace shoal::etcd::messages_test

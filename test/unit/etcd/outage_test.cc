@@ -31,7 +31,7 @@ struct Sidecar {
     until[server] = time;
     outage.on_server(now, server, {{}, time});
   }
-  /// Returns when it ended.
+  /// Interrupts the etcd watch for `time`, and returns the moment at which the watch resumed.
   Instant lose_watch_for(Duration time) {
     watch(false);
     pass(time);

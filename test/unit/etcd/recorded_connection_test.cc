@@ -1,4 +1,4 @@
-// What a real etcd said, in any pieces: the same is heard as when it was recorded.
+// Replays bytes recorded from a real etcd, and tests that the client reports the same results however they are split.
 #include <algorithm>
 #include <fstream>
 
@@ -27,7 +27,8 @@ std::vector<std::string> read_recording(const char* name) {
   return out;
 }
 
-/// The calls as they were started then; `pieces` are what is read one after the other.
+/// Starts the same calls as in the recording, and gives the client each of `pieces` as one read from the socket.
+/// Returns the client's callbacks, as lines of the form "CALL_ID: MESSAGE" or "CALL_ID ends: STATUS".
 Lines hear(const std::vector<std::string>& pieces) {
   ClientStage stage;
   stage.accepts = false;
@@ -52,7 +53,7 @@ TEST_CASE("a real etcd is understood however its words are cut") {
   const Lines whole = hear(recorded);
   REQUIRE(whole.size() == 10);
 
-  // The words themselves, in the order of their coming.
+  // Check the contents of the responses, in the order in which they arrived.
   RangeResponse range;
   REQUIRE(whole[0].starts_with("6: "));
   REQUIRE(decode(as_bytes(whole[0]).subspan(3), range));
@@ -64,7 +65,8 @@ TEST_CASE("a real etcd is understood however its words are cut") {
   CHECK(alive.ttl == 0);
   CHECK(whole.back() == "4 ends: 5 etcdserver: requested lease not found");
 
-  // SETTINGS first: before them nobody asked for anything.
+  // Split everything except the first piece. That piece holds etcd's HTTP/2 SETTINGS frame and must arrive separately,
+  // because the client sends no requests before it.
   std::string rest;
   for (std::size_t i = 1; i < recorded.size(); ++i) rest += recorded[i];
   std::vector<std::string> bytes = {recorded[0]};
@@ -73,7 +75,8 @@ TEST_CASE("a real etcd is understood however its words are cut") {
   std::sort(sorted.begin(), sorted.end());
   const auto same = [&](const std::vector<std::string>& pieces) {
     Lines heard = hear(pieces);
-    std::sort(heard.begin(), heard.end());  // Ends are told when a reading is over, so their place may be another.
+    // Ignore the order. The client reports finished calls at the end of each read, so the order depends on the split.
+    std::sort(heard.begin(), heard.end());
     return heard == sorted;
   };
   CHECK(same(bytes));

@@ -14,12 +14,12 @@ using test::EtcdStore;
 
 constexpr std::string_view kKey = "/web/a";
 
-/// A task, with a connection of its own.
+/// Holds one task's Registration and its own connection to the fake etcd.
 struct Task {
   Task(EtcdStore& store, Instant now, Duration ttl, std::uint64_t seed)
       : calls(store), registration({.key = std::string(kKey), .ttl = ttl}, calls, Rng(seed), now) {}
 
-  /// All that it does without time.
+  /// Runs the registration until it is idle, without advancing the clock.
   void settle(Instant now) {
     for (int i = 0; i < 1000; ++i) {
       calls.run(now);
@@ -33,7 +33,7 @@ struct Task {
   Registration registration;
 };
 
-/// One, and another one where a test makes it.
+/// Holds a fake etcd and one task. A test can create a second task with the same key in `other`.
 struct World {
   explicit World(Duration ttl = 10s) : task(store, now, ttl, 1) {}
 
@@ -43,7 +43,7 @@ struct World {
     if (other) other->settle(now);
   }
   void pass(Duration time) {
-    constexpr Duration kStep = 50ms;  // Leases end by themselves.
+    constexpr Duration kStep = 50ms;  // Small steps let the fake etcd expire leases on time.
     for (const Instant end = now + time; now < end;) {
       now = std::min(end, now + kStep);
       settle();
@@ -92,7 +92,8 @@ TEST_CASE("a key is there while its owner is, with the newest value") {
 TEST_CASE("a value that changes while the one before is on its way") {
   World world;
   world.calls.after_answer = [&world] {
-    if (world.there() == "1") world.registration.put(world.now, "2");  // Before the end of the call that put it.
+    // At this point etcd has stored "1", but the call that put "1" has not finished yet.
+    if (world.there() == "1") world.registration.put(world.now, "2");
   };
   world.put("1");
   CHECK(world.there() == "2");
@@ -144,7 +145,8 @@ TEST_CASE("a lease may outlive our clock: a new leader gives it its full time on
     FieldWriter(alive).number(1, world.store.lease_of(kKey));
     static_cast<void>(world.store.answer(world.now, Method::kLeaseKeepAlive, as_bytes(alive)));
   }
-  CHECK_FALSE(world.registration.is_there());  // As far as we can know.
+  // The lease is alive, but the disconnected task must assume that it has expired.
+  CHECK_FALSE(world.registration.is_there());
   world.calls.connect(true);
   world.pass(16s);
   CHECK(world.registration.is_there());
@@ -297,7 +299,7 @@ TEST_CASE("two tasks of one name that live: both are there, and the older one sa
     world.pass(1s);
     changes += world.there() != last;
   }
-  CHECK(changes == 0);  // They do not write over each other.
+  CHECK(changes == 0);  // The two tasks do not keep overwriting each other's value.
   CHECK(world.there() == "2");
   const auto all = world.store.below(kKey);
   REQUIRE(all.size() == 2);

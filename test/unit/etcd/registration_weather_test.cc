@@ -1,5 +1,5 @@
-// A registration in all weather that a seed makes up: in the end the store has what was wanted last, and nothing else.
-// A failure prints its seed.
+// Tests a Registration under a random sequence of etcd faults, which the code calls "weather". Once the faults stop,
+// etcd must reflect the last put() or remove(), with no leftover keys or leases. A failure prints its random seed.
 
 #include "doctest/doctest.h"
 #include "etcd/registration.h"
@@ -74,7 +74,8 @@ class Weather {
                                    Method::kLeaseKeepAlive};
     constexpr Code kCodes[] = {Code::kUnknown, Code::kUnavailable, Code::kNotFound, Code::kInternal};
     const Method method = kMethods[rng_.below(std::size(kMethods))];
-    // "No such lease" is believed, as it has to be; said of one that lives it would be a lie.
+    // Put and LeaseRevoke get only the first two codes. For these methods kNotFound means that the lease is gone. The
+    // registration has to trust that error, and a real etcd never returns it for a live lease.
     const std::size_t codes = method == Method::kPut || method == Method::kLeaseRevoke ? 2 : std::size(kCodes);
     calls_.refuse(method, kCodes[rng_.below(codes)], "no");
   }
@@ -107,7 +108,7 @@ class Weather {
   test::EtcdStore snapshot_;
   test::EtcdCalls calls_{store_};
   Registration registration_;
-  std::string wanted_;  // Empty: nothing.
+  std::string wanted_;  // This is the last value that was put, or empty if the key should not exist.
 };
 
 }  // namespace

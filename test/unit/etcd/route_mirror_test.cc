@@ -8,7 +8,7 @@
 namespace shoal::etcd::route_mirror_test {
 namespace {
 
-constexpr std::int64_t kUnixMs = 1000;  // The proxies' wall clock, which stands still.
+constexpr std::int64_t kUnixMs = 1000;  // The proxies' wall clock is fixed at this time.
 const std::string map_prefix = "_shoal:/services/backend/:map/";
 
 struct Proxy {
@@ -26,7 +26,7 @@ struct Proxy {
   std::optional<Method> denied;
 };
 
-/// Two proxies that have read one route.
+/// Sets up two proxies that have both read the route a.com/api from etcd.
 struct Mirrored {
   Mirrored() {
     put("a.com/api", "api 5 5 strip");

@@ -5,7 +5,8 @@
 namespace shoal::etcd::rule_mirror_test {
 namespace {
 
-/// Two sidecars that have read a command's rule.
+/// Sets up two sidecars that have both read a traffic-splitting rule from etcd. The rule is stored as `shoal share`
+/// would write it, with its version number after the "@".
 struct Ruled : ShareStage {
   Ruled() {
     store.put(keys.rule("web"), "version=v2 5% @10");
@@ -69,7 +70,8 @@ TEST_CASE("a hand-written rule is in force at once, and gets the time as its ver
     CHECK(s.a.rule() == "version=v2 0% @11");
     s.run(3s);
     CHECK(s.all_have("version=v2 0% @1000000"));
-    s.put("version=v2 1%");  // The clock is behind that.
+    // The wall clock is fixed at 1000000, which is already the rule's version, so the next version is 1000001.
+    s.put("version=v2 1%");
     CHECK(s.all_have("version=v2 1% @1000001"));
   }
 }

@@ -11,7 +11,8 @@ constexpr bool kJson = true, kPlain = false;
 
 IpAddress ip(std::string_view text) { return IpAddress::parse(text).value_or(IpAddress{}); }
 
-/// A key that is ready in a store. Time advances from deadline to deadline, so a missing deadline shows.
+/// Simulates a task whose service is ready and has its key in a fake etcd. pass() jumps straight from one deadline to
+/// the next, so a test fails if ServiceKey forgets to report a deadline.
 struct Task {
   explicit Task(bool is_json, std::string_view bound = "0.0.0.0")
       : key({"/web/a", 10s, is_json, FixedString<64>("web"), {ip(bound)}}, calls, Rng(1), now) {
@@ -31,12 +32,12 @@ struct Task {
       key.on_deadline(now);
     }
   }
-  /// What the store has.
+  /// Completes the pending calls and returns the key's value in etcd, or an empty string if the key does not exist.
   std::string stored() {
     pass(0s);
     return store.below("/web/")["a"];
   }
-  /// "ADDRESS ready", "ADDRESS draining" or "deleted".
+  /// Returns the key's state in etcd as "ADDRESS ready", "ADDRESS draining" or "deleted".
   std::string state() {
     BackendValue value;
     if (!read_backend_value(stored(), value).empty()) return "deleted";
@@ -68,7 +69,9 @@ TEST_CASE("what each input makes of the key, in both formats") {
   const struct {
     const char* name;
     void (*input)(ServiceKey&, Instant);
-    bool drains_first, drains_on;  // If it is JSON.
+    // These say whether a JSON key is marked as draining rather than deleted. `drains_first` applies right after the
+    // input, and `drains_on` applies once kDrainingFor has passed.
+    bool drains_first, drains_on;
   } rows[] = {
       {"unready", [](ServiceKey& k, Instant now) { k.set_unready(now); }, false, false},
       {"held out", [](ServiceKey& k, Instant now) { k.set_held_out(now, true); }, true, true},
@@ -123,7 +126,8 @@ TEST_CASE("an unready key is out of rotation a second after etcd confirms it, an
   t.pass(11s);
   const std::size_t calls = t.calls.started(Method::kLeaseTimeToLive);
   t.pass(1min);
-  CHECK(t.calls.started(Method::kLeaseTimeToLive) - calls < 30);  // To keep its flag raised.
+  // A few calls remain, because the task keeps checking the extra lease that tells sidecars that it is unready.
+  CHECK(t.calls.started(Method::kLeaseTimeToLive) - calls < 30);
 }
 
 TEST_CASE("a drain waits for the readers of etcd") {

@@ -1,4 +1,5 @@
-// Sidecars and a command around the model of the store, on virtual time.
+// ShareStage simulates sidecars and a CLI command that exchange traffic-splitting rules through a fake etcd, on virtual
+// time.
 #pragma once
 
 #include <algorithm>
@@ -25,7 +26,7 @@ inline std::string web_rule_of(const share::RuleBook& book) {
 }
 
 struct ShareStage {
-  static constexpr std::uint64_t kUnixMs = 1'000'000;  // The sidecars' wall clock, which stands still.
+  static constexpr std::uint64_t kUnixMs = 1'000'000;  // The sidecars' wall clock is fixed at this time.
 
   struct Sidecar {
     Sidecar(ShareStage& stage, const std::string& name, Rng rng)
@@ -74,7 +75,7 @@ struct ShareStage {
     begin(std::move(options));
     return finish();
   }
-  /// Only what is due by `next_deadline` is woken.
+  /// Advances the clock by `time`. An object's on_deadline() is called only when its next_deadline() has been reached.
   void run(Duration time) {
     for (const Instant until = now + time; now < until; now += kStep) {
       store.pass(now);
@@ -89,7 +90,7 @@ struct ShareStage {
   Instant now{};
   Rng rng{30};
   std::list<Sidecar> sidecars;
-  // The command's.
+  // These three members belong to the simulated CLI command.
   test::EtcdCalls calls{store};
   share::RuleBook book;
   std::unique_ptr<Survey> survey;

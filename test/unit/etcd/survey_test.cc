@@ -1,4 +1,5 @@
-// With responder.cc, its other side.
+// Tests Survey, with which a CLI command queries all sidecars through etcd, and Responder, with which a sidecar
+// replies.
 #include "etcd/survey.h"
 
 #include "share_stage.h"
