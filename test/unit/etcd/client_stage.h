@@ -91,7 +91,7 @@ class ClientStage {
   Instant now = Instant(1h);
   Client client;
   Listener listener;
-  std::unique_ptr<GrpcServer> server;  // Each connection gets a new server. Null while disconnected.
+  std::unique_ptr<GrpcServer> server;  // This is null while the client has no connection.
   bool open = false;
   bool accepts = true;                // If false, connection attempts hang.
   bool is_silent = false;             // If true, the server's output does not reach the client.

@@ -37,7 +37,7 @@ struct Task : ClusterStage {
     registration.put(now, "1");
   }
   [[nodiscard]] bool has_kept_key() const { return grants == 1 && store.lease_of("/web/a") != 0; }
-  /// Runs until the time that lies `left` before the lease's current expiry.
+  /// Advances the clock to `left` before the lease would expire without another renewal.
   void run_until_left(Duration left) { run(std::max(renewed_at + ttl - left - now, Duration{})); }
   void change_password(const std::string& to) {
     password = to;

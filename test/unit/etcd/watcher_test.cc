@@ -79,7 +79,8 @@ TEST_CASE("a start without a quorum: what one member knows is better than nothin
   CHECK_FALSE(world.watcher.has_old_copy());
   CHECK(world.watcher.is_current());
   world.calls.lose_quorum(true);
-  world.pass(60s);  // Who knows more does not ask for less.
+  // A watcher that has already read with a quorum does not fall back to one etcd member's possibly stale copy.
+  world.pass(60s);
   CHECK_FALSE(world.watcher.has_old_copy());
   CHECK(world.news().empty());
 }
@@ -100,7 +101,9 @@ TEST_CASE("a lost connection: the history leads on, without a reading at once") 
   CHECK(world.news() == "+a +b -a");
   CHECK(world.calls.started(Method::kRange) == readings);
   world.pass(40s);
-  CHECK(world.calls.started(Method::kRange) == readings + 1);  // A restored store may look like the old one.
+  // The watcher does re-read all keys a little later, because etcd might have been restored from a snapshot during the
+  // outage, and the watch cannot always detect that.
+  CHECK(world.calls.started(Method::kRange) == readings + 1);
   CHECK(world.news().empty());
 }
 
@@ -178,7 +181,7 @@ TEST_CASE("a watch that etcd refuses in its own way: a reading, which says more,
   world.put("a", "1");
   world.calls.cancel_next_watch("etcdserver: invalid auth token\n");
   world.start();
-  CHECK(world.watcher.is_current());  // The first time there is no wait.
+  CHECK(world.watcher.is_current());  // The first retry is immediate.
   world.calls.cancel_next_watch("etcdserver: invalid auth token\n");
   world.calls.refuse(Method::kRange, Code::kPermissionDenied, "etcdserver: permission denied");
   world.calls.connect(false);
@@ -190,7 +193,8 @@ TEST_CASE("a watch that etcd refuses in its own way: a reading, which says more,
   CHECK_FALSE(world.watcher.is_current());
   CHECK(world.watcher.trouble().find("etcdserver: permission denied; grant etcd.user access") !=
         std::string_view::npos);
-  CHECK(world.calls.started(Method::kRange) < 30);  // Only people can mend that.
+  // Retries are infrequent, because only an operator can fix a missing permission.
+  CHECK(world.calls.started(Method::kRange) < 30);
   world.pass(8s);
   CHECK(world.watcher.is_current());
   CHECK(world.news() == "+a");
@@ -263,7 +267,7 @@ TEST_CASE("a revision of many keys comes in pieces; cut between two of them noth
   CHECK(world.watcher.keys() == 30);
   world.news();
   world.calls.cut_after(3);
-  world.store.pass(world.now + 10s);  // All go in one revision.
+  world.store.pass(world.now + 10s);  // The lease expires, which deletes all 30 keys in one revision.
   world.settle();
   world.pass(1s);
   CHECK(world.watcher.keys() == 0);
@@ -277,7 +281,9 @@ TEST_CASE("more history than one answer holds; cut in the midst of it the rest s
   world.calls.connect(false);
   world.settle();
   for (int i = 0; i < 2500; ++i) world.put(std::to_string(i), "1");
-  world.calls.cut_after(2);  // Created, and a thousand revisions. Their header has the revision of the last.
+  // Cut the connection after two responses: the watch's confirmation and the first 1,000 events. Their headers already
+  // carry etcd's newest revision, so a watcher that resumed from there would miss the other 1,500 events.
+  world.calls.cut_after(2);
   world.calls.connect(true);
   world.pass(1s);
   CHECK(world.watcher.keys() == 2500);
@@ -362,7 +368,7 @@ TEST_CASE("more keys than there is room for: who is known stays, the others are 
   world.start();
   CHECK(world.news() == "+m +n +o");
   CHECK(world.watcher.left_out() == 1);
-  world.put("a", "1");  // It comes first, and finds no place all the same.
+  world.put("a", "1");  // Although "a" sorts first, it does not displace a key that the watcher already has.
   world.settle();
   CHECK(world.watcher.left_out() == 2);
   world.calls.damage_next();

@@ -1,5 +1,6 @@
-// A watcher in all weather that a seed makes up: in the end it has what the store has, and no key that was there all
-// along was ever called removed. A failure prints its seed.
+// Tests a Watcher under a random sequence of etcd faults, which the code calls "weather". Once the faults stop, the
+// watcher's keys must match etcd's. It must never report the removal of a key that existed throughout. A failure prints
+// its random seed.
 
 #include "unit/etcd/watcher_world.h"
 
@@ -8,7 +9,7 @@ namespace {
 
 constexpr int kSeeds = 400;
 constexpr int kSteps = 60;
-constexpr std::uint64_t kAlwaysThere = 3;  // Of the keys.
+constexpr std::uint64_t kAlwaysThere = 3;  // This is the number of keys that are never deleted.
 
 class Weather {
  public:
@@ -29,7 +30,7 @@ class Weather {
     world_.calls.freeze(false);
     world_.calls.lose_quorum(false);
     world_.calls.connect(true);
-    world_.pass(400s);  // One reading at least: servers lose events.
+    world_.pass(400s);  // Wait for the watcher's periodic re-read of all keys, because etcd may have lost watch events.
     check();
     const auto there = world_.store.below(kPrefix);
     const std::size_t room = std::min(there.size(), most_);
@@ -86,7 +87,8 @@ class Weather {
                                Code::kInternal, Code::kResourceExhausted, Code::kPermissionDenied};
     world_.calls.refuse(rng_.one_in(2) ? Method::kRange : Method::kWatch, kCodes[rng_.below(std::size(kCodes))], "no");
   }
-  /// An old state of the store, which takes a restart.
+  /// Restores etcd from the last snapshot, possibly with a new cluster ID. A restore restarts etcd, so the connection
+  /// drops.
   void restore() {
     world_.calls.connect(false);
     const std::uint64_t cluster = world_.store.cluster_id + rng_.below(std::uint64_t{2});
@@ -94,7 +96,7 @@ class Weather {
     world_.store.cluster_id = cluster;
     world_.calls.connect(true);
   }
-  /// Several keys go in one revision.
+  /// Lets a lease expire, which deletes several keys in one revision.
   void expire() {
     std::vector<std::string> names(4);
     for (std::string& one : names) one = mortal_name();

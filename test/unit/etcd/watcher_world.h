@@ -1,4 +1,4 @@
-// A watcher on virtual time, the store that it watches, and somebody who keeps what it tells.
+// WatcherWorld runs a Watcher against a fake etcd on virtual time, and records the changes that the Watcher reports.
 #pragma once
 
 #include <algorithm>
@@ -25,7 +25,7 @@ struct WatcherWorld {
   void put(const std::string& name, std::string_view value) { store.put(std::string(kPrefix) + name, value); }
   void remove(const std::string& name) { store.remove(std::string(kPrefix) + name); }
 
-  /// All that happens without time.
+  /// Runs the watcher until it is idle, without advancing the clock.
   void settle() {
     for (int i = 0; i < 1000; ++i) {
       calls.run(now);
@@ -52,14 +52,16 @@ struct WatcherWorld {
     for (Watcher::Change change; watcher.take_change(change);) {
       const std::string key(change.key);
       if (change.removed) {
-        CHECK(view.erase(key) == 1);  // Nobody is told the end of what he never heard of.
+        // The watcher must not report the removal of a key that it never reported as present.
+        CHECK(view.erase(key) == 1);
       } else {
         view[key] = change.too_long ? "(too long)" : change.value;
       }
       told.push_back((change.removed ? "-" : "+") + key);
     }
   }
-  /// What was told since it was last asked.
+  /// Returns the changes reported since the last call. For example, "+a -b" means that key a was put and key b was
+  /// removed.
   std::string news() {
     std::string out;
     for (const std::string& one : std::exchange(told, {})) out += (out.empty() ? "" : " ") + one;

@@ -1,4 +1,4 @@
-# gossip: one doctest binary; each *_test.cc mirrors a file of src/gossip/.
+# Builds one doctest binary for src/gossip/. Each NAME_test.cc tests the source file of the same name.
 unit_gossip_sources = files(
   'contact_test.cc',
   'exposure_test.cc',

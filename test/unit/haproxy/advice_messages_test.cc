@@ -1,5 +1,5 @@
-// These tests check the words of findings about haproxy.cfg. The interop tests check that `shoal doctor` shows a
-// finding, and that it is true of the real HAProxy.
+// Tests the wording of the findings that `shoal doctor` reports about haproxy.cfg. The interop tests check that the
+// command prints such findings, and that a real HAProxy behaves as they describe.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -13,7 +13,8 @@
 namespace shoal::haproxy::advice_messages_test {
 namespace {
 
-/// Returns the finding that has `words`, for a file whose backend web has one task and these lines.
+/// Returns the finding whose description contains `words`. The analyzed haproxy.cfg has a backend "web", which consists
+/// of `backend_lines` and has one task.
 ConfigAdvice finding_with(const std::string& words, const std::string& backend_lines = "") {
   const std::string text = "global\ndefaults\nmode http\nfrontend www\nbind :80\nbackend web\n" + backend_lines;
   const ConfigFile file{"haproxy.cfg", text};

@@ -23,7 +23,7 @@ std::string packaged() {
   return text;
 }
 
-/// One task of weight 100 in each of these backends, with a check.
+/// Describes a sidecar that has one task in each of `backends`. Each task's server has weight 100 and a health check.
 SidecarUse sidecar_with(const std::vector<std::string>& backends) {
   SidecarUse sidecar;
   sidecar.version = "2.6.20";
@@ -51,7 +51,9 @@ using Change = void (*)(SidecarUse&);
 
 struct Case {
   std::string text;
-  std::string expected;  // Words of the only finding, as `check_cases` prints it; empty if there is none.
+  // The case must produce exactly one finding, whose text as formatted by check_cases() contains this string. An empty
+  // string means that there must be no finding.
+  std::string expected;
   Change change = nullptr;
 };
 
@@ -74,7 +76,8 @@ void check_cases(const std::vector<Case>& cases, const std::vector<std::string>&
   }
 }
 
-/// The packaged file with more lines in its backend, or more sections.
+/// Returns packaging/haproxy.cfg with `lines` appended. They extend its last section, `backend shoal`, unless they
+/// start a new section.
 std::string with(const std::string& lines) { return packaged() + lines + "\n"; }
 std::string with_global(const std::string& lines, const std::string& text = packaged()) {
   return replaced(text, "global\n", "global\n" + lines + "\n");
@@ -106,7 +109,9 @@ const std::string new_rule = "use-server next if { var(txn.shoal_next) -m found 
 
 std::string next_server(const std::string& address) { return "server next " + address + " send-proxy-v2 weight 0\n"; }
 
-/// The backend api as earlier releases had it, with a hand-over to `address`.
+/// Returns packaging/haproxy.cfg plus a backend "api" in the style of earlier shoal releases, followed by `more`. The
+/// backend has a hand-over, which means that after a reload the old HAProxy process forwards requests to the new
+/// process at `address`.
 std::string with_old_api(const std::string& address, const std::string& more) {
   return with_frontend(to_api, with("backend api\nretry-on conn-failure\nhttp-reuse never\nhttp-request" + hold_rule +
                                     old_rule + next_server(address) + more));
@@ -116,7 +121,8 @@ std::string next_frontend(const std::string& name, const std::string& address, c
   return "frontend " + name + "\nbind " + address + " accept-proxy\ndefault_backend " + backend + "\n";
 }
 
-/// The packaged file without the lines that begin with `words`, or with `more` in `defaults`.
+/// Returns packaging/haproxy.cfg with the lines that begin with `words` removed, and with `more` added to `defaults`.
+/// Either argument may be empty.
 std::string changed(const std::string& words, const std::string& more = "") {
   std::string out;
   const std::string text = packaged();
@@ -141,7 +147,7 @@ TEST_CASE("the packaged configuration lacks nothing") {
 TEST_CASE("each line that docs/haproxy.md asks for is missed, and no other") {
   struct Line {
     const char* text;
-    const char* words;  // what the advice says once it is gone
+    const char* words;  // The finding must contain this text when the line is removed.
   };
   const Line lines[] = {
       {"hard-stop-after", "hard-stop-after"},
@@ -180,7 +186,8 @@ TEST_CASE("a backend that sends a request to more than two workers is reported")
                {without + "tcp-response content accept\n", "write `retries 1`"},
                {without + "retries 1\n", ""},
                {without + "retry-on conn-failure 503\n", ""},
-               // HAProxy skips the rules of `defaults` when it comes back to a rule that has waited.
+               // The lua.shoal_last_try rule limits retries, but does not work in `defaults`. The rule has to wait, and
+               // HAProxy skips the rules in `defaults` when it resumes after a wait.
                {replaced(without, "defaults shoal-http from common\n", "defaults shoal-http from common\n" + last_try),
                 "more than two workers"}});
 }
@@ -405,7 +412,8 @@ TEST_CASE("weights that give other shares than expected are reported") {
 TEST_CASE("persistence that does not work with shoal's servers is reported") {
   const std::string table = slot_line + "retries 1\nstick on src\nstick-table type ip size 1k peers all";
   check_cases({
-      {with("cookie S insert indirect"), ""},  // The sidecar makes it dynamic.
+      // There is no finding, because the sidecar enables dynamic cookies at run time.
+      {with("cookie S insert indirect"), ""},
       {with("cookie S insert\noption persist"), "error: the backend shoal has `option persist`"},
       {with("option persist"), ""},
       {with("cookie S insert\nforce-persist if TRUE"), "`force-persist` applies to all"},
@@ -484,7 +492,9 @@ TEST_CASE("whatever sees the empty backend after a reload is reported") {
       {no_hold, "", reloads},
       {no_hold + "server a 10.0.0.1:1 weight 100\n", ""},
       {no_hold + "http-request pause 50ms if { nbsrv eq 0 }\n", ""},
-      {with_frontend("http-request" + start_hold, no_hold), "has no hold"},  // For the hand-over.
+      // A hold is a rule that makes requests wait until the backend has servers. A hold in the frontend is not enough,
+      // because requests that an old HAProxy process forwards after a reload bypass that frontend.
+      {with_frontend("http-request" + start_hold, no_hold), "has no hold"},
       {no_hold + "http-request allow if LOCALHOST\nhttp-request" + hold_rule, "has no hold"},
       {with_frontend("use_backend sorry if { str(shoal),nbsrv lt 1 }"), "`nbsrv` of the backend shoal"},
       {with_frontend("use_backend sorry if { str(other),nbsrv lt 1 }"), ""},

@@ -19,7 +19,8 @@ Configuration read(const std::string& text, const ConfigEnvironment& environment
   return Configuration::read(std::array{ConfigFile{"f.cfg", text}}, environment);
 }
 
-/// The lines of all sections, each followed by `?` if it is uncertain, and by `;`.
+/// Returns the lines of all sections, each ending in ";". A line ends in "?;" instead if the parser had to guess an
+/// `.if` condition or a variable for it.
 std::string lines_of(const Configuration& config) {
   std::string out;
   for (const ConfigSection& section : config.sections()) {
@@ -30,7 +31,7 @@ std::string lines_of(const Configuration& config) {
 
 Words words_of(const std::string& line) { return read("backend b\n" + line + "\n").sections().at(0).lines.at(0).words; }
 
-/// "yes;" or "no;", with `?` for a guess.
+/// Returns "yes;" or "no;" depending on how `.if CONDITION` evaluates, or "yes?;" or "no?;" if the parser had to guess.
 std::string branch_of(const std::string& condition, const ConfigEnvironment& environment = usual_environment) {
   return lines_of(read("global\n.if " + condition + "\nyes\n.else\nno\n.endif\n", environment));
 }
@@ -50,7 +51,7 @@ TEST_CASE("a line is split as HAProxy splits it") {
       {R"(k "open)", {"k", "open"}},
   };
   for (const auto& [line, words] : cases) {
-    const std::string shown(line);  // A lambda of clang 14 cannot capture a binding.
+    const std::string shown(line);  // CAPTURE uses a lambda, and clang 14 cannot capture a structured binding.
     CAPTURE(shown);
     CHECK(words_of(line) == words);
   }
@@ -134,7 +135,7 @@ TEST_CASE("the file changes the environment") {
   for (const auto& [version, result] : {std::pair{"3.0.1", "xa none"}, std::pair{"3.1.0", "xxa none"}}) {
     CHECK(last_line("setenv A \"x$A\"", {.version = version, .variables = {"A=a"}, .has_master = false}) == result);
   }
-  // `show env` has what came out.
+  // Variables obtained from HAProxy's `show env` already include the effect of the file's `setenv` lines.
   const ConfigEnvironment after{
       .version = "", .variables = {"A=xa", "B=b"}, .is_known = true, .is_after_parsing = true};
   CHECK(last_line("presetenv A y\nsetenv B b", after) == "xa b");
@@ -211,7 +212,7 @@ TEST_CASE("large and hostile files are read within limits") {
   CHECK(read(deep + "backend b\n").backend("b") != nullptr);
 }
 
-/// One of the ways to write a word.
+/// Returns `word` in haproxy.cfg syntax, with a randomly chosen kind of quoting or escaping for each character.
 std::string written(const std::string& word, Rng& rng) {
   constexpr std::string_view kHex = "0123456789abcdef";
   std::string out;
@@ -247,7 +248,8 @@ TEST_CASE("property: any words are read back, however they are quoted") {
   }
 }
 
-/// Appends nested blocks; `counted` gets the lines that count when feature(X) is `has_feature`.
+/// Appends random nested `.if` blocks to `text`. Adds to `counted` the lines that are in active branches when
+/// feature(X) evaluates to `has_feature`. `counts` is true if the enclosing branch is active.
 // NOLINTNEXTLINE(misc-no-recursion)
 void add_blocks(Rng& rng, int depth, bool counts, bool has_feature, std::string& text, Words& counted) {
   for (std::uint64_t i = rng.below(3); i < 3; ++i) {

@@ -122,7 +122,8 @@ TEST_CASE("Words behind a marker may hold the server's name, for a cookie of its
   };
   CHECK(cookie_of("shoal-a-1") ==
         "cookie s" + std::to_string(ServerId(*Endpoint::parse("10.0.0.7:80")).value()) + "\n");
-  CHECK(cookie_of("shoal-a-2") == cookie_of("shoal-a-1"));  // A restart keeps it.
+  // A task that restarts at the same address gets a new server name, but keeps its cookie value.
+  CHECK(cookie_of("shoal-a-2") == cookie_of("shoal-a-1"));
 }
 
 TEST_CASE("Line ends and encodings are as people save them") {
@@ -198,7 +199,7 @@ TEST_CASE("HAProxy's words name the template's lines, not those of the file that
 }
 
 TEST_CASE("Whatever the template holds, only lines of servers are added, each where its marker is") {
-  // Pieces that mean something to the parser, in any order.
+  // Random templates are built from these fragments, most of which have a special meaning to the parser.
   constexpr const char* kPieces[] = {"backend",
                                      "frontend",
                                      "web",

@@ -8,7 +8,8 @@
 namespace shoal::haproxy::reloader_test {
 namespace {
 
-/// Each HAProxy answers from the start, with a process that began in second 100.
+/// Bench drives a Reloader on virtual time. Initially every HAProxy is reachable, and its process has a start time of
+/// 100 s.
 struct Bench {
   explicit Bench(const Reloader::Options& options) : reloader(options, Rng(1)) {
     for (std::size_t i = 0; i < options.is_master.size(); ++i) replace(i);
@@ -18,7 +19,7 @@ struct Bench {
     reloader.observe(now, socket, {++last_pid, start_sec}, false);
   }
   void take_away(std::size_t socket) { reloader.observe(now, socket, {}, false); }
-  /// The effects so far, such as "ask 0, loaded 1".
+  /// Returns the Reloader's effects since the last call, each as its kind and socket index, such as "ask 0, loaded 1".
   std::string effects() {
     constexpr std::array kNames = {"command", "ask", "signal", "loaded", "failed", "out of reach", "other file"};
     std::string text;
@@ -28,7 +29,7 @@ struct Bench {
     }
     return text;
   }
-  /// Goes to the next deadline.
+  /// Advances the clock to the next deadline and returns effects(), or "idle" if there is no deadline.
   std::string step() {
     if (reloader.next_deadline() == kNever) return "idle";
     waited = reloader.next_deadline() - now;
@@ -210,14 +211,16 @@ TEST_CASE("A command's reload is over when it has ended and the processes are ne
   CHECK(b.write() == "command 0");
   b.replace(0);
   CHECK(b.write() == "idle");
-  b.reloader.on_command_exit(b.now, "status 1");  // It has worked all the same.
+  // The reload command fails, but a new HAProxy process has appeared, so the reload counts as successful.
+  b.reloader.on_command_exit(b.now, "status 1");
   CHECK(b.step() == "loaded 0, command 0");
   b.reloader.on_command_exit(b.now, "status 1");
   CHECK(b.step() == "failed 0, command 0");
   b.take_away(0);
   b.reloader.on_command_exit(b.now, "status 1");
   CHECK(b.step() == "command 0");
-  b.reloader.on_command_exit(b.now, "");  // For a HAProxy that is not seen.
+  // While HAProxy is unreachable, a successful exit of the reload command is enough to confirm the reload.
+  b.reloader.on_command_exit(b.now, "");
   CHECK(b.effects() == "loaded 0");
 }
 
@@ -280,7 +283,8 @@ TEST_CASE("A HAProxy that is behind its file is reloaded twice, then reported on
   CHECK(b.effects() == "other file 1");
   b.reloader.compare(b.now, 8, 100, true);
   CHECK(b.step() == "idle");
-  b.reloader.compare(b.now, 8, 100, false);  // Either may be the one that differs.
+  // The servers do not match the file, and the Reloader cannot tell which HAProxy is out of date, so it reloads both.
+  b.reloader.compare(b.now, 8, 100, false);
   CHECK(b.step() == "ask 0, ask 1");
 }
 
