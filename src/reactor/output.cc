@@ -26,8 +26,8 @@ OwnedFd reopen_without_waiting(int fd) {
 void stop_waiting_for_reader(int fd) {
   if (const OwnedFd own = reopen_without_waiting(fd); own.open()) {
     ::dup2(own.get(), fd);
-    // Never set O_NONBLOCK on a shared terminal, because the user's shell expects it to block.
   } else if (has_reader(fd) && ::isatty(fd) != 1) {
+    // Never set O_NONBLOCK on a shared terminal, because the user's shell expects it to block.
     ::fcntl(fd, F_SETFL, ::fcntl(fd, F_GETFL) | O_NONBLOCK);
   }
 }

@@ -1,4 +1,5 @@
-# route: which backend gets the requests for a host and path, and how proxies agree on that.
+# This library decides which backend gets the requests for a host and path, and keeps these routes in sync between
+# proxies.
 route_sources = files('mixed_backends.cc', 'option_table.cc', 'options.cc', 'peer_sync.cc', 'route.cc',
   'route_map.cc', 'route_table.cc', 'router.cc', 'url.cc')
 route_lib = static_library('route', route_sources, implicit_include_directories: false, cpp_args: route_root,

@@ -10,7 +10,7 @@ namespace shoal::route {
 namespace {
 
 constexpr std::size_t kGroupsShownMax = 8;
-constexpr std::size_t kRoutesShownMax = 4;  // Of one group.
+constexpr std::size_t kRoutesShownMax = 4;  // This limit applies to each group of tasks with the same routes.
 
 using RouteSet = std::set<std::string>;
 
@@ -23,7 +23,8 @@ RouteSet valid_routes(std::string_view declared) {
   return out;
 }
 
-/// A task without a route is there for the routes that the settings lead to its backend.
+/// Returns true if some route is shared by all of the backend's tasks. A task that declares no routes is assumed to
+/// serve the routes that the settings (`fixed`) assign to its backend.
 bool has_common_route(const MixedBackend& backend, const Routes& fixed) {
   const auto is_common = [&](const std::string& route) {
     const auto pinned = fixed.find(route);
@@ -32,7 +33,9 @@ bool has_common_route(const MixedBackend& backend, const Routes& fixed) {
       return group.first.empty() ? is_pinned_here : group.first.contains(route);
     });
   };
-  const RouteSet& candidates = backend.tasks.rbegin()->first;  // The empty set sorts first.
+  // A common route must be in every non-empty set, so any such set will do. Take the last, as the empty set sorts
+  // first.
+  const RouteSet& candidates = backend.tasks.rbegin()->first;
   return std::any_of(candidates.begin(), candidates.end(), is_common);
 }
 
@@ -49,7 +52,7 @@ std::string describe_routes(const RouteSet& routes) {
 }  // namespace
 
 std::vector<MixedBackend> find_mixed_backends(const std::vector<const Router::Task*>& tasks, const Routes& fixed) {
-  // Most tasks of a backend declare the same text, so each text is parsed only once.
+  // Most tasks of a backend declare the same list of routes, so group them first and parse each list only once.
   std::map<std::string_view, std::map<std::string_view, std::size_t>> declared;
   for (const Router::Task* const task : tasks) ++declared[task->backend][task->declaration.routes];
   std::vector<MixedBackend> out;

@@ -1,10 +1,11 @@
-// Finds backends that seem to hold several services. HAProxy spreads each route's requests over all tasks of its
-// backend, whichever task has claimed the route:
+// Finds "mixed" backends, which appear to contain tasks of different services. This is a problem because HAProxy
+// spreads a route's requests over all tasks of the backend, not only those that declared the route. For two tasks in
+// one backend:
 //
-//   the tasks of one backend claim      verdict
-//   {shop}, {admin}                     mixed: half of the shop's requests reach the admin service
-//   {shop}, {shop, www}                 one service, whose new version adds a route
-//   {shop}, nothing                     mixed, unless proxy.routes leads shop to this backend
+//   routes of A   routes of B   result
+//   shop          admin         mixed: half of the shop's requests reach the admin service
+//   shop          shop, www     not mixed: B is a new version that adds a route
+//   shop          (none)        mixed, unless the setting proxy.routes assigns shop to this backend
 #pragma once
 
 #include <cstddef>
@@ -19,11 +20,12 @@ namespace shoal::route {
 
 struct MixedBackend {
   std::string name;
-  /// Counts the tasks by their routes. The set is empty for tasks without a route.
+  /// Maps each set of routes to the number of tasks that declare it. Tasks without routes count under the empty set.
   std::map<std::set<std::string>, std::size_t> tasks;
 };
 
-/// Returns the backends whose tasks differ in their routes and have none in common, sorted by name.
+/// Returns the backends, sorted by name, whose tasks declare different routes with no route common to all. `fixed`
+/// holds the routes from proxy.routes.
 [[nodiscard]] std::vector<MixedBackend> find_mixed_backends(const std::vector<const Router::Task*>& tasks,
                                                             const Routes& fixed);
 

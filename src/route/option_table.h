@@ -1,5 +1,5 @@
-// The table of the options that a route may have. An option is one row in option_table.cc. The row makes it a key of a
-// task's services and a word in proxy.routes, carries it to every proxy, and puts its rules into haproxy.cfg.
+// Declares the options that a route can have. To add an option, add one row to the table in option_table.cc. Users can
+// then set it in task.service and proxy.routes, its value is sent to every proxy, and its rules appear in haproxy.cfg.
 #pragma once
 
 #include <span>
@@ -8,20 +8,22 @@
 
 namespace shoal::route {
 
-/// Released versions know this option, so it has a form of its own in every stored and sent format.
+/// Older shoal releases already support this option, so it keeps its special encoding in files and on the wire.
 inline constexpr std::string_view kStripPrefix = "strip_prefix";
 
 struct OptionSpec {
-  std::string_view name;  // It consists of small letters, digits and underscores.
-  /// Checks what a user has written, and returns what is wrong, or nothing. `value` gets the text for HAProxy, or stays
-  /// empty if the option is off. A proxy parses that text again, so the function has to accept its own result.
+  std::string_view name;  // The name consists of lowercase letters, digits and underscores.
+  /// Validates the user's `text`, and returns an error message, or an empty string on success. Sets `value` to the form
+  /// that HAProxy gets, or leaves it empty if the option is off. Proxies validate `value` again, so the function must
+  /// accept its own output.
   std::string (*parse)(std::string_view text, std::string& value) = nullptr;
-  /// Every backend of `shoal proxy` gets these lines. If the request's route has the option, its value is in the
-  /// variable txn.shoal_option_NAME. So a value never becomes configuration, and changes without a reload.
+  /// These lines are added to every backend of `shoal proxy`. They read the option's value for the current request from
+  /// the variable txn.shoal_option_NAME. Values are never written into haproxy.cfg, so they can change without a
+  /// reload.
   std::string_view haproxy_lines{};
-  bool is_boolean = false;  // TOML may give it as true or false without quotes.
-  /// The option changes requests in a way that the worker has to expect. A task is therefore refused while the other
-  /// tasks of its backend have another value.
+  bool is_boolean = false;  // If true, the TOML settings may give the value as an unquoted boolean.
+  /// If true, a task is rejected when the other tasks of its backend have a different value. Set this for options that
+  /// change the requests that workers receive.
   bool tasks_must_agree = false;
 };
 

@@ -16,7 +16,7 @@ bool is_pair_name(std::string_view name) {
   return !name.empty() && name != kStripPrefix && std::all_of(name.begin(), name.end(), is_allowed);
 }
 
-/// A line end in a value could begin a second header, so no option may have a control character.
+/// Option values must not contain control characters, because a newline could inject an HTTP header.
 bool has_control_character(std::string_view value) {
   return std::any_of(value.begin(), value.end(),
                      [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; });
@@ -37,7 +37,7 @@ std::string percent_encoded(std::string_view value) {
   return out;
 }
 
-/// Returns nothing if a percent sign lacks its two digits.
+/// Returns an empty string if a percent sign is not followed by two hex digits.
 std::string percent_decoded(std::string_view text) {
   std::string out;
   for (std::size_t i = 0; i < text.size(); ++i) {
@@ -120,7 +120,7 @@ const OptionSpec* Options::conflict_with(const Options& other) const {
 }
 
 bool Options::outranks(const Options& other) const {
-  // Released proxies compare only the first of the two, so it has to come first here too.
+  // Compare strips_prefix() first, to agree with older shoal releases, which compare only that flag.
   return std::pair(strips_prefix(), pairs()) > std::pair(other.strips_prefix(), other.pairs());
 }
 

@@ -1,12 +1,13 @@
-// The options of one route, as a text that is safe to store and to send:
+// Options holds the options of one route as a string that is safe to store and to send:
 //
 //   strip header=X-Team:%20web timeout=5000
 //
-// The word "strip" comes first, because released proxies look for it there and ignore the words behind it. Every other
-// option is a pair NAME=VALUE. The pairs are sorted by name and their values are percent-encoded, so equal options have
-// equal texts, and no character means anything in HAProxy's files or commands.
+// The word "strip" stands for the option strip_prefix. It comes first, because older shoal releases look for it there
+// and ignore the rest. Every other option is a NAME=VALUE pair. Pairs are sorted by name, so that equal options give
+// equal strings. Values are percent-encoded, so that they contain no characters that are special to HAProxy.
 //
-// A pair whose name is not in the table is passed on, since a later release may know it. HAProxy never gets it.
+// A pair whose name is not in option_table() is kept and forwarded to other proxies, because a newer release may
+// understand it. Such a pair is never passed to HAProxy.
 #pragma once
 
 #include <cstddef>
@@ -21,17 +22,18 @@ inline constexpr std::string_view kStripWord = "strip";
 
 class Options {
  public:
-  /// With pairs of this total size, the longest entry of the route table still fits into one page for a peer.
+  /// Limits the total length of the pairs, so that even the longest route fits into one message to another proxy.
   static constexpr std::size_t kPairsSizeMax = 224;
 
   Options() = default;
-  /// Takes the two parts in which a task sends its options. It leaves out a word that is no pair, that repeats a name,
-  /// or that does not fit.
+  /// Builds the options from what a task sends: the "strip" flag and the space-separated pairs. Pairs that are
+  /// malformed, repeat a name, or exceed kPairsSizeMax are dropped.
   Options(bool has_strip_word, std::string_view words);
-  /// Reads what `text` has returned, with the same tolerance.
+  /// Parses the result of text(), dropping invalid pairs.
   [[nodiscard]] static Options from_text(std::string_view words);
 
-  /// Sets an option to what a user has written. Returns what is wrong, or nothing; a failure changes nothing.
+  /// Sets an option from the user's input. Returns an empty string on success. On failure, returns an error message and
+  /// changes nothing.
   [[nodiscard]] std::string set(const OptionSpec& option, std::string_view written);
   /// Returns the decoded value, which is empty if the option is not set.
   [[nodiscard]] std::string value_of(std::string_view name) const;
@@ -40,18 +42,20 @@ class Options {
   [[nodiscard]] std::string_view pairs() const;
   [[nodiscard]] const std::string& text() const { return text_; }
 
-  /// Returns the options of this table that have valid values. If `wrong` is given, it learns of an invalid one.
+  /// Returns a copy with only the options that are in `table` and have valid values. If a value is invalid and `wrong`
+  /// is not null, `*wrong` receives an error message.
   [[nodiscard]] Options checked(OptionTable table, std::string* wrong = nullptr) const;
-  /// Returns an option on which a backend's tasks must agree and in which the two differ, or null.
+  /// Returns an option that is marked `tasks_must_agree` and has a different value in `other`, or null.
   [[nodiscard]] const OptionSpec* conflict_with(const Options& other) const;
-  /// Orders all options, in such a way that options outrank what a released proxy keeps of them.
+  /// Defines a total order for breaking ties between proxies. Older releases drop the pairs, so options with pairs rank
+  /// above the same options without them.
   [[nodiscard]] bool outranks(const Options& other) const;
 
   friend bool operator==(const Options&, const Options&) = default;
 
  private:
   void assign(bool has_strip_word, std::string_view sorted_pairs);
-  /// An empty value removes the pair. Returns false if there is no room.
+  /// An empty value removes the pair. Returns false if the result would exceed kPairsSizeMax.
   bool put_pair(std::string_view name, std::string_view value);
 
   std::string text_;

@@ -7,6 +7,7 @@
 namespace shoal::haproxy {
 namespace {
 
+// Limits the matches kept per line and per ACL, because every rule that uses an ACL copies its matches.
 constexpr std::size_t kCountsOfAclMax = 32;
 
 /// Returns the name of the backend that the fetch or converter at `word[at]` refers to, or an empty string if the name

@@ -11,6 +11,7 @@
 namespace shoal::haproxy {
 namespace {
 
+// These limits bound the time and memory that a pathological file can take.
 constexpr std::size_t kMaxConfigLines = 1'000'000;
 constexpr std::size_t kMaxDefaultsDepth = 32;
 constexpr std::size_t kMaxUnresolved = 8;

@@ -100,9 +100,9 @@ class LineSplitter {
     if (value && fits) {
       variables_.bytes_left -= value->size();
       for (const char c : *value) is_word_list&& separates_words(c) ? end_word() : add(c);
+    } else if (!(variable.is_certain && fits) && !is_directive()) {
       // If the value is unknown, keep the text `$NAME`. Directives such as `.if` get an empty string instead, so that
       // their condition can still be evaluated.
-    } else if (!(variable.is_certain && fits) && !is_directive()) {
       add('$');
       word_ += name;
     }

@@ -8,12 +8,14 @@ namespace {
 // We pause before a reload, because HAProxy's master may still be finishing the previous one even though its new worker
 // process already responds.
 constexpr Duration kReloadPause = 200ms;
+// A reload is delayed for at most this long while too many old HAProxy processes are still running.
 constexpr Duration kCrowdedTimeout = 10s;
 constexpr Duration kCrowdedPoll = 250ms;
 constexpr Duration kMasterPoll = 20ms;
 // We assume that the master accepts signals at most this long after its worker first responds. On an idle machine it
 // takes only milliseconds.
 constexpr Duration kMasterStartMax = 3s;
+// A request that HAProxy may have ignored is repeated after this time. Even a reload of 10,000 servers takes only 2 s.
 constexpr Duration kRepeatLostAfter = 2s;
 // A new process that appears within this time of a reload request is assumed to result from that request.
 constexpr Duration kFollowsWithin = 60s;

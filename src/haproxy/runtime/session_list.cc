@@ -3,6 +3,7 @@
 namespace shoal::haproxy {
 namespace {
 
+// This is the assumed length of one `show sess` line, from which we estimate the size of the whole reply.
 constexpr std::size_t kSessionLineBytes = 512;
 constexpr std::size_t kSessionIdSizeMax = 18;
 

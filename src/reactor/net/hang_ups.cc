@@ -12,10 +12,12 @@
 namespace shoal::reactor {
 namespace {
 
-constexpr Duration kProbeSentWithin = 1080ms;  // Of the last answer: the kernel rounds its timers up.
+// The kernel sends the next keep-alive probe within this time of the last reply. This is the 1 s interval plus an
+// allowance for the kernel's timer rounding.
+constexpr Duration kProbeSentWithin = 1080ms;
 constexpr Duration kProbeAnswerMargin = 20ms;
 
-/// Has the kernel probe a silent connection, so that its end is noticed when the peer's host is gone.
+/// Enables TCP keep-alive, so that the connection fails two minutes after the peer's host disappears.
 void keep_alive(int fd, bool often) {
   const auto set = [fd](int level, int option, int value) { ::setsockopt(fd, level, option, &value, sizeof value); };
   set(SOL_SOCKET, SO_KEEPALIVE, 1);
@@ -26,14 +28,15 @@ void keep_alive(int fd, bool often) {
 
 }  // namespace
 
-// An epoll of its own, inside the loop's: what is ready in here makes its descriptor readable out there.
+// The connections are in a private epoll instance. The event loop watches only that instance's descriptor, which
+// becomes readable when any connection has an event.
 HangUps::HangUps(Loop& loop, std::size_t capacity, Handler handler)
     : handler_(std::move(handler)),
       epoll_(
           loop, [](void* self, Watch::Ready) { static_cast<HangUps*>(self)->on_ready(); }, this),
       slots_(capacity) {
   OwnedFd fd(::epoll_create1(EPOLL_CLOEXEC));
-  // Without a descriptor there is no room for a connection either: `add` says so.
+  // If this fails, add() reports the failure later by returning 0.
   if (fd.open() && epoll_.open(std::move(fd)).ok()) epoll_.want(true, false);
 }
 
@@ -70,7 +73,7 @@ void HangUps::each_quiet(Instant now, const std::function<void(Id, std::uint32_t
     if (now < slot.ask_at || !slot.fd.open()) continue;
     tcp_info info{};
     socklen_t size = sizeof info;
-    // Where the kernel does not tell, as in some sandboxes, all is 0 and the connection never quiet.
+    // Some sandboxes do not support TCP_INFO. There, `info` stays zero and the connection is never reported as quiet.
     ::getsockopt(slot.fd.get(), IPPROTO_TCP, TCP_INFO, &info, &size);
     const Duration unheard = std::chrono::milliseconds(std::min(info.tcpi_last_ack_recv, info.tcpi_last_data_recv));
     const Instant probed_at = now - unheard + kProbeSentWithin;
@@ -90,7 +93,7 @@ HangUps::Slot* HangUps::find(Id id) {
 }
 
 void HangUps::free_up(Slot& slot) {
-  slot.fd.reset();  // Takes it out of the epoll, too.
+  slot.fd.reset();  // Closing the descriptor also removes it from the epoll set.
   slot.whose = std::exchange(first_free_, static_cast<std::uint32_t>(&slot - &slots_[0]));
   --size_;
 }
@@ -100,13 +103,13 @@ void HangUps::end(Id id) {
 }
 
 void HangUps::on_ready() {
-  std::array<epoll_event, 64> events;  // What is left makes the loop come again.
+  std::array<epoll_event, 64> events;  // Any further events are handled in the next loop iteration.
   const int count = ::epoll_wait(epoll_.fd(), events.data(), static_cast<int>(events.size()), 0);
   for (int i = 0; i < count; ++i) {
     const Id id = events[static_cast<std::size_t>(i)].data.u64;
     Slot* const slot = find(id);
-    if (slot == nullptr) continue;  // The handler has ended it meanwhile.
-    // Who speaks where nothing is to be said has ended it just as well.
+    if (slot == nullptr) continue;  // The handler for an earlier event has closed this connection.
+    // Peers must not send data on these connections, so any event is treated as a hang-up.
     const std::uint32_t whose = slot->whose;
     free_up(*slot);
     handler_(id, whose);

@@ -1,5 +1,5 @@
-// Connections on which nobody speaks: only that one has ended is of interest. Thousands cost little: a descriptor and a
-// few bytes each, and one place in the event loop for all of them.
+// HangUps watches TCP connections that carry no data, and reports when they close. It scales to thousands, because each
+// costs only a descriptor and a few bytes, and all of them share one registration in the event loop.
 #pragma once
 
 #include <cstdint>
@@ -15,21 +15,23 @@ namespace shoal::reactor {
 
 class HangUps {
  public:
-  using Id = std::uint64_t;  // Never 0, and never given twice.
-  /// The connection is closed when this is called. `whose` as given to `add`. The handler may add and end others.
+  using Id = std::uint64_t;  // An id is never 0 and is never reused.
+  /// The handler is called after a connection has ended and its socket has been closed. `whose` is the value that was
+  /// passed to add(). The handler may call add() and end().
   using Handler = std::function<void(Id id, std::uint32_t whose)>;
 
-  /// For at most so many connections at a time.
+  /// `capacity` is the maximum number of simultaneous connections.
   HangUps(Loop& loop, std::size_t capacity, Handler handler);
 
-  /// Follows a connected TCP socket until it ends: closed or reset by the peer, or silent for two minutes to the
-  /// kernel's own probes, which also keep it known to the firewalls between. 0 = no room. `probes_often`: every
-  /// second instead of every minute, for `each_quiet`.
+  /// Watches a connected socket until the peer closes or resets it, or is silent for two minutes despite TCP keep-alive
+  /// probes. The probes also stop firewalls from dropping the connection. They are sent every minute, or every second
+  /// if `probes_often` is set, which each_quiet() requires. Returns 0 if the connection cannot be added.
   [[nodiscard]] Id add(OwnedFd fd, std::uint32_t whose, bool probes_often = false);
-  /// Calls `visit` for each connection whose last probe has had no answer, with the time of the first such probe; and
-  /// once, with kNever, when it has one again. Asks the kernel about a healthy connection once a second at most.
+  /// Calls `visit` for each connection with an unanswered keep-alive probe, passing the time of the first such probe.
+  /// When a connection recovers, `visit` is called once more, with kNever. A healthy connection costs at most one
+  /// system call per second.
   void each_quiet(Instant now, const std::function<void(Id id, std::uint32_t whose, Instant quiet_since)>& visit);
-  /// Closes it without a call. Does nothing for one that has ended.
+  /// Closes the connection without calling the handler. Does nothing if the connection has already ended.
   void end(Id id);
 
   [[nodiscard]] std::size_t size() const { return size_; }
@@ -38,9 +40,9 @@ class HangUps {
  private:
   struct Slot {
     OwnedFd fd;
-    std::uint32_t uses = 0;   // The upper half of the id.
-    std::uint32_t whose = 0;  // While it is free: the next free one.
-    Instant ask_at = kNever;  // No probe can be overdue before.
+    std::uint32_t uses = 0;   // This generation counter forms the upper 32 bits of the id.
+    std::uint32_t whose = 0;  // In a free slot, this holds the index of the next free slot.
+    Instant ask_at = kNever;  // each_quiet() skips the slot until this time, when a probe can first be overdue.
     bool is_quiet = false;
   };
   static constexpr std::uint32_t kNone = UINT32_MAX;

@@ -13,17 +13,20 @@ void Http2Probe::start(Instant now, const Endpoint& server) {
   const int family = family_of(server.addr);
   const SocketAddress address = to_socket_address(server, family);
   socket_.reset(::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-  const linger reset_on_close{1, 0};  // Nothing of this connection may remain and look like a request.
+  // Close with a reset, so that shoal does not later mistake a lingering connection for a request in flight.
+  const linger reset_on_close{1, 0};
   ::setsockopt(socket_.get(), SOL_SOCKET, SO_LINGER, &reset_on_close, sizeof reset_on_close);
-  static_cast<void>(::connect(socket_.get(), address.get(), address.size));  // `poll` finds what became of it.
+  // A failure to connect is detected later, in poll().
+  static_cast<void>(::connect(socket_.get(), address.get(), address.size));
 }
 
 std::optional<bool> Http2Probe::poll(Instant now) {
   if (result_ || !was_started()) return result_;
-  static constexpr char kPreface[] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0";  // With empty SETTINGS.
+  // The client's preface ends with an empty SETTINGS frame.
+  static constexpr char kPreface[] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0";
   constexpr std::uint8_t kSettings = 4;
   if (!has_sent_) has_sent_ = ::send(socket_.get(), kPreface, sizeof kPreface - 1, MSG_NOSIGNAL) > 0;
-  std::uint8_t frame[4] = {};  // Its length and type.
+  std::uint8_t frame[4] = {};  // A frame starts with a 3-byte length and a 1-byte type.
   const ssize_t size = ::recv(socket_.get(), frame, sizeof frame, MSG_PEEK);
   const bool is_whole = size == sizeof frame;
   const bool may_come = size > 0 || (size < 0 && errno == EAGAIN);

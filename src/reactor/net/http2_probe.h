@@ -1,5 +1,5 @@
-// Asks a server on this host whether it speaks HTTP/2 without TLS. It sends the connection preface, which was made so
-// that other servers reject it; a server of HTTP/2 answers with a SETTINGS frame (RFC 9113, section 3.4).
+// Http2Probe tests whether a local server supports HTTP/2 without TLS. It sends the connection preface, which HTTP/1
+// servers reject, and which HTTP/2 servers answer with a SETTINGS frame (RFC 9113, section 3.4).
 #pragma once
 
 #include <cstdint>
@@ -13,11 +13,13 @@ namespace shoal::reactor {
 
 class Http2Probe {
  public:
-  static constexpr Duration kTimeout = 1s;  // A server that can serve two requests at once answers sooner.
+  // An HTTP/2 server handles requests concurrently, so we expect a reply within this time even if it is busy.
+  static constexpr Duration kTimeout = 1s;
 
   void start(Instant now, const Endpoint& server);
   [[nodiscard]] bool was_started() const { return deadline_ != kNever; }
-  /// Does what can be done without waiting. Nothing before the start, and while the answer is outstanding.
+  /// Advances the probe without blocking, and returns whether the server supports HTTP/2. Returns nullopt before
+  /// start() and while the reply is pending.
   std::optional<bool> poll(Instant now);
 
  private:

@@ -35,7 +35,7 @@ bool send_diag_request(int fd, std::uint16_t type, int flags, int family, const 
   return ::send(fd, &request, sizeof request, 0) == static_cast<ssize_t>(sizeof request);
 }
 
-/// The id includes the socket's cookie, so a later connection with the same ports is safe.
+/// `socket.id` includes the kernel's unique cookie, so this cannot abort a newer connection that reuses the ports.
 bool abort_connection(int fd, const inet_diag_msg& socket) {
   struct {
     nlmsghdr head{};
@@ -60,7 +60,7 @@ bool find_tcp_info(Bytes attributes, tcp_info& info) {
 struct PeerSurvey {
   const Endpoint& peer;
   Duration quiet_for;
-  OwnedFd aborts;  // A second socket, since the first is busy with its dump.
+  OwnedFd aborts;  // Abort requests need their own netlink socket, because the other one is busy listing connections.
   PeerConnections found;
 
   void add(Bytes message) {
@@ -83,7 +83,7 @@ struct PeerSurvey {
     if (aborts.open() && abort_connection(aborts.get(), socket)) ++found.aborted;
   }
 
-  /// False at the end of the dump.
+  /// Reads one batch of the kernel's list of connections. Returns false at the end of the list.
   bool read(int fd) {
     std::uint8_t bytes[32768];
     const auto size = static_cast<std::size_t>(std::max<ssize_t>(::recv(fd, bytes, sizeof bytes, 0), 0));

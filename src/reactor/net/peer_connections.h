@@ -1,4 +1,4 @@
-// The TCP connections from this network namespace to one endpoint, whichever process has them, by sock_diag.
+// Uses sock_diag to inspect the TCP connections to one endpoint, from all processes in this network namespace.
 #pragma once
 
 #include <cstdint>
@@ -9,14 +9,15 @@
 namespace shoal::reactor {
 
 struct PeerConnections {
-  std::uint32_t all = 0;        // 0 also when the kernel does not tell.
-  std::uint32_t answering = 0;  // The peer has been heard within `quiet_for`.
-  std::uint32_t stuck = 0;      // It has not, although data or a keep-alive probe waits for its answer.
+  std::uint32_t all = 0;        // The total is also 0 if sock_diag is unavailable.
+  std::uint32_t answering = 0;  // These connections received a packet within the last `quiet_for`.
+  // These connections received nothing within `quiet_for`, despite unacknowledged data or keep-alive probes.
+  std::uint32_t stuck = 0;
   std::uint32_t aborted = 0;
 };
 
-/// `aborts`: those that do not answer are reset, and their owners get ECONNABORTED. That needs CAP_NET_ADMIN and a
-/// kernel with CONFIG_INET_DIAG_DESTROY.
+/// Counts the connections to `peer`. If `aborts` is true, connections that received nothing within `quiet_for` are
+/// reset, and their owners get ECONNABORTED. That needs CAP_NET_ADMIN and a kernel with CONFIG_INET_DIAG_DESTROY.
 [[nodiscard]] PeerConnections connections_to(const Endpoint& peer, Duration quiet_for, bool aborts);
 
 }  // namespace shoal::reactor

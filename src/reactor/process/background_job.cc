@@ -11,10 +11,13 @@ namespace shoal::reactor {
 namespace {
 
 constexpr Duration kUnwatchedJobPoll = 10ms;
+// At shutdown, a job may run until it is kLastJobMost old, and always gets at least kLastJobLeast more. Longer limits
+// would let slower disks finish, but would delay the exit when a file system hangs.
 constexpr Duration kLastJobMost = 3s;
 constexpr Duration kLastJobLeast = 300ms;
 
-/// Whether this process has left a job behind. A stop has several jobs, and must not wait for a stall once for each.
+/// This flag is set once a job has timed out during shutdown. Later jobs then get only a short wait, so that one hung
+/// file system does not cost the full timeout for every job.
 bool& has_given_up_a_job() {
   static bool has_given_up = false;
   return has_given_up;

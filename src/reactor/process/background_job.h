@@ -1,4 +1,4 @@
-// Work that waits for the disk, done by a forked copy of this process so that the loop goes on answering.
+// BackgroundJob runs blocking disk I/O in a forked child process, so that the event loop stays responsive.
 #pragma once
 
 #include <functional>
@@ -18,32 +18,33 @@ class BackgroundJob {
   using Work = std::function<Result<void>()>;
   using Done = std::function<void(const Result<void>&)>;
 
-  /// `done` is called once for each `start`, never inside it.
+  /// `done` is called once per job, and never from within start().
   BackgroundJob(Loop& loop, Done done);
-  /// Waits as `finish` does; `done` is not called.
+  /// Waits for a running job as finish() does, but does not call `done`.
   ~BackgroundJob();
   BackgroundJob(const BackgroundJob&) = delete;
   BackgroundJob& operator=(const BackgroundJob&) = delete;
 
-  /// Names the file or directory that people are told of if a job hangs.
+  /// Sets the path that is named in error messages if a job hangs.
   void set_path(std::string path) { path_ = std::move(path); }
 
-  /// `work` sees the memory as it is now, and no descriptor but `kept_fds`. It must not count on changing memory, nor
-  /// on not changing it: where no process can be started it is done here and now. REQUIRES: not running.
+  /// Runs `work` in a child that keeps only the standard streams and `kept_fds` open. If forking fails, `work` runs
+  /// synchronously in this process instead, so its changes to memory may or may not be visible to the caller. REQUIRES:
+  /// !is_running().
   void start(const Work& work, KeptFds kept_fds = kNoFds);
-  /// The same for work that returns bytes, which `done` gets from `take_output`.
+  /// Works like start(), but `work` returns bytes, which the `done` callback can fetch with take_output().
   void start_with_output(const ForkedCall::Work& work, KeptFds kept_fds = kNoFds);
   [[nodiscard]] std::string take_output() { return std::exchange(output_, {}); }
   [[nodiscard]] bool is_running() const { return call_.has_value(); }
-  /// REQUIRES: running.
+  /// REQUIRES: is_running().
   [[nodiscard]] Duration age() const { return call_->age(); }
 
-  /// Blocks for at most `most`, and calls `done` if the work is over by then.
+  /// Blocks until the job finishes or the given time has passed. Calls `done` if the job has finished.
   void wait(Duration most);
-  /// For the way out: blocks until the work is over, and calls `done`. Work that hangs is killed after a few seconds,
-  /// and has failed with kStalled.
+  /// Blocks until the job finishes, and calls `done`. Use this during shutdown. A job that hangs is killed after a few
+  /// seconds, and fails with kStalled.
   void finish();
-  /// Kills the work; `done` is not called.
+  /// Kills the job without calling `done`.
   void cancel();
 
  private:
@@ -55,7 +56,7 @@ class BackgroundJob {
   std::string path_;
   std::optional<ForkedCall> call_;
   Watch report_;
-  Timer timer_;  // For a call whose descriptor is not watched.
+  Timer timer_;  // The timer polls the job if the event loop cannot watch its descriptor.
   std::string output_;
 };
 

@@ -15,7 +15,7 @@
 
 #include "reactor/system.h"
 
-// From the linker: where the program's image begins, and where its code ends.
+// The linker defines these symbols at the start of the program's image and at the end of its code.
 extern "C" const char program_begin[] __asm__("__ehdr_start");
 extern "C" const char program_code_end[] __asm__("_etext");
 
@@ -30,9 +30,9 @@ constexpr CrashSignal kCrashSignals[] = {{SIGSEGV, "SIGSEGV"}, {SIGABRT, "SIGABR
                                          {SIGILL, "SIGILL"},   {SIGFPE, "SIGFPE"},   {SIGTRAP, "SIGTRAP"},
                                          {SIGSYS, "SIGSYS"}};
 constexpr std::size_t kFramesMax = 48;
-constexpr int kCrashWriteTimeoutMs = 1000;  // A log that nobody reads must not keep a crashed process alive.
+constexpr int kCrashWriteTimeoutMs = 1000;  // A blocked stderr must not keep a crashed process alive.
 
-/// The interrupted code's stack, as offsets into the program's file, which is what addr2line takes.
+/// Captures the stack of the code that crashed, as offsets into the executable that addr2line can resolve.
 class StackTrace {
  public:
   void capture() {
@@ -45,8 +45,8 @@ class StackTrace {
   _Unwind_Reason_Code add(_Unwind_Context* frame) {
     int was_interrupted = 0;
     std::uintptr_t address = _Unwind_GetIPInfo(frame, &was_interrupted);
-    if (frames_ == 0 && was_interrupted == 0) return _URC_NO_REASON;  // The handler's own frames.
-    // A return address may belong to the next line, or the next function. One byte earlier is inside the call.
+    if (frames_ == 0 && was_interrupted == 0) return _URC_NO_REASON;  // Skip the signal handler's own frames.
+    // A return address may belong to the next line or function, so step back one byte into the call instruction.
     if (was_interrupted == 0) --address;
     const auto begin = reinterpret_cast<std::uintptr_t>(program_begin);
     if (address >= begin && address < reinterpret_cast<std::uintptr_t>(program_code_end)) {
@@ -64,17 +64,19 @@ class StackTrace {
   std::size_t frames_ = 0;
 };
 
-// Global, as signal handlers are. Nothing in the handler allocates: the heap may be what is broken.
+// This state is global so that the signal handler can reach it. The handler never allocates, because the heap may be
+// corrupt.
 struct {
   std::string_view version;
   std::string_view commit;
   LogFormat format = LogFormat::kText;
-  volatile std::sig_atomic_t signal = 0;  // The first one.
+  volatile std::sig_atomic_t signal = 0;  // This keeps the original signal, even if the handler itself crashes.
   volatile std::sig_atomic_t is_unwinding = 0;
   sigjmp_buf after_unwinding = {};
   StackTrace trace;
 } crash;
-alignas(16) char crash_stack[std::size_t{64} * 1024];  // The crash may be a stack overflow.
+// The handler runs on its own stack, because the crash may be a stack overflow.
+alignas(16) char crash_stack[std::size_t{64} * 1024];
 
 void write_crash_line(void* /*context*/, std::string_view line) {
   pollfd ready{STDERR_FILENO, POLLOUT, 0};
@@ -84,13 +86,13 @@ void write_crash_line(void* /*context*/, std::string_view line) {
 [[noreturn]] void die_of(int signal) {
   for (const CrashSignal& each : kCrashSignals) std::signal(each.number, SIG_DFL);
   std::raise(signal);
-  // Process 1 is immune to the signals that it sends itself, but not to a real fault: this page is read-only.
+  // PID 1 ignores signals that it sends to itself, so cause a real fault by writing to a read-only page.
   *const_cast<volatile char*>(program_begin) = 0;
   ::_exit(128 + signal);
 }
 
 void on_crash(int signal) {
-  // A damaged stack can crash the unwinder. The frames up to there are worth reporting.
+  // A corrupt stack can crash the unwinder. In that case, jump back and report the frames collected so far.
   if (crash.is_unwinding != 0) siglongjmp(crash.after_unwinding, 1);
   if (crash.signal != 0) die_of(crash.signal);
   crash.signal = signal;
@@ -110,7 +112,7 @@ void on_crash(int signal) {
   die_of(crash.signal);
 }
 
-/// The bytes of the build id in a segment of ELF notes; empty if it is not there.
+/// Returns the raw build id from a segment of ELF notes, or an empty string if the segment has none.
 std::string_view build_id_in(std::string_view notes) {
   const auto padded = [](std::size_t size) { return (size + 3) / 4 * 4; };
   ElfW(Nhdr) note{};
@@ -138,7 +140,8 @@ void report_crashes(std::string_view version, std::string_view commit) {
   action.sa_handler = &on_crash;
   action.sa_flags = SA_ONSTACK | SA_NODEFER;
   sigemptyset(&action.sa_mask);
-  sigaddset(&action.sa_mask, SIGPIPE);  // A closed log must not become the cause of death.
+  // If stderr is a broken pipe, SIGPIPE must not kill us before the original signal does.
+  sigaddset(&action.sa_mask, SIGPIPE);
   for (const CrashSignal& each : kCrashSignals) ::sigaction(each.number, &action, nullptr);
 }
 
@@ -151,7 +154,8 @@ FixedString<64> build_id() {
   std::size_t size = 0;
   for (const auto& segment : segments) {
     if (segment.p_type != PT_NOTE || size > 0) continue;
-    // Notes lie in the first loaded segment, which maps the file from its beginning.
+    // The file offset also works as a memory offset, because the notes are in the first loaded segment, which starts at
+    // offset 0.
     for (const unsigned char byte :
          build_id_in({program_begin + segment.p_offset, segment.p_filesz}).substr(0, sizeof hex / 2)) {
       for (const int digit : {byte / 16, byte % 16}) hex[size++] = "0123456789abcdef"[digit];

@@ -1,5 +1,5 @@
-// One log line when the process crashes: the signal, which build it is, and the stack. The process then dies of the
-// signal, so the kernel still writes a core.
+// Logs one line with the signal, the build and a stack trace when the process crashes. The signal then terminates the
+// process as usual, so the kernel still writes a core dump.
 #pragma once
 
 #include <string_view>
@@ -8,13 +8,13 @@
 
 namespace shoal::reactor {
 
-/// Installs the signal handlers, unless a sanitizer has its own. The texts must live as long as the process.
+/// Installs the signal handlers, unless a sanitizer has installed its own. Both strings must stay valid until exit.
 void report_crashes(std::string_view version, std::string_view commit);
 
-/// Text until this is called.
+/// The default format is LogFormat::kText.
 void set_crash_report_format(LogFormat format);
 
-/// The linker's hash of this program in hex, which its debug symbols have too. Empty if it was linked without one.
+/// Returns the GNU build id in hex, which identifies the matching debug symbols, or an empty string if there is none.
 [[nodiscard]] FixedString<64> build_id();
 
 }  // namespace shoal::reactor

@@ -15,7 +15,7 @@ OwnedFd DetachedProcess::create_output(const std::string& path_prefix) {
   path_ = path_prefix + "XXXXXX" + suffix;
   OwnedFd writer(::mkostemps(path_.data(), static_cast<int>(suffix.size()), O_APPEND | O_CLOEXEC));
   if (!writer.open()) return writer;
-  // Children inherit the lock with the descriptor, so it lasts until the last writer is gone.
+  // Children inherit this lock with the descriptor, so release_output() can use it to tell whether any writer is left.
   ::flock(writer.get(), LOCK_EX | LOCK_NB);
   reader_.reset(::open(path_.c_str(), O_RDONLY | O_CLOEXEC));
   return writer;
@@ -45,7 +45,7 @@ std::string DetachedProcess::take_output() {
   constexpr off_t kBytesMost = 1 << 20;
   const off_t end = reader_.open() ? ::lseek(reader_.get(), 0, SEEK_END) : -1;
   if (end < 0) return {};
-  if (end < offset_) offset_ = 0;  // `echo >/dev/stderr` truncates the file.
+  if (end < offset_) offset_ = 0;  // The program may have truncated the file, as `echo >/dev/stderr` does.
   offset_ = std::max(offset_, end - kBytesMost);
   std::string text(static_cast<std::size_t>(end - offset_), '\0');
   const ssize_t size = std::max<ssize_t>(::pread(reader_.get(), text.data(), text.size(), offset_), 0);

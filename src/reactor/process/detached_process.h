@@ -1,7 +1,7 @@
-// Runs a program that may outlive this process, or may leave others behind that do.
+// DetachedProcess runs a program that may outlive this process, or whose children may.
 //
-// The program has a session of its own, so Ctrl-C does not reach it. Its output goes to a temporary file. A pipe would
-// break when this process exits, and our own stderr would keep ssh or a pipeline waiting for the last writer.
+// The program gets its own session, so Ctrl-C does not reach it. Its output goes to a temporary file. A pipe would
+// break when this process exits, and if the program inherited our stderr, ssh or a shell pipeline would wait for it.
 #pragma once
 
 #include <sys/types.h>
@@ -17,16 +17,18 @@ namespace shoal::reactor {
 
 class DetachedProcess {
  public:
-  /// The file's name begins with `path_prefix`. If it cannot be created, the program writes to our stderr.
+  /// The output file's path starts with `path_prefix`. If the file cannot be created, the program writes to our stderr.
   [[nodiscard]] Result<void> start(SpawnOptions command, const std::string& path_prefix);
 
-  /// Returns the program's status, as a shell gives it, once after its exit. It is 0 if a Reaper has taken the status.
+  /// Returns the exit status (128 + n for signal n) on the first call after the program has exited, and nullopt on all
+  /// other calls. The status is 0 if other code has already reaped the process.
   [[nodiscard]] std::optional<int> take_exit();
-  /// Returns 0 unless the program was running at the last `take_exit`.
+  /// Returns the program's pid, or 0 before start() and after take_exit() has reported the exit.
   [[nodiscard]] pid_t pid() const { return pid_; }
-  /// Returns the output since the last call, or the end of it if there is much.
+  /// Returns the output written since the previous call, limited to the last 1 MiB.
   [[nodiscard]] std::string take_output();
-  /// Stops reading the output. Returns the file's path if some process still writes there, and otherwise removes it.
+  /// Stops reading the output. If some process still has the output file open for writing, returns its path. Otherwise
+  /// deletes the file and returns an empty string.
   [[nodiscard]] std::string release_output();
 
  private:

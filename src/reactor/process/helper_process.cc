@@ -57,7 +57,7 @@ HelperProcess::~HelperProcess() {
   ::shutdown(link_.get(), SHUT_WR);
   while (receive(kEndWait)) {
   }
-  // It has closed its end, so that nothing is lost, or it hangs.
+  // By now the helper has either finished and closed its socket, or is hung. In both cases it is safe to kill.
   if (::waitpid(pid_, nullptr, WNOHANG) != 0) return;
   ::kill(pid_, SIGKILL);
   while (::waitpid(pid_, nullptr, 0) < 0 && errno == EINTR) {
@@ -68,7 +68,7 @@ ParentLink::ParentLink(Loop& loop, std::function<void()> on_end)
     : on_end_(std::move(on_end)),
       watch_(
           loop,
-          [](void* context, Watch::Ready) {  // The parent never writes.
+          [](void* context, Watch::Ready) {  // The parent never writes, so readable means EOF.
             auto* const self = static_cast<ParentLink*>(context);
             self->watch_.want(false, false);
             self->on_end_();

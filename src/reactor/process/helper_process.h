@@ -1,4 +1,5 @@
-// A forked copy of this process that serves it for a while, and never outlives it by more than its last words.
+// Runs a function in a forked helper process that can send messages to its parent. When the parent finishes or dies,
+// the helper is notified so that it can clean up and exit.
 #pragma once
 
 #include <sys/types.h>
@@ -15,19 +16,20 @@
 
 namespace shoal::reactor {
 
-/// The parent's side.
+/// The parent uses HelperProcess to start the helper and receive its messages.
 class HelperProcess {
  public:
   HelperProcess() = default;
-  /// Tells the helper to end, and waits until it has; after kEndWait it is killed.
+  /// Asks the helper to exit and waits for it. Kills the helper if it has not exited after kEndWait.
   ~HelperProcess();
   HelperProcess(const HelperProcess&) = delete;
   HelperProcess& operator=(const HelperProcess&) = delete;
 
-  /// Runs `body` in the child, with the descriptor for its ParentLink. The child has a session of its own and ignores
-  /// the signals that ask for a stop: the parent may still need it after one. REQUIRES: no Loop exists; not started.
+  /// Forks and runs `body` in the child, passing it the descriptor for ParentLink::open(). The child gets its own
+  /// session and ignores SIGINT, SIGTERM and SIGHUP, because the parent may still need it while shutting down.
+  /// REQUIRES: no Loop exists, and start() has not been called before.
   [[nodiscard]] Result<void> start(const std::function<void(OwnedFd)>& body);
-  /// The helper's next message; nothing if it has ended or says nothing in time.
+  /// Returns the helper's next message, or nullopt if the helper has exited or the wait times out.
   [[nodiscard]] std::optional<std::string> receive(Duration wait);
 
  private:
@@ -37,13 +39,13 @@ class HelperProcess {
   OwnedFd link_;
 };
 
-/// The child's side.
+/// The helper uses ParentLink to communicate with its parent.
 class ParentLink {
  public:
-  /// `on_end` is called once: the parent is done, or dead.
+  /// `on_end` is called once, when the parent destroys its HelperProcess or dies.
   ParentLink(Loop& loop, std::function<void()> on_end);
   [[nodiscard]] Result<void> open(OwnedFd fd);
-  /// One message, not empty; cut at 4 kB.
+  /// Sends one message, which must not be empty. Messages are truncated to 4 KiB.
   void send(std::string_view message);
 
  private:

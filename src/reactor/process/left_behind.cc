@@ -12,13 +12,13 @@ namespace {
 
 constexpr int kLooksMost = 3;
 
-/// Empty for one that has ended and waits to be waited for.
+/// Returns the process's name, or an empty string if it is gone or a zombie.
 std::string name_of_running(pid_t pid) {
   constexpr std::size_t kStatBytesMax = 4096;
   const Result<std::string> read = read_file("/proc/" + std::to_string(pid) + "/stat", kStatBytesMax);
   if (!read.ok()) return {};
   const std::string& stat = read.value();
-  // "PID (NAME) STATE ...": the name may hold anything, brackets too.
+  // The format is "PID (NAME) STATE ...", where NAME may itself contain parentheses.
   const std::size_t begin = stat.find('(');
   const std::size_t end = stat.rfind(')');
   if (begin == std::string::npos || end == std::string::npos || end + 2 >= stat.size()) return {};
@@ -31,7 +31,8 @@ std::string name_of_running(pid_t pid) {
 std::vector<LeftBehind> left_behind_by(pid_t leader, bool any) {
   const std::string mark = "LISTEN_PID=" + std::to_string(leader);
   std::vector<LeftBehind> out;
-  // A daemon's parent may end between the two looks at it, and the daemon is our child only from then on.
+  // If a child exits during the scan, we adopt its children too late for them to be in our list. One of them could be
+  // the daemon that we are looking for, so scan again.
   bool some_ended = true;
   for (int looks = 0; looks < kLooksMost && some_ended && out.empty(); ++looks) {
     some_ended = false;

@@ -1,4 +1,5 @@
-// A server that goes into the background leaves the process that was started, which then ends with 0.
+// Detects a server that has daemonised. In that case the process that we started exits with status 0, while its
+// descendants keep running.
 #pragma once
 
 #include <sys/types.h>
@@ -10,12 +11,12 @@ namespace shoal::reactor {
 
 struct LeftBehind {
   pid_t pid = 0;
-  std::string name;  // As ps shows it.
+  std::string name;  // This is the process name that ps shows.
 };
 
-/// What runs on after `leader`, a child of ours that has ended: of its process group, or away from it and started with
-/// the listener that was passed to `leader`. `any`: whatever else has become our child counts too, for a leader beside
-/// which there is no other. Needs orphans to become ours (become_subreaper), and /proc.
+/// Returns the processes left running by `leader`, a child of ours that has exited. These are our children that are in
+/// its process group or have inherited its LISTEN_PID variable. If `any` is true, all our children count, which is
+/// correct only if `leader` was our only child. This needs /proc, and become_subreaper() so that we adopt orphans.
 [[nodiscard]] std::vector<LeftBehind> left_behind_by(pid_t leader, bool any);
 
 }  // namespace shoal::reactor

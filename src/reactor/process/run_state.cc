@@ -17,7 +17,7 @@ bool file_contains(const std::string& path, std::string_view text) {
 }  // namespace
 
 RunState run_state(pid_t pid) {
-  // "PID (NAME) STATE ...": the name may hold anything, brackets too.
+  // The format is "PID (NAME) STATE ...", where NAME may itself contain parentheses.
   const std::string stat = text_of(pid, "stat");
   const std::size_t name_end = stat.rfind(')');
   if (name_end == std::string::npos || name_end + 2 >= stat.size()) return RunState::kGone;

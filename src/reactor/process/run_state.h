@@ -1,4 +1,4 @@
-// Whether a process can run, as /proc and the cgroup file system show it.
+// Detects whether a process is stopped or frozen, using /proc and the cgroup file system.
 #pragma once
 
 #include <sys/types.h>
@@ -10,13 +10,13 @@
 namespace shoal::reactor {
 
 enum class RunState : std::uint8_t {
-  kGone,  // Also a zombie, and whatever /proc does not show.
+  kGone,  // This includes zombies, and processes that are not visible in /proc.
   kRuns,
-  kStopped,  // By a signal or a debugger.
+  kStopped,  // A signal or a debugger has stopped the process.
 };
 [[nodiscard]] RunState run_state(pid_t pid);
 
-/// Whether the freezer of cgroup v1 or v2 holds a process. `cgroups`: its /proc/PID/cgroup.
+/// Returns true if a process is frozen by cgroup v1 or v2. `cgroups` is the content of its /proc/PID/cgroup.
 [[nodiscard]] bool is_frozen(std::string_view cgroups, const std::string& root = "/sys/fs/cgroup");
 
 }  // namespace shoal::reactor

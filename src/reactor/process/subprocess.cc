@@ -14,7 +14,8 @@
 namespace shoal::reactor {
 namespace {
 
-// So many reads empty a full pipe. The limit keeps a program that writes without end from holding up the loop.
+// Sixteen reads of 4 KiB empty a full 64 KiB pipe. The limit keeps a program with endless output from blocking the
+// loop.
 constexpr int kOutputReadsPerTurn = 16;
 constexpr std::size_t kOutputReadBytes = 4096;
 
@@ -50,7 +51,8 @@ void Subprocess::start(SpawnOptions command, Duration timeout, Done done) {
 Result<void> Subprocess::try_start(SpawnOptions command, Done done) {
   SHOAL_ASSERT(!is_running());
   const Result<OwnedFd> write_end = redirect_output(command);
-  if (!write_end.ok()) return Error{EMFILE, write_end.error().message};  // It always counts as a resource error.
+  // Report any failure to create the pipe as EMFILE, so that callers treat it as a temporary lack of resources.
+  if (!write_end.ok()) return Error{EMFILE, write_end.error().message};
   Result<void> launched = launch(command);
   if (launched.ok()) done_ = std::move(done);
   return launched;
@@ -71,7 +73,8 @@ Result<OwnedFd> Subprocess::redirect_output(SpawnOptions& command) {
 
 Result<void> Subprocess::launch(const SpawnOptions& command) {
   SHOAL_ASSERT(command.own_group);
-  child_.cancel();  // The exit of a program that was stopped must not end this run.
+  // Stop watching any previously killed program, so that its exit is not mistaken for the new program's.
+  child_.cancel();
   const Result<pid_t> spawned = spawn(command);
   if (!spawned.ok()) {
     pipe_.close();
@@ -117,7 +120,7 @@ void Subprocess::on_exit(const ExitStatus& status) {
   finish();
 }
 
-// A child of the program may keep the pipe open, so we take what the pipe holds and do not wait for its end.
+// A child of the program may keep the pipe open, so we read what is available instead of waiting for EOF.
 ProcessResult Subprocess::take_result() {
   read_output();
   pipe_.close();

@@ -1,8 +1,9 @@
-// A Subprocess runs a program to its end, in a process group of its own, and reports its exit status and output.
+// A Subprocess runs a program to completion in its own process group, and reports its exit status and output.
 //
 //   process.start(command, 30s, [](const ProcessResult& result) { ... });
 //
-// It runs one program at a time, and holds no descriptor or buffer between runs. The loop must have a Reaper.
+// It runs one program at a time, and holds no descriptor or buffer between runs. The event loop must have a Reaper, the
+// object that collects exited children.
 #pragma once
 
 #include <sys/types.h>
@@ -24,7 +25,8 @@
 namespace shoal::reactor {
 
 struct ProcessResult {
-  /// The status is a shell's: 128 + n after signal n, 127 for a missing program, 126 for one that cannot be executed.
+  /// As in a shell, the status is 128 + n after signal n, 127 if the program is missing, and 126 if it cannot be
+  /// executed.
   int status = 0;
   bool timed_out = false;
   /// This holds stdout and stderr together, or the reason why the program could not be started.
@@ -39,15 +41,16 @@ class Subprocess {
   enum class Capture : std::uint8_t {
     kHead,  // The first bytes of the output are kept.
     kTail,  // The last bytes are kept.
-    kNone,  // The output goes where the SpawnOptions say.
+    kNone,  // The output is not captured, and goes to the descriptors in SpawnOptions.
   };
   struct Options {
     Capture capture = Capture::kHead;
     std::size_t output_bytes_max = 16'384;
-    /// If this is false, what the program has started outlives it, as the HAProxy of a reload command must.
+    /// If true, the program's process group is killed when the program exits. Leave this false if its children must
+    /// survive, as when a reload command starts a new HAProxy.
     bool kills_group_at_exit = false;
   };
-  /// The callback comes once, and never inside the call that starts the program. It may start the next one.
+  /// The callback runs once, and never from within start() or try_start(). It may start another program.
   using Done = std::function<void(const ProcessResult& result)>;
 
   explicit Subprocess(Loop& loop);
@@ -59,8 +62,8 @@ class Subprocess {
   /// Starts the program, and kills its group after `timeout`. A failure to start is reported through `done` too. If no
   /// pipe can be opened, the program runs without its output being captured. REQUIRES: !is_running().
   void start(SpawnOptions command, Duration timeout, Done done);
-  /// Starts the program for a caller that keeps the deadline itself. If the program or its pipe cannot be set up, this
-  /// returns the error, and `done` is not called. REQUIRES: !is_running().
+  /// Starts the program without a timeout. If the program or its pipe cannot be set up, this returns the error, and
+  /// `done` is not called. REQUIRES: !is_running().
   [[nodiscard]] Result<void> try_start(SpawnOptions command, Done done);
   /// Kills a running program with its group, and returns the output so far. `done` is not called.
   std::string stop();
@@ -92,10 +95,10 @@ class Subprocess {
   Done done_;
 };
 
-/// Runs the program on a loop of its own, and blocks until it has ended. REQUIRES: the process has no Reaper.
+/// Runs the program on a temporary event loop, and blocks until it exits. REQUIRES: this process has no Reaper.
 [[nodiscard]] ProcessResult run_to_end(SpawnOptions command, Duration timeout);
 
-/// Adds the variables (NAME=VALUE) to `environment`, in place of those with the same names.
+/// Adds the variables (NAME=VALUE) to `environment`, replacing any with the same names.
 void set_variables(std::vector<std::string>& environment, std::span<const std::string> variables);
 
 }  // namespace shoal::reactor

@@ -1,8 +1,8 @@
-// The terminal on which we were started, for a worker that reads there, and for a command that asks a question.
+// Handles the terminal on which shoal was started, for workers that read from it and commands that prompt the user.
 //
-// The kernel stops whoever reads a terminal from the background of its session, and the worker, which has a process
-// group of its own, is in the background. One in a session of its own is none of the terminal's processes: it reads and
-// sets modes like anybody who has the descriptor, and Ctrl-C still goes to the foreground, which is us.
+// A worker in its own process group would be a background job, which the kernel stops (SIGTTIN) when it reads the
+// terminal. Such a worker therefore gets its own session, where job control does not apply. It can read and change
+// terminal modes through the inherited descriptor, while Ctrl-C still goes to shoal.
 #pragma once
 
 #include <termios.h>
@@ -15,18 +15,18 @@
 
 namespace shoal::reactor {
 
-/// Descriptor 0 is our terminal, and we are in its foreground: not started with `&`.
+/// Returns true if stdin is our controlling terminal and we are its foreground job (not started with `&`).
 [[nodiscard]] bool in_foreground_of_terminal();
 
-/// Returns true if stdin is a terminal that we may read, and stderr or stdout is one too.
+/// Returns true if stdin is a terminal that we may read, and stderr or stdout is also a terminal.
 [[nodiscard]] bool can_ask_at_terminal();
-/// Shows the question, and blocks until a line is typed. Returns that line, or nothing if none comes in time.
+/// Prints the question and blocks until the user enters a line. Returns the line, or an empty string on timeout.
 [[nodiscard]] std::string ask_at_terminal(std::string_view question, Duration wait);
 
-/// Gives back the modes that a worker may have left behind: no echo, no lines.
+/// Saves and restores the terminal's modes, because a worker may exit with echo or line buffering turned off.
 class TerminalModes {
  public:
-  /// Remembers how they are. Nothing where there is no terminal.
+  /// Saves the current modes. Does nothing unless we are in the foreground of a terminal.
   void remember();
   void restore() const;
 
