@@ -99,7 +99,6 @@ TEST_CASE("The mark on an earlier start's slot does not keep out the next start 
       h.member("a", 2);
       h.run(1s);
       CHECK(h.standing("a", 2).server.view() == "shoal-2");
-
       h.run(10s);
       CHECK(h.standing("a", 2).in_rotation);
       // No task has slot 1's address, so the slot goes into maintenance even if the operator had only drained it.

@@ -15,7 +15,7 @@ using namespace shoal::sidecar;
 
 std::uint32_t hashed_position(std::uint32_t host) { return haproxy::ServerId(endpoint_number(host)).value(); }
 
-/// Two hosts whose endpoints hash to the same position.
+/// Returns two host numbers whose addresses hash to the same position on HAProxy's consistent-hash ring.
 std::pair<std::uint32_t, std::uint32_t> colliding_hosts() {
   std::map<std::uint32_t, std::uint32_t> hosts;
   for (std::uint32_t host = 1;; ++host) {

@@ -10,7 +10,8 @@ using namespace shoal;
 using namespace shoal::sidecar;
 
 struct Fixture : DecidingParts {
-  /// The task fails, and its endpoint answers the probe that follows.
+  /// Marks the task at `host` as failed, and completes the resulting test connection with `result`. Returns the state
+  /// that the sidecar then wants for the task's server.
   Goal fail(std::uint32_t row, std::uint32_t host, ConnectResult result) {
     set_status(host, MemberStatus::kFailed);
     CHECK(goal(row) == Goal::kInRotation);

@@ -6,7 +6,8 @@
 
 namespace shoal::sidecar::shared_outage_test {
 
-/// A chosen server in rotation, and one of another version on standby.
+/// Models a backend with two servers. `chosen` gets all requests. `other` runs a different version, which is on standby
+/// with 0% of the requests.
 struct TwoVersions {
   TwoVersions() {
     REQUIRE(share::parse_rule("v=2 0%", rule) == "");
@@ -17,7 +18,7 @@ struct TwoVersions {
     REQUIRE_FALSE(switches_after(1h));
   }
 
-  /// Lets the time pass, and returns true if the next decision gives the other version a weight.
+  /// Advances the clock, and returns true if the sidecar then gives `other` a nonzero weight.
   bool switches_after(Duration time) {
     now += time;
     policy.outage = outage.update(now, policy, servers, asks_members);

@@ -13,7 +13,7 @@
 namespace shoal::sidecar::sidecar_test {
 namespace {
 
-constexpr int kTasks = 600;  // More than one outbox has room for.
+constexpr int kTasks = 600;  // This many tasks produce more events than fit into a single SidecarOutbox.
 
 struct Asked {
   std::uint64_t token = 0;
@@ -28,13 +28,14 @@ Options options() {
   return out;
 }
 
-/// A sidecar whose HAProxy never answers.
+/// Simulates a sidecar whose HAProxy never responds.
 struct Alone {
   Instant now{};
   Sidecar sidecar{options(), {}, Rng(5), now};
   SidecarOutbox out{1, haproxy::SessionOptions{}, {}};
   std::deque<Asked> asked;
-  std::map<std::string, int> told;  // How often the log says that it waits.
+  // Counts, for each task, the log events that report the task as waiting for HAProxy.
+  std::map<std::string, int> told;
   int warnings = 0;
 
   void drain() {

@@ -28,7 +28,7 @@ void set_rule(SilentStage& s, NodeAsVersion& tags, std::string_view text) {
   });
 }
 
-/// Without a request at any server HAProxy has no traffic.
+/// Ends all requests, and waits until the sidecar considers HAProxy idle, which takes 30 s.
 void end_requests(SilentStage& s) {
   for (std::size_t i = 0; i < s.hosts.size(); ++i) s.server(static_cast<int>(i)).sessions = 0;
   s.run(32s);
@@ -50,7 +50,8 @@ TEST_CASE("silent hosts: under traffic the server is out within 2 s, its request
   s.run(1500ms);
   CHECK(s.hosts[0].aborts.size() == 1);
   s.run(10s);
-  CHECK(s.hosts[0].aborts.size() == 3);  // The fake's request never ends.
+  // The sidecar repeats the abort, because the fake HAProxy never ends the request.
+  CHECK(s.hosts[0].aborts.size() == 3);
   s.hosts[0].is_up = true;
   s.run(2500ms);
   CHECK(!s.is_out(0));
@@ -96,7 +97,7 @@ TEST_CASE("silent hosts: without traffic no worker is probed, and the lifeline t
   s.run(3s);
   CHECK(s.is_out(0));
   s.run(5s);
-  CHECK(s.hosts[0].aborts.empty());  // It has no request.
+  CHECK(s.hosts[0].aborts.empty());  // The server has no request to abort.
 }
 
 TEST_CASE("silent hosts: no rounds for many servers, nor for a worker that expects more than a connect") {
@@ -215,7 +216,7 @@ TEST_CASE("silent hosts: when the first of all answers again, the others get the
       for (auto& host : s.hosts) host.is_up = false;
       s.run(outage);
       s.hosts[0].is_up = true;
-      s.run(1s);  // For ARP.
+      s.run(1s);  // Hosts 1 and 2 become reachable a second later, as if ARP had to resolve them again.
       s.hosts[1].is_up = s.hosts[2].is_up = true;
       s.run(8s);
       for (std::size_t host = 0; host < 3; ++host) CHECK(s.hosts[host].aborts.empty());
@@ -242,7 +243,7 @@ TEST_CASE("silent hosts: sessions are not shut down while one of them is connect
   SilentStage s(2);
   s.kernel_aborts = false;
   s.h.haproxy().set_version("2.6.12-1+deb12u4");
-  // As 2.6.12 lists them.
+  // Formats a session as `show sess` does in HAProxy 2.6.12. State 5 means connecting, and 8 means established.
   const auto session = [](const std::string& server, const std::string& state) {
     return "0x7fc19803a6f0: proto=tcpv4 src=127.0.0.1:55946 fe=www be=shoal srv=" + server +
            " ts=00 epoch=0 age=0s calls=1 rate=0 cpu=0 lat=0 rq[f=4dc00000h,i=16346,an=8000h,rx=,wx=,ax=] "

@@ -1,5 +1,6 @@
-// SilentHosts and the core on virtual time, with hosts that lose packets or fall silent. It stands for the kernel and
-// for app/sidecar/silence_monitor. Host N has the task web-N, whose record is number N.
+// SilentStage tests how a sidecar detects hosts that stop responding. It runs SilentHosts and the sidecar's Core on
+// virtual time, and replaces the kernel and app/sidecar/silence_monitor with simulated hosts that can lose packets or
+// go down. Host N runs the task web-N, which has index N in the sidecar's registry.
 #pragma once
 
 #include <functional>
@@ -15,17 +16,20 @@ namespace shoal::sidecar {
 class SilentStage {
  public:
   struct Host {
-    bool has_lifeline = true;  // Else it is known as a key of etcd is, and cannot speak.
+    // A lifeline is a TCP connection that the task keeps open to the sidecar. A task without one acts like a task that
+    // is registered only in etcd: the sidecar cannot exchange messages with it.
+    bool has_lifeline = true;
     bool is_up = true;
     bool takes_connections = true;
-    bool refuses_next_probe = false;  // The host is up a moment before its server listens.
+    bool refuses_next_probe = false;  // Simulates a host that comes up just before its server listens.
     bool passes_gossip = true;
     Duration round_trip = 1ms;
-    SilentHosts::Survey connections{2, 0, 2};  // HAProxy's, while it is not up.
+    // While the host is down, the kernel reports these counts for HAProxy's connections to it.
+    SilentHosts::Survey connections{2, 0, 2};
     int probes = 0;
     std::vector<Instant> aborts;
 
-    Instant heard_at{};  // On its lifeline.
+    Instant heard_at{};  // This is when the host last acknowledged a TCP keep-alive.
     Instant keep_alive_at{};
     bool is_quiet = false;
   };
@@ -53,7 +57,7 @@ class SilentStage {
   test::FakeHaproxy::Server& server(int host) { return *h.haproxy().find("shoal", "shoal-" + node(host) + "-1"); }
   bool is_out(int host) { return server(host).admin != 0 || server(host).weight == 0; }
 
-  /// Calls `each_step` every 10 ms.
+  /// Runs the simulation for `duration`, and calls `each_step` after every 10 ms.
   void run(Duration duration, const std::function<void()>& each_step = {}) {
     for (const Instant end = h.now + duration; h.now < end;) {
       for (std::size_t i = 0; i < hosts.size(); ++i) step_host(static_cast<int>(i));
@@ -69,11 +73,11 @@ class SilentStage {
 
   Harness h;
   std::vector<Host> hosts;
-  std::uint32_t loss_ppm = 0;  // Each way.
-  bool is_paused = false;      // The sidecar.
+  std::uint32_t loss_ppm = 0;  // Packets are lost at this rate, per million, in each direction.
+  bool is_paused = false;      // If true, the sidecar is suspended while the hosts keep running.
   bool kernel_aborts = true;
   Duration tick_gap = 1s;
-  // Faults for a simulator to find.
+  // Setting either of these to false injects a bug, to check that the simulation tests detect it.
   bool reads_lifelines = true;
   bool hears_quick_probes = true;
 
@@ -111,7 +115,8 @@ class SilentStage {
       h.core->registry().confirm(h.now, index, 1, 1);
       h.core->registry().on_answer(h.now, index, Harness::word(1, 1), h.now);
     }
-    if (h.core->registry().has_changed()) h.wish("", announce::Wish::kNone);  // Any input has the core act.
+    // Send Core a no-op input, so that it processes the changes in the registry.
+    if (h.core->registry().has_changed()) h.wish("", announce::Wish::kNone);
   }
 
   void tick() {

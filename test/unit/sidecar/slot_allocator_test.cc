@@ -12,7 +12,8 @@ using namespace shoal::sidecar;
 using Assignment = SlotAllocator::Assignment;
 
 struct Fixture : Parts {
-  /// HAProxy's table has one slot. Returns the row that it is matched with.
+  /// Simulates reading an HAProxy server list in which `row` is the only slot (a placeholder server from
+  /// `server-template`). Returns the index of the matching entry in `table`, or ServerTable::kNone.
   std::uint32_t read(haproxy::ServerRow row) {
     row.server = "shoal-1";
     slots.begin_table();

@@ -41,7 +41,7 @@ TEST_CASE_FIXTURE(Fixture, "A server's row follows HAProxy's table, and each tra
 
   haproxy.add_backend("shoal").servers.clear();
   read();
-  CHECK(table[row].used);  // Its task still wants it.
+  CHECK(table[row].used);  // HAProxy has lost the server, but its row stays while the task is alive.
   set_status(1, MemberStatus::kLeft);
   read();
   CHECK(!table[row].used);

@@ -1,4 +1,6 @@
-// Checks for every decision and every state of a server that the socket, a slot, a restore and the file agree.
+// Tests that the sidecar brings a server into the same target state by each of its four methods: managing a dynamic
+// server, filling a `server-template` slot, restoring a server after a reload, and writing haproxy.cfg. The tests cover
+// every combination of the sidecar's decision and the server's current state.
 #include "sidecar/policy/target.h"
 
 #include <doctest/doctest.h>
@@ -29,8 +31,9 @@ std::vector<ServerState> all_states() {
   return states;
 }
 
-/// Returns every combination of the fields that shape a target. A backup that has to yield is on standby without a
-/// weight, like a server whose share is 0%.
+/// Returns every combination of the Decision fields that affect a server's target state. Backup servers need no extra
+/// case: a backup that yields to a preferred backup gets Standby::kWithoutWeight, just like a server whose version gets
+/// 0% of the requests.
 std::vector<Decision> all_decisions() {
   std::vector<Decision> decisions;
   for (const Goal goal : {Goal::kNone, Goal::kUnverified, Goal::kInRotation, Goal::kOut, Goal::kDrain, Goal::kAbsent}) {
@@ -50,19 +53,20 @@ std::vector<Decision> all_decisions() {
   return decisions;
 }
 
-/// Describes what clients see of a server. They cannot tell maintenance from absence, nor a drain from weight 0.
+/// Describes a server's state from the clients' point of view. To clients, a server in maintenance looks the same as an
+/// absent server, and a draining server looks the same as a server with weight 0.
 std::string access_of(const ServerState& state) {
   if (state.is_closed()) return "closed";
   const std::string address(to_text(state.address).view());
   return address + (state.takes_new_clients() ? " weight " + std::to_string(state.weight) : " bound clients");
 }
 
-/// One server in a HAProxy process, which executes the sidecar's real commands.
+/// Models one HAProxy server, and applies the commands that the real sidecar code generates to it.
 class ModelServer {
  public:
   ModelServer(const ServerState& state, bool is_slot) : state_(state), is_slot_(is_slot) {}
 
-  /// Follows the reconciler until it has no further step.
+  /// Executes the steps that next_step() returns until no step is left.
   void reconcile(const Decision& decision) {
     for (int steps = 0;; ++steps) {
       SHOAL_ASSERT(steps < 6);
@@ -70,7 +74,8 @@ class ModelServer {
       if (step == Step::kNone) break;
       execute({0, decision.weight, step}, task_address);
     }
-    // The backend has cookies, so HaproxyInstance adds a server that is to be drained.
+    // Assume a backend with sticky cookies. There the real sidecar adds a missing server even in the drain state, so
+    // that clients with its cookie can still reach it.
     const ServerState target = target_of(decision, task_address, state_);
     if (!state_.exists && target.admin == AdminState::kDrain) restore(target);
   }
@@ -81,7 +86,7 @@ class ModelServer {
   }
 
   [[nodiscard]] const ServerState& state() const { return state_; }
-  /// Returns true if some command has let in clients that the final state keeps out.
+  /// Returns true if a command temporarily opened the server to clients that its final state excludes.
   [[nodiscard]] bool was_opened_too_far() const {
     return (has_left_maintenance_ && state_.is_closed()) || (has_got_new_clients_ && !state_.takes_new_clients());
   }
@@ -129,7 +134,7 @@ class ModelServer {
   bool has_got_new_clients_ = false;
 };
 
-/// Calls `check(decision, current, target)` for every pair.
+/// Calls `check(decision, current, target)` for every combination of a decision and a current server state.
 template <typename Check>
 void for_every_case(const Check& check) {
   const std::vector<ServerState> states = all_states();

@@ -34,7 +34,7 @@ TEST_CASE_FIXTURE(Reading, "Counters that begin again count from 0, and those of
   traffic.on_process_replaced();
   read(1s, 1000, 1000);
   CHECK(traffic.last().requests == 0);
-  row.id = 8;  // Another slot.
+  row.id = 8;  // A different server id means that these counters belong to another HAProxy server.
   read(1s, 1000, 1000);
   CHECK(traffic.last().requests == 0);
   CHECK(traffic.recent(now).errors == 11);

@@ -1,4 +1,5 @@
-// These tests have no traffic, so each level follows the clock. A task's version is the first letter of its name.
+// Tests how the sidecar raises a new server's weight gradually (warm-up). There is no traffic in these tests, so the
+// weight rises with time alone. A task's version is the first letter of its name.
 #include "sidecar/rotation/warm_ups.h"
 
 #include <doctest/doctest.h>
@@ -15,7 +16,7 @@ struct VersionInName final : TagSource {
 };
 
 struct Warming : Harness {
-  /// Announces a task with a warm-up of 20 s. The digit in its name is its host.
+  /// Announces a task with a warm-up of 20 s. The digit in `node` gives the address: "a2" runs at 10.0.0.2.
   void start_cold(const std::string& node, std::uint16_t worker_id = 1, bool is_backup = false) {
     announce::Announcement said = word(1, ++seq);
     said.role = {.is_backup = is_backup, .warm_up = {20, worker_id}};

@@ -1,4 +1,4 @@
-// Does for a Harness what the shell does for HAProxy's configuration file: writes it, and reloads HAProxy.
+// WrittenFile simulates writing haproxy.cfg and reloading HAProxy, for tests that run a sidecar in a Harness.
 #pragma once
 
 #include <algorithm>
@@ -13,7 +13,7 @@ namespace shoal::sidecar {
 struct WrittenFile {
   explicit WrittenFile(Harness& harness) : h(harness) {}
 
-  /// The names in the file, sorted.
+  /// Updates the simulated file, and returns the names of its servers, sorted and separated by spaces.
   std::string write() {
     if (!servers.empty() && !std::exchange(is_told, true)) h.file_servers(servers);
     servers = file_servers(h.now, *h.core, servers);

@@ -1,4 +1,4 @@
-# status: one doctest binary. It borrows the harness of the sidecar's tests.
+# Builds the unit tests of src/status/ as one doctest binary. They reuse the harness in test/unit/sidecar/.
 unit_status_sources = files(
   'routes_test.cc',
   'server_list_test.cc',

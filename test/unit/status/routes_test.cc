@@ -1,4 +1,4 @@
-// The way of a route from a task's declaration to what the task and people are told.
+// Tests how a sidecar handles a route that a task declares, and what status it reports to the task and to operators.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -11,7 +11,7 @@
 namespace shoal::status::routes_test {
 namespace {
 
-/// A sidecar that keeps routes, with room for the declaration of one task.
+/// Simulates a sidecar that manages routes. It can store the declared routes of only one task.
 struct Proxy : sidecar::Harness, sidecar::RouteJudge {
   Proxy() {
     router.set_knowledge({true, true, 0});

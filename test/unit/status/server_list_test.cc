@@ -17,7 +17,7 @@ namespace {
 
 using admin::ServerState;
 
-/// A sidecar at which web-1 and web-2 serve.
+/// Sets up a sidecar with the tasks web-1 and web-2 in rotation.
 struct TwoTasks : sidecar::Harness {
   TwoTasks() {
     settings.sockets.resize(1);
@@ -75,7 +75,8 @@ TEST_CASE_FIXTURE(TwoTasks, "no report takes an operator's maintenance for a fau
     CHECK(measures("by_hand", 1));
   }
   CHECK(row("web-2").state == ServerState::kOut);
-  CHECK(row("web-2").reason.starts_with("an operator "));  // Tasks recognise it by these words.
+  // Tasks rely on this exact prefix to recognise an operator's action.
+  CHECK(row("web-2").reason.starts_with("an operator "));
   CHECK(measures("out", 0));
   CHECK(summary().proxies.at(0).by_hand == 1);
   CHECK(summary().backends.at(0).node == "web-2");

@@ -13,7 +13,7 @@ namespace {
 using admin::ServerState;
 using admin::Severity;
 
-/// A ready task whose server is not in its sidecar's only HAProxy yet.
+/// Describes a task that is ready, but whose server has not been added to HAProxy yet. The sidecar manages one HAProxy.
 struct NewServer {
   NewServer() {
     task.is_ready = true;

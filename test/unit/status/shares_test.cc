@@ -1,4 +1,5 @@
-// The report of a backend's shares, and the metrics and findings that are made from it.
+// Tests the report on how a backend's requests are split between versions, and the metrics and warnings derived from
+// that report.
 #include <doctest/doctest.h>
 
 #include <string>

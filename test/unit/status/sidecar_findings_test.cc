@@ -1,4 +1,4 @@
-// What only a clock that is wrong would show.
+// Tests the diagnostic that a sidecar reports when a task's clock is ahead of the sidecar's.
 #include "status/sidecar_findings.h"
 
 #include <doctest/doctest.h>

@@ -17,7 +17,7 @@ namespace {
 
 using admin::ServerState;
 
-/// A task whose worker is ready, and which knows no sidecar yet.
+/// Sets up a task whose worker is ready. The task has not discovered any sidecar yet.
 struct ReadyTask {
   ReadyTask() {
     task.state = admin::TaskState::kReady;
@@ -29,7 +29,8 @@ struct ReadyTask {
       if (const auto* query = std::get_if<announce::SendQuery>(&effect.what)) token = query->token;
     }
   }
-  /// A sidecar joins and answers. It accepts the task if `refusal` is empty.
+  /// Simulates a sidecar that joins the cluster and responds to the task's announcement. The sidecar accepts the task
+  /// if `refusal` is empty.
   void hear(std::string_view sidecar, std::string_view refusal = {}) {
     send(sidecars.on_sidecar(now, sidecar, {IpAddress::v4(10, 0, 0, ++hosts), 7946}, MemberStatus::kAlive, 2));
     announce::AnnounceAnswer answer;

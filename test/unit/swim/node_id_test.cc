@@ -1,4 +1,5 @@
-// What a node does with messages for an earlier node at its address, and how it addresses its own.
+// Tests node ids, which distinguish a gossip node from an earlier node that had the same address. The tests cover
+// messages that arrive for the wrong id, and the recipient's id in outgoing messages.
 #include "swim/node_id.h"
 
 #include <doctest/doctest.h>
@@ -41,7 +42,8 @@ Memory datagram_for(NodeId to, std::initializer_list<Bytes> messages) {
   return out;
 }
 
-/// Starts a rejoin with "member" at 10.0.0.2, up to the ping. Returns the stream.
+/// Starts rejoining the cluster through "member" at 10.0.0.2, and stops once the initial ping is sent. Returns the TCP
+/// stream that carries the ping.
 StreamId begin_rejoin(LoneCore& me) {
   me.command([&](Outbox& out) { me.core.rejoin(me.now, "member", {peer(2), kMemberId}, true, out); });
   REQUIRE(me.streams.size() == 1);

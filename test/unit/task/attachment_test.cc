@@ -64,7 +64,7 @@ TEST_CASE("a listener that replaces the ready one keeps its place only if it is 
   for (int i = 0; i < 5; ++i) CHECK(quick.look({2}) == Check::kLeave);
   CHECK(quick.attachment.serves());
 
-  // One that crashes again and again does not get the time anew.
+  // If a server crashes repeatedly, its new listening sockets do not extend the deadline for becoming ready.
   Port crashing = serving_port();
   for (const std::uint64_t inode : {2U, 3U, 4U}) CHECK(crashing.look({inode}) == Check::kStart);
   CHECK_FALSE(crashing.attachment.serves());

@@ -29,7 +29,8 @@ struct Run {
   explicit Run(Phase phase) { enter(phase); }
   void enter(Phase phase) { drain.set_phase(now, phase); }
 
-  /// Makes each port check that is due within `time`, until there is a verdict.
+  /// Advances the clock by up to `time`, and reports `traffic` whenever the drain checks the worker's connections.
+  /// Returns the drain's outcome as soon as it has one, or nullopt if the time runs out.
   std::optional<Outcome> pass(Duration time, const Witnesses& witnesses, const Drain::Traffic& traffic = kIdle) {
     for (const Instant end = now + time;;) {
       if (const auto verdict = drain.poll(now, witnesses)) return verdict;

@@ -1,4 +1,5 @@
-// The values were read from connections of a HAProxy 2.6 to a server, Linux 6.18 with a tick of 4 ms.
+// Tests how a task infers from the kernel's TCP statistics whether a connection has a request in flight. The values
+// were recorded on connections from HAProxy 2.6 to a server, on Linux 6.18 with a 4 ms clock tick.
 #include "task/in_flight.h"
 
 #include <doctest/doctest.h>
@@ -19,9 +20,10 @@ Conversation seen(std::uint64_t received, Duration since_received, Duration sinc
 
 TEST_CASE("a connection that is kept for later has no request, but for a moment after its last answer") {
   CHECK(has_request(seen(3264, 100ms, 100ms, 60ms)));
-  CHECK_FALSE(has_request(seen(3264, 1436ms, 1436ms, 1392ms)));  // The ack of the answer came 40 ms after the request.
-  CHECK_FALSE(has_request(seen(68, 1536ms, 1428ms, 1428ms)));    // An answer after 108 ms.
-  CHECK_FALSE(has_request(seen(0, 20ms, 20ms, 20ms)));           // Connected, and nothing said.
+  // The client acknowledged the response about 40 ms after it sent the request.
+  CHECK_FALSE(has_request(seen(3264, 1436ms, 1436ms, 1392ms)));
+  CHECK_FALSE(has_request(seen(68, 1536ms, 1428ms, 1428ms)));  // The worker responded 108 ms after the request.
+  CHECK_FALSE(has_request(seen(0, 20ms, 20ms, 20ms)));         // The client has connected but sent nothing.
 }
 
 TEST_CASE("a request that the worker works on is in flight, however long it takes") {
@@ -42,7 +44,9 @@ TEST_CASE("a request in the same tick as the answer before it is in flight for a
   it.packets_sent = 113;
   CHECK(has_request(it));
   it.since_received = it.since_sent = it.since_acked = 6s;
-  CHECK_FALSE(has_request(it));  // Or an answer, after uploads in several packets.
+  // Stop counting the request after 6 s, because a completed response after multi-packet uploads gives the same
+  // statistics.
+  CHECK_FALSE(has_request(it));
 }
 
 TEST_CASE("an answer in several packets, acknowledged at once, keeps nobody waiting for long") {
@@ -76,10 +80,10 @@ TEST_CASE("a stream may pause for as long as it has talked") {
 
 TEST_CASE("an answer that took long is over soon for who has seen it being made") {
   Conversation it = seen(2861, 3752ms, 700ms, 700ms);
-  CHECK(has_request(it));  // It may have been talking for three seconds.
+  CHECK(has_request(it));  // This could be a pause in a response that has streamed for 3 s.
   it.since_waiting = 750ms;
   CHECK_FALSE(has_request(it));
-  it.since_waiting = 3s;  // It began to talk then.
+  it.since_waiting = 3s;  // The response may have been streaming ever since the client was last seen waiting, 3 s ago.
   CHECK(has_request(it));
 }
 
@@ -87,7 +91,8 @@ TEST_CASE("an upload is in flight while it pauses, too") { CHECK(has_request(see
 
 TEST_CASE("where HAProxy has counted no request, only a clear one counts") {
   CHECK(counts_as_request(seen(68, 1s, 3s, 1s), Evidence::kClear));
-  CHECK_FALSE(counts_as_request(seen(68, 996ms, 1s, 996ms), Evidence::kClear));  // HTTP/2's reply to an answer.
+  // Data that arrives 4 ms after a response may be just an HTTP/2 control frame.
+  CHECK_FALSE(counts_as_request(seen(68, 996ms, 1s, 996ms), Evidence::kClear));
   CHECK_FALSE(counts_as_request(seen(68, 4ms, 4ms, 4ms), Evidence::kClear));
   CHECK_FALSE(counts_as_request(seen(0, 1s, 3s, 1s), Evidence::kClear));
   Conversation first = seen(68, 0ms, 0ms, 0ms);
@@ -108,7 +113,7 @@ TEST_CASE("between requests that keep coming, an answer ends a request at once")
   CHECK(counts_as_request(seen(68, 100ms, 100ms, 100ms), Evidence::kCurrent));
   CHECK(counts_as_request(seen(2938, 60s, 15s, 15s), Evidence::kCurrent));
   CHECK_FALSE(is_long(seen(68, 0ms, 4ms, 0ms), Evidence::kCurrent));
-  CHECK(is_long(seen(68, 0ms, 1s, 0ms), Evidence::kCurrent));  // An upload.
+  CHECK(is_long(seen(68, 0ms, 1s, 0ms), Evidence::kCurrent));  // The client is still uploading.
 }
 
 TEST_CASE("a connection that looks idle counts if it carries HTTP/2, or if any open one does") {

@@ -7,11 +7,12 @@
 namespace shoal::task::last_resort_test {
 namespace {
 
-/// A drain of 20 s in which a request is in flight, and no other task serves.
+/// Simulates a task that drains with a 20 s deadline. It has a request in flight, and is its backend's last server.
 struct Draining {
   explicit Draining(bool is_stop) { core.begin(now, now + 20s, is_stop); }
 
-  /// Returns each statement until then with its time in milliseconds. The floor holds an unready task.
+  /// Runs until `end`, and returns the states that the task announced, each preceded by its time in milliseconds. The
+  /// simulated sidecars do not apply "unready", because they keep a backend's last server in rotation.
   std::string until(Duration end) {
     constexpr const char* kWords[] = {"ready", "unready", "withdraw", "depart"};
     std::string said;

@@ -20,7 +20,8 @@ OpenPort open_at(std::uint16_t port, PortHint hint = PortHint::kNone) {
   return {.at = {IpAddress::v4(0, 0, 0, 0), port}, .hint = hint, .is_ephemeral = port >= 32768};
 }
 
-/// Looks once a second at a worker that uses `load` of a processor per second, and describes the outcome.
+/// Shows PortChoice the open ports in `look` once a second, for up to a minute. The worker uses `load` of CPU time per
+/// second. Returns "PORT at SECOND" if a port is chosen, and otherwise the reason why not.
 std::string outcome(PortLook look, PortSource previous = PortSource::kNone, Duration load = {}) {
   PortChoice choice({.offered = kOffered, .previous = previous, .previous_port = 3000}, Instant{});
   PortVerdict verdict;

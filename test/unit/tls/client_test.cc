@@ -11,7 +11,8 @@ namespace {
 
 bool has(const std::string& text, const std::string& words) { return text.find(words) != std::string::npos; }
 
-/// Why it did not come to a connection. TLS 1.2 and the newest version of this build have to agree on that.
+/// Attempts a TLS handshake, and returns the client's error message, or "none" on success. Also checks that TLS 1.2 and
+/// the newest supported TLS version give the same result.
 std::string refusal(const Files& with, const std::string& host = "etcd1.example", std::int64_t wall_seconds = kToday,
                     ServerOptions options = {}) {
   const auto once = [&]() -> std::string {
@@ -30,7 +31,7 @@ TEST_CASE("both sides hear what the other says, however the bytes are cut") {
     CAPTURE(piece);
     Pair pair;
     pair.piece = piece;
-    pair.server.say("hello");  // Comes with the end of the handshake.
+    pair.server.say("hello");  // This data arrives right at the end of the handshake.
     REQUIRE(pair.connect(files()) == Client::State::kOpen);
     CHECK(pair.heard == "hello");
     for (std::size_t at = 0; at < long_text.size();) {
@@ -103,7 +104,7 @@ TEST_CASE("the name constraints of a CA hold, critical or not") {
     CHECK(refusal(files("ca-permits.pem"), host) == "none");
     CHECK(has(refusal(files("ca-elsewhere.pem"), host), ".example, which is outside the name constraints of its CA"));
   }
-  // A wildcard and a common name lead no further than the constraints.
+  // Neither a wildcard name nor a Common Name can bypass the CA's name constraints.
   CHECK(refusal(files("ca-excludes.pem"), "a.cluster.example") == "none");
   CHECK(has(refusal(files("ca-excludes.pem"), "secret.cluster.example"), "secret.cluster.example, which is outside"));
   CHECK(refusal(files(), "etcd1", kToday, {.certificate = "nameless"}) == "none");

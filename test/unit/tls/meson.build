@@ -1,4 +1,5 @@
-# tls: one doctest binary; the other side is the library's own server, in memory.
+# Builds the unit tests of src/tls/ as one doctest binary. They run shoal's TLS client against an in-memory Mbed TLS
+# server.
 if has_tls
   test('unit-tls', executable('unit-tls', files('client_test.cc', 'credentials_test.cc', 'name_constraints_test.cc',
     'pair.cc'), link_with: doctest_main,

@@ -1,4 +1,4 @@
-// A tls::Client and a server that speak with each other in memory.
+// Connects a tls::Client to an Mbed TLS server in memory, so that tests need no sockets.
 #pragma once
 
 #include <cstdint>
@@ -9,19 +9,20 @@
 
 namespace shoal::tls {
 
-/// What pem/NAME holds.
+/// Returns the contents of the file `name` in test/unit/tls/pem/.
 [[nodiscard]] std::string pem(const std::string& name);
-/// Chance for tests: the same in every run.
+/// Fills `out` with pseudo-random bytes. The sequence is the same in every test run.
 void fill_random(MutableBytes out);
 
-/// 2030, when all of pem/ is valid.
+/// The tests use this Unix time as the current time. It is in 2030, when all test certificates are valid.
 inline constexpr std::int64_t kToday = 1'900'000'000;
 
 struct ServerOptions {
-  std::string certificate = "server";  // Of pem/.
+  std::string certificate = "server";  // The server loads pem/<certificate>.pem and pem/<certificate>.key.
   bool wants_certificate = false;
-  const char* protocol = "h2";  // Null: it knows no ALPN.
-  /// TLS 1.2 at most: in 1.3 the library's server tells a refused client so with a key that the client has left behind.
+  const char* protocol = "h2";  // The server offers this ALPN protocol. Null disables ALPN.
+  /// Limits the server to TLS 1.2. Tests of rejected client certificates need this: in TLS 1.3, the Mbed TLS server
+  /// encrypts its rejection alert with a key that the client has already discarded.
   bool is_old = false;
 };
 
@@ -29,15 +30,15 @@ class Server {
  public:
   explicit Server(const ServerOptions& options);
   ~Server();
-  /// Takes bytes of the client, goes on as far as it can, gives its own.
+  /// Processes `bytes` from the client, and returns the bytes that the server sends back.
   [[nodiscard]] std::string exchange(const std::string& bytes);
-  /// What the client has said, plain.
+  /// Returns all plaintext received from the client so far.
   [[nodiscard]] const std::string& heard() const;
-  /// Leaves with the next exchange, encrypted as soon as there is a key.
+  /// Queues `text` for the client. exchange() sends it once the handshake is complete.
   void say(const std::string& text);
-  /// The subject of the client's certificate; empty while there is none.
+  /// Returns the subject of the client's certificate, or "" if the client has not presented a certificate.
   [[nodiscard]] std::string client_name() const;
-  /// As "TLSv1.3".
+  /// Returns the negotiated protocol version, such as "TLSv1.3".
   [[nodiscard]] std::string version() const;
   void end();
 
@@ -46,11 +47,13 @@ class Server {
   std::unique_ptr<Impl> impl_;
 };
 
-/// What a client of etcd has: settings and files.
+/// Loads the named files from pem/ as the settings etcd.ca_file, etcd.cert_file and etcd.key_file. An empty name leaves
+/// that setting unset.
 [[nodiscard]] Files files(const std::string& ca = "ca.pem", const std::string& certificate = "",
                           const std::string& key = "");
 
-/// Carries bytes both ways until nobody has anything to say, `piece` at a time to the client.
+/// Pair connects a client and a server. run() passes bytes between them until neither has more to send. The client
+/// receives at most `piece` bytes at a time.
 struct Pair {
   explicit Pair(const ServerOptions& options = {}) : server(options) {}
   [[nodiscard]] Client::State connect(const Files& with, const std::string& host = "etcd1.example",
@@ -59,7 +62,7 @@ struct Pair {
 
   Server server;
   Client client;
-  std::string heard;  // By the client, plain.
+  std::string heard;  // Holds all plaintext that the client has received.
   std::size_t piece = std::size_t{64} * 1024;
 };
 
