@@ -15,7 +15,7 @@ constexpr Duration kMasterPoll = 20ms;
 // We assume that the master accepts signals at most this long after its worker first responds. On an idle machine it
 // takes only milliseconds.
 constexpr Duration kMasterStartMax = 3s;
-// A request that HAProxy may have ignored is repeated after this time. Even a reload of 10,000 servers takes only 2 s.
+// A request that HAProxy may have ignored is repeated after this time. A shorter wait risks a double reload.
 constexpr Duration kRepeatLostAfter = 2s;
 // A new process that appears within this time of a reload request is assumed to result from that request.
 constexpr Duration kFollowsWithin = 60s;
