@@ -96,10 +96,10 @@ Fix& Fix::describe(std::string_view verb, std::string_view code, const std::stri
   std::string& fix = advice_.fix;
   if (fix.size() + code.size() > kFixBytesMax) fix = kFixIsLong;
   if (fix == kFixIsLong) return *this;
-  const bool goes_on = verb == "write" && !fix.empty() && where == last_where_;
-  if (goes_on) fix.resize(fix.size() - where.size());
-  if (!goes_on) fix.append(fix.empty() ? "" : "; ").append(verb);
-  const char* separator = goes_on ? " and `" : " `";
+  const bool extends_last_clause = verb == "write" && !fix.empty() && where == last_where_;
+  if (extends_last_clause) fix.resize(fix.size() - where.size());
+  if (!extends_last_clause) fix.append(fix.empty() ? "" : "; ").append(verb);
+  const char* separator = extends_last_clause ? " and `" : " `";
   for (const std::string& line : split_list(code, '\n')) {
     if (line[0] != '#') fix.append(std::exchange(separator, ", `")).append(line) += '`';
   }

@@ -33,7 +33,7 @@ BackgroundJob::BackgroundJob(Loop& loop, Done done)
       timer_(loop, [this] { on_timer(); }) {}
 
 BackgroundJob::~BackgroundJob() {
-  if (is_running()) static_cast<void>(wait_on_way_out());
+  if (is_running()) static_cast<void>(wait_at_shutdown());
 }
 
 void BackgroundJob::start(const Work& work, KeptFds kept_fds) {
@@ -67,7 +67,7 @@ void BackgroundJob::wait(Duration most) {
 
 void BackgroundJob::finish() {
   if (!is_running()) return;
-  if (wait_on_way_out()) return wait({});
+  if (wait_at_shutdown()) return wait({});
   cancel();
   done_(stall_error(path_));
 }
@@ -78,7 +78,7 @@ void BackgroundJob::cancel() {
   call_.reset();
 }
 
-bool BackgroundJob::wait_on_way_out() {
+bool BackgroundJob::wait_at_shutdown() {
   const bool is_stall_known = has_given_up_a_job() || !stalled_paths().empty();
   if (call_->wait(std::max(is_stall_known ? Duration{} : kLastJobMost - call_->age(), kLastJobLeast))) return true;
   has_given_up_a_job() = true;

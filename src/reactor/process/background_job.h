@@ -48,7 +48,7 @@ class BackgroundJob {
   void cancel();
 
  private:
-  [[nodiscard]] bool wait_on_way_out();
+  [[nodiscard]] bool wait_at_shutdown();
   void on_timer();
 
   Loop& loop_;

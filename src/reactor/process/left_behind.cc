@@ -10,7 +10,7 @@
 namespace shoal::reactor {
 namespace {
 
-constexpr int kLooksMost = 3;
+constexpr int kScansMax = 3;
 
 /// Returns the process's name, or an empty string if it is gone or a zombie.
 std::string name_of_running(pid_t pid) {
@@ -34,7 +34,7 @@ std::vector<LeftBehind> left_behind_by(pid_t leader, bool any) {
   // If a child exits during the scan, we adopt its children too late for them to be in our list. One of them could be
   // the daemon that we are looking for, so scan again.
   bool some_ended = true;
-  for (int looks = 0; looks < kLooksMost && some_ended && out.empty(); ++looks) {
+  for (int scans = 0; scans < kScansMax && some_ended && out.empty(); ++scans) {
     some_ended = false;
     for (const pid_t child : children_of(::getpid())) {
       if (!any && ::getpgid(child) != leader && !was_given_variable(child, mark)) continue;
