@@ -1,4 +1,5 @@
-// What shoal reads of a certificate by itself, beside the library: its outline and its name constraints.
+// Fuzzes the certificate parsing that shoal does itself, outside the TLS library: locating a certificate's fields
+// (tls::Outline) and evaluating its name constraints.
 #include <array>
 
 #include "base/bytes.h"
@@ -15,7 +16,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   for (const Bytes part : {outline.signature_oid, outline.subject, outline.key_oid, outline.extensions}) {
     SHOAL_ASSERT(part.empty() || (part.data() >= data && part.data() + part.size() <= data + size));
   }
-  // The input as a certificate, or else as the value of the extension.
+  // Parse the input as a certificate. If that yields no name constraints, parse it as the value of that extension.
   const NameConstraints constraints = NameConstraints::of(der).value_or(NameConstraints(der, true));
   SHOAL_ASSERT(constraints.judge(tls::kDnsName, as_bytes("etcd.example.test")) ==
                constraints.judge(tls::kDnsName, as_bytes("ETCD.Example.TEST")));

@@ -1,5 +1,5 @@
-// HAProxy's configuration file as an operator writes it. Whatever it holds, a render adds the servers' lines and no
-// other, and reads back as what was written.
+// Fuzzes ConfigTemplate, which inserts server lines into an operator's haproxy.cfg. Rendering must add exactly one line
+// per server. Parsing the output and rendering it again must give the same text.
 #include <algorithm>
 #include <string>
 #include <vector>

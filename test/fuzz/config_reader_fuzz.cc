@@ -1,5 +1,6 @@
-// haproxy.cfg, and what HAProxy says about itself. Whatever they hold, the reader keeps its promises, the findings can
-// be made and their edits applied, and the words that it has read are read again when they are written out.
+// Fuzzes the parsers of haproxy.cfg and of HAProxy's command line and status output. A parsed configuration must keep
+// its settings when it is written out and parsed again. The fuzzer also generates advice about the configuration and
+// applies the suggested edits.
 #include <array>
 #include <string>
 #include <vector>
@@ -67,7 +68,7 @@ void read(const std::string& text) {
                  (edited.text() == files[i].text));
   }
   static_cast<void>(candidate_backends(config, use));
-  // Any line may be one that a fix has added.
+  // Pretend that about three lines in four were added by a suggested fix, because any line could have been.
   const IsAdded is_added = [&text](const ConfigLine& line) { return (line.number + text.size()) % 4 != 0; };
   for (const ConfigEdit& edit : move_into_defaults(config, files, is_added)) {
     shoal::EditedText edited(files.at(edit.file).text);

@@ -1,5 +1,6 @@
-// The client of etcd: a server says anything, in any pieces, while calls start and end and time goes on. Each call ends
-// once, nothing is wanted for a time that is over, what waits to be sent has a limit, and the client comes to rest.
+// Fuzzes the etcd client. The server sends arbitrary bytes in chunks, while calls start, calls are cancelled and time
+// passes. Each call that is not cancelled must end exactly once, and the output buffer must stay bounded. The client
+// must not spin on an expired deadline. After the input ends, every call except a watch must finish or time out.
 #include <algorithm>
 #include <map>
 #include <string>
@@ -31,7 +32,7 @@ class Stage final : public CallHandler {
     for (const auto& [id, method] : open_) SHOAL_ASSERT(is_stream(method));
     client_.leave_endpoint(now_, "it is over");
     client_.on_deadline(now_);
-    SHOAL_ASSERT(open_.empty());  // None was forgotten.
+    SHOAL_ASSERT(open_.empty());  // The client must have reported the end of every call.
   }
 
  private:

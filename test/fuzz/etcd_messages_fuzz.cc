@@ -1,5 +1,5 @@
-// What etcd answers, and what people put under its keys: a message that is read can be written again from what was
-// read, and reads the same; a value is taken whole or refused in words.
+// Fuzzes the parsers of etcd's responses and of the values that users store in etcd. Anything that parses must survive
+// being encoded and parsed again. An invalid value must be rejected with a printable error message.
 #include <string>
 
 #include "base/check.h"
@@ -19,7 +19,8 @@ void value(std::string_view text) {
   BackendValue read;
   const std::string wrong = read_backend_value(text, read);
   if (!wrong.empty()) {
-    for (const char c : wrong) SHOAL_ASSERT(static_cast<unsigned char>(c) >= 0x20);  // It goes to a log.
+    // The error message is logged, so it must not contain control characters.
+    for (const char c : wrong) SHOAL_ASSERT(static_cast<unsigned char>(c) >= 0x20);
     return;
   }
   BackendValue again;

@@ -1,5 +1,5 @@
-// What a proxy reads beside its routes: a certificate with its key, as PEM or as the DER in it; orders.json;
-// lines.json.
+// Fuzzes the parsers of these files of the proxy: certificates with their private keys, orders.json (the state of ACME
+// orders) and lines.json (custom lines for haproxy.cfg). The input is tried both as PEM and as a DER certificate.
 #include <string>
 #include <vector>
 
@@ -27,7 +27,8 @@ void check_bundle(const std::vector<std::string>& files) {
   const Result<proxy::Bundle> read = proxy::read_bundle(files);
   if (!read.ok()) return;
   const proxy::Bundle& bundle = read.value();
-  SHOAL_ASSERT(bundle.pem.find("\n\n") == std::string::npos);  // That would end a command's payload.
+  // The PEM text is sent to HAProxy as the payload of a command, and an empty line would end that payload.
+  SHOAL_ASSERT(bundle.pem.find("\n\n") == std::string::npos);
   const proxy::Bundle again = proxy::read_bundle({bundle.pem}).value();
   SHOAL_ASSERT(again.pem == bundle.pem && again.certificate == bundle.certificate);
   const proxy::CertificateList list({{"/copy", bundle}}, bundle.certificate.renew_at_ms());

@@ -1,4 +1,5 @@
-// Expressions of tag filters: what is one, and what it finds, is what RE2 says.
+// Fuzzes the regular expressions of tag filters. shoal must agree with RE2 on whether an expression is valid and on
+// whether it matches.
 #include "base/check.h"
 #include "input.h"
 #include "support/beside_re2.h"

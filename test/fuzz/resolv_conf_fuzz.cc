@@ -1,4 +1,5 @@
-// resolv.conf, whatever stands in it: the result is within its limits, and each candidate is a full name.
+// Fuzzes the resolv.conf parser. The parsed settings must be within their limits, and every name built from the search
+// list must be fully qualified.
 #include "reactor/dns/resolv_conf.h"
 
 #include <algorithm>

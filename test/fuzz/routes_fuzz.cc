@@ -1,6 +1,8 @@
-// Routes from wherever they come: as a map's file, as another proxy's page, as the payloads that bring both, and a line
-// each as a task's claim, a URL and an answer of HAProxy. Whatever a proxy takes, it can store and read again.
-// The same bytes also serve as the request for a report, and as a part of one.
+// Fuzzes every source of routes. The whole input is parsed as a map file, as a task's announcement, as a page of routes
+// from another proxy and as HAProxy's listing of a map. Each line is also parsed as a task's routes and as a URL. Any
+// route that the proxy accepts must survive being saved and loaded again.
+//
+// The input also goes to the decoders of the messages that request and carry a sidecar's status report.
 #include <array>
 #include <string>
 
@@ -23,7 +25,7 @@ std::string accept_any_value(std::string_view text, std::string& value) {
   return {};
 }
 
-// No value may break a command for HAProxy, even if its option's parser checks nothing.
+// This route option accepts any value. It tests that even an unvalidated value cannot corrupt a command to HAProxy.
 constexpr route::OptionSpec kUnchecked[] = {{"a", &accept_any_value}};
 
 void take_options(std::string_view line) {

@@ -1,5 +1,6 @@
-// The payloads of the queries `rules` and `shares`, and an announcement's rules: whatever a member takes from them, it
-// can pass on, and another member ends up with the same book.
+// Fuzzes the messages that carry traffic-splitting rules: the gossip queries `rules` and `shares`, and a task's
+// announcement. One member receives the input. A second member then syncs with the first, and must end up with the same
+// rules.
 #include <array>
 #include <string>
 

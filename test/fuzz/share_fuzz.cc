@@ -1,4 +1,6 @@
-// Rules for shares, a line each: as texts, as changes of the rule so far, and in a book. Then the JSON about them.
+// Fuzzes the rules that split a backend's traffic between versions. Each input line is parsed as a rule, merged into a
+// RuleBook, and applied as a change to the rule that the earlier lines built. The whole input is also parsed as each of
+// the API's JSON messages about these rules.
 #include <string>
 
 #include "admin/shares.h"
@@ -39,7 +41,8 @@ void take_line(std::string_view line, share::Rule& so_far, share::RuleBook& book
   check_rule(so_far);
 }
 
-/// Bytes that are no UTF-8 are replaced when they are first written.
+/// Checks that a JSON round trip is stable. The comparison starts after one round trip, because the first serialization
+/// replaces invalid UTF-8.
 template <typename T>
 void check_json(std::string_view text) {
   T read;

@@ -1,5 +1,5 @@
-// Hundreds of short-lived tasks, some of them killed: gossip goes to the dead, so leaves get lost, and those who stay
-// are left with members that have ended unheard.
+// Tests gossip with hundreds of short-lived tasks, some of which are killed. Many leave messages are lost because they
+// are sent to dead members. The remaining members must still find out that every task has ended.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -14,7 +14,8 @@ constexpr std::size_t kStaying = 3;
 constexpr std::size_t kAtOnce = 16;
 constexpr int kTasks = 300;
 
-/// Each task has a new name, and the address of an earlier one. Every fifth is killed; the others get 2 s to leave.
+/// Runs kTasks short-lived tasks, which have unique names but reuse addresses. About one task in five is killed, and
+/// the others get 2 s to leave gracefully.
 void churn(Cluster& cluster) {
   Rng rng(cluster.seed());
   std::vector<Instant> ends(cluster.size());

@@ -7,7 +7,7 @@ namespace shoal::test {
 namespace {
 
 constexpr std::string_view kSidecarName = "proxy";
-constexpr Duration kNoticedAfter = 5s;  // By gossip, that a member has gone.
+constexpr Duration kNoticedAfter = 5s;  // Gossip takes this long to detect a dead member.
 
 const Endpoint& sidecar_place() {
   static const Endpoint place{*IpAddress::parse("10.0.0.1"), 7946};
@@ -207,7 +207,9 @@ void Conversation::tell_task(std::size_t which, Input&& input) {
   task.out->clear();
 }
 
-/// Of its own server: one of an earlier start at the same place may still have requests.
+/// Records an error if a task is told that it is drained while its server is in rotation or has requests in flight. The
+/// server is looked up by name, because a server from an earlier run of the task may still have requests at the same
+/// address.
 void Conversation::check_drained(const Task& task) {
   std::string name;
   task.announcer->each_sidecar([&](const announce::Announcer::SidecarView& view) { name = view.server; });
@@ -232,7 +234,8 @@ std::string Conversation::complaint() {
   for (const Task& task : tasks_) serving += is_in_rotation(task) ? 1 : 0;
   for (const Task& task : tasks_) {
     const bool serves = is_in_rotation(task);
-    const bool is_held = task.wants == Wants::kOut && serves && serving == 1;  // The last one that answers.
+    // The sidecar may keep an unready task in rotation if no other server is left.
+    const bool is_held = task.wants == Wants::kOut && serves && serving == 1;
     if (task.wants == Wants::kNothing || is_held) continue;
     if (serves != (task.wants == Wants::kIn)) return task.name + (serves ? " is in rotation" : " is not in rotation");
     if (!task.lives) continue;
@@ -311,7 +314,7 @@ void Conversation::connect(const sidecar::Connect& wanted) {
   });
 }
 
-// ---- its connections to HAProxy
+// ---- the sidecar's connections to HAProxy
 
 void Conversation::carry_out(haproxy::SessionOutbox& out) {
   for (std::size_t s = 0; s < haproxy::kStreams; ++s) {

@@ -1,6 +1,6 @@
-// Tasks, a whole sidecar and a HAProxy in one conversation on virtual time: the program's own Announcers and Sidecar,
-// joined by a network that loses, delays and repeats what they say. Whatever it does, each task has to end where it
-// wants to be, and hear so.
+// Conversation simulates tasks, a sidecar and HAProxy on virtual time. It connects the real Announcer and Sidecar
+// classes through a network that drops, delays and duplicates messages. Despite these faults, each task's server must
+// reach the state that the task requested, and the task must receive a confirmation.
 #pragma once
 
 #include <array>
@@ -19,7 +19,7 @@ namespace shoal::test {
 
 struct ConversationOptions {
   std::uint64_t seed = 1;
-  std::uint32_t lost_ppm = 0;  // Of datagrams.
+  std::uint32_t lost_ppm = 0;  // The network drops this many datagrams per million.
   std::uint32_t repeated_ppm = 0;
   std::uint32_t late_ppm = 0;
   Duration late_max = 8s;
@@ -32,32 +32,36 @@ class Conversation final : private HostClient, private HaproxyWatcher {
 
   void run_for(Duration span);
   [[nodiscard]] Instant now() const { return timeline_.now(); }
-  /// From now on the network brings everything, soon and once.
+  /// Stops dropping, delaying and duplicating messages.
   void calm_down() { options_.lost_ppm = options_.repeated_ppm = options_.late_ppm = 0; }
 
-  /// A member with role task. `counts`: it tells its starts apart, as shoal does.
+  /// Adds a task to the cluster and returns its index. If `counts` is true, the task sends a different start id after
+  /// each restart, as shoal does. Otherwise its start id is always 0.
   std::size_t join(bool counts);
-  /// A new start of its task; the one before has departed, or is gone without a word.
+  /// Restarts the task under the same member name, whether or not its previous run has announced a departure.
   void begin(std::size_t task);
   void ready(std::size_t task);
   void unready(std::size_t task);
   void depart(std::size_t task, bool returns);
-  /// Its host is gone; gossip says so after a while.
+  /// Kills the task abruptly. Gossip reports the failure to the sidecar after a delay.
   void kill(std::size_t task);
   void restart_sidecar();
   HaproxyHost& haproxy() { return haproxy_; }
   [[nodiscard]] std::size_t tasks() const { return tasks_.size(); }
 
-  /// Where each task is not what it wants, or has not heard it; empty when all is well.
+  /// Describes the first task whose server is not in the requested state, or that has received no confirmation. Returns
+  /// an empty string if there is no such task.
   [[nodiscard]] std::string complaint();
-  /// What was untrue at the very moment at which a task was told it.
+  /// Returns an error message if a task was ever wrongly told that its server was drained, or else an empty string.
   [[nodiscard]] const std::string& untruth() const { return untruth_; }
   std::uint64_t datagrams = 0;
-  /// For planted faults: the sidecar hears no query of that name.
+  /// Queries with this name never reach the sidecar. Tests set it to inject a fault.
   std::string_view deaf_to;
 
  private:
-  enum class Wants : std::uint8_t { kNothing, kIn, kOut, kAway };  // kNothing: this start has announced nothing yet.
+  // Wants is the state that a task has requested for its server. kNothing means that the task has announced nothing
+  // since it last started.
+  enum class Wants : std::uint8_t { kNothing, kIn, kOut, kAway };
   struct Task {
     std::string name;
     Endpoint gossip;
@@ -65,14 +69,16 @@ class Conversation final : private HostClient, private HaproxyWatcher {
     bool counts = true;
     bool lives = true;
     Wants wants = Wants::kNothing;
-    bool is_final = false;   // It has departed for good: this start says no more.
-    std::uint64_t life = 0;  // Of its announcer.
+    bool is_final = false;   // The task has departed, and announces nothing more until it restarts.
+    std::uint64_t life = 0;  // Counts how often the task has started.
     std::unique_ptr<announce::Announcer> announcer;
     std::unique_ptr<announce::AnnouncerOutbox> out;
-    std::set<std::uint64_t> answered;  // Tokens: serf gives the first answer alone.
+    // Holds the tokens of the queries that have been answered, because serf delivers only the first response to a
+    // query.
+    std::set<std::uint64_t> answered;
   };
 
-  // HostClient, HaproxyWatcher
+  // These methods implement HostClient and HaproxyWatcher.
   void on_connected(std::uint64_t connection) override;
   void on_connect_failed(std::uint64_t connection) override;
   void on_bytes(std::uint64_t connection, std::string_view bytes) override;
@@ -92,14 +98,17 @@ class Conversation final : private HostClient, private HaproxyWatcher {
   void ask_sidecar(std::size_t task, const announce::SendQuery& query);
   void answer_task(std::uint64_t ref, std::string payload);
   void solicit(const sidecar::Solicit& solicit);
-  /// `in_order`: who counts nothing cannot tell a late word from a new one.
+  /// Simulates sending a message, and calls `what` on delivery. `in_order` exempts the message from long delays. Tasks
+  /// without start ids need this, because their stale messages cannot be distinguished from new ones.
   void send(bool by_datagram, bool in_order, const std::function<void()>& what);
   void meet(std::size_t task, MemberStatus status);
   void start_sidecar();
   void check_drained(const Task& task);
   [[nodiscard]] bool is_in_rotation(const Task& task) const;
 
-  struct Asked {  // By reference number: who waits for the answer.
+  // Asked records which task is waiting for the response to a query. A query's reference number is its index in
+  // `asked_`.
+  struct Asked {
     std::size_t task = 0;
     std::uint64_t life = 0;
     std::uint64_t token = 0;

@@ -1,4 +1,5 @@
-// The half of the sidecar that judges words, the half that acts on them, and those who say them, joined.
+// Tests tasks, a complete sidecar and a simulated HAProxy together, over a network that drops, delays and duplicates
+// messages.
 #include "sim/conversation.h"
 
 #include <doctest/doctest.h>
@@ -6,7 +7,8 @@
 namespace shoal::test::conversation_test {
 namespace {
 
-/// A minute in which tasks come, go, change their minds and die, and the sidecar and HAProxy start anew; then peace.
+/// Simulates about a minute of random events: tasks start, depart, become unready and die, the sidecar restarts, and
+/// HAProxy reloads. Two minutes without faults follow. Returns an error message, or an empty string on success.
 std::string talk(std::uint64_t seed) {
   Rng rng(mix64(seed ^ 0x7a1c));
   ConversationOptions options;

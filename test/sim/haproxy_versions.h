@@ -1,5 +1,5 @@
-// The versions of HAProxy that the simulator has: those of which there is a recording in test/vectors/haproxy. What
-// distinguishes them is one row of a table; haproxy_model.cc does and says the rest, which is common to all.
+// Lists the HAProxy versions that can be simulated, and how they differ. Each version's real responses are recorded in
+// test/vectors/haproxy. haproxy_model.cc implements the behaviour that all versions share.
 #pragma once
 
 #include <array>
@@ -13,25 +13,27 @@ inline constexpr std::array kHaproxyVersions = {HaproxyVersion::k26, HaproxyVers
                                                 HaproxyVersion::k34};
 
 struct VersionFacts {
-  std::string_view release;  // Its recording is test/vectors/haproxy/RELEASE.txt.
+  std::string_view release;  // This version's responses are recorded in test/vectors/haproxy/<release>.txt.
 
-  // ---- what it does
-  bool sets_cookie = true;    // A new server gets a value where the pool's cookie is `dynamic`.
-  bool has_idle_pool = true;  // A new server keeps connections for reuse, also without `pool-max-conn`.
-  bool closes_idle = true;    // `del server` does, instead of refusing because of them.
-  bool idles_late = true;     // A request that ends in maintenance leaves an idle connection.
-  bool moves_late = true;     // `set server ... addr` is carried out a moment after its answer.
+  // ---- differences in behaviour
+  bool sets_cookie = true;    // `add server` assigns a cookie value if the backend's cookie is `dynamic`.
+  bool has_idle_pool = true;  // An added server keeps idle connections even without `pool-max-conn`.
+  bool closes_idle = true;    // `del server` closes idle connections instead of failing because of them.
+  bool idles_late = true;     // A request that ends while its server is in maintenance leaves an idle connection.
+  bool moves_late = true;     // `set server ... addr` takes effect shortly after HAProxy has responded.
 
-  // ---- what it says
-  bool ends_with_empty_line = true;  // Also the answers to `del server`.
-  bool names_changes_alone = true;   // `set server ... addr`
-  bool tells_first_weight = false;   // `show stat` has that of `add server`, not 1.
-  bool names_static_pool = false;    // When it refuses `add server` for the algorithm.
-  std::string_view info_of_bytes;    // The name of a line of `show info`.
-  std::string_view more_info;        // The lines at its end.
-  std::string_view newest_info;      // And behind those.
-  std::string_view more_columns;     // The last of `show stat` but for the modules',
-  std::string_view more_of_servers;  // and what stands there.
+  // ---- differences in the responses on the runtime socket
+  bool ends_with_empty_line = true;  // Every response ends with an empty line, including that of `del server`.
+  bool names_changes_alone = true;   // The response to `set server ... addr` mentions only what changed.
+  // For a new server, `show stat` reports the weight given to `add server` instead of 1.
+  bool tells_first_weight = false;
+  // If `add server` fails because of a static balancing algorithm, the error names the backend.
+  bool names_static_pool = false;
+  std::string_view info_of_bytes;    // Names the `show info` field for spliced bytes, which 2.6 misspells.
+  std::string_view more_info;        // These extra lines appear at the end of `show info`.
+  std::string_view newest_info;      // These lines of `show info` follow `more_info`.
+  std::string_view more_columns;     // These extra columns of `show stat` precede the columns of stats modules.
+  std::string_view more_of_servers;  // A server's row has these values in the extra `show stat` columns.
   std::string_view more_of_pools;
 };
 

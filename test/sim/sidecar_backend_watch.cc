@@ -5,12 +5,14 @@
 namespace shoal::test {
 namespace {
 
-// The longest way to a new state has four steps: a slot gets its address, is enabled and gets its weight, and then the
-// server that it replaces is closed. A probe may take a second before that.
+// A round passes each time the sidecar reads HAProxy's server table. The slowest change takes four rounds: the sidecar
+// sets a server's address, enables it, sets its weight, and then disables the server that it replaces. A connection
+// probe may take 1 s beforehand, which is up to four more rounds.
 constexpr std::uint64_t kRoundsToEstablish = 8;
 constexpr Duration kShortestRound = 250ms;
 constexpr Duration kLongestRefusalBackoff = 40s;
-// "A new sidecar falls back on standby servers only 3 s after discovering its first task" (docs/releases.md).
+// A new sidecar waits 3 s after discovering its first task before it falls back on versions with a 0% traffic share
+// (docs/releases.md).
 constexpr Duration kNewSidecarWaits = 3s;
 
 bool is_new_sidecar(const World& world) { return world.now() < world.sidecar_started() + kNewSidecarWaits; }
@@ -21,20 +23,21 @@ bool is_truly_ready(const World& world, const Start& start) {
          node.wish == announce::Wish::kNone;
 }
 
-/// Returns true if the sidecar can tell that the server at the task's address is this task's.
+/// Returns true if the sidecar knows that the server at the task's address belongs to this task.
 bool is_known_to_sidecar(const World& world, std::size_t which) {
   const Start& start = world.starts()[which];
   const Told& told = world.told(start.node);
   return told.start == which && !told.is_mixed && told.addr == start.place.addr && !world.is_claimed_by_others(which);
 }
 
-/// Returns true if the sidecar has been told that the task stops, or that an operator has taken it out.
+/// Returns true if the sidecar knows that the task is stopping, or that an operator has taken the task out of rotation.
 bool is_known_to_be_out(const World& world, std::size_t which) {
   const Told& told = world.told(world.starts()[which].node);
   return told.start == which && (told.state == announce::TaskState::kDeparting || told.wish != announce::Wish::kNone);
 }
 
-/// "With `leastconn` before HAProxy 3.2, a new standby server may briefly get a request" (docs/releases.md).
+/// Returns true if a new server has the temporary weight 1 that works around a `leastconn` bug in HAProxy before 3.2.
+/// The server may get a request meanwhile, even if its version has a 0% traffic share (docs/releases.md).
 bool is_moment_of_weight(const HaproxyProcess& process, const ModelPool& pool, const ModelServer& server) {
   return pool.algorithm == "leastconn" && process.version() < HaproxyVersion::k32 && server.weight == 1 &&
          server.served_until == Instant{};
@@ -90,7 +93,8 @@ void BackendWatch::on_rule(World& world, const std::string&) { look_at_all(world
 
 void BackendWatch::on_second(World& world) { look_at_all(world); }
 
-/// After two crashes of HAProxy "the backend is paused for a minute, doubling up to an hour" (docs/reference/log.md).
+/// If HAProxy crashes twice while a backend's servers are being added, the sidecar stops updating that backend for a
+/// minute. The pause doubles each time, up to an hour (docs/reference/log.md).
 void BackendWatch::on_core_event(World& world, const sidecar::Event& event) {
   if (event.kind != sidecar::EventKind::kPoolLeftOut) return;
   HostState& state = hosts_[event.proxy];
@@ -142,7 +146,7 @@ void BackendWatch::look_at(World& world, std::size_t host, const ModelPool& pool
     const std::size_t which = world.start_of(server.who());
     if (which == Node::kNoStart) continue;
     if (server.is_spare()) {
-      // A task that has moved "waits for the requests at its old address" (docs/haproxy.md).
+      // A task whose address has changed does not serve until the requests at its old address finish (docs/haproxy.md).
       if (!server.is_at(world.starts()[which].place)) listed[which].elsewhere = &server;
       continue;
     }
@@ -192,7 +196,8 @@ TaskView BackendWatch::view_task(const World& world, HostState& host, std::size_
 
   task.is_unready = is_known && told.state == announce::TaskState::kUnready && is_there(told.status) &&
                     !told.needs_word && !told.is_asked && start.has_passed_probe;
-  // The floor's total "includes servers already removed" for silence (docs/operations.md).
+  // The sidecar keeps a minimum fraction of a backend's servers in rotation (the removal floor). A server that was
+  // removed because its host stopped responding still counts in the denominator (docs/operations.md).
   state.was_silent = state.was_silent || !start.host_lives;
   const bool is_gone = state.gone.update(!start.task_lives && server == nullptr && listed.elsewhere == nullptr &&
                                              world.options().verify_is_sure && !state.was_silent &&

@@ -1,9 +1,11 @@
-// Shows checkers which tasks of a backend are healthy and which get requests, after each change of either.
+// BackendWatch reports to the simulation's checkers which tasks of a backend are healthy and which get requests. It
+// calls the checkers whenever either changes.
 //
-// A sidecar needs time to act, and faults can hold it up for any length of time. So a checker's patience is counted in
-// rounds, in each of which the sidecar has read HAProxy's table and could have changed it. A condition that has held
-// for some rounds is *established*, and stays so through reloads and outages for as long as it holds. For example, once
-// it is established that enough chosen tasks are healthy, a single command that opens a standby server is a breach.
+// A sidecar needs time to react, and injected faults can delay it indefinitely. Its deadlines are therefore measured in
+// rounds instead of seconds. A *round* passes each time the sidecar reads HAProxy's server table and is able to change
+// it. A condition becomes *established* once it has been true for several rounds. It stays established, even across
+// reloads and outages, until it becomes false. For example, once it is established that the active version has enough
+// healthy tasks, any command that sends requests to a standby version is a violation.
 #pragma once
 
 #include <cstddef>
@@ -21,7 +23,7 @@ namespace shoal::test {
 
 struct Rounds {
   std::uint64_t count = 0;
-  std::uint64_t hindered_at = 0;  // This was the count when the sidecar was last unable to change HAProxy.
+  std::uint64_t hindered_at = 0;  // This was the value of `count` when the sidecar was last unable to change HAProxy.
 };
 
 class Condition {
@@ -39,25 +41,29 @@ struct TaskView {
   const VersionRole* role = nullptr;
   const ModelServer* server = nullptr;  // This is null if HAProxy has no server at the task's address.
   bool gets_requests = false;
-  bool is_known = false;    // The sidecar can tell whose server this is.
-  bool is_healthy = false;  // It is established that the task could take requests, and that the sidecar knows so.
+  bool is_known = false;    // The sidecar knows that the server belongs to this task.
+  bool is_healthy = false;  // For several rounds, the task has been able to take requests and the sidecar has known it.
   bool is_unready = false;  // The task has told the sidecar that it is unready, and nothing else is wrong with it.
-  bool counts_for_floor = false;  // The task may be part of the total that the removal floor is a share of.
-  bool is_excused = false;        // The sidecar has not had time to correct a server that it did not choose to open.
+  // The sidecar keeps a minimum fraction of a backend's servers in rotation (the removal floor). This is true if the
+  // task may count towards the denominator of that fraction.
+  bool counts_for_floor = false;
+  // The server may be in rotation through no decision of the sidecar, which has not yet had time to correct that.
+  bool is_excused = false;
 
   [[nodiscard]] bool is_backup() const { return start->kind.is_backup; }
   [[nodiscard]] bool serves_by_choice() const { return gets_requests && !is_excused; }
 };
 
-using BackendKey = std::pair<std::size_t, std::string>;  // This is the number of the host and the backend's name.
+// A BackendKey holds the index of an HAProxy host and the name of a backend.
+using BackendKey = std::pair<std::size_t, std::string>;
 
 struct BackendView {
   BackendKey key;
   const ModelPool* pool = nullptr;
   Rounds rounds;
   std::vector<TaskView> tasks;  // A task keeps its index from one view to the next.
-  std::size_t unclaimed = 0;    // The sidecar cannot know the version of so many servers.
-  bool is_served = false;       // Some server gets the requests, which need not be one of shoal's.
+  std::size_t unclaimed = 0;    // Counts the servers whose task, and therefore version, is unknown to the sidecar.
+  bool is_served = false;       // At least one server is in rotation, whether or not shoal manages it.
 
   [[nodiscard]] std::string name_of(const TaskView& task) const;
 };
@@ -90,18 +96,18 @@ class BackendWatch final : public WorldObserver {
     bool was_known = false;
     bool was_silent = false;
     bool is_disturbed = false;
-    bool is_blocked = false;  // HAProxy last showed the server as down, or with an operator's mark.
+    bool is_blocked = false;  // When last seen in HAProxy, the server was down or an operator had taken it out.
   };
   struct HostState {
     Rounds rounds;
     Instant last_round{};
-    Instant refuses_until{};  // HAProxy has refused commands, and the sidecar may not repeat them before this.
+    Instant refuses_until{};  // After HAProxy refuses commands or crashes, the sidecar might back off until this time.
     Duration crash_pause = 1min;
-    std::vector<TaskState> tasks;  // The index is that of the start.
+    std::vector<TaskState> tasks;  // This vector is indexed like World::starts().
   };
   struct Listed {
     const ModelServer* server = nullptr;
-    const ModelServer* elsewhere = nullptr;  // This one stands at an address that the task has left.
+    const ModelServer* elsewhere = nullptr;  // Points to the task's server at a previous address, if any.
   };
 
   void count_round(World& world, std::size_t host);

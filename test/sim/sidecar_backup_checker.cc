@@ -5,7 +5,8 @@
 namespace shoal::test {
 namespace {
 
-// Under a rule, another version that recovers first "waits 5 s for the chosen tasks" (docs/concepts.md).
+// When a rule splits traffic between versions, a version with a 0% share may be the first to recover from an outage.
+// The sidecar then waits 5 s for the versions that should get the traffic (docs/concepts.md).
 constexpr Duration kWaitForChosenTasks = 5s;
 
 bool is_eligible_task(const TaskView& task) { return task.is_healthy && !task.role->may_be_rolled_back(); }
@@ -29,7 +30,8 @@ void BackupChecker::check_order(World& world, const BackendView& backend) {
   }
   for (std::size_t i = 0; i < backend.tasks.size(); ++i) {
     const TaskView& task = backend.tasks[i];
-    // Only the sidecar can open a server that stands by without a weight, so HAProxy may pass it over for a moment.
+    // HAProxy cannot fail over to a server that is kept in reserve at weight 0, because the sidecar must first raise
+    // the weight. So the deadline for using such a server starts only when a backup begins to get requests.
     const bool is_open = task.server != nullptr && task.server->serves();
     const bool is_due =
         is_eligible_task(task) && (is_open || serving != nullptr || !may_lack_weight(world, *task.start, world.now()));

@@ -1,11 +1,14 @@
-// Checks what docs/haproxy.md promises of backups:
+// BackupChecker checks the guarantees that docs/haproxy.md gives for backup servers:
 //
-//   No backup gets a request while an active task is healthy, not even while a new process is being filled.
-//   Only the first healthy backup by node name gets requests, or each of them with `option allbackups`.
-//   The last active server yields to a healthy backup when its task is unready.
+//   - No backup gets a request while an active (non-backup) task is healthy. This is true even while the sidecar is
+//     restoring the servers after a reload.
+//   - Only the healthy backup whose node name sorts first gets requests. With `option allbackups`, all healthy ones do.
+//   - A healthy backup takes over when the last active task becomes unready.
 //
-// A rolled-back task comes after all others, so it takes no part in this order. VersionChecker finds a backend that
-// stays empty beside a healthy backup, and FloorChecker an active server that yields because gossip has failed.
+// Tasks of a rolled-back version do not count as healthy here, because they serve only as a last resort.
+//
+// Two related faults are detected elsewhere. VersionChecker reports a backend that serves nothing despite a healthy
+// backup. FloorChecker reports an active server that is taken out merely because gossip has failed.
 #pragma once
 
 #include <cstddef>
@@ -22,10 +25,11 @@ class BackupChecker final : public BackendChecker {
 
  private:
   struct Conditions {
-    Instant unready_since = kNever;  // Only unready tasks have had requests since then.
+    // Since this time, only unready tasks have received requests although a backup is healthy.
+    Instant unready_since = kNever;
     Condition keeps_unready;
     Condition leaves_backup_out;
-    std::vector<Condition> is_in_place;  // The index is that of BackendView::tasks.
+    std::vector<Condition> is_in_place;  // This vector is indexed like BackendView::tasks.
   };
 
   void check_order(World& world, const BackendView& backend);

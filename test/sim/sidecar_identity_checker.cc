@@ -6,7 +6,8 @@
 namespace shoal::test {
 namespace {
 
-constexpr Duration kActsWithin = 3s;  // The time to confirm, and two of these looks.
+// The sidecar waits 1 s for a task to confirm its address. Two of this checker's 1 s polling intervals are added.
+constexpr Duration kActsWithin = 3s;
 
 bool has_task_at(const World& world, const ModelPool& pool, const Endpoint& place) {
   return std::any_of(world.starts().begin(), world.starts().end(), [&](const Start& start) {
@@ -23,8 +24,11 @@ void IdentityChecker::on_told(World& world, std::size_t node) {
   if (std::exchange(heard_[node].is_asked, is_asked) && !is_asked) heard_[node].responded = world.now();
 }
 
-/// Only in the simulator can a task begin where another still listens. If the one that the sidecar heard of later dies,
-/// no gap and no newcomer tell of it, but gossip alone.
+/// Returns true if the sidecar knows of a running task that has taken over the server's address, `place`.
+///
+/// Only in the simulator can two tasks listen on one address at once. If the task that the sidecar discovered last then
+/// dies, connections still succeed, and only gossip can reveal the death. So while gossip considers the server's own
+/// task alive, tasks that were discovered earlier are ignored.
 bool IdentityChecker::has_heard_of_a_member_at(const World& world, const ModelServer& server, const Endpoint& place) {
   const std::size_t own = world.start_of(server.who());
   const bool counts_as_alive = own != Node::kNoStart && is_there(world.told(world.starts()[own].node).status);
@@ -34,7 +38,7 @@ bool IdentityChecker::has_heard_of_a_member_at(const World& world, const ModelSe
     if (counts_as_alive) {
       const auto& owner = heard_[world.starts()[own].node];
       if (heard_[start.node].since < owner.since) continue;
-      // "If the old task responds, it keeps its server until the other is ready" (docs/concepts.md).
+      // An old task that responds keeps its server until the new task at its address is ready (docs/concepts.md).
       if (heard_[start.node].since < owner.responded && told.state != announce::TaskState::kReady) continue;
     }
     const bool is_known = told.start == which && is_there(told.status) && !told.needs_word && !told.is_mixed;
@@ -43,7 +47,7 @@ bool IdentityChecker::has_heard_of_a_member_at(const World& world, const ModelSe
   return false;
 }
 
-/// The next process has to be filled first.
+/// Gives the sidecar 1 s to restore the servers in the next HAProxy process.
 void IdentityChecker::on_process_end(World& world, std::size_t host, HaproxyProcess&) {
   hindered_until_[host] = std::max(hindered_until_[host], world.now() + 1s);
   for (auto& [key, watched] : watched_) {
@@ -54,7 +58,8 @@ void IdentityChecker::on_process_end(World& world, std::size_t host, HaproxyProc
 bool IdentityChecker::can_act(World& world, std::size_t host) {
   HaproxyProcess* live = world.host(host).live();
   Instant& until = hindered_until_[host];
-  if (live != nullptr && live->permission_denied) until = world.now() + 40s;  // Refusals back off for so long.
+  // Allow for the sidecar's backoff after HAProxy refuses a command.
+  if (live != nullptr && live->permission_denied) until = world.now() + 40s;
   return live != nullptr && world.now() >= until && world.sidecar_runs() && !world.sidecar_paused() &&
          world.core().proxy_up(host) && world.is_connected_to(host, *live) && !world.host(host).wedged();
 }
@@ -84,7 +89,7 @@ void IdentityChecker::judge(World& world, std::size_t host, const ModelPool& poo
   const bool is_down = server.check_down && server.check_status == 8;
   watched.down_since = is_down ? std::min(watched.down_since, world.now()) : kNever;
   const Instant read_at = can_act ? world.core().compared_at(host) : kNever;
-  // An answer of its task may be on its way for a while after the task has gone.
+  // A response from the server's task may still be in transit after the task has ended.
   const Duration margin = stale_ + world.options().word_delay_max;
   if (read_at != kNever && read_at - margin > watched.down_since) watched.seen_down_by = world.sidecar_started();
 
@@ -92,7 +97,7 @@ void IdentityChecker::judge(World& world, std::size_t host, const ModelPool& poo
   const bool has_heard = is_misdirected && has_heard_of_a_member_at(world, server, place);
   const bool is_known = has_heard || (is_misdirected && watched.seen_down_by == world.sidecar_started());
   watched.known_since = is_known ? std::min(watched.known_since, world.now()) : kNever;
-  // An operator's `state ready` is seen with the next table.
+  // If an operator sets `state ready`, the sidecar notices only when it next reads HAProxy's server table.
   const bool by_hand = server.touched_by_operator != kNever &&
                        world.now() - server.touched_by_operator < world.options().core.reconcile_interval + stale_;
   if (!is_known || by_hand || world.now() - watched.known_since <= kActsWithin + 2 * stale_) return;

@@ -55,7 +55,8 @@ void Releases::set_partial_share() {
   world_.rules().command(backend, draw_change(kTaskVersions.size(), amount));
 }
 
-/// 100% is refused beside a partial share, so the operator sets those to 0% first.
+/// Gives a random version 100% of the traffic. shoal rejects this while another version has a partial share, so partial
+/// shares are set to 0% first.
 void Releases::switch_version_of(const std::string& backend) {
   const share::Rule change = draw_change(released_, share::kWhole);
   share::Rule zeros;

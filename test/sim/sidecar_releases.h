@@ -1,4 +1,5 @@
-// The operator of the sidecar's swarm, who releases versions and changes the rules for their shares.
+// Releases acts as the operator in the sidecar's randomized simulation. It releases new versions of the service and
+// changes the rules that split traffic between versions.
 #pragma once
 
 #include <cstddef>
@@ -15,17 +16,20 @@ class Releases {
  public:
   explicit Releases(World& world) : world_(world) {}
 
-  /// Draws the version and role of a new task. Without rules and backups this takes nothing from the generator.
+  /// Randomly picks a new task's version and whether the task is a backup. Consumes no random numbers if the run uses
+  /// neither rules nor backups.
   [[nodiscard]] TaskKind draw_kind();
-  /// Returns the living active tasks of one version in one backend, or sometimes those of all its versions.
+  /// Picks a random backend and version, and returns their running non-backup tasks. About one call in four returns the
+  /// tasks of all versions in that backend.
   [[nodiscard]] std::vector<std::size_t> draw_group();
-  /// Returns the last version, which no task has before the first call. A rule may thus never have seen it.
+  /// Makes the newest version available to new tasks, and returns its index. That version may be withheld until this
+  /// call, in order to test a version that first appears after a rule was set.
   [[nodiscard]] std::size_t release_last_version();
 
   void set_first_rules();
   void set_partial_share();
   void switch_version() { switch_version_of(draw_backend()); }
-  /// Sets 0%, which is a rollback or plain standby, depending on the version's past.
+  /// Gives a random version 0% of the traffic. This counts as a rollback if the version already had tasks or a share.
   void set_zero_share();
   void clear_rule();
 

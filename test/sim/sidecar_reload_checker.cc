@@ -14,7 +14,7 @@ bool has_same_state(const ModelServer& a, const ModelServer& b) {
   return a.address == b.address && a.port == b.port && a.admin == b.admin && (a.weight > 0) == (b.weight > 0);
 }
 
-/// The server is the start's, and is as the start wants it or as an operator has set it.
+/// Returns true if the server belongs to task `which` and has reached the state that the task or an operator requested.
 bool is_settled(World& world, std::size_t which, const ModelServer& server) {
   const Start& start = world.starts()[which];
   const Told& told = world.told(start.node);
@@ -29,7 +29,8 @@ bool is_settled(World& world, std::size_t which, const ModelServer& server) {
 
 }  // namespace
 
-/// The server may have gone on standby meanwhile, or have left it. An operator's mark is restored regardless.
+/// Returns true if `next`, the server in the new HAProxy process, has the expected state. Its weight may have changed
+/// to or from 0, for example because of a new traffic share. A server that an operator took out must stay out.
 bool ReloadChecker::Expected::is_met_by(const World& world, const ModelServer& next) const {
   if (has_same_state(server, next)) return true;
   if (server.address != next.address || server.port != next.port) return false;
@@ -48,7 +49,8 @@ void ReloadChecker::on_process_end(World& world, std::size_t host, HaproxyProces
       const std::size_t which = world.start_of(server.who());
       if (which == Node::kNoStart || !is_settled(world, which, server)) continue;
       if (read_at <= std::max({since, changed_at_[key], told_at_[world.starts()[which].node]})) continue;
-      if (server.is_spare() && changed_at_[key] < world.sidecar_started()) continue;  // To this sidecar it is free.
+      // A `server-template` slot that was disabled before this sidecar started looks unused to the sidecar.
+      if (server.is_spare() && changed_at_[key] < world.sidecar_started()) continue;
       expected_.try_emplace(key, Expected{server, which, world.sidecar_started(), read_at});
     }
   }
@@ -68,7 +70,7 @@ void ReloadChecker::on_told(World& world, std::size_t node) {
 
 void ReloadChecker::forget_outdated(World& world) {
   std::erase_if(expected_, [&](const auto& entry) {
-    // Under `move-clients` a standby server need not be added to the next process at all.
+    // With `--move-clients`, the sidecar need not restore a server whose version has a 0% traffic share.
     const Expected& expected = entry.second;
     const bool is_marked = expected.server.admin != 0 && expected.server.weight > 0;
     if (!is_marked && may_be_closed_by_rule(world, world.starts()[expected.start], expected.read_at)) return true;
@@ -77,7 +79,8 @@ void ReloadChecker::forget_outdated(World& world) {
   });
 }
 
-/// Checks run once a second. A state file, or a slot's new address, may also complete a state without a command.
+/// Detects state changes that happen without a command from the sidecar. They come from health checks, which run once a
+/// second, from HAProxy's state file, or from an address change that HAProxy applies with a delay.
 void ReloadChecker::on_second(World& world) {
   for (std::size_t host = 0; host < world.hosts(); ++host) {
     HaproxyProcess* live = world.host(host).live();
@@ -105,7 +108,7 @@ void ReloadChecker::on_change(World& world, std::size_t host, HaproxyProcess& pr
   const auto found = expected_.find(key);
   if (found == expected_.end()) return;
   const ModelServer& last = found->second.server;
-  // A free slot may be given to another task.
+  // An unused `server-template` slot may be assigned to another task.
   const std::size_t holder = world.start_of(after->who());
   if (last.is_spare() && holder != Node::kNoStart && holder != found->second.start) {
     expected_.erase(found);
@@ -114,10 +117,12 @@ void ReloadChecker::on_change(World& world, std::size_t host, HaproxyProcess& pr
   const bool was_up = !last.in_maintenance() && !last.check_down;
   if (before == nullptr && was_up && after->has_slowstart)
     return world.fail("a warm server ramps again: " + key.second);
-  // Weight 1 is the moment that leastconn needs (haproxy::CommandKind::kAddServer).
+  // Ignore weight 1, which a new server has briefly to work around a `leastconn` bug (see
+  // haproxy::CommandKind::kAddServer).
   const bool begins_to_serve =
       after->serves() && !(before != nullptr && before->serves()) && (after->is_slot || after->weight > 1);
-  // After a crash checks may be left out; one that answers may have passed its check by now.
+  // A server that was down may serve again in two cases. The sidecar may have disabled health checks after HAProxy
+  // crashed, or the server may be accepting connections again and have passed its check.
   const bool is_still_down =
       last.check_down && after->checks && !world.answers(world.starts()[found->second.start].place);
   if (begins_to_serve && (last.admin != 0 || is_still_down)) {
@@ -127,7 +132,7 @@ void ReloadChecker::on_change(World& world, std::size_t host, HaproxyProcess& pr
 }
 
 void ReloadChecker::expect_restored(World& world) {
-  // A refused command is repeated after 30 s at the latest.
+  // The 45 s timeout allows for the sidecar's retry of a refused command, which takes up to 30 s.
   const bool is_restored = world.run_until_every(1s, 45s, [&] {
     forget_outdated(world);
     return expected_.empty();

@@ -9,7 +9,7 @@
 namespace shoal::test {
 namespace {
 
-// A new sidecar expects to have heard of all tasks this long after the first (docs/releases.md).
+// A new sidecar assumes that it knows all tasks this long after it discovers the first one (docs/releases.md).
 constexpr Duration kTasksHeardWithin = 3s;
 
 void note_period(std::optional<Instant>& until, bool lasts, Instant now) {
@@ -52,7 +52,7 @@ std::optional<std::string_view> WorldRules::find(const sidecar::TaskRecord& task
   return name == "version" ? kTaskVersions[start.kind.version] : "";
 }
 
-// ---- the way of a rule
+// ---- delivering traffic-splitting rules to the sidecar
 
 void WorldRules::command(const std::string& backend, const share::Rule& change) {
   share::Rule rule = change.empty() ? change : entries_[backend].commanded;
@@ -62,7 +62,7 @@ void WorldRules::command(const std::string& backend, const share::Rule& change) 
 void WorldRules::set(const std::string& backend, const share::Rule& rule) {
   Entry& entry = entries_[backend];
   entry.commanded = rule;
-  // A rule's version is the time of its command, and a start's id is the time of that start.
+  // Rule versions and task start ids are both timestamps. Make the rule newer than every task started so far.
   for (const Start& start : world_.starts()) entry.version = std::max(entry.version, start.id);
   ++entry.version;
   entry.starts_before = world_.starts().size();
@@ -87,7 +87,8 @@ void WorldRules::deliver_all() {
   world_.change_shares({}, nullptr, [](sidecar::ShareRules& rules) { return rules.set_awaited(false); });
 }
 
-/// Runs the action after the wait and after any pause of the present sidecar, unless that ends first.
+/// Runs `action` after `wait`, or later if the sidecar is paused at that time. The action is dropped if the sidecar
+/// exits first.
 void WorldRules::when_sidecar_is_awake(Duration wait, const std::function<void()>& action) {
   world_.timeline().after(wait, [this, action, ended = sidecars_ended_] {
     if (ended != sidecars_ended_) return;
@@ -98,7 +99,9 @@ void WorldRules::when_sidecar_is_awake(Duration wait, const std::function<void()
 void WorldRules::on_sidecar_started() {
   all_heard_at_ = kNever;
   if (!world_.options().has_rules) return;
-  are_awaited_ = !entries_.empty() && world_.rng().one_in(2);  // Otherwise the state file has the rules.
+  // Half of the time, the new sidecar has to wait for the rules. Otherwise it gets them at once, as if from its state
+  // file.
+  are_awaited_ = !entries_.empty() && world_.rng().one_in(2);
   world_.change_shares({}, nullptr, [this](sidecar::ShareRules& rules) {
     rules.set_tag_source(this);
     return rules.set_awaited(are_awaited_);
@@ -126,7 +129,7 @@ void WorldRules::on_share_lapsed(const std::string& backend) {
   });
 }
 
-// ---- what a rule means
+// ---- computing each version's role under a rule
 
 void WorldRules::put_in_force(const std::string& backend, const share::Rule& rule, const sidecar::RuleSource& source) {
   Entry& entry = entries_[backend];
@@ -164,7 +167,7 @@ void WorldRules::on_task_heard() {
   });
 }
 
-/// Notes the versions of the tasks that are older than the rule, as far as the sidecar has heard of them in time.
+/// Records which versions already had tasks when the rule was set. Only tasks that the sidecar has discovered count.
 void WorldRules::take_census(const std::string& backend) {
   Entry& entry = entries_[backend];
   if (!entry.awaits_census) return;

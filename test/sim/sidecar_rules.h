@@ -1,7 +1,9 @@
-// The share rules of a simulated world: what the operator has asked for, and how the sidecar hears of it.
+// WorldRules stores the simulated operator's rules and delivers them to the sidecar. A rule gives each version of a
+// backend a share of the traffic. Versions with a share above 0% are *chosen*, and the others are on *standby*.
 //
-// The checkers read what a rule means for each version from here. That is derived from the commands and the tasks, as
-// docs/releases.md defines it. The core's own memory of a rule is only carried from one sidecar to the next.
+// WorldRules also computes the expected role of each version for the checkers, following docs/releases.md. It uses only
+// the operator's commands and the simulated tasks for this. The sidecar's own record of a rule's history (RuleMemory)
+// is merely saved and passed on when the sidecar restarts.
 #pragma once
 
 #include <array>
@@ -32,18 +34,21 @@ inline constexpr std::array<std::string_view, 3> kTaskVersions{"v1", "v2", "v3"}
 struct VersionRole {
   share::Side side = share::kOthers;
   bool is_rolled_back = false;
-  bool has_existed = false;       // The version certainly had tasks when the rule was set.
-  bool is_newly_at_zero = false;  // The rule has just given it 0%, which is a rollback if it has tasks.
-  // Each of these is kNever while the state lasts, and empty if it has never begun.
+  bool has_existed = false;  // The version certainly had tasks when the rule was set.
+  // The latest rule set this version to 0%. That counts as a rollback if the version has tasks.
+  bool is_newly_at_zero = false;
+  // The next three fields record when a state ended. Each is kNever while its state lasts, and empty if the state never
+  // began.
   std::optional<Instant> standby_until;
   std::optional<Instant> moves_clients_until;
   std::optional<Instant> rollback_until;
 
-  /// Returns true also if it is open whether the version had tasks when it got 0%.
+  /// Returns true if the version is or might be rolled back. The answer is uncertain when it is unknown whether the
+  /// version had tasks at the time it was set to 0%.
   [[nodiscard]] bool may_be_rolled_back() const { return rollback_until == kNever; }
   [[nodiscard]] bool is_chosen() const { return standby_until != kNever; }
   [[nodiscard]] bool moves_clients() const { return moves_clients_until == kNever; }
-  /// Returns true if the version may fill the places of chosen tasks that leave.
+  /// Returns true if this version's tasks may replace tasks of a chosen version as those stop.
   [[nodiscard]] bool may_succeed() const { return !is_chosen() && side == share::kOthers && !has_existed; }
 };
 
@@ -56,10 +61,10 @@ class WorldRules final : public sidecar::TagSource {
  public:
   explicit WorldRules(World& world) : world_(world) {}
 
-  /// Does what `shoal share` does, also while no sidecar runs. An empty change clears the rule.
+  /// Applies a change like `shoal share`, even if no sidecar is running. An empty change clears the rule.
   void command(const std::string& backend, const share::Rule& change);
 
-  /// Returns the last rule that a sidecar has been given for the backend, which may be empty.
+  /// Returns the backend's rule as last delivered to a sidecar. The rule may be empty.
   [[nodiscard]] const RuleInForce& of(std::string_view backend) const;
   [[nodiscard]] const VersionRole& role_of(const Start& start) const;
   /// Returns false while a new sidecar waits for the rules, or for the first announcements of the tasks.
@@ -73,19 +78,20 @@ class WorldRules final : public sidecar::TagSource {
   [[nodiscard]] std::optional<std::string_view> find(const sidecar::TaskRecord& task,
                                                      std::string_view name) const override;
 
-  /// A planted fault may change a rule on its way to the core.
+  /// Tests set this hook to inject a fault by changing a rule before the sidecar receives it.
   std::function<void(share::Rule&, sidecar::RuleSource&)> tamper;
 
  private:
   struct Entry {
     share::Rule commanded;
     std::uint64_t version = 0;
-    std::size_t starts_before = 0;  // So many tasks had been started when the command was given.
+    std::size_t starts_before = 0;  // Counts the tasks that had been started before the operator's command.
     std::optional<share::RuleMemory> memory;
     RuleInForce in_force;
     std::uint64_t version_in_force = 0;
     bool awaits_census = false;
-    bool keeps_successors = false;  // The rule has kept its share of 100%, so a deployment that is under way goes on.
+    // The latest change left the same version at 100%, so a rolling deployment in progress continues.
+    bool keeps_successors = false;
   };
 
   void set(const std::string& backend, const share::Rule& rule);

@@ -1,89 +1,175 @@
-// The seeds of the sidecar's swarm that have once found a fault. The tests run each of them.
+// Lists the random seeds with which the sidecar's simulation once failed. They run as regression tests. The comment
+// above each line of seeds describes the bug that they exposed, using these terms:
+//
+//   slot           A server of a `server-template`, which the sidecar assigns to a task by setting its address.
+//   override       A drain or maintenance state that an operator has set directly on HAProxy's socket.
+//   removal floor  The minimum fraction of a backend's servers that the sidecar keeps in rotation when tasks fail.
+//   lifeline       A connection between a task and the sidecar. When it closes, the task may have died.
+//   rule           A setting that gives each version a share of the traffic. A version with 0% is on standby.
+//   checker        The part of the simulator that verifies the sidecar's behaviour.
 #pragma once
 
 #include <cstdint>
 
 namespace shoal::test {
 
-/// These seeds found their faults in runs without rules and backups, so the swarm never draws either for them.
+/// These seeds failed in runs without rules or backup servers, so the simulator keeps both features off for them.
 // clang-format off
 inline constexpr std::uint64_t kPlainSeeds[] = {
-    // Faults of the core.
-    9546, 34982,         // A new start was kept out by the mark on a slot at its node's last address.
-    2452, 26320, 61435,  // A task that moved while no sidecar ran was drained before its first slot.
-    65953,               // The floor held a failed task's server at the place of one that departed.
-    22521,               // A refill whose result was not read yet undid an operator's new mark.
-    56827,               // A refill restored the slot of a drained task whose node had started again meanwhile.
-    11268, 18741,        // The floor held a failed task's slot where an unready task listened.
-    116, 127,            // The same for a server, where that task had announced first.
-    38492,               // A slot that a refill had just enabled left without a probe when its lifeline ended.
-    // Faults of the simulator.
-    2589, 2692,          // The death of a task that had begun where another listened was expected to be seen.
-    3088,                // A server that an operator held was counted for the floor.
-    5413,                // A server at another task's endpoint was looked for in the next process.
-    13406,               // Time went back.
-    17132, 45470,        // The next start did not answer the solicit after the last one's lifeline had ended.
-    16537,               // A line to a process that had ended was judged by the next one's table.
-    74640,               // A line was judged by what the sidecar learned after it.
-    9869, 37736, 81156,  // A slot that its task had left was taken for that of the next task at its place,
-    47141,               // a slot for that of a task that had passed through its place,
-    32604,               // and a failed task's slot for that of the next task at its place.
-    3759,                // An old process whose table the sidecar had never read.
-    31802, 69459,        // A slot at a task's place was not taken for that task's.
-    4006,                // The mark on a slot that its task had left was expected to stay.
-    15881,               // HAProxy's table never showed a check as passed.
-    25140,               // Restoring a drain on a slot without weight was taken for a removal.
-    71273,               // A line to one HAProxy was judged by the time of a batch to the other.
-    94248,               // The mark on a failed task's slot was taken for that of the next task at its address.
-    7760, 25924, 29602,  // The task that had displaced a server had moved on when that was taken out.
-    42290,               // A failed check that the sidecar had seen before a reload was not counted.
-    14839, 35437,        // Of two tasks at one place, a restarted sidecar had heard of the earlier one last.
-    76354, 90366,        // The socket's level rose between the enabling of a server and its weight.
-    15617, 76319,        // The slot of the last or the next task at a place was taken for the drained one's.
-    28064,               // A request to the template's address was counted for the slot's next address.
-    99927,               // A mark was expected to outlast the task that had taken its slot over.
-    81362,               // A displaced server of a process that had ended was judged by its task's new address.
-    57113,               // A task that had responded was expected to give way to an unready one.
-    31325,               // The polls of a server that the floor had released were counted as idle talk.
-    50102, 71940, 82980, // A server that accepts connections was expected to go before its task was forgotten.
-    36935,               // A server served on beside its successor, which an operator had closed.
-    18290, 40100, 40637, // A drain by hand was expected to stay open while its task was unproven.
-    21072,               // A drain was closed just after the operator had undone it.
-    26946,               // A free slot was expected to stay closed for its next task.
-    47460,               // The slot of a start that was replaced was taken for another task's.
-    52941,               // The model denied the first command that takes a server out, and took the second.
-    66749,               // The floor held an unready task's server at the address that the task had left.
-    67370,               // A drain overlooked the requests that came through its predecessor's slot.
-    9571,                // The checker forgot an earlier sidecar that had answered the task, but not accepted it.
-    45426,               // The checker missed a failed check of a server that was down already.
-    94212,               // The checker took a drain by hand for settled, although `shoal maint` was yet to close it.
-    70146,               // The checker took the undoing of a restored drain for taking the server out.
-    80824,               // The end of a lifeline closed a server whose drain HAProxy had refused to end.
+    // ---- bugs in the sidecar
+
+    // A restarted task stayed out of rotation because of an override on the slot at its previous address.
+    9546, 34982,
+    // A task changed its address while no sidecar ran. It was later reported as drained before its old slot had
+    // drained.
+    2452, 26320, 61435,
+    // The removal floor kept a failed task's server in rotation at the address of another task that was stopping.
+    65953,
+    // The sidecar undid a new override that was set before it had read back the servers that it restored after a
+    // reload.
+    22521,
+    // After a reload, the sidecar restored the slot of a drained task although that task had since restarted.
+    56827,
+    // The removal floor kept a failed task's slot in rotation although another, unready task listened at its address.
+    11268, 18741,
+    // The removal floor kept a failed task's server in rotation at an address that an unready task had announced first.
+    116, 127,
+    // A slot that had just been restored was taken out without a connection probe when its task's lifeline closed.
+    38492,
+
+    // ---- bugs in the simulator
+
+    // The checker expected the sidecar to notice a task's death although another task still listened at the same
+    // address.
+    2589, 2692,
+    // The checker counted a server with an override towards the removal floor.
+    3088,
+    // The checker expected a server to be restored after a reload although another task had its address.
+    5413,
+    // The simulated clock ran backwards.
+    13406,
+    // A restarted task did not respond to the query that the sidecar sent when the task's old lifeline closed.
+    17132, 45470,
+    // A command to an HAProxy process that had exited was checked against the servers of the next process.
+    16537,
+    // A command was checked against information that the sidecar received only after sending it.
+    74640,
+    // The checker attributed an abandoned slot to the next task at the same address.
+    9869, 37736, 81156,
+    // The checker attributed a slot to a task that had only briefly used the slot's address.
+    47141,
+    // The checker attributed a failed task's slot to the next task at the same address.
+    32604,
+    // The checker mishandled an old HAProxy process whose servers the sidecar had never read.
+    3759,
+    // The checker did not attribute a slot to the task at the slot's address.
+    31802, 69459,
+    // The checker expected an override to stay on a slot after the slot's task had left.
+    4006,
+    // The simulated HAProxy never reported a health check as passed.
+    15881,
+    // The sidecar restored the drain state of a slot with weight 0, and the checker mistook that for a removal.
+    25140,
+    // A command to one HAProxy was checked using the send time of commands to another HAProxy.
+    71273,
+    // The checker attributed the override on a failed task's slot to the next task at the same address.
+    94248,
+    // A server was removed because another task took its address. The checker objected because that task had since
+    // moved.
+    7760, 25924, 29602,
+    // The checker ignored a failed health check that the sidecar had seen before a reload.
+    42290,
+    // Two tasks shared an address, and the checker did not expect a restarted sidecar to discover the newer task first.
+    14839, 35437,
+    // The simulated socket's privilege level rose between the commands that enable a server and set its weight.
+    76354, 90366,
+    // The checker confused a drained task's slot with the slot of the previous or next task at the same address.
+    15617, 76319,
+    // A request to a slot's placeholder address was counted as a request to the address that the slot got later.
+    28064,
+    // A task took over a slot with an override, and the checker expected the override to remain after that task ended.
+    99927,
+    // In an exited HAProxy process, a server whose address had been taken was checked against its task's new address.
+    81362,
+    // The checker expected a task that still responded to lose its address to an unready task.
+    57113,
+    // The sidecar polled a server that the removal floor had stopped protecting. The checker called the polls needless.
+    31325,
+    // The checker expected a server that accepted connections to be deleted while the sidecar still tracked its task.
+    50102, 71940, 82980,
+    // The checker objected to a server that stayed in rotation because an operator had disabled its replacement.
+    36935,
+    // The checker expected a manually drained server to stay enabled although its task had not confirmed its address.
+    18290, 40100, 40637,
+    // The checker objected when the sidecar disabled a drained server just after the operator had ended the drain.
+    21072,
+    // The checker expected an unused slot to stay disabled after it was assigned to a new task.
+    26946,
+    // The checker attributed the slot from a task's previous run to a different task.
+    47460,
+    // The simulated HAProxy denied the first of the two commands that take a server out, but accepted the second.
+    52941,
+    // The checker objected when the removal floor kept an unready task's server in rotation at the task's old address.
+    66749,
+    // The check of a task's drain overlooked requests that arrived through the previous task's slot.
+    67370,
+    // The checker forgot an earlier sidecar that had responded to a task without putting the task in rotation.
+    9571,
+    // The checker missed a failed health check of a server that was already down.
+    45426,
+    // The checker treated a server's manual drain as its final state although a `shoal maint` was still pending.
+    94212,
+    // The sidecar ended a drain that it had restored after a reload, and the checker mistook that for a removal.
+    70146,
+    // HAProxy refused to end a server's drain. The checker objected when a closed lifeline then disabled that server.
+    80824,
 };
 // clang-format on
 
-/// These seeds found their faults in runs with rules or backups.
+/// These seeds failed in runs with rules or backup servers.
 // clang-format off
 inline constexpr std::uint64_t kStandbySeeds[] = {
-    // Faults of the core.
-    146, 638,    // A rule that was set in a sidecar's first seconds took a running version for a new one.
-    382, 1017,   // Beside a static server, an unready slot waited for a backup's slot that never got a weight.
-    1008, 1057,  // While a better backup took over, a worse one got the requests between two commands.
-    2214, 2771,  // The closed server of a task that had moved kept other versions out of an empty backend.
-    3716, 4784,  // An outage counted as shared beside a healthy backup of the chosen version, which never took over.
-    10618,       // Beside a static server, a rolled-back slot waited for a backup's slot that never got a weight.
-    10075, 10345,  // Under move-clients a standby server stayed down in maintenance, where no check runs.
-    12768,       // A rollback that a new sidecar had found was forgotten when the rule changed at once.
-    14139,       // A new sidecar took a standby version that served in place of an absent one for a spill-over.
-    15817,       // A reload restored a backup that was about to leave before the active servers.
-    // Faults of the simulator.
-    547, 653,    // An active slot was not expected to stand by before it took over from a backup.
-    618,         // A server that had left standby was not counted for the floor.
-    2719,        // A restored backup was not expected to wait for a new active server.
-    4224,        // A share of 100% that later shares had left nothing was taken for a rollback.
-    10209,       // A server that was removed for silence was not counted for the floor.
-    13116,       // A server that was down was taken for the last that serves.
-    17627,       // A task that had moved was expected to serve while its slot still had requests.
+    // ---- bugs in the sidecar
+
+    // If a rule was set just after the sidecar started, a version that was already running was treated as new.
+    146, 638,
+    // In a backend with a static server, a backup's slot kept weight 0, so it never replaced an unready task's slot.
+    382, 1017,
+    // While the preferred backup took over, a lower-priority backup got the requests between two commands.
+    1008, 1057,
+    // After a task changed its address, its disabled server kept other versions from serving an empty backend.
+    2214, 2771,
+    // The sidecar assumed that all tasks had the same outage, so a healthy backup of the active version never took
+    // over.
+    3716, 4784,
+    // In a backend with a static server, a backup's slot kept weight 0, so it never replaced a rolled-back task's slot.
+    10618,
+    // `--move-clients` put a standby server into maintenance. It stayed marked as down because no health check ran.
+    10075, 10345,
+    // A new sidecar detected a rollback, but forgot it if the rule changed immediately afterwards.
+    12768,
+    // A standby version served because the active version had no tasks. A new sidecar assumed that overload was the
+    // cause.
+    14139,
+    // After a reload, a backup that was about to leave was restored earlier than the active servers.
+    15817,
+
+    // ---- bugs in the simulator
+
+    // The checker did not expect a non-backup slot to wait at weight 0 before it took over from a backup.
+    547, 653,
+    // The checker did not count a server that had left standby towards the removal floor.
+    618,
+    // The checker did not expect the restoring of a backup to wait for a new active server.
+    2719,
+    // Later shares used up all the traffic of a version that was set to 100%. The checker mistook that for a rollback.
+    4224,
+    // When computing the removal floor, the checker omitted a server that was removed because its host did not respond.
+    10209,
+    // The checker mistook a server that was down for the last server in rotation.
+    13116,
+    // The checker expected a task to serve at its new address while its slot still had requests to the old address.
+    17627,
 };
 // clang-format on
 

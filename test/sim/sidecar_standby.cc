@@ -5,12 +5,14 @@
 namespace shoal::test {
 namespace {
 
-/// Backups ignore shares, but not a rollback.
+/// Returns true if the backend's traffic-splitting rule applies to the task. It applies to a backup only if the
+/// backup's version was rolled back.
 bool is_subject_to_rule(const World& world, const Start& start, Instant since) {
   return !start.kind.is_backup || world.rules().role_of(start).rollback_until >= since;
 }
 
-/// "A backup added before a better one has weight 0 until needed. With slots all idle ones have" (docs/haproxy.md).
+/// Returns true if the task is a backup that may have weight 0 until it is needed. That is the case if a
+/// higher-priority backup exists, or if the backend uses a `server-template` (docs/haproxy.md).
 bool may_await_its_turn(const World& world, const Start& start) {
   if (!start.kind.is_backup) return false;
   if (start.pool == world.options().backend_with_slots) return true;

@@ -1,5 +1,6 @@
-// Says in which states the manual allows the server of a healthy task to be, other than in rotation with its own
-// weight. Whether such a server must or must not get requests is for the checkers of versions and backups to say.
+// Determines when a healthy task's server is allowed to be on standby, that is, at weight 0, in maintenance or absent.
+// This applies to idle backups and to versions with a 0% traffic share. VersionChecker and BackupChecker decide
+// separately whether such a server should be getting requests.
 #pragma once
 
 #include "base/time.h"
@@ -7,13 +8,15 @@
 
 namespace shoal::test {
 
-/// Returns true if the task's server may have had weight 0 at some time from `since` on.
+/// Returns true if the task's server was allowed to have weight 0 at any time between `since` and now.
 [[nodiscard]] bool may_lack_weight(const World& world, const Start& start, Instant since);
-/// Returns true if `move-clients` may have kept the task's server in maintenance at some time from `since` on.
+/// Returns true if `shoal share --move-clients` may have kept the task's server in maintenance at any time between
+/// `since` and now.
 [[nodiscard]] bool may_be_closed_by_rule(const World& world, const Start& start, Instant since);
-/// Returns true if the task may stand by, and `server` is in the state for that. `server` is null if HAProxy lacks it.
+/// Returns true if `server` is on standby and its task is allowed to be. Pass null if HAProxy has no server for the
+/// task.
 [[nodiscard]] bool stands_by(const World& world, const Start& start, const ModelServer* server);
-/// Returns true if backup `a` comes before backup `b`, by the names of their nodes.
+/// Returns true if backup `a` has priority over backup `b`. Backups are ordered by node name.
 [[nodiscard]] bool backup_precedes(const World& world, const Start& a, const Start& b);
 
 }  // namespace shoal::test

@@ -6,7 +6,7 @@
 namespace shoal::test {
 namespace {
 
-// ---- faults on the way of a rule
+// ---- injected faults that alter a traffic-splitting rule before the sidecar receives it
 
 void plant_lost_memory(World& world) {
   world.rules().tamper = [](share::Rule&, sidecar::RuleSource& source) {
@@ -53,9 +53,9 @@ void plant_share_for_new_version(World& world) {
   };
 }
 
-// ---- faults at HAProxy
+// ---- injected faults that alter HAProxy's servers
 
-/// Calls `tamper` for the server of a task after each change that the sidecar makes to it.
+/// ServerTamperer calls `tamper` each time the sidecar changes a task's server.
 class ServerTamperer final : public WorldObserver {
  public:
   using Tamper = void (*)(World& world, const Start& start, ModelServer& server);
@@ -124,7 +124,7 @@ void plant_false_standby(World& world) {
 
 void lower_floor(WorldOptions& options) { options.core.policy.removal_floor = 0; }
 
-// These two change what the sidecar reads in haproxy.cfg, but not what HAProxy does.
+// The next two functions mislead the sidecar about `option allbackups`, without changing HAProxy's behaviour.
 void assume_all_backups(WorldOptions& options) { options.uses_all_backups = options.has_backups(); }
 void overlook_all_backups(WorldOptions& options) { options.uses_all_backups = false; }
 

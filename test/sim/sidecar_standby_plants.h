@@ -1,4 +1,5 @@
-// Planted faults that concern rules for shares and backups. sidecar_plants() includes them.
+// Declares deliberate faults ("plants") that the simulation's checkers must detect. These faults concern traffic
+// splitting and backup servers. They are part of the full list that sidecar_plants() returns.
 #pragma once
 
 #include <span>

@@ -8,15 +8,21 @@
 namespace shoal::test {
 namespace {
 
-// "A new or restored backup waits up to 3 s for active servers" (docs/haproxy.md).
+// The sidecar holds back a new or restored backup for up to 3 s, so that the active servers are added first
+// (docs/haproxy.md).
 constexpr Duration kBackupsWaitForActive = 3s;
 
 struct ChosenTasks {
   std::size_t healthy = 0;
-  std::size_t floor_total = 0;  // The total that the removal floor is a share of is at most this.
-  std::size_t vacated = 0;      // At most so many places are open to successors.
+  // The sidecar keeps a minimum fraction of the servers in rotation (the removal floor). This is an upper bound on the
+  // denominator of that fraction.
+  std::size_t floor_total = 0;
+  // Counts the unhealthy or ended tasks of the versions that should get traffic. One task of a new version may replace
+  // each.
+  std::size_t vacated = 0;
   std::size_t serving_successors = 0;
-  bool has_empty_group = false;  // Any number of successors may take such a group over.
+  // A version that should get traffic has no healthy task, so any number of a new version's tasks may take over.
+  bool has_empty_group = false;
 };
 
 ChosenTasks count_chosen(const share::Rule& rule, const BackendView& backend) {
@@ -65,7 +71,7 @@ void VersionChecker::check_emptiness(World& world, const BackendView& backend) {
     conditions.is_empty = {};
     return;
   }
-  // The backups' wait begins only once the sidecar can act.
+  // kBackupsWaitForActive starts to run only when the sidecar is able to change HAProxy.
   const bool is_hindered = backend.rounds.hindered_at == backend.rounds.count;
   conditions.empty_since = is_hindered ? world.now() : earlier(conditions.empty_since, world.now());
   const bool may_wait = healthy->is_backup() && world.now() - conditions.empty_since < kBackupsWaitForActive;
@@ -128,7 +134,8 @@ void VersionChecker::on_share_lapses(World& world, const std::string& backend, c
 
 std::string find_wrong_share(const World& world, const ModelPool& pool) {
   const share::Rule& rule = world.rules().of(pool.name).rule;
-  if (rule.empty() || !pool.takes_dynamic_servers) return "";  // Static algorithms support only 0% and 100%.
+  // Static balancing algorithms support only traffic shares of 0% and 100%.
+  if (rule.empty() || !pool.takes_dynamic_servers) return "";
   std::vector<std::pair<const ModelServer*, const Start*>> serving;
   std::array<double, share::kSidesMax> own_weights{};
   double weights = 0;
@@ -147,7 +154,7 @@ std::string find_wrong_share(const World& world, const ModelPool& pool) {
   for (const auto& [server, start] : serving) {
     const share::Side side = world.rules().role_of(*start).side;
     const double part = rule.wanted(side) / shares * start->weight / own_weights[side];
-    // Each weight is rounded by up to 1, which also shifts their sum.
+    // Allow a rounding error of 1 in each server's weight, and the resulting error in the sum of the weights.
     if (std::abs(server->weight - part * weights) <= 1 + part * static_cast<double>(serving.size())) continue;
     return pool.name + "/" + server->name + " does not get its share of " + share::to_text(rule);
   }

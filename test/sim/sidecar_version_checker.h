@@ -1,12 +1,16 @@
-// Checks the sixth law of docs/concepts.md, and what docs/releases.md promises of a rule:
+// VersionChecker checks that requests go to the right versions (law 6 in docs/concepts.md, and docs/releases.md).
 //
-//   A standby version gets no request while enough chosen tasks are healthy, and with `move-clients` no bound client.
-//   A version that the rule has never seen replaces the chosen tasks that leave, but only one for one.
-//   A rolled-back version gets no request while any other task is healthy.
-//   Every healthy task of a chosen version gets requests, and a rule never empties a backend.
-//   A share lapses only without tasks, and one of 100% only in favour of a version that the rule has never seen.
+// A rule gives each version of a backend a share of the traffic. Versions with a share above 0% are *chosen*, and the
+// others are on *standby*. A version is *new* if its tasks first appeared after the rule was set. The checks are:
 //
-// The model's workers are never overloaded, so no group has a reason to spill over.
+//   - A standby version gets no request while enough chosen tasks are healthy. Clients with a sticky cookie are an
+//     exception, unless the rule has `--move-clients`.
+//   - At most one task of a new version enters rotation for each chosen task that leaves.
+//   - A rolled-back version gets no request while any other task is healthy.
+//   - Every healthy task of a chosen version gets requests, and a rule never leaves a backend without servers.
+//   - A share expires only when its version has no tasks. A 100% share also needs a new version to take over.
+//
+// The simulated workers are never overloaded, so overload never justifies sending requests to another version.
 #pragma once
 
 #include <array>
@@ -43,8 +47,8 @@ class VersionChecker final : public BackendChecker, public WorldObserver {
   std::map<BackendKey, Conditions> conditions_;
 };
 
-/// Names a server whose weight does not give it its part of its group's share. Returns nothing if there is none, or if
-/// other servers than the healthy chosen ones take part in the shares.
+/// Describes a server whose weight is wrong for its version's share. Returns an empty string if all weights are right.
+/// Also returns an empty string, without checking, unless only healthy servers of chosen versions share the traffic.
 [[nodiscard]] std::string find_wrong_share(const World& world, const ModelPool& pool);
 
 }  // namespace shoal::test

@@ -1,5 +1,6 @@
-// Two clusters without a key or a label, whose tasks take their addresses from one pool. Whatever is remembered of an
-// address, by gossip, by serf's reconnect or by a snapshot, they must not meet; and each must stay whole.
+// Tests two gossip clusters that have no encryption key or label to separate them, and whose tasks reuse each other's
+// addresses. Stale addresses survive in gossip, in serf's reconnect attempts and in snapshots. The clusters must never
+// merge, and neither may end up split.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -11,7 +12,7 @@
 namespace shoal::test::two_clusters_test {
 namespace {
 
-constexpr std::uint32_t kClusters = 2;  // Cluster N's seed is node N, at address N.
+constexpr std::uint32_t kClusters = 2;  // Members join cluster N through node N, which always has address N.
 constexpr std::uint32_t kPool = 10;
 
 struct Remembered {
@@ -21,7 +22,8 @@ struct Remembered {
 
 class TwoClusters final : public Observer {
  public:
-  /// `names_by_address`: as with a node.name that is the host's, so both clusters have the same names.
+  /// If `names_by_address` is true, a node's name is derived from its address, as when `node.name` is the host name.
+  /// The same names then occur in both clusters.
   TwoClusters(std::uint64_t seed, bool names_by_address, bool has_ids)
       : cluster_({.seed = seed,
                   .nodes = kClusters + kPool,
@@ -75,7 +77,8 @@ class TwoClusters final : public Observer {
     cluster_.start(node, life);
   }
 
-  /// A seed keeps its address. A task's goes to either cluster, and the new one may have an old snapshot of that.
+  /// Stops the node and starts a new node at its address. A seed node stays in its cluster, and any other node joins a
+  /// random cluster. The new node may start with a stale snapshot of its cluster's members.
   void replace(std::uint32_t node) {
     take_snapshot(node);
     if (rng_.one_in(4)) {
@@ -104,7 +107,8 @@ class TwoClusters final : public Observer {
     }
   }
 
-  /// It is cut off, or stands still, for long enough to be called failed. Meanwhile another address changes hands.
+  /// Partitions or freezes the node for up to 60 s, so that it may be declared failed. Another node is replaced
+  /// meanwhile.
   void disturb(std::uint32_t node) {
     const bool freezes = rng_.one_in(2);
     for (std::size_t other = 0; other < cluster_.size() && !freezes; ++other) {
@@ -137,8 +141,8 @@ class TwoClusters final : public Observer {
   Rng rng_;
   bool names_by_address_;
   std::uint32_t lives_ = 0;
-  std::vector<std::uint32_t> homes_;                // By node.
-  std::vector<std::vector<Remembered>> snapshots_;  // By cluster.
+  std::vector<std::uint32_t> homes_;                // Maps each node to the cluster that it belongs to.
+  std::vector<std::vector<Remembered>> snapshots_;  // Holds the latest snapshot of each cluster's members.
 };
 
 TEST_CASE("two clusters with one pool of addresses never merge, and each stays whole") {

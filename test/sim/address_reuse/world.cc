@@ -24,10 +24,12 @@ constexpr Duration kTtl = 10s;
 constexpr Duration kRenewEvery = 3300ms;
 constexpr Duration kMissingKeyGrace = 8s;
 constexpr Duration kStateFileEvery = 5s;
-constexpr Duration kShortestLife = 1s;  // Keys that are put closer together count as one worker's.
+// The sidecar assumes that keys written for one address within this time belong to the same worker.
+constexpr Duration kShortestLife = 1s;
 constexpr Duration kOutWithin = 3s;
 constexpr Duration kInWithin = 12s;
-constexpr int kReused = 1;  // The host. Those above it have tasks that stay.
+// This is the number of the host whose address is reused. Tasks on higher-numbered hosts never stop.
+constexpr int kReused = 1;
 constexpr std::array<const char*, 2> kBackends = {"shoal", "other"};
 
 struct Key {
@@ -35,11 +37,12 @@ struct Key {
   std::string backend;
   Instant put_at;
   Instant expires;
-  bool is_alive = true;  // Its task.
+  bool is_alive = true;  // The task that wrote the key is still running.
 };
 using Keys = std::map<std::string, Key>;
 
-/// One life of the sidecar. It tells the core about keys and leases as app::EtcdSource does.
+/// Source feeds etcd's keys and leases to the sidecar, as app::EtcdSource does. Each restart of the sidecar gets a new
+/// Source.
 class Source {
  public:
   Source(Harness& proxy, const std::vector<sidecar::LastServer>& state_file) : proxy_(proxy) {
@@ -51,7 +54,7 @@ class Source {
     proxy_.cluster_ready();
   }
 
-  /// Changes come in the order of their names, not in that of their time.
+  /// Passes the current keys to the sidecar. Changes arrive sorted by key name, not in chronological order.
   void read(const Keys& keys) {
     for (const auto& [name, key] : keys) names_.insert(name);
     for (const std::string& name : names_) {
@@ -101,7 +104,7 @@ class Source {
 sidecar::Options sidecar_options(Rng& rng) {
   sidecar::Options options = Harness::default_options();
   options.has_keys = true;
-  if (rng.one_in(4)) options.server_options = {};  // No checks.
+  if (rng.one_in(4)) options.server_options = {};  // Disable HAProxy's health checks.
   options.session.reply_bytes_max = 1 << 14;
   return options;
 }
@@ -159,7 +162,7 @@ class World {
     return key;
   }
 
-  /// Ends the task at the reused address, or starts the next one.
+  /// Ends the task at the reused address, or starts a new task if the address is free.
   void replace_task() {
     if (living_ != nullptr && now() < living_->put_at + kShortestLife) return;
     known_since_ = kNever;
@@ -196,7 +199,8 @@ class World {
     note("HAProxy is reloaded");
   }
 
-  /// Once in a run: it restarts all leases, and a key that outlasts its task by 30 s counts as true.
+  /// Simulates a leader election in etcd, which extends all leases. Only one election is allowed per run, because the
+  /// sidecar trusts a dead task's key again if the key survives for 30 s.
   void change_leader() {
     if (std::exchange(has_changed_leader_, true)) return;
     for (auto& [name, key] : keys_) key.expires = now() + kTtl + 1s;
@@ -224,7 +228,7 @@ class World {
     });
   }
 
-  /// HAProxy's own.
+  /// Simulates HAProxy's health checks.
   void run_checks() {
     constexpr int kConnected = 6, kTimedOut = 7;
     for (const char* const backend : kBackends) {
@@ -285,19 +289,20 @@ class World {
 
   Keys keys_;
   int started_ = 0;
-  Key* living_ = nullptr;  // At the reused address.
+  Key* living_ = nullptr;  // Points to the key of the running task at the reused address, if any.
   Instant empty_since_;
   bool has_changed_leader_ = false;
 
   Harness proxy_{sidecar_options(rng_)};
-  std::optional<Source> source_;  // While a sidecar runs.
+  std::optional<Source> source_;  // This is empty while no sidecar is running.
   std::vector<sidecar::LastServer> state_file_;
   Instant state_file_due_;
   Instant sidecar_starts_at_;
   Instant etcd_answers_at_;
   Instant leases_answer_at_;
 
-  Instant known_since_ = kNever;  // When this sidecar first had the living task's key, from an etcd with a leader.
+  // At this time the current sidecar first read the key `living_` while etcd had a leader.
+  Instant known_since_ = kNever;
   Instant disturbed_at_;
 };
 

@@ -1,9 +1,9 @@
-// Tasks of two backends die and take each other's addresses, while their keys in etcd last until their leases end. The
-// sidecar (KeyFacts and Core) is restarted and loses etcd, etcd changes its leader, and HAProxy is reloaded. Judged by
-// HAProxy's table:
+// Simulates address reuse with etcd. Tasks of two backends die, and new tasks take their addresses before the old keys
+// have expired. Meanwhile the sidecar (KeyFacts and Core) restarts or loses its connection to etcd, etcd elects a new
+// leader, and HAProxy reloads. Two properties of HAProxy's server table are checked:
 //
-//   - soon after a sidecar has read a living task's key, no server of the other backend serves at its address
-//   - a living task whose key is the only one for its address is in rotation after two renewals of its lease
+//   - Soon after the sidecar reads a running task's key, only that task's backend sends requests to its address.
+//   - If a running task has the only key for its address, the task is in rotation after two renewals of its lease.
 #pragma once
 
 #include <cstdint>
@@ -15,14 +15,15 @@ namespace shoal::test::address_reuse {
 inline constexpr std::string_view kWrongService = "requests reach another service";
 inline constexpr std::string_view kNotServed = "a living task is out of rotation";
 
-/// Faults in what the sidecar is told.
+/// A Plant is a deliberate fault in the sidecar's input, which the simulation must detect.
 enum class Plant : std::uint8_t {
   kNone,
   kDeadLeasesRenew,
   kNoLeaseRenews,
 };
 
-/// One of the two findings, followed by what had happened; empty if nothing was found.
+/// Runs one simulation, and returns an empty string on success. On failure, returns kWrongService or kNotServed
+/// followed by a log of the events.
 [[nodiscard]] std::string run(std::uint64_t seed, Plant plant = Plant::kNone);
 
 }  // namespace shoal::test::address_reuse

@@ -8,7 +8,7 @@
 namespace shoal::test::config_file {
 namespace {
 
-/// Some seed finds the plant, and for the right reason.
+/// Returns true if the injected fault `plant` makes some seed fail with a message that starts with `as`.
 bool is_found(Plant plant, std::string_view as) {
   for (std::uint64_t seed = 1; seed <= 2000; ++seed) {
     if (run(seed, plant).starts_with(as)) return true;

@@ -1,4 +1,4 @@
-# sidecar::ConfigSync and haproxy::Reloader against a disk, `haproxy -c` and HAProxies on virtual time.
+# Tests sidecar::ConfigSync and haproxy::Reloader on virtual time. The disk, `haproxy -c` and HAProxy are simulated.
 simulator = executable('sim-config-file', files('config_file_test.cc', 'world.cc'), link_with: doctest_main,
   implicit_include_directories: false, cpp_args: doctest_args, dependencies: sidecar_dep)
 test('sim-config-file', simulator, timeout: 300, suite: 'sim')

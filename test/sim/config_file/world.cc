@@ -20,9 +20,12 @@ using sidecar::ConfigSync;
 
 constexpr Instant kStart = Instant{} + 1000s;
 constexpr Instant kRepairAt = kStart + 300s;
-constexpr Instant kRestAt = kRepairAt + 600s;  // Five misses of a reload command, each with its timeout and back-off.
+// Reloads must have stopped by this time. The 600 s allow for five reload commands that have no effect, each with its
+// timeout and backoff.
+constexpr Instant kRestAt = kRepairAt + 600s;
 constexpr Duration kRestFor = 120s;
-constexpr Duration kLongestRetry = 110s;  // A check that hangs, and the longest back-off.
+// This covers a `haproxy -c` that hangs for 30 s, followed by the longest backoff.
+constexpr Duration kLongestRetry = 110s;
 constexpr const char* kPrefix = "shoal-";
 
 bool has(const std::string& text, std::string_view word) { return text.find(word) != std::string::npos; }
@@ -30,7 +33,7 @@ std::string version_of(const std::string& text) { return text.substr(0, text.fin
 std::string_view no_options(std::string_view) { return {}; }
 std::uint64_t seconds_of(Instant at) { return static_cast<std::uint64_t>(at.time_since_epoch() / 1s); }
 
-/// Failures in a row of one operation: the attempts must come further and further apart.
+/// Failures tracks the consecutive failures of one operation, to check that its retries back off exponentially.
 class Failures {
  public:
   void add(Instant now) {
@@ -46,16 +49,16 @@ class Failures {
 
 struct Haproxy {
   bool is_master = false;
-  bool is_reachable = false;  // The settings give the sidecar a way to reload it.
+  bool is_reachable = false;  // The sidecar is configured with a way to reload this HAProxy.
   Duration load_time{};
   Reloader::Process process;
-  std::string loaded;  // The file that its process has read.
+  std::string loaded;  // Holds the configuration text that the running process has loaded.
   bool is_running = true;
   bool is_silent = false;
   bool is_loading = false;
-  bool is_port_taken = false;  // Reloads fail, which `haproxy -c` cannot foresee.
+  bool is_port_taken = false;  // Reloads fail because a port is in use, which `haproxy -c` cannot detect.
   bool is_crowded = false;
-  bool is_reported = false;  // The log says that shoal cannot reload it.
+  bool is_reported = false;  // The sidecar has logged that it cannot reload this HAProxy.
   std::uint64_t pid_at_request = 0;
   Failures failures;
 
@@ -80,7 +83,7 @@ class World {
       h.loaded = file_;
       settings_.is_master.push_back(h.is_master);
     }
-    // Each run has only some kinds of trouble, so that each kind is also seen alone.
+    // Each run uses a random subset of the fault types, so that each type is also tested in isolation.
     std::vector<void (World::*)()> kinds = {&World::change_servers};
     for (const auto kind : {&World::change_weight, &World::change_template, &World::toggle_acl, &World::disturb_writes,
                             &World::disturb_haproxy, &World::disturb_sidecar}) {
@@ -116,7 +119,7 @@ class World {
 
  private:
   void after(Duration delay, std::function<void()> action) { agenda_.emplace(now_ + delay, std::move(action)); }
-  /// Not if the sidecar has been restarted by then.
+  /// Runs `action` after `delay`, unless the sidecar restarts in the meantime.
   void tell_sidecar_after(Duration delay, const std::function<void()>& action) {
     after(delay, [this, action, life = life_] {
       if (life == life_) action();
@@ -126,7 +129,7 @@ class World {
     if (!holds && finding_.empty()) finding_ = otherwise + (" at " + std::to_string(to_ms(now_ - kStart)) + " ms");
   }
 
-  /// A line whenever the world has changed.
+  /// Prints the simulation's state on one line, if it has changed since the last call.
   void trace() {
     const auto flag = [](bool is_set, const char* name) { return std::string(is_set ? name : ""); };
     const auto brief = [](const std::string& text) {
@@ -147,7 +150,7 @@ class World {
       std::printf("%7d %s\n", static_cast<int>(to_ms(now_ - kStart)), line.c_str());
   }
 
-  // ---- What happens to the sidecar
+  // ---- Random events and faults
 
   void change_servers() {
     const std::string number = std::to_string(rng_.below(6));
@@ -222,7 +225,7 @@ class World {
 
   void disturb_sidecar() {
     if (rng_.one_in(2)) return start_sidecar();
-    is_template_touched_ = true;  // SIGHUP
+    is_template_touched_ = true;  // The rest of this function simulates a SIGHUP to the sidecar.
     poll_at_ = now_;
     sync_->reset_backoff(now_);
     reloader_->reset_backoff(now_);
@@ -234,13 +237,13 @@ class World {
     is_disk_full_ = is_rename_failing_ = do_checks_hang_ = is_command_failing_ = false;
     for (std::size_t i = 0; i < haproxies_.size(); ++i) {
       haproxies_[i].is_port_taken = haproxies_[i].is_silent = false;
-      for (const Duration delay : {45s, 200s}) {  // Its service manager.
+      for (const Duration delay : {45s, 200s}) {  // Restart a stopped HAProxy, as a service manager would.
         after(delay, [this, i] {
           if (!haproxies_[i].is_running) load(i);
         });
       }
     }
-    // Without a file of its own or a template the sidecar has nothing to write from.
+    // Sometimes repair the template. Always repair it if the sidecar cannot fall back on a file that it wrote earlier.
     if (rng_.one_in(3) || (!is_template_valid() && !has(file_, "shoal:"))) edit_template("");
     after(kLongestRetry + 65s + 3 * check_time_, [this] { judge_the_file(); });
   }
@@ -278,7 +281,7 @@ class World {
     return std::is_permutation(found.begin(), found.end(), wanted_.begin(), wanted_.end());
   }
 
-  /// A start or a reload. One that is asked for during another is lost.
+  /// Starts or reloads an HAProxy. The request is ignored if that HAProxy is already loading.
   void load(std::size_t index) {
     Haproxy& h = haproxies_[index];
     if (std::exchange(h.is_loading, true)) return;
@@ -290,12 +293,12 @@ class World {
         h.is_running = true;
         h.failures = {};
       } else if (h.is_master && !settings_.has_command && life == life_ && rng_.one_in(2)) {
-        fail_request(index);  // HAProxy 3 says so, 2.6 does not.
+        fail_request(index);  // HAProxy 3 reports a failed reload, but 2.6 does not.
       }
     });
   }
 
-  // ---- The shell
+  // ---- The code that drives ConfigSync and Reloader, modelled on app/haproxy
 
   void start_sidecar() {
     ++life_;
@@ -347,7 +350,7 @@ class World {
     return servers;
   }
 
-  /// As sidecar::Core::shows: names and addresses, over all HAProxies that answer.
+  /// Returns true if every responding HAProxy has the servers that are in the file. This imitates sidecar::Core::shows.
   bool do_servers_match() {
     const auto same = [](const FileServer& a, const FileServer& b) { return a.name == b.name; };
     const std::vector<FileServer>& in_file = sync_->file_servers();
@@ -451,7 +454,8 @@ class World {
   void run_command() {
     require(!std::exchange(is_command_running_, true), "two reload commands run at once");
     require(now_ < rest_at_, "reloads without end");
-    // After earlier failures of the same file, each of the five misses may have the longest back-off.
+    // The sidecar gives up on an HAProxy after five reload commands have had no effect on it. If this file failed to
+    // load earlier, each attempt may wait for the longest backoff, so extend the deadline.
     const Instant next_try = now_ + 10s + 2 * Reloader::kConfirmTimeout + Reloader::kSameFileMaxWait * 5 / 4;
     const bool misses_one = std::ranges::any_of(haproxies_, [](const Haproxy& h) { return !h.is_reachable; });
     if (misses_one && next_try > rest_at_ && ++late_misses_ < 5) rest_at_ = next_try;
@@ -465,9 +469,10 @@ class World {
     });
   }
 
-  // ---- Judging
+  // ---- Checks
 
-  /// A request counts as a failure until a new process comes of it. One to a HAProxy that is away does not count.
+  /// Checks that a reload request respects the backoff. If HAProxy is responding, the request counts as failed until a
+  /// new process starts. Otherwise the expected backoff is reset.
   void note_request(Haproxy& h) {
     require(now_ < rest_at_, "reloads without end");
     require(h.failures.allow(now_), "a reload is retried before its back-off is over");
@@ -490,7 +495,8 @@ class World {
     judge_the_file();
     for (const Haproxy& h : haproxies_) {
       if (h.loaded == file_ || !h.answers() || (h.is_reported && (settings_.has_command || !h.is_reachable))) continue;
-      // HAProxy tells its start in whole seconds, which cannot show that it began just before the write.
+      // Tolerate an outdated HAProxy that started in the same second as the write. HAProxy reports its start time in
+      // whole seconds, so the sidecar cannot tell which came first.
       require(h.process.start_time_sec == seconds_of(file_time_),
               "a HAProxy lacks the file, and the log does not say so");
     }
@@ -510,7 +516,7 @@ class World {
   Reloader::Options settings_;
   std::vector<Haproxy> haproxies_;
   std::vector<FileServer> wanted_;
-  std::map<std::string, std::uint16_t> weights_;  // A server that comes back has its last one.
+  std::map<std::string, std::uint16_t> weights_;  // A server that is removed and added again keeps its previous weight.
   Result<std::string> template_ = std::string();
   std::string file_;
   Instant file_time_{};
@@ -523,7 +529,7 @@ class World {
   bool do_checks_hang_ = false;
   bool is_command_failing_ = false;
 
-  int life_ = 0;  // Of the sidecar.
+  int life_ = 0;  // Counts how often the sidecar has started.
   std::optional<ConfigSync> sync_;
   std::optional<Reloader> reloader_;
   Instant poll_at_{}, compare_at_{}, reset_at_{};
@@ -532,9 +538,9 @@ class World {
   bool is_command_running_ = false;
   std::string checked_;
 
-  std::string read_template_;  // The version that the sidecar has read last.
+  std::string read_template_;  // Holds the version of the template that the sidecar read last.
   std::set<std::string> refused_;
-  std::map<std::string, Failures> check_failures_;  // By version.
+  std::map<std::string, Failures> check_failures_;  // The key is the template's version.
   Failures disk_failures_;
   Instant may_be_late_until_{};
   int changes_ = 0;

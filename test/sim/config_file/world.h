@@ -1,8 +1,10 @@
-// One sidecar's ConfigSync and Reloader, wired as app/haproxy wires them, in a world that the seed makes up.
+// Simulates a sidecar that writes haproxy.cfg from a template (ConfigSync) and reloads HAProxy (Reloader). The two
+// classes are connected as in app/haproxy.
 //
-// For five minutes templates break and are repaired, an ACL file comes and goes, checks hang, the disk fills, ports are
-// taken, HAProxies and the sidecar restart, and servers change. Then all is repaired, except perhaps the template, and
-// the run must come to rest. It is judged by the files and processes of the world, and by what was logged about them.
+// Random events occur for five minutes: the template breaks, an ACL file disappears, `haproxy -c` hangs, the disk
+// fills, HAProxy cannot bind its port, processes restart, and servers change. Then all faults are repaired, except that
+// the template may stay broken. The reloads must eventually stop. The simulation checks the written file, what each
+// HAProxy has loaded, and whether the log reports both correctly.
 #pragma once
 
 #include <cstdint>
@@ -10,19 +12,20 @@
 
 namespace shoal::test::config_file {
 
-/// Faults in the wiring that a run has to find.
+/// A Plant is a deliberately injected bug that the simulation must detect.
 enum class Plant : std::uint8_t {
   kNone,
-  kSignalOneWaitForAll,  // Every request goes to the first HAProxy.
+  kSignalOneWaitForAll,  // Every reload request goes to the first HAProxy.
   kRefusalIsFinal,       // A template that was refused once is never checked again.
   kFallbackLoggedAsWritten,
-  kRefreshResetsBackoff,  // Of checks and writes, every 5 s.
+  kRefreshResetsBackoff,  // The backoff after a failed `haproxy -c` or write is reset every 5 s.
   kWriteResetsReloadBackoff,
-  kWeightsHeldAfterWrite,  // For 60 s after any write.
-  kLostReloadNotNoticed,   // HAProxy is never compared with the file.
+  kWeightsHeldAfterWrite,  // Weight changes are ignored for 60 s after each write.
+  kLostReloadNotNoticed,   // HAProxy's running configuration is never compared with the file.
 };
 
-/// What was found; empty if nothing. `is_traced`: prints each change of the world.
+/// Runs one simulation. Returns the first failure, or an empty string on success. If `is_traced` is true, every state
+/// change is printed.
 [[nodiscard]] std::string run(std::uint64_t seed, Plant plant, bool is_traced = false);
 
 }  // namespace shoal::test::config_file

@@ -6,9 +6,12 @@ namespace shoal::test::drain {
 namespace {
 
 constexpr Duration kLeaveHeadStart = 1s;
-constexpr Duration kAsideDelayMax = 200ms;    // A round trip, or one poll of the key.
-constexpr Duration kDrainedDelayMax = 700ms;  // One poll of a sidecar, with jitter and a round trip.
-constexpr Duration kPrototypeTries = 1900ms;  // Three departs without an answer.
+// Confirming that the task is out of rotation takes one round trip to a sidecar, or one poll of the etcd key.
+constexpr Duration kAsideDelayMax = 200ms;
+// Confirming a drain takes one polling interval with jitter, plus a round trip to the sidecar.
+constexpr Duration kDrainedDelayMax = 700ms;
+// The sidecar of shoal's Go prototype ignores `depart` queries. The task gives up after three, which take this long.
+constexpr Duration kPrototypeTries = 1900ms;
 constexpr Duration kPortsIdleMax = 2500ms;
 constexpr Duration kLongRequest = 500ms;
 
@@ -100,7 +103,7 @@ void Checker::on_effect(const task::SupervisorEffect& effect) {
   } else if (const auto* signal = std::get_if<task::SignalWorker>(&effect)) {
     check_signal(world_.worker(signal->generation));
   } else if (std::holds_alternative<task::StartLeave>(effect)) {
-    if (serving_worker_died_ == timeline_.now()) begin_stop();  // The task ends with its worker.
+    if (serving_worker_died_ == timeline_.now()) begin_stop();  // The worker's death has caused the task to stop.
     leave_began_ = timeline_.now();
   } else if (std::holds_alternative<task::Exit>(effect)) {
     check_exit();
@@ -116,14 +119,16 @@ bool Checker::may_still_send(const Proxy& proxy) const {
   return proxy.source == Source::kEtcd && world_.key().removal_timed_out(timeline_.now());
 }
 
-/// From when on neither gossip nor etcd explains a delay of something that `began` then.
+/// Returns the time until which gossip or etcd can justify delaying an operation that started at `began`. Returns
+/// kNever if any delay is justified.
 Instant Checker::witnesses_settled(Instant began) const {
   if (world_.has_lost_sidecar()) return kNever;
   const Instant gossip = std::max(began, world_.gossip_disturbed_until());
   return scenario_.has_etcd ? std::max(gossip, world_.key().aside_at()) : gossip;
 }
 
-// A depart overrides the removal floor: a renewal must not use it to empty a backend.
+// Checks that a task that is replacing a healthy worker sends `depart` only when it is already out of rotation. A
+// sidecar obeys `depart` even for a backend's last server, so an earlier `depart` could empty the backend.
 void Checker::check_withdrawal() {
   const Worker* const serving = world_.serving_worker();
   if (serving == nullptr || !serving->healthy || serving_worker_died_ == timeline_.now() || !serving->ready) return;
@@ -140,7 +145,8 @@ void Checker::check_cut() {
   const Instant now = cut_at_ = timeline_.now();
   const Instant began = is_stopping() ? stop_began_ : replacement_wanted_;
   if (now >= began + budget_.drain_share || now == second_stop_signal_) return;
-  // Where a restart and a renewal overlap, the time runs from the earlier one.
+  // If a restart for bad health overlaps with a requested replacement of the worker, the timeout runs from whichever
+  // began first.
   const std::uint32_t generation = world_.serving_worker()->generation;
   if (!is_stopping() && now >= earlier(announced_at_, first_wanted_gone_.at(generation)) + budget_.drain_share) return;
   bool may_be_cut = false;

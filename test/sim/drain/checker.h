@@ -1,23 +1,33 @@
-// What must hold in every drain, judged by the world and by what the task does to it.
+// Checker verifies that a simulated task drains its worker correctly. A task drains when it stops, when it restarts an
+// unhealthy worker, and during a *renewal*, which starts a new worker before it stops the old one. Each HAProxy is
+// controlled by a shoal sidecar, by a reader of etcd, or by the sidecar of shoal's Go prototype.
 //
-//   too early   A worker is signalled only when no HAProxy can send it a request and it has none in flight, in any
-//               process. A renewal withdraws the task only where it is out of rotation already. The task exits after
-//               its leave.
-//   too late    Once that is so, the signal or the exit follows within the witnesses' polling intervals. Idle
-//               connections explain a delay only with etcd or the prototype; a sidecar's death explains any.
-//   never       Every drain ends within its time limit.
+// There are three kinds of failure:
 //
-// A worker may be signalled too early in these cases, and no others:
-//   - the cut is noted, and the drain's time is up, or a second stop signal has come, or outside a stop a HAProxy goes
-//     on sending and no request is a long one;
-//   - SIGQUIT;
-//   - the serving worker has died, or none was ready when the stop began.
-// These HAProxys may still send requests, though none may be in flight:
-//   - any, in a renewal that could not step aside in its time;
-//   - the prototype's, unless the task stops: only a leave takes the task out there;
-//   - those that read etcd, once etcd has not confirmed the key's removal for 5 s;
-//   - one whose sidecar has died, where the task cannot block new connections.
-// An HTTP/1 answer that pauses looks finished. It may be cut only where no sidecar was asked to count it.
+//   too early  The task signals its worker while any HAProxy process has a request in flight or can still send one.
+//              It is also too early if a renewal starts to drain a task that is still in rotation, or if the task
+//              exits before it has left the cluster.
+//   too late   The signal or the exit is delayed by more than the polling intervals after it has become safe. Waiting
+//              for idle connections is allowed only with etcd or the prototype. If a sidecar has died, any delay of
+//              the signal is allowed.
+//   never      A drain does not end within its timeout.
+//
+// The task may cut a drain short in these cases, provided that it logs doing so:
+//   - The drain has timed out.
+//   - A second stop signal has arrived.
+//   - During a restart or renewal, an HAProxy keeps sending requests and none of them is long-running.
+//
+// The task may skip the drain after SIGQUIT, if the serving worker has died, or if no worker was ready when the stop
+// began.
+//
+// In the following cases the worker may be signalled while it is still in rotation, if no request is in flight:
+//   - A renewal timed out while it waited for the task to leave rotation.
+//   - The prototype controls HAProxy and the task is not stopping. The prototype removes only tasks that leave gossip.
+//   - A reader of etcd controls HAProxy, and etcd has not confirmed the deletion of the task's key within 5 s.
+//   - HAProxy's sidecar has died, and the task cannot block new connections.
+//
+// The task alone cannot distinguish a stalled HTTP/1 response from a finished one. Such a response may therefore be
+// interrupted, unless a sidecar was asked to count the requests in flight.
 #pragma once
 
 #include <cstdint>
@@ -33,16 +43,16 @@ class Checker {
  public:
   Checker(const Scenario& scenario, World& world, Timeline& timeline);
 
-  // What happens to the task, before the task hears of it.
+  // Call the following methods for each event, before the event is delivered to the task.
   void on_stop_signal(bool fast);
   void on_worker_ready(std::uint32_t generation);
   void on_restart_wanted(std::uint32_t generation);
   void on_worker_exit(std::uint32_t generation);
   void on_gossip_left() { gossip_left_ = timeline_.now(); }
-  /// What the task does, before the world is changed by it.
+  /// Checks an action of the task. Call this before the action is applied to the World.
   void on_effect(const task::SupervisorEffect& effect);
 
-  /// The first breach; empty if there was none.
+  /// Returns the first failure, or an empty string if there was none.
   [[nodiscard]] const std::string& failure() const { return failure_; }
 
  private:
@@ -68,8 +78,10 @@ class Checker {
   const task::StopBudget budget_;
   Announced announced_ = Announced::kNothing;
   Instant announced_at_{};
-  Instant replacement_wanted_{};  // When a new generation was ready or died, or health asked for a restart.
-  std::map<std::uint32_t, Instant> first_wanted_gone_;  // By generation.
+  // Records the last time that a new worker became ready or died, or that the health check requested a restart.
+  Instant replacement_wanted_{};
+  // Maps each worker's generation number to the time when its replacement was first requested.
+  std::map<std::uint32_t, Instant> first_wanted_gone_;
   Instant renewal_ready_{};
   Instant cut_at_ = kNever;
   Instant second_stop_signal_ = kNever;

@@ -1,4 +1,4 @@
-# A task's supervisor, drain and announcer against a model of sidecars, etcd, HAProxy and requests.
+# Tests how a task drains its worker, using simulated sidecars, etcd, HAProxies and requests.
 simulator = executable('sim-drain',
   files('checker.cc', 'drain_test.cc', 'renewal_test.cc', 'simulation.cc', 'world.cc'),
   link_with: doctest_main, implicit_include_directories: false, cpp_args: doctest_args, dependencies: [task_dep,

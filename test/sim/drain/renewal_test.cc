@@ -1,5 +1,6 @@
-// Requested renewals on virtual time: the real Renewer and Supervisor, with workers that fail at any step, a HAProxy
-// that follows a move late or never, and SIGHUPs, crashes and a stop in between.
+// Tests renewals, in which a task replaces its worker with a new process on request. The real Renewer and Supervisor
+// run on virtual time. New workers can fail at any step, and HAProxy may switch to a new worker's port late or never.
+// SIGHUPs, crashes and a stop request arrive at random times.
 #include <doctest/doctest.h>
 
 #include <functional>
@@ -19,7 +20,7 @@ using task::Renewer;
 using Out = task::SupervisorOutbox;
 
 enum class Flaw : std::uint8_t { kNone, kMissing, kNeverReady, kDiesEarly, kUnhealthy, kUnreachable, kCount };
-/// These are faults in the wiring, which the simulation has to find.
+/// A Defect is a deliberately injected bug that the simulation must detect.
 enum class Defect : std::uint8_t { kNone, kIgnoresMove, kIgnoresRequests, kIgnoresHealth };
 
 class Renewals {
@@ -32,7 +33,7 @@ class Renewals {
         supervisor_({.ready_timeout = 5s, .restart = static_cast<task::Restart>(rng_.below(std::uint64_t{3}))},
                     rng_.fork(), Instant{}) {}
 
-  /// Returns the first broken rule, or nothing.
+  /// Runs the simulation. Returns the first failure, or an empty string on success.
   std::string run() {
     drive([&](Out& out) { supervisor_.start(now(), out); });
     Instant at{3s};
@@ -112,7 +113,7 @@ class Renewals {
     if (has_incidents_ || outcome.fault == task::RenewalFault::kTaskStops) return;
     const bool is_good = workers_[outcome.generation].flaw == Flaw::kNone;
     expect((outcome.stage == task::RenewalStage::kDone) == is_good, "the outcome is wrong");
-    // After a failed stop-first renewal there is no old worker.
+    // kStopFirst stops the old worker before it starts the new one, so no old worker is left after a failure.
     expect(outcome.old_serves == (!is_good && way_ != RenewalWay::kStopFirst), "the old worker does not serve on");
   }
 
@@ -167,14 +168,16 @@ class Renewals {
   const Defect defect_;
   Rng rng_;
   const RenewalWay way_;
-  const bool has_incidents_;  // Without incidents, only a new worker's flaw can make its renewal fail.
+  // Enables random crashes, restarts, health failures and SIGHUPs. If this is false, only the new worker's Flaw can
+  // make a renewal fail.
+  const bool has_incidents_;
   Timeline timeline_;
   task::Supervisor supervisor_;
   Renewer renewer_{supervisor_};
   std::map<std::uint32_t, Process> workers_;
-  std::map<std::uint32_t, Instant> asked_at_;  // These tickets have no outcome yet.
+  std::map<std::uint32_t, Instant> asked_at_;  // Maps each unfinished renewal to the time when it was requested.
   std::uint32_t announced_ = 0;
-  std::uint32_t target_ = 0;  // HAProxy sends new requests to this generation.
+  std::uint32_t target_ = 0;  // HAProxy sends new requests to the worker with this generation number.
   Instant stop_at_{};
   std::string failure_;
 };

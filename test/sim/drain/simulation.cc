@@ -51,7 +51,7 @@ class Simulation {
  private:
   [[nodiscard]] Instant now() const { return timeline_.now(); }
 
-  // --- what happens to the task
+  // --- random events and faults
 
   void plan() {
     Instant at{3s};
@@ -60,7 +60,8 @@ class Simulation {
       at += rng_.below(Duration(rng_.one_in(2) ? 1s : rng_.one_in(4) ? 20s : 6s));
     }
     timeline_.at(at, [this] { stop(rng_.one_in(20)); });
-    if (scenario_.has_dead_sidecars && rng_.one_in(2)) {  // One that may return during the drain.
+    // Disturb a sidecar just before the stop, so that it may restart during the drain.
+    if (scenario_.has_dead_sidecars && rng_.one_in(2)) {
       timeline_.at(at - 2s, [this] { proxy_incident(2s + rng_.below(Duration(8s))); });
     }
     if (rng_.one_in(3)) timeline_.at(at + rng_.below(Duration(4s)), [this] { incident(); });
@@ -93,7 +94,8 @@ class Simulation {
 
   [[nodiscard]] std::size_t any_host() { return world_.proxies()[rng_.below(world_.proxies().size())].host; }
 
-  /// A reload, a sidecar that is dead for a while or for ever while its HAProxy serves on, or both.
+  /// Randomly reloads an HAProxy, kills its sidecar, or does both. HAProxy keeps serving without the sidecar, which
+  /// either restarts within `duration` or stays dead.
   void proxy_incident(Duration duration) {
     if (scenario_.proxies.empty()) return;
     const std::size_t host = any_host();
@@ -127,7 +129,8 @@ class Simulation {
   }
 
   void fall_ill(std::uint32_t generation, Duration duration) {
-    if (!is_watched(generation) || !world_.worker(generation).healthy) return;  // Health reports changes only.
+    // The health check reports only changes, so skip a worker that is already unhealthy.
+    if (!is_watched(generation) || !world_.worker(generation).healthy) return;
     world_.worker(generation).healthy = false;
     if (scenario_.restarts_unhealthy) {
       checker_.on_restart_wanted(generation);
@@ -162,7 +165,7 @@ class Simulation {
   void signal_worker(const task::SignalWorker& signal) {
     world_.worker(signal.generation).signalled = true;
     const bool is_kill = signal.signal == task::kSigKill;
-    if (!is_kill && rng_.one_in(20)) return;  // It ignores the stop signal.
+    if (!is_kill && rng_.one_in(20)) return;  // One worker in 20 ignores the stop signal.
     timeline_.after(is_kill ? 1ms : 1ms + rng_.below(Duration(1500ms)),
                     [this, generation = signal.generation] { worker_exits(generation, 0); });
   }
@@ -175,7 +178,7 @@ class Simulation {
     drive([&](Effects& out) { supervisor_.on_worker_gone(now(), generation, out); });
   }
 
-  // --- the wiring
+  // --- the event loop, which connects the components under test
 
   void turn() {
     const bool has_limit = plant_ != Plant::kNoTimeLimit || supervisor_.drain_phase() == Drain::Phase::kNone;
@@ -189,7 +192,7 @@ class Simulation {
     drain_.on_port_check(now(), plant_ == Plant::kPortsAlwaysIdle ? Drain::Traffic{} : count_requests());
   }
 
-  // A model of app::TaskDrain and app::WorkerRequests.
+  // Counts the requests in flight on the worker's connections, as app::TaskDrain and app::WorkerRequests do.
   Drain::Traffic count_requests() {
     const Drain::Criteria criteria = drain_.criteria(now());
     Drain::Traffic traffic;
@@ -268,7 +271,7 @@ class Simulation {
     }
   }
 
-  // The task's side of etcd: a model of app::EtcdKeys.
+  // Writes or deletes the task's key in etcd, as app::EtcdKeys does.
   void set_key(bool wanted) {
     world_.set_key(wanted);
     if (scenario_.has_etcd) poll_key(++key_polls_);
@@ -331,7 +334,7 @@ class Simulation {
   Drain drain_;
   announce::AnnouncerSet announcer_;
   bool key_was_aside_ = false;
-  std::uint64_t key_polls_ = 0;  // Only the newest series of polls goes on.
+  std::uint64_t key_polls_ = 0;  // Identifies the current poll_key() loop. A loop with an older number stops.
 };
 
 }  // namespace

@@ -1,6 +1,6 @@
-// One task's life on virtual time: the real supervisor, drain and announcer, wired as in the program. The seed chooses
-// the set-up, the traffic, and crashes, restarts, renewals, reloads, frozen, dead and restarted sidecars and stalls of
-// etcd up to and during a stop.
+// Simulates one task from start to exit on virtual time, using the real Supervisor, Drain and AnnouncerSet. The seed
+// determines the setup, the traffic and the faults, which occur both before and during the task's stop. Workers crash
+// or are replaced, HAProxy reloads, sidecars freeze, die or restart, and etcd stalls.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,7 @@
 
 namespace shoal::test::drain {
 
-/// Faults in the wiring, which the checker has to find.
+/// A Plant is a deliberately injected bug that the simulation must detect.
 enum class Plant : std::uint8_t {
   kNone,
   kIgnoresSidecars,
@@ -37,7 +37,7 @@ enum class Plant : std::uint8_t {
   kCutsSilently,
 };
 
-/// What the checker has found; empty if nothing.
+/// Runs one simulation. Returns the first failure, or an empty string on success.
 [[nodiscard]] std::string simulate(std::uint64_t seed, Plant plant = Plant::kNone);
 
 }  // namespace shoal::test::drain

@@ -9,7 +9,7 @@
 namespace shoal::test::drain {
 namespace {
 
-// The announcer's longest waits for an answer, with jitter.
+// The two retry limits are the longest times, including jitter, that the task waits before it resends a query.
 constexpr Duration kDepartRetryMax = 2500ms;
 constexpr Duration kAnnounceRetryMax = 13s;
 constexpr Duration kCheckFailsWithin = 5600ms;
@@ -26,7 +26,7 @@ std::vector<std::uint8_t> encoded(const Message& message) {
 
 Scenario Scenario::draw(Rng& rng) {
   Scenario s;
-  const std::uint64_t setup = rng.below(std::uint64_t{3});  // Gossip, etcd, both.
+  const std::uint64_t setup = rng.below(std::uint64_t{3});  // 0 selects gossip, 1 selects etcd, and 2 selects both.
   s.has_etcd = setup != 0;
   if (setup != 1) {
     s.proxies.assign(rng.below(std::uint64_t{3}), Source::kSidecar);
@@ -124,7 +124,8 @@ bool World::can_send(std::size_t proxy, std::uint32_t generation) {
   });
 }
 
-/// One that is kept, or a new one. Null: the request goes to another server.
+/// Returns a connection to the worker for the next request, reusing an open one if possible. Returns null if HAProxy
+/// would send the request to another server.
 Connection* World::connection_for(std::size_t proxy) {
   const Proxy& host = host_of(proxies_[proxy]);
   if (!proxies_[proxy].in_rotation || host.check_fails) return nullptr;
@@ -132,7 +133,7 @@ Connection* World::connection_for(std::size_t proxy) {
     const bool is_free = scenario_.is_multiplexed || it.busy_until() <= timeline_.now();
     if (it.proxy == proxy && it.process == host.process && is_free && worker(it.generation).in_service()) return &it;
   }
-  // During a renewal both generations accept on one listener.
+  // While a worker is being replaced, the old and the new process both accept on the same listening socket.
   const Worker* accepting = nullptr;
   for (const Worker& worker : workers_) {
     if (worker.in_service() && worker.accepts && (accepting == nullptr || rng_.one_in(2))) accepting = &worker;
@@ -242,7 +243,8 @@ void World::when_thawed(std::size_t host, const std::function<void()>& action) {
 }
 
 void World::transmit(std::size_t host, Duration retry_within, std::function<void()> arrive) {
-  // The announcer keeps its last few queries only: after a long freeze the answers to the first ones are void.
+  // A frozen sidecar can force a retry just as a lost message does. The task remembers only its last few queries, so it
+  // ignores late responses to older ones.
   const bool is_lost = rng_.chance_ppm(scenario_.loss_ppm);
   if (is_lost || timeline_.now() < proxies_[host].frozen_until) {
     const Instant retry = std::max(timeline_.now(), proxies_[host].frozen_until) + retry_within;
@@ -308,7 +310,7 @@ void World::set_key(bool wanted) {
   key_.removed = kNever;
   const Instant written = std::max(timeline_.now(), etcd_stalls_until_) + 1ms + rng_.below(Duration(50ms));
   timeline_.at(written, [this, version, wanted] {
-    if (version != key_.version) return;  // Overtaken before etcd had it.
+    if (version != key_.version) return;  // A newer change superseded this one before it reached etcd.
     if (!wanted) key_.removed = timeline_.now();
     for (std::size_t proxy = 0; proxy < proxies_.size(); ++proxy) {
       if (proxies_[proxy].source != Source::kEtcd) continue;

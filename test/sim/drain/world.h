@@ -1,5 +1,5 @@
-// What surrounds a task that drains: HAProxys with their requests, the sidecars and etcd that steer them, and the
-// worker's processes. It is the truth that the checker judges by.
+// World simulates the environment of a draining task: HAProxies and their requests, the sidecars and etcd that control
+// them, and the worker processes. The checker compares the task's actions with this state.
 #pragma once
 
 #include <cstddef>
@@ -15,28 +15,32 @@
 
 namespace shoal::test::drain {
 
-/// Who puts the task into a HAProxy's rotation and takes it out.
+/// A Source is the kind of program that puts the task into an HAProxy's rotation and takes it out.
 enum class Source : std::uint8_t {
   kSidecar,
-  kPrototype,  // The Go prototype's sidecar: accepts every announcement, ignores departs, acts on the leave.
-  kEtcd,       // A controller that reads the task's key.
+  // The sidecar of shoal's Go prototype accepts every announcement and ignores `depart` queries. It removes a task only
+  // when the task leaves the gossip cluster.
+  kPrototype,
+  kEtcd,  // A controller reads the task's key from etcd.
 };
 
 struct Scenario {
   std::vector<Source> proxies;
   bool has_etcd = false;
   task::Supervisor::Options supervisor;
-  bool restarts_unhealthy = false;   // worker.health_action
-  bool is_alone_in_backend = false;  // The removal floor keeps it in rotation when it says `unready`.
-  std::uint32_t loss_ppm = 0;        // Of queries and their answers.
-  Duration request_gap{};            // The longest between two requests of one HAProxy.
-  Duration keep_alive{};             // How long HAProxy keeps a connection after its request.
-  bool is_multiplexed = false;       // HTTP/2: one connection carries any number of requests.
-  bool has_one_host = false;         // All HAProxys connect from the same address.
-  bool can_block = true;             // The task can make its listener drop new connections.
+  bool restarts_unhealthy = false;  // An unhealthy worker is restarted (see the setting `worker.health_action`).
+  // The task is its backend's only server, so sidecars keep it in rotation even when it is unready.
+  bool is_alone_in_backend = false;
+  std::uint32_t loss_ppm = 0;   // The network drops this many queries and responses per million.
+  Duration request_gap{};       // Each HAProxy waits at most this long between two requests.
+  Duration keep_alive{};        // HAProxy keeps an idle connection open for this long.
+  bool is_multiplexed = false;  // One connection carries concurrent requests, as in HTTP/2.
+  bool has_one_host = false;    // All HAProxies connect from the same address.
+  bool can_block = true;        // The task can make its listener drop new connections.
   bool has_dead_sidecars = false;
   bool has_two_backends = false;
-  bool has_follow_ups = false;  // Requests right behind an answer: the hardest to see on a connection.
+  // Some requests immediately follow a response. The task finds these the hardest to detect from TCP statistics.
+  bool has_follow_ups = false;
 
   [[nodiscard]] static Scenario draw(Rng& rng);
   [[nodiscard]] bool has(Source source) const;
@@ -44,41 +48,43 @@ struct Scenario {
 
 struct Proxy {
   Source source = Source::kSidecar;
-  std::size_t backend = 0;  // Where the task has two, each has a Proxy of its own.
-  std::size_t host = 0;     // The first Proxy of the same HAProxy, which has what follows `version`.
+  std::size_t backend = 0;  // If the task is in two backends, an HAProxy has one Proxy for each. This is 0 or 1.
+  // This is the index of the same HAProxy's first Proxy. The fields from `frozen_until` onwards apply to the whole
+  // HAProxy, and are valid only in that first Proxy.
+  std::size_t host = 0;
   bool in_rotation = false;
-  std::uint64_t version = 0;  // Of the last statement or key change that it has acted on.
-  Instant frozen_until{};     // Its sidecar; HAProxy serves on.
-  bool is_dead = false;       // The same.
+  std::uint64_t version = 0;  // This is the sequence number of the last announcement or etcd change that was applied.
+  Instant frozen_until{};     // The sidecar is frozen until this time, while HAProxy keeps serving.
+  bool is_dead = false;       // The sidecar is dead, while HAProxy keeps serving.
   std::uint32_t sidecar_starts = 1;
-  std::uint32_t process = 1;  // One more with each reload.
+  std::uint32_t process = 1;  // Numbers the current HAProxy process. Each reload increments it.
   bool check_fails = false;
 };
 
 struct Request {
   Instant began;
   Instant ends;
-  bool pauses = false;  // The head of its answer comes at once, and then nothing until its end.
+  bool pauses = false;  // The response headers are sent immediately, and then nothing is sent until `ends`.
 };
 
 struct Connection {
   std::size_t proxy = 0;
   std::uint32_t process = 0;
-  bool is_watched = true;  // A sidecar can ask its process.
+  bool is_watched = true;  // A sidecar can query the HAProxy process that owns this connection.
   std::uint32_t generation = 0;
-  std::vector<Request> requests;  // In the order of their begin.
+  std::vector<Request> requests;  // The requests are sorted by start time.
   Instant closes;
-  Instant seen_waiting = kNever;  // By the task.
+  Instant seen_waiting = kNever;  // At this time the task last saw the connection waiting for a response.
 
   [[nodiscard]] Instant busy_until() const;
-  /// As the kernel shows it.
+  /// Returns the TCP statistics that the kernel would report for this connection.
   [[nodiscard]] task::Conversation conversation(Instant now) const;
 };
 
 struct Worker {
   std::uint32_t generation = 0;
   bool alive = true;
-  bool accepts = false;  // It may before it is ready.
+  bool accepts = false;  // The worker accepts connections, which it may do before it is ready.
   bool ready = false;
   bool healthy = true;
   bool signalled = false;
@@ -86,17 +92,18 @@ struct Worker {
   [[nodiscard]] bool in_service() const { return alive && !signalled; }
 };
 
-/// The task's key in etcd.
+/// Key models the task's key in etcd.
 struct Key {
   static constexpr Duration kReadersAct = 1s;
   static constexpr Duration kRemovalTimeout = 5s;
 
   bool wanted = false;
   std::uint64_t version = 0;
-  Instant removal_asked{};  // While it is not wanted.
-  Instant removed{};        // When etcd confirmed that; kNever = it has not.
+  Instant removal_asked{};  // The task requested the deletion at this time. Valid only if `wanted` is false.
+  Instant removed{};        // etcd confirmed the deletion at this time. kNever means that it has not yet.
 
-  /// From when on the task may assume that the key's readers send it nothing new, or has waited long enough.
+  /// Returns the time when the task may assume that etcd's readers have taken it out of rotation. If etcd has not
+  /// confirmed the key's deletion, returns the time when the task stops waiting.
   [[nodiscard]] Instant aside_at() const;
   [[nodiscard]] bool removal_timed_out(Instant now) const;
 };
@@ -105,7 +112,7 @@ class World {
  public:
   World(const Scenario& scenario, Timeline& timeline, Rng rng);
 
-  // What the task does.
+  // These methods carry out the task's actions.
   void send_query(std::size_t host, const announce::SendQuery& query, std::function<void(Bytes)> on_answer);
   void set_key(bool wanted);
   void gossip_leave();
@@ -113,7 +120,7 @@ class World {
   void add_worker(std::uint32_t generation) { workers_.push_back({.generation = generation}); }
   void end_worker(std::uint32_t generation);
 
-  // Faults.
+  // These methods inject faults.
   void freeze_sidecar(std::size_t host, Duration duration);
   void kill_sidecar(std::size_t host);
   void start_sidecar(std::size_t host);
@@ -123,21 +130,21 @@ class World {
   [[nodiscard]] const std::vector<Proxy>& proxies() const { return proxies_; }
   [[nodiscard]] const std::vector<Worker>& workers() const { return workers_; }
   [[nodiscard]] Worker& worker(std::uint32_t generation) { return workers_[generation - 1]; }
-  /// The oldest one in service, or null.
+  /// Returns the oldest worker that is in service, or null if there is none.
   [[nodiscard]] const Worker* serving_worker() const;
   [[nodiscard]] const Key& key() const { return key_; }
   [[nodiscard]] const Proxy& host_of(const Proxy& proxy) const { return proxies_[proxy.host]; }
   [[nodiscard]] Endpoint endpoint_of(std::size_t host) const;
-  /// The open ones.
+  /// Returns the open connections.
   [[nodiscard]] std::vector<Connection>& connections();
-  /// It may send a new request that reaches this generation.
+  /// Returns true if `proxy` can send a new request to the worker with this generation number.
   [[nodiscard]] bool can_send(std::size_t proxy, std::uint32_t generation);
-  /// A sidecar has died at some time.
+  /// Returns true if any sidecar has died during this run.
   [[nodiscard]] bool has_lost_sidecar() const { return has_lost_sidecar_; }
-  /// When the last request so far ends or has ended.
+  /// Returns the latest end time of all requests sent so far. The time may be in the future.
   [[nodiscard]] Instant busy_until() const;
   [[nodiscard]] Instant connected_until() const { return busy_until() + scenario_.keep_alive; }
-  /// Until when a lost query or a frozen sidecar may delay an answer.
+  /// Returns the time until which a lost query or a frozen sidecar may delay a response to the task.
   [[nodiscard]] Instant gossip_disturbed_until() const { return gossip_disturbed_until_; }
 
  private:

@@ -28,7 +28,8 @@ TEST_CASE("of one of four that fails everything, at most ten errors get through;
   }
   MESSAGE("at worst ", errors, " errors; late in ", late, " of 200");
   CHECK(errors <= 10);
-  CHECK(late <= 4);  // In one run of a hundred, fewer than 20 of its 100 requests fail.
+  // Detection may be late by chance. In about 1% of runs, the faulty server fails fewer than 20 of its 100 requests.
+  CHECK(late <= 4);
 }
 
 TEST_CASE("shared outages keep no server out for longer than a first ejection") {
@@ -39,7 +40,7 @@ TEST_CASE("shared outages keep no server out for longer than a first ejection") 
 }
 
 TEST_CASE("a day of evenly spread errors has no outlier") {
-  // Read as often as the sidecar would.
+  // Each case reads the counters as often as the sidecar would under that load.
   for (const Steady& load : {Steady{2, 1}, Steady{2, 100, 10'000, 100ms}, Steady{4, 40}, Steady{4, 400, 10'000, 100ms},
                              Steady{4, 40, 50'000, 100ms}, Steady{8, 10'000, 10'000, 100ms}, Steady{30, 300},
                              Steady{200, 2000, 10'000, 1s}}) {

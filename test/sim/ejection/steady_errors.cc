@@ -21,7 +21,7 @@ std::uint64_t count_outliers(const Steady& load, std::uint64_t seed) {
   };
   std::uint64_t outliers = 0, next_error = requests_to_error();
   for (Duration gone{}; gone < load.time; gone += load.read_every) {
-    // In turn: request number n goes to server n % servers.
+    // Requests are distributed round-robin, so request n goes to server n % servers.
     const std::uint64_t sent = static_cast<std::uint64_t>(to_ms(gone)) * load.rate / 1000;
     for (; next_error < sent; next_error += requests_to_error())
       ++servers[next_error % load.servers].row.totals.status_5xx;

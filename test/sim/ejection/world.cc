@@ -11,7 +11,8 @@ namespace {
 
 constexpr Duration kTick = 25ms;
 constexpr Duration kPeriod = 30s;
-constexpr Duration kNoticedWithin = 7s;  // The table is read every 5 s.
+// The sidecar reads HAProxy's server table every 5 s, and 2 s are added as a margin.
+constexpr Duration kNoticedWithin = 7s;
 
 enum class Fault : std::uint8_t {
   kNone,
@@ -27,7 +28,7 @@ enum class Fault : std::uint8_t {
 struct Worker {
   std::string name;
   int host = 0;
-  // What is true.
+  // These fields hold the worker's actual state.
   std::uint32_t errors_ppm = 0;
   bool is_retried = false;
   bool hangs = false;
@@ -35,11 +36,11 @@ struct Worker {
   bool is_silent = false;
   bool has_stopped = false;
   bool is_marked = false;
-  Instant faulty_until = Instant{} - 1h;  // It was worse than others until then.
-  // HAProxy's counters.
+  Instant faulty_until = Instant{} - 1h;  // The worker performed worse than its peers until this time.
+  // These fields hold HAProxy's counters for the worker's server.
   haproxy::Totals totals;
   unsigned in_flight = 0;
-  // As the sidecar has said.
+  // These fields track the sidecar's reports of taking the server out of rotation for errors, and of putting it back.
   Instant ejected_until = kNever;
   Instant ejected_at{};
   Instant returned_at{};
@@ -156,7 +157,7 @@ class World {
     return row + ",,roundrobin,\n";
   }
 
-  /// The fake has neither counters nor numbers for its backends.
+  /// Adds request counters and numeric backend ids to FakeHaproxy's responses, because the fake supports neither.
   void amend(const std::string& line, std::string& answer) {
     if (answer_by_number(stage_.haproxy(), line, streams_, answer)) return;
     answer = "# pxname,svname,iid,qcur,rtime,scur,stot,hrsp_2xx,hrsp_5xx,wretr,wredis,cookie,algo,\n";
@@ -177,7 +178,7 @@ class World {
       for (Worker& worker : workers_) {
         FakeHaproxy::Server* const server = server_of(worker);
         if (server == nullptr) continue;
-        // One that is added or enabled is up until its check has failed.
+        // A newly added or enabled server counts as up until its health check fails.
         if (worker.is_down && !server->check_down && plant_ != Plant::kBlindToChecks) disturbed_at_ = stage_.now;
         server->check_down = worker.is_down && plant_ != Plant::kBlindToChecks;
         server->has_passed_check = !server->check_down;
@@ -199,7 +200,7 @@ class World {
     }
   }
 
-  // ---- what happens
+  // ---- events and faults
 
   void announce_all() {
     for (const Worker& worker : workers_) {
@@ -236,7 +237,7 @@ class World {
     const bool may_leave = worker.is_member() && count([](const Worker& w) { return w.is_member(); }) > 2;
     if (kind < 4) {
       for (Worker& each : workers_) each.totals = {};
-      if (kind == 0) return;  // `clear counters all`
+      if (kind == 0) return;  // Resetting only the totals simulates `clear counters all`.
       for (Worker& each : workers_) each.in_flight = 0;
       kind == 1 ? stage_.haproxy().restart() : stage_.haproxy().reload();
       if (plant_ == Plant::kForgetsAtReload) restart_sidecar();
@@ -246,7 +247,8 @@ class World {
     disturbed_at_ = stage_.now;
     if (kind == 4) {
       for (Worker& each : workers_) each.ejected_until = kNever, each.last_pause = {}, each.out_since = kNever;
-      for (Worker& each : workers_) each.is_down = each.is_down || each.is_silent;  // Only its check can say so now.
+      // The new sidecar can learn of an unreachable host only from HAProxy's health check.
+      for (Worker& each : workers_) each.is_down = each.is_down || each.is_silent;
       restart_sidecar();
     } else if (kind < 9) {
       worker.is_down = kind < 7 || worker.is_silent;
@@ -286,7 +288,9 @@ class World {
     const bool is_one = fault > Fault::kAllAlike && fault != Fault::kSeveral;
     const bool has_room = useful() > std::max(2U, least(static_cast<std::uint32_t>(workers_.size())));
     if (!is_one || !has_room || !serves(chosen) || !chosen.is_member()) return;
-    if (stage_.now - chosen.undone_at < 150s) return;  // Its ejection is paused, the second time for so long.
+    // If ejecting a server did not help, the sidecar puts it back and does not eject it again for a while. 150 s covers
+    // this cooldown even when it occurs for the second time.
+    if (stage_.now - chosen.undone_at < 150s) return;
     const Instant end = stage_.now + (fault == Fault::kOneFailsSome ? 20s : 5s);
     while (serves(chosen) && stage_.now < end) pass(kTick);
     if (serves(chosen)) fail("a failing server stays", chosen);
@@ -354,7 +358,7 @@ class World {
   std::vector<Worker> workers_;
   bool is_random_ = false;
   std::uint64_t streams_ = 0;
-  std::uint64_t owed_ = 0;  // Thousandths of a request.
+  std::uint64_t owed_ = 0;  // Holds the fraction of a request that is carried over to the next tick, in thousandths.
   Instant disturbed_at_{};
   Instant all_failed_until_{};
   Instant most_failed_at_ = Instant{} - 1h;

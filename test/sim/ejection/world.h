@@ -1,8 +1,9 @@
-// The sidecar's whole core, a HAProxy that hands out requests and counts them, and workers that fail.
+// Simulates ejection, in which the sidecar takes a server out of rotation because it fails more requests than its
+// peers. The real sidecar::Core runs against a fake HAProxy that distributes requests and counts errors.
 //
-// A run is some periods, each with one kind of failure, and in some of them reloads, `clear counters`, restarts of the
-// sidecar, failing checks, silent hosts, stops and an operator. The checks judge by HAProxy's table and by what is
-// true.
+// A run consists of several periods, each with one kind of worker failure. Some periods add other events: reloads,
+// `clear counters`, sidecar restarts, failing health checks, unreachable hosts, stopping tasks and manual maintenance.
+// The simulation compares HAProxy's server table with the workers' actual state.
 #pragma once
 
 #include <cstdint>
@@ -14,28 +15,30 @@ namespace shoal::test::ejection {
 
 enum class Plant : std::uint8_t {
   kNone,
-  kNoFloor,          // The sidecar has another floor than the checks.
-  kBlindToChecks,    // It does not learn that a server is down.
-  kBlindToErrors,    // 5xx are counted as good responses.
-  kBlindToRetries,   //
+  kNoFloor,          // The sidecar ignores the minimum number of servers that must stay in rotation.
+  kBlindToChecks,    // The sidecar does not see failed health checks.
+  kBlindToErrors,    // 5xx responses are counted as successes.
+  kBlindToRetries,   // Retried requests are counted as successes.
   kBlamesTheFirst,   // All errors are counted for one server.
   kForgetsAtReload,  // The sidecar restarts with each reload.
   kKeepsWeight,      // A server in maintenance keeps its weight.
   kNeverEnables,     // A server that was ejected cannot be enabled.
 };
 
-/// Empty, or the first rule that was broken.
+/// Runs one simulation. Returns the first failure, or an empty string on success. `plant` injects a bug that the
+/// simulation should detect.
 [[nodiscard]] std::string run(std::uint64_t seed, Plant plant = Plant::kNone);
 
-/// Four servers share five outages, in which the first to fail is the last to recover. Returns the longest time for
-/// which one stayed out of rotation after all had recovered.
+/// Simulates five outages that each affect all four servers. The first server to fail is the last to recover. Returns
+/// the longest time that a server stayed out of rotation after all had recovered.
 [[nodiscard]] Duration longest_absence_after_outages(std::uint64_t seed);
 
 struct Detection {
-  Duration took{};           // Until it was out.
-  std::uint64_t errors = 0;  // That clients got in all ten seconds.
+  Duration took{};           // The failing server stayed in rotation for this long.
+  std::uint64_t errors = 0;  // Counts the errors that the failing server returned to clients.
 };
-/// At 40 requests a second with 1 % or no errors, one of four servers fails this share of its requests for ten seconds.
+/// Makes one of four servers fail `percent` % of its requests for 10 s, at a total of 40 requests per second. If
+/// `has_noise` is true, the other servers fail 1% of their requests.
 [[nodiscard]] Detection fail_one_of_four(std::uint64_t seed, std::uint32_t percent, bool has_noise);
 
 }  // namespace shoal::test::ejection
