@@ -10,6 +10,7 @@ namespace {
 // probe may take 1 s beforehand, which is up to four more rounds.
 constexpr std::uint64_t kRoundsToEstablish = 8;
 constexpr Duration kShortestRound = 250ms;
+// The sidecar retries a command that HAProxy refused within 30 s. The rest is a margin.
 constexpr Duration kLongestRefusalBackoff = 40s;
 // A new sidecar waits 3 s after discovering its first task before it falls back on versions with a 0% traffic share
 // (docs/releases.md).

@@ -1,5 +1,5 @@
-// An operator new that appends a line for each call to the file in ALLOCATION_LOG: the callers, as addr2line wants
-// them. The C libraries call malloc, and do not show here.
+// Replaces operator new in order to log allocations. Each call appends one line to the file named by $ALLOCATION_LOG,
+// with a backtrace in the form of addresses for addr2line. Allocations by C libraries use malloc and are not logged.
 #include <execinfo.h>
 #include <fcntl.h>
 #include <unistd.h>
@@ -9,7 +9,7 @@
 #include <cstdlib>
 #include <new>
 
-extern "C" char __executable_start;  // NOLINT(*-reserved-identifier,*-naming,cert-*): the linker's.
+extern "C" char __executable_start;  // NOLINT(*-reserved-identifier,*-naming,cert-*): the linker defines it.
 
 namespace {
 
@@ -17,7 +17,7 @@ void log_callers() {
   static const char* const path = std::getenv("ALLOCATION_LOG");
   static const int fd = path == nullptr ? -1 : ::open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
   static const pid_t program = ::getpid();
-  if (fd < 0 || ::getpid() != program) return;  // Not a background job's.
+  if (fd < 0 || ::getpid() != program) return;  // Allocations in forked child processes are not logged.
   std::array<void*, 8> callers{};
   const int count = ::backtrace(callers.data(), callers.size());
   for (int i = 1; i < count; ++i) {

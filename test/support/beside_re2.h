@@ -1,4 +1,4 @@
-// An expression and a text, asked of serf/tag_match and of RE2 itself.
+// Compares shoal's regular expression matching (serf::tag_matches) with plain RE2.
 #pragma once
 
 #include <re2/re2.h>
@@ -10,8 +10,9 @@
 
 namespace shoal {
 
-/// Whether both say the same, by the path for literal filters too. Only ours has a memory limit, and only ours reads
-/// a text that is not UTF-8 as Go does.
+/// Returns true if serf::tag_matches, including its fast path for literal patterns, gives the same result as RE2. Two
+/// intended differences are tolerated: shoal rejects very large expressions to limit memory, and it handles invalid
+/// UTF-8 in `text` as Go does.
 inline bool agrees_with_re2(std::string_view expression, std::string_view text) {
   const bool matches = serf::tag_matches(expression, text);
   RE2::Options options;

@@ -1,4 +1,5 @@
-// For simulators that give FakeHaproxy request counters, through its `amend`. The backend "shoal" has the number 3.
+// Helps simulators add request counters to FakeHaproxy's responses through its `amend` hook. In the commands below, 3
+// is the numeric id of the backend "shoal".
 #pragma once
 
 #include <cstdint>
@@ -12,7 +13,8 @@ namespace shoal::test {
 inline constexpr std::string_view kShowBackends = "show stat -1 2 -1";
 inline constexpr std::string_view kShowServers = "show stat 3 4 -1";
 
-/// False for those two commands, whose answers are the caller's. `streams`: all requests so far.
+/// Completes `answer`, the fake's response to the command `line`, and returns true. For kShowBackends and kShowServers
+/// it returns false instead, and the caller must build the response. `streams` is the total number of requests so far.
 inline bool answer_by_number(FakeHaproxy& fake, const std::string& line, std::uint64_t streams, std::string& answer) {
   if (line == kShowBackends || line == kShowServers) return false;
   if (line == "show info") answer += "ConnRate: 1\nCumReq: " + std::to_string(streams) + "\n";

@@ -14,15 +14,18 @@ using etcd::FieldReader;
 using etcd::FieldWriter;
 using etcd::Method;
 
-constexpr std::int64_t kSecondsLeast = 2;  // One and a half election timeouts.
+// etcd's minimum lease TTL is 1.5 election timeouts, rounded up to whole seconds.
+constexpr std::int64_t kSecondsLeast = 2;
 
-/// The fields of a flat request: numbers, and texts.
+/// Request holds the top-level fields of a protobuf message, indexed by field number.
 struct Request {
   explicit Request(Bytes message) {
     FieldReader reader(message);
     while (reader.next()) {
       const std::uint32_t field = reader.field();
-      FieldReader probe = reader;  // Asked for the wrong kind it fails.
+      // Try to read the field as a number on a copy of the reader, because reading the wrong type puts a reader into an
+      // error state.
+      FieldReader probe = reader;
       const std::int64_t number = probe.number();
       probe.ok() ? void(numbers[field] = number) : void(texts[field] = std::string(reader.text()));
     }
@@ -266,7 +269,8 @@ EtcdStore::Watch EtcdStore::open_watch(Bytes message) {
           .fragment = request.number(8) != 0};
 }
 
-/// Answers that are too long are cut where one event ends; all but the last say that more follows.
+/// Queues `events` as a response to the watch. If the watch allows fragments, a long response is split between events,
+/// and every part except the last has the `fragment` flag set.
 void EtcdStore::cut(Watch& watch, const std::vector<std::string>& events) const {
   const std::size_t bytes_most = watch.fragment ? fragment_bytes : SIZE_MAX;
   std::string out;
@@ -375,7 +379,7 @@ void EtcdCalls::run(Instant now) {
   constexpr int kRoundsMost = 100'000;
   bool any = true;
   for (int round = 0; any; ++round) {
-    SHOAL_ASSERT(round < kRoundsMost);  // Somebody asks for ever, without a pause.
+    SHOAL_ASSERT(round < kRoundsMost);  // This fails if the code under test keeps sending requests without any delay.
     any = false;
     std::vector<etcd::CallId> ids;
     for (const Call& call : calls_) ids.push_back(call.id);
@@ -388,7 +392,8 @@ bool EtcdCalls::serve(Instant now, etcd::CallId id) {
   const bool is_stream = call.method == Method::kWatch || call.method == Method::kLeaseKeepAlive;
   if (call.is_lost) return end(now, id, Code::kUnavailable, "the connection was lost");
   if (now >= call.deadline) {
-    if (call.was_sent) lose_sent();  // As Client does: it asks another member.
+    // A timeout drops the connection, because the real etcd::Client then switches to another etcd member.
+    if (call.was_sent) lose_sent();
     if (call.was_sent && call.method == Method::kLeaseKeepAlive) leave_endpoint(now, {});
     return end(now, id, Code::kDeadlineExceeded, "request timed out");
   }
@@ -423,7 +428,8 @@ bool EtcdCalls::serve(Instant now, etcd::CallId id) {
   call.requests.erase(call.requests.begin());
   const EtcdStore::Answer answer = store_->answer(now, call.method, as_bytes(request));
   if (answer.code == Code::kOk) tell(now, id, answer.message);
-  const Call* const still = find(id);  // Its handler may have ended it, or the connection.
+  // Look the call up again, because its handler may have cancelled it or closed the connection.
+  const Call* const still = find(id);
   return still == nullptr || still->is_lost || end(now, id, answer.code, answer.text);
 }
 
@@ -442,7 +448,7 @@ bool EtcdCalls::tell(Instant now, etcd::CallId id, const std::string& message) {
 
 bool EtcdCalls::end(Instant now, etcd::CallId id, Code code, std::string_view text) {
   const Call* const call = find(id);
-  if (call == nullptr) return true;  // Its own handler ended it.
+  if (call == nullptr) return true;  // The call's handler has already cancelled it.
   etcd::CallHandler& handler = *call->handler;
   cancel(id);
   etcd::CallEnd how{.code = code, .text = {}};
@@ -473,7 +479,7 @@ void EtcdCalls::cancel(etcd::CallId id) {
 
 void EtcdCalls::leave_endpoint(Instant, std::string_view) {
   ++times_left_;
-  is_frozen_ = false;  // The next one is not.
+  is_frozen_ = false;  // The client switches to another etcd member, which is not frozen.
   for (Call& call : calls_) call.is_lost = true;
 }
 

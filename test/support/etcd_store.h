@@ -1,7 +1,7 @@
-// An etcd for unit tests: a store that answers as etcd 3.4.23 does, and the Calls that reach it.
+// Provides a fake etcd for tests. EtcdStore responds like etcd 3.4.23, and EtcdCalls is a client's connection to it.
 //
-// The answers are compared, byte by byte, with vectors/etcd/3.4.23.txt, a recording of the real one. Time comes from
-// the test; nothing happens outside of the calls here.
+// A test compares the fake's responses byte for byte with vectors/etcd/3.4.23.txt, which was recorded from a real etcd.
+// Nothing runs in the background, and the caller supplies the current time.
 #pragma once
 
 #include <cstdint>
@@ -16,43 +16,44 @@
 
 namespace shoal::test {
 
-/// A copy is a snapshot; to assign it back restores it.
+/// EtcdStore holds the keys and leases. Copy the object to take a snapshot, and assign the copy back to restore it.
 class EtcdStore {
  public:
   struct Answer {
     etcd::Code code = etcd::Code::kOk;
-    std::string text;     // Of a refusal.
-    std::string message;  // Else.
+    std::string text;     // Holds the error message if `code` is not kOk.
+    std::string message;  // Holds the encoded response if `code` is kOk.
   };
 
   std::uint64_t cluster_id = 0xc0ffee;
   std::uint64_t member_id = 0xabcdef;
   std::uint64_t raft_term = 2;
 
-  // By hand, as etcdctl does it.
+  // These methods change the store directly, as an operator would with etcdctl.
   void put(std::string_view key, std::string_view value, std::int64_t lease = 0);
   bool remove(std::string_view key);
-  void put_unheard(std::string_view key, std::string_view value);  // No watch is told of it.
-  /// All of them under one lease, which ends: one revision for all.
+  void put_unheard(std::string_view key, std::string_view value);  // Writes a key without notifying any watch.
+  /// Writes the key `prefix` + name for each name, and then expires their shared lease. All deletions have the same
+  /// revision.
   void put_and_expire(std::string_view prefix, const std::vector<std::string>& names);
   void compact(std::int64_t revision);
-  /// Leases whose time has come end, each with all its keys in one revision.
+  /// Expires the leases that are due at `now`. All keys of a lease are deleted in one revision.
   void pass(Instant now);
-  /// All leases get their full time once more: a new leader, a restored store.
+  /// Resets every lease to its full TTL, as etcd does after a leader election or a restore.
   void renew(Instant now);
 
   [[nodiscard]] std::int64_t revision() const { return revision_; }
   [[nodiscard]] std::int64_t compacted() const { return compacted_; }
-  /// Key and value of all below the prefix, without it.
+  /// Returns the keys that start with `prefix`, and their values. The prefix is removed from the keys.
   [[nodiscard]] std::map<std::string, std::string> below(std::string_view prefix) const;
   [[nodiscard]] std::int64_t lease_of(std::string_view key) const;
   [[nodiscard]] std::size_t leases() const { return leases_.size(); }
 
-  /// Range, Put, a Txn as SwapRequest has it, LeaseGrant, LeaseRevoke, LeaseTimeToLive; and one request of
-  /// LeaseKeepAlive.
+  /// Handles one request. The supported methods are Range, Put, LeaseGrant, LeaseRevoke, LeaseTimeToLive,
+  /// LeaseKeepAlive (a single message) and Txn (only the compare-and-swap that SwapRequest encodes).
   [[nodiscard]] Answer answer(Instant now, etcd::Method method, Bytes request);
 
-  /// One watch, from its request on.
+  /// Watch holds the server's state for one watch stream.
   struct Watch {
     std::string key, range_end;
     std::int64_t next = 0;
@@ -62,15 +63,17 @@ class EtcdStore {
     std::deque<std::string> waiting{};
   };
   [[nodiscard]] static Watch open_watch(Bytes request);
-  /// Its next answer; false when there is none now.
+  /// Stores the watch's next response in `message`. Returns false if no response is pending.
   [[nodiscard]] bool next_answer(Watch& watch, std::string& message) const;
-  /// What is sent now and then where nothing happens.
+  /// Returns a progress notification, which etcd sends periodically on an idle watch.
   [[nodiscard]] std::string progress() const;
-  /// Created and canceled at once: no permission, or no valid token.
+  /// Returns a response that both creates and cancels a watch. etcd sends this if the client lacks permission or a
+  /// valid token.
   [[nodiscard]] std::string refusal_of_watch(std::string_view reason) const;
 
-  std::size_t fragment_bytes = 2u << 20;  // An answer to a watch is cut behind so many.
-  std::int64_t revisions_at_once = 1000;  // In one that catches up.
+  // Watch responses larger than this are split into fragments, if the client allows it.
+  std::size_t fragment_bytes = 2u << 20;
+  std::int64_t revisions_at_once = 1000;  // A watch response contains at most this many revisions.
 
  private:
   struct Value {
@@ -105,37 +108,41 @@ class EtcdStore {
   [[nodiscard]] Answer keep_alive(Instant now, Bytes request);
 
   Keys keys_;
-  std::vector<Change> history_;  // Of all revisions.
+  std::vector<Change> history_;  // Holds every change, including those of compacted revisions.
   std::map<std::int64_t, Lease> leases_;
   std::int64_t revision_ = 1;
   std::int64_t compacted_ = 0;
   std::int64_t last_lease_ = 0x1000;
 };
 
-/// A connection to a store, or none. Answers come when `run` is called, and not inside any other call.
+/// EtcdCalls simulates a client's connection to an EtcdStore. Responses are delivered only from within run().
 class EtcdCalls final : public etcd::Calls {
  public:
   explicit EtcdCalls(EtcdStore& store) : store_(&store) {}
 
-  /// Answers what can be answered, until nothing is left to say. REQUIRES: that it ends.
+  /// Delivers responses until none is pending. Asserts if the handlers keep starting new calls forever.
   void run(Instant now);
   [[nodiscard]] Instant next_deadline() const;
 
-  // Weather.
-  void connect(bool up);                             // Down: what was sent ends, what was not waits.
-  void freeze(bool frozen) { is_frozen_ = frozen; }  // The connection is there, and nobody answers.
-  void lose_quorum(bool lost) { is_alone_ = lost; }  // This member answers what it can answer alone.
-  void refuse(etcd::Method method, etcd::Code code, std::string_view text);  // The next one.
-  void damage_next() { damages_ = true; }                                    // The next answer cannot be decoded.
+  // ---- fault injection
+  // Brings the connection up or down. When it goes down, calls that were already sent fail, and unsent calls wait.
+  void connect(bool up);
+  void freeze(bool frozen) { is_frozen_ = frozen; }  // A frozen etcd keeps the connection open but does not respond.
+  void lose_quorum(bool lost) { is_alone_ = lost; }  // Without a quorum, etcd serves only serializable reads.
+  // Makes the next call of `method` fail with the given error.
+  void refuse(etcd::Method method, etcd::Code code, std::string_view text);
+  void damage_next() { damages_ = true; }  // Corrupts the next response so that it cannot be decoded.
   void cancel_next_watch(std::string_view reason) { cancel_reason_ = reason; }
-  void cut_after(std::size_t answers) { answers_left_ = answers; }  // The connection is lost, and made anew.
+  // Drops the connection after `answers` more responses, and reconnects immediately.
+  void cut_after(std::size_t answers) { answers_left_ = answers; }
   void send_progress();
 
   [[nodiscard]] std::size_t open() const { return calls_.size(); }
   [[nodiscard]] std::size_t started(etcd::Method method) const;
   [[nodiscard]] std::size_t times_left() const { return times_left_; }
   std::size_t calls_max = 16;
-  std::function<void()> after_answer;  // What happens in the cluster meanwhile.
+  // This hook runs after each response, so that a test can change the store between two responses.
+  std::function<void()> after_answer;
 
   [[nodiscard]] etcd::CallId start(Instant now, etcd::Method method, Bytes request,
                                    etcd::CallHandler& handler) override;
@@ -147,10 +154,10 @@ class EtcdCalls final : public etcd::Calls {
     etcd::CallId id = 0;
     etcd::Method method{};
     etcd::CallHandler* handler = nullptr;
-    std::vector<std::string> requests;  // Not answered yet.
+    std::vector<std::string> requests;  // These requests have not been answered yet.
     Instant deadline = kNever;
     bool was_sent = false;
-    bool is_lost = false;  // With its connection.
+    bool is_lost = false;  // The connection that carried this call was lost.
     bool wants_progress = false;
     EtcdStore::Watch watch;
   };

@@ -1,4 +1,4 @@
-// Which seeds a simulator's test runs.
+// Selects the random seeds that a simulation test runs.
 #pragma once
 
 #include <charconv>
@@ -12,10 +12,10 @@ namespace shoal::test {
 
 struct SeedRange {
   std::uint64_t first = 1;
-  std::uint64_t last = 0;  // Inclusive.
+  std::uint64_t last = 0;  // The range includes `last`.
 };
 
-/// The range in SHOAL_SIM_SEEDS ("A..B"); without that variable, 1 to `count`.
+/// Returns the range in the environment variable SHOAL_SIM_SEEDS ("A..B"), or 1 to `count` if the variable is not set.
 inline SeedRange seed_range(std::uint64_t count) {
   const char* const variable = std::getenv("SHOAL_SIM_SEEDS");
   if (variable == nullptr) return {1, count};

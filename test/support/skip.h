@@ -1,4 +1,4 @@
-// For a test case that finds that it cannot run here: `return skip_test("why");`.
+// Lets a test case skip itself at run time with `return skip_test("reason");`.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -8,7 +8,8 @@
 
 namespace shoal {
 
-/// doctest has no such result. test/count.py reads this line, and counts the case as skipped.
+/// Prints a line that makes test/count.py count the current test case as skipped. doctest itself cannot skip a test
+/// that has already started.
 inline void skip_test(const std::string& reason) {
   std::printf("SKIP\t%s\t%s\n", doctest::getContextOptions()->currentTest->m_name, reason.c_str());
 }

@@ -1,4 +1,4 @@
-// Where the tests find files of the repository.
+// Locates files of the source repository for tests.
 #pragma once
 
 #include <string>
@@ -6,8 +6,8 @@
 
 namespace shoal {
 
-/// `relative`: from the top of the repository. One small object file holds that folder's path, so that the compiler
-/// cache serves all others to any checkout.
+/// Returns the full path of a file, given its path relative to the repository's root. The root is compiled only into
+/// source_path.cc, so that checkouts in different directories can share all other objects in the compiler cache.
 [[nodiscard]] std::string source_path(std::string_view relative);
 
 }  // namespace shoal

@@ -1,4 +1,4 @@
-// A log whose lines a test can read.
+// TappedLog captures log output so that a test can inspect it.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ class TappedLog {
   TappedLog(const TappedLog&) = delete;
   TappedLog& operator=(const TappedLog&) = delete;
 
-  /// Returns the lines of all levels since the last call, each as "level: event key=value" and a newline.
+  /// Returns everything logged since the last call, at any level. Each line has the form "level: event key=value\n".
   [[nodiscard]] std::string take() { return std::exchange(text_, {}); }
 
   Log log{LogLevel::kInfo, LogFormat::kText, &discard, nullptr, &epoch};

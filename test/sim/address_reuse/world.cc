@@ -21,7 +21,7 @@ constexpr Duration kTick = 100ms;
 constexpr Duration kFaultsFor = 40s;
 constexpr Duration kQuietFor = 25s;
 constexpr Duration kTtl = 10s;
-constexpr Duration kRenewEvery = 3300ms;
+constexpr Duration kRenewEvery = 3300ms;  // A lease is renewed after about a third of its TTL.
 constexpr Duration kMissingKeyGrace = 8s;
 constexpr Duration kStateFileEvery = 5s;
 // The sidecar assumes that keys written for one address within this time belong to the same worker.

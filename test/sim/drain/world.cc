@@ -13,7 +13,7 @@ namespace {
 constexpr Duration kDepartRetryMax = 2500ms;
 constexpr Duration kAnnounceRetryMax = 13s;
 constexpr Duration kCheckFailsWithin = 5600ms;
-constexpr Duration kAckDelay = 40ms;
+constexpr Duration kAckDelay = 40ms;  // This is the minimum timeout of a delayed TCP ACK on Linux.
 
 template <typename Message>
 std::vector<std::uint8_t> encoded(const Message& message) {

@@ -13,6 +13,7 @@
 
 namespace shoal::test::ejection {
 
+/// A Plant is a deliberately injected bug that the simulation must detect.
 enum class Plant : std::uint8_t {
   kNone,
   kNoFloor,          // The sidecar ignores the minimum number of servers that must stay in rotation.

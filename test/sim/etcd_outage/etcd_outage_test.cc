@@ -17,7 +17,8 @@ TEST_CASE("outages of etcd remove no living task's server and keep no ended one'
 }
 
 TEST_CASE("a restored store that hides a key's return from the watch is read again in time") {
-  for (const std::uint64_t seed : {34703, 39010, 67588}) {  // One run in 20,000 is of this kind.
+  // These seeds are listed explicitly because only about one random run in 20,000 produces this situation.
+  for (const std::uint64_t seed : {34703, 39010, 67588}) {
     CAPTURE(seed);
     CHECK(run(seed) == "");
     CHECK(run(seed, Plant::kNoSecondRead) != "");

@@ -23,7 +23,8 @@ Incident draw_incident(Rng& rng, Instant begins) {
 
 Scenario draw_scenario(Rng& rng) {
   Scenario out;
-  // Shorter leases can expire in a freeze that fits between two of the sidecar's probes.
+  // The TTL is at least 8 s. A shorter lease could expire during an etcd freeze that is too brief for the sidecar's
+  // periodic probe to detect.
   out.ttl = std::chrono::seconds(8 + rng.below(std::uint64_t{5}));
   Instant at = Instant{} + between(rng, 1s, 5s);
   for (std::uint64_t left = 1 + rng.below(std::uint64_t{3}); left > 0; --left) {

@@ -1,4 +1,5 @@
-// What happens in one run, all drawn from its seed: the outages of etcd and the lives of the tasks.
+// Scenario describes one randomly generated run of the simulation: when and how etcd fails, and when each task starts
+// and ends.
 #pragma once
 
 #include <cstdint>
@@ -10,32 +11,35 @@
 
 namespace shoal::test::etcd_outage {
 
-/// The longest that a client waits between two attempts to connect (etcd::Client::Options::backoff_most).
+/// An etcd client waits at most this long between connection attempts (etcd::Client::Options::backoff_most).
 inline constexpr Duration kReconnectMax = 3s;
 
 struct Incident {
   enum class Kind : std::uint8_t {
-    kDown,           // All members stop. Afterwards each lease has its full time again.
-    kNoQuorum,       // Likewise, but a member answers what it can answer alone.
-    kLeasesExpire,   // No quorum, and at the end a stale leader expires every lease.
-    kFrozen,         // Connections stay open and silent, and the leases' time runs on.
-    kRestored,       // Down, and back with the store as it was at `snapshot_at`.
-    kSidecarCutOff,  // etcd serves the tasks.
+    kDown,  // All etcd members stop. When they return, every lease restarts with its full TTL.
+    // etcd serves only requests that need no quorum. When the quorum returns, every lease restarts with its full TTL.
+    kNoQuorum,
+    kLeasesExpire,   // etcd loses its quorum. When the incident ends, a stale leader expires every lease.
+    kFrozen,         // etcd stops responding, but connections stay open and leases keep counting down.
+    kRestored,       // etcd goes down and is restored from a snapshot taken at `snapshot_at`.
+    kSidecarCutOff,  // The sidecar cannot reach etcd, but the tasks can.
   };
   Kind kind = Kind::kDown;
   Instant begins{};
   Instant ends{};
   Instant snapshot_at = kNever;
-  Instant sidecar_restarts = kNever;  // With its state file; HAProxy runs on.
+  // The sidecar restarts at this time and loads its state file. HAProxy keeps running.
+  Instant sidecar_restarts = kNever;
 };
 
 struct Life {
   enum class End : std::uint8_t {
-    kStops,     // Deletes its key, and then still accepts connections: nothing but the key shows that it has stopped.
-    kIsKilled,  // Its host refuses connections.
-    kVanishes,  // Its host is silent.
+    kStops,     // The task deletes its key but keeps accepting connections, so only etcd shows that it has stopped.
+    kIsKilled,  // The task dies, and its host refuses connections.
+    kVanishes,  // The task dies, and connections to its host time out.
   };
-  Instant starts = Instant{} + 1ms;  // To the cores, Instant{} is "long ago".
+  // The default is 1 ms because the code under test treats Instant{} as the distant past.
+  Instant starts = Instant{} + 1ms;
   Instant ends = kNever;
   End end = End::kStops;
   bool is_json = false;
@@ -43,14 +47,16 @@ struct Life {
 
 struct Scenario {
   Duration ttl{};
-  std::vector<Incident> incidents;  // One after the other.
-  std::vector<Life> tasks;          // The first lives throughout, so that the removal floor holds nobody.
+  std::vector<Incident> incidents;  // The incidents are in chronological order and do not overlap.
+  // The first task runs throughout. Otherwise the sidecar might keep an ended task in rotation to avoid an empty
+  // backend.
+  std::vector<Life> tasks;
   Instant last_event{};
 };
 
 [[nodiscard]] Scenario draw_scenario(Rng& rng);
 [[nodiscard]] std::string to_text(const Scenario& scenario);
-/// Milliseconds since the start of the run.
+/// Formats `at` as milliseconds since the start of the run.
 [[nodiscard]] std::string to_text(Instant at);
 
 }  // namespace shoal::test::etcd_outage

@@ -23,19 +23,21 @@ using sidecar::ConnectResult;
 using sidecar::Harness;
 
 constexpr std::string_view kPrefix = "/web/";
-constexpr Duration kTick = 1s;  // etcd expires leases at least this often.
+constexpr Duration kTick = 1s;  // The fake etcd checks for expired leases at least this often.
 constexpr Duration kDocumentedGrace = 8s;
-constexpr Duration kAtOnce = 600ms;       // Retries, and the commands to HAProxy.
-constexpr Duration kConnectTimeout = 1s;  // Of the sidecar, before it takes a server out.
-// A restored store can look like the one that the watcher knew. It reads all keys again within 30 s of reconnecting,
-// perhaps after a back-off of 15 s.
+// Even an immediate reaction may take this long, because of retries and the commands to HAProxy.
+constexpr Duration kAtOnce = 600ms;
+// The sidecar tries to connect to a server for this long before it takes the server out of rotation.
+constexpr Duration kConnectTimeout = 1s;
+// A watch cannot always detect that etcd was restored from a snapshot. The watcher still catches up, because it rereads
+// all keys within 30 s of reconnecting. A backoff can add 15 s.
 constexpr Duration kRestoreNoticed = 45s;
 
-/// One client's connection to etcd.
+/// Link models one client's connection to etcd.
 struct Link {
   explicit Link(EtcdStore& store) : calls(store) {}
 
-  /// `incident`: the one that affects this client now, or null.
+  /// Processes the client's pending calls. `incident` is the outage that currently affects this client, or null.
   void run(Instant now, const Incident* incident) {
     const auto is = [incident](Kind kind) { return incident != nullptr && incident->kind == kind; };
     calls.connect(now >= reconnects_at && !is(Kind::kDown) && !is(Kind::kRestored) && !is(Kind::kSidecarCutOff));
@@ -51,7 +53,7 @@ struct Link {
   Instant reconnects_at{};
 };
 
-/// Joins the sidecar's cores as app::EtcdSource does.
+/// Source connects the sidecar's etcd components to sidecar::Core, as app::EtcdSource does.
 class Source {
  public:
   Source(Harness& proxy, EtcdStore& store, Rng rng, Plant plant)
@@ -143,7 +145,7 @@ struct Task {
   int host;
   std::string address;
   Link link;
-  std::optional<etcd::ServiceKey> key;  // While the process runs.
+  std::optional<etcd::ServiceKey> key;  // This is empty while the task is not running.
   bool was_in_rotation = false;
 };
 
@@ -151,8 +153,8 @@ sidecar::Options sidecar_options() {
   sidecar::Options options = Harness::default_options();
   options.registry.members_max = options.registry.tombstones_max = 8;
   options.session.reply_bytes_max = 1 << 13;
-  options.policy.removal_floor = 0;  // It would hide a wrong removal.
-  // HAProxy never fails here, and asking it whether it has would take most of the time of a run.
+  options.policy.removal_floor = 0;  // Keeping a minimum share of the servers in rotation would hide wrong removals.
+  // Poll HAProxy rarely. It never fails in this simulation, and frequent polling would dominate the run time.
   options.reconcile_interval = options.session.watch_interval = options.session.probe_interval = 1min;
   return options;
 }
@@ -194,7 +196,7 @@ class World {
  private:
   [[nodiscard]] Instant now() const { return proxy_.now; }
 
-  /// Returns when the next step is due.
+  /// Runs everything that is due, and returns the time of the next step.
   Instant step() {
     for (; agenda_.begin()->first <= now(); agenda_.erase(agenda_.begin())) agenda_.begin()->second();
     const Incident* const of_cluster =
@@ -234,7 +236,8 @@ class World {
     if (incident.kind == Kind::kRestored) store_ = snapshots_[incident.begins];
     if (incident.kind == Kind::kLeasesExpire) store_.pass(now() + 1h);
     if (incident.kind != Kind::kFrozen && incident.kind != Kind::kSidecarCutOff) store_.renew(now());
-    // A client's back-off grows with each attempt, and an attempt at a frozen member takes seconds.
+    // Clients reconnect later after a longer outage, because their backoff grows with each attempt. It grows more
+    // slowly while etcd is frozen, since each attempt then takes seconds.
     const Duration back_off =
         std::min(kReconnectMax, (incident.ends - incident.begins) / (incident.kind == Kind::kFrozen ? 5 : 1));
     if (source_ && !source_->has_watch()) source_->link.reconnects_at = now() + rng_.below(back_off);
@@ -259,18 +262,20 @@ class World {
     });
   }
 
-  /// An incident lasts, or is so recent that the sidecar may not yet know the truth about this task.
+  /// Returns true if an etcd outage is in progress, or ended so recently that the sidecar may not yet know this task's
+  /// real state.
   [[nodiscard]] bool is_excused(const Life& life) const {
     return std::any_of(scenario_.incidents.begin(), scenario_.incidents.end(), [&](const Incident& one) {
       const Instant recovered =
           one.ends + kReconnectMax + kAtOnce + (one.kind == Kind::kRestored ? kRestoreNoticed : 0s);
-      // A dead task's lease starts again at the end of the incident; the grace starts when the sidecar is back.
+      // Wait for the later of two timeouts. The sidecar's grace period for missing keys starts when it reconnects. A
+      // dead task's lease restarts when the outage ends.
       const Instant over = std::max(recovered + kDocumentedGrace, one.ends + scenario_.ttl + kTick) + kConnectTimeout;
       return now() >= one.begins && now() <= over && life.starts <= recovered;
     });
   }
 
-  /// What is wrong, or null.
+  /// Returns an error message if the task's server is wrongly in or out of rotation, or else null.
   [[nodiscard]] const char* check(const Task& task, bool in_rotation) const {
     const Life& life = task.life;
     if (now() < life.ends) {
@@ -290,9 +295,11 @@ class World {
   Rng rng_;
   Plant plant_;
   Scenario scenario_;
-  std::multimap<Instant, std::function<void()>> agenda_;  // Never empty: the first task's end is at kNever.
+  // The agenda is never empty, because the first task's end is scheduled at kNever.
+  std::multimap<Instant, std::function<void()>> agenda_;
   EtcdStore store_;
-  std::map<Instant, EtcdStore> snapshots_;  // By the beginning of their incident.
+  // Each snapshot is keyed by the start time of the incident that restores it.
+  std::map<Instant, EtcdStore> snapshots_;
   const Incident* incident_ = nullptr;
   std::deque<Task> tasks_;
   Harness proxy_{sidecar_options()};

@@ -1,8 +1,10 @@
-// Tasks (etcd::ServiceKey), a model of etcd, a sidecar (etcd::Watcher, Outage and Departures, sidecar::KeyFacts
-// and Core) and a model of HAProxy, on virtual time. The checkers compare HAProxy's table with the scenario:
+// Simulates outages of etcd on virtual time. Tasks (etcd::ServiceKey) and the sidecar (etcd::Watcher, etcd::Outage,
+// etcd::Departures, sidecar::KeyFacts and sidecar::Core) run their real code, while etcd and HAProxy are fakes. The
+// simulation checks HAProxy's server table for these properties:
 //
-//   - the server of a living task never leaves rotation
-//   - it enters rotation, and that of a stopped or dead task leaves, in the time that the manual gives
+//   - A running task's server never leaves rotation.
+//   - A new task's server enters rotation within the documented time.
+//   - A stopped or dead task's server leaves rotation within the documented time.
 #pragma once
 
 #include <cstdint>
@@ -10,20 +12,21 @@
 
 namespace shoal::test::etcd_outage {
 
-/// Faults in the glue between the sidecar's cores.
+/// A Plant is a deliberately injected bug that the simulation must detect. Several concern the grace period, during
+/// which the sidecar keeps a server whose key is missing after an outage.
 enum class Plant : std::uint8_t {
   kNone,
-  kNoGrace,           // A missing key is believed at once.
-  kNoProbe,           // Only the watch shows an outage.
-  kNoExtension,       // A key's time runs out during the next outage.
-  kNoGraceAtStart,    // The state file's servers have no time after the first read.
-  kOldCopyIsCurrent,  // What a member without a quorum says is believed.
-  kGraceForAll,       // Also for keys that were put after the outage.
+  kNoGrace,           // A server is removed as soon as its key is missing.
+  kNoProbe,           // The sidecar does not probe etcd, so it notices an outage only if its watch fails.
+  kNoExtension,       // The grace period is not extended when another outage begins.
+  kNoGraceAtStart,    // A restarted sidecar gives no grace period to the servers in its state file.
+  kOldCopyIsCurrent,  // The sidecar trusts stale data from an etcd member that has no quorum.
+  kGraceForAll,       // Even keys that were written after the outage get the grace period.
   kGraceTooLong,
-  kNoSecondRead,  // A resumed watch is trusted to show that a missing key is back.
+  kNoSecondRead,  // When its watch resumes, the sidecar does not read the keys again to look for missing ones.
 };
 
-/// What the checkers found, with the scenario; empty if nothing.
+/// Runs one simulation. Returns the first failure and a description of the scenario, or an empty string on success.
 [[nodiscard]] std::string run(std::uint64_t seed, Plant plant = Plant::kNone);
 
 }  // namespace shoal::test::etcd_outage

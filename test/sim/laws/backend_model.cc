@@ -21,7 +21,7 @@ void BackendModel::decide_again() {
   decide(policy_, {servers_.begin(), servers_.size()}, {decisions_.data(), servers_.size()}, plan_);
 }
 
-/// Returns true if the server has changed.
+/// Applies the latest decision to server `i`. Returns true if the server's state changed.
 bool BackendModel::follow(std::size_t i) {
   Candidate& server = servers_[i];
   const Decision& decision = decisions_[i];
@@ -31,7 +31,8 @@ bool BackendModel::follow(std::size_t i) {
   const bool is_enabled =
       decision.weight > 0 || decision.goal == Goal::kInRotation || (listings_[i].is_up && !is_leaving(decision.goal));
   const bool is_up = policy_.backups.count > 0 && is_enabled && server.health != Health::kDown;
-  // A backup stays until its replacement has accepted a connection, which that does in the end.
+  // Let the connection probe of a slightly suspect backup succeed, as it eventually would. Until then, `decide` does
+  // not let this backup replace the one that is serving.
   const bool is_probed = is_backup(i) && server.suspicion == Suspicion::kSlight && server.probe != Probe::kAccepts;
   if (is_probed) server.probe = Probe::kAccepts;
   const bool has_changed = is_probed || next != server.position || is_up != listings_[i].is_up;

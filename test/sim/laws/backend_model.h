@@ -1,4 +1,5 @@
-// A backend of up to three servers, and a HAProxy that follows what `decide` makes of them.
+// BackendModel simulates an HAProxy backend with up to three servers. It calls `decide`, the sidecar's function that
+// chooses each server's state and weight, and applies the result as HAProxy would.
 #pragma once
 
 #include <array>
@@ -12,22 +13,24 @@ namespace shoal::sidecar::decide_laws_test {
 using Servers = InlineVector<Candidate, 3>;
 using Decisions = std::array<Decision, 3>;
 
-/// How HAProxy has come by the servers.
+/// Layout says how the servers got into HAProxy: through `add server` (in order or in reverse order), through the slots
+/// of a `server-template`, or through haproxy.cfg.
 enum class Layout : std::uint8_t { kAdded, kAddedInReverse, kSlots, kFile };
 
 class BackendModel {
  public:
-  /// Makes the first decision. `plan` is scratch space, and outlives this.
+  /// Calls `decide` once, without applying the result. `plan` is scratch space that must outlive this object.
   BackendModel(const BackendPolicy& policy, Layout layout, const Servers& servers, share::WeightPlan& plan);
 
-  /// Lets HAProxy follow the decisions until they open and close nothing more. Returns false if that does not end.
+  /// Repeatedly applies the decisions and calls `decide` again, until no server changes state. Returns false if this
+  /// does not converge.
   [[nodiscard]] bool settle();
 
   [[nodiscard]] const Servers& servers() const { return servers_; }
   [[nodiscard]] const Decisions& decisions() const { return decisions_; }
   /// Returns true if HAProxy sends new clients to this server.
   [[nodiscard]] bool gets_requests(std::size_t i) const;
-  /// Returns true if the last decision lets a cookie lead to this server.
+  /// Returns true if the latest decision lets clients with a sticky cookie reach this server.
   [[nodiscard]] bool gets_bound_clients(std::size_t i) const;
 
  private:

@@ -1,6 +1,9 @@
-// `decide` against the laws of docs/concepts.md, for every input of one server, and for every combination of two and of
-// three servers in states that can occur. Versions and backups multiply both states and policies, so most of their
-// policies are tried with typical states. SHOAL_LAWS=all tries far more of the combinations.
+// Tests `decide`, which chooses the state and weight of each server in a backend, against the invariants ("laws") in
+// docs/concepts.md. The tests try every input for a single server, and every combination of reachable states for two
+// and three servers.
+//
+// Traffic splitting between versions and backup servers add too many combinations, so most of those tests use only
+// typical server states. Set SHOAL_LAWS=all to try far more.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -15,8 +18,11 @@
 namespace shoal::sidecar::decide_laws_test {
 namespace {
 
-constexpr share::Side kNamed = 0;   // By the rules below. The others have a small share, or stand by.
-constexpr share::Side kStaged = 1;  // The rules for versions give 0% to this side and the next.
+// A Side identifies a version by its position in a traffic-splitting rule. kNamed is v=2, which gets most or all of the
+// traffic in kRules and kVersionRules.
+constexpr share::Side kNamed = 0;
+// kStaged is v=3 and kRolledBack is v=4. kVersionRules gives both 0% of the traffic.
+constexpr share::Side kStaged = 1;
 constexpr share::Side kRolledBack = 2;
 using States = std::vector<Candidate>;
 
@@ -42,7 +48,7 @@ void each_candidate(Visit&& visit) {
                      .is_fresh = up_to(true),
                      .is_uncounted = up_to(true),
                      .takes_bound_clients = up_to(true)};
-    const int group = up_to(3);  // The last has no task.
+    const int group = up_to(3);  // Group 3 stands for a server that belongs to no task.
     if (rest > 0) return;
     if (server.takes_bound_clients && server.position != Position::kClosed) continue;
     server.group = {.side = group < 2 ? kNamed : share::kOthers, .is_local = group == 1, .zone = group == 1 ? 1U : 0U};
@@ -52,7 +58,8 @@ void each_candidate(Visit&& visit) {
   }
 }
 
-/// Leaves out what contradicts itself, and differences that only the server's own limits look at.
+/// Returns true if the state is worth combining with other servers' states. This excludes contradictory states, and
+/// variations that cannot affect the decision for any other server.
 bool is_distinct_state(const Candidate& s) {
   const bool is_plain = s.suspicion == Suspicion::kNone && s.health == Health::kGood;
   const bool is_closed = s.position == Position::kClosed;
@@ -83,7 +90,8 @@ bool is_distinct_state(const Candidate& s) {
          s.position == (s.health == Health::kEjected ? Position::kClosed : Position::kServing);
 }
 
-constexpr std::array kRules{"none", "v=2 100%", "v=2 100% move-clients", "v=2 80%", ""};  // The last: zones alone.
+// The empty rule tests zone-aware weights without any split between versions.
+constexpr std::array kRules{"none", "v=2 100%", "v=2 100% move-clients", "v=2 80%", ""};
 
 constexpr std::array kVersionRules{"v=2 100% v=3 0% v=4 0%", "v=2 100% v=3 0% v=4 0% move-clients"};
 
@@ -99,7 +107,8 @@ const States& distinct_states() {
   return states;
 }
 
-/// Returns the distinct states without zones, each for a chosen, an unnamed, a staged and a rolled-back version.
+/// Returns distinct_states() without the variations by zone. Each state is repeated for four versions: kNamed, kStaged,
+/// kRolledBack and a version that the rule does not mention.
 States version_states() {
   States states;
   for (Candidate s : distinct_states()) {
@@ -113,7 +122,8 @@ States version_states() {
   return states;
 }
 
-/// Leaves out the states that the next probe ends. Three versions need not come to rest before that.
+/// Returns version_states() without the transient states that wait for a connection probe. With three versions,
+/// `decide` is not required to converge until the probes have finished.
 States probed_states() {
   States states = version_states();
   std::erase_if(states, [](const Candidate& s) {
@@ -141,7 +151,7 @@ States typical_states() {
 void try_combinations(Judge& judge, std::size_t size, const States& states = distinct_states()) {
   Servers servers;
   while (servers.size() < size) servers.push_back({});
-  // The order only chooses among servers of one rank, so three active ones are tried in one order.
+  // Among non-backup servers, the order only breaks ties. So with three servers, skip permutations of the non-backups.
   for (std::size_t a = 0; a < states.size(); ++a) {
     servers[0] = states[a];
     if (size == 1) judge.check_all(servers);
@@ -183,7 +193,8 @@ std::array<BackendPolicy, 8> version_policies() {
   return policies;
 }
 
-/// Tries every number of backups, in each way in which HAProxy can have them.
+/// Runs try_combinations() with every number of backup servers, for each applicable Layout, and with and without
+/// `option allbackups`.
 void try_all_roles(BackendPolicy policy, const char* rule, std::size_t size, const States& states) {
   for (std::size_t count = 0; count <= size; ++count) {
     for (const Layout layout : {Layout::kAdded, Layout::kAddedInReverse, Layout::kSlots}) {

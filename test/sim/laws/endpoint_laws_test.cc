@@ -1,5 +1,6 @@
-// Every sequence of events at one address, which two tasks and a stranger use in turn. The world
-// knows who listens there, and what evidence the registry was given. SHOAL_LAWS=all goes deeper.
+// Tests how the sidecar's Registry decides which task owns an address. Two tasks and an unrelated program (the
+// "stranger") use one address in turn. The test tries every sequence of up to 7 events, or 9 with SHOAL_LAWS=all. It
+// checks the Registry's verdict against who is really listening and what the Registry has been told.
 #include <doctest/doctest.h>
 
 #include <array>
@@ -16,10 +17,11 @@ enum class Source : std::uint8_t { kGossip, kEtcd, kStateFile };
 struct Setup {
   std::array<Source, 2> sources;
   bool shares_gossip_port;
-  bool shares_backend = false;  // Of two keys: either one's server will do for both.
+  // Both tasks have etcd keys for the same backend, so it is enough if either task owns the address.
+  bool shares_backend = false;
 };
 
-// The first six exist for each task.
+// The six events before kOfATask can happen to either task. They are encoded as task * kOfATask + event.
 enum Event : std::uint8_t { kStarts, kGetsReady, kAnswers, kIsAsked, kIsCalledFailed, kIsForgotten, kOfATask };
 enum : std::uint8_t { kListenerDies = 2 * kOfATask, kStrangerStarts, kGapIsSeen, kSecondPasses, kEvents };
 constexpr std::array kEventNames{
@@ -103,7 +105,7 @@ class World {
     std::uint32_t record = 0;
     std::uint64_t seq = 0;
     bool has_started = false, is_known = false, is_announced = false, is_called_failed = false;
-    Instant asked_at = kNever;  // Its answer to that is on its way.
+    Instant asked_at = kNever;  // A query was sent to the task at this time, and the response has not arrived yet.
     Instant proved_at{};
     Instant doubted_at{};
     Instant doubted_since = kNever;
@@ -158,12 +160,14 @@ class World {
     }
     if (event == kGetsReady) {
       set_status(who, MemberStatus::kAlive);
-      // Gossip takes an announcement only after an answer.
+      // The sidecar accepts an announcement by gossip only after the task has responded to a query.
       if (!is_key(who)) registry_.on_answer(now_, task.record, announcement(who), now_);
       SHOAL_ASSERT(registry_.on_announcement(now_, name(who), announcement(who)) == WordVerdict::kTaken);
       task.is_announced = true;
       task.add_proof(now_);
-      if (is_key(who)) now_ += 1s;  // Keys that are put closer together count as one worker's.
+      // Let 1 s pass, because the Registry assumes that keys written within 1 s of each other belong to the same
+      // worker.
+      if (is_key(who)) now_ += 1s;
     } else if (event == kAnswers) {
       const Instant asked_at = earlier(now_, task.asked_at);
       task.asked_at = kNever;
@@ -188,7 +192,8 @@ class World {
   int last_event_ = kEvents;
 };
 
-/// Returns how many sequences it has tried; 0 after a breach.
+/// Checks `events` and all its continuations up to length `depth`. Returns the number of sequences checked, or 0 if one
+/// of them failed.
 std::uint64_t explore(const Setup& setup, std::vector<int>& events, std::size_t depth) {
   World world(setup);
   for (const int event : events) world.apply(event);

@@ -22,7 +22,7 @@ bool works(const Candidate& s) {
   return is_unlimited(s) && s.position == Position::kServing &&
          (s.probe != Probe::kSilent || s.suspicion == Suspicion::kSlight);
 }
-/// Returns true if the server is in rotation and fails no requests, whatever its task says.
+/// Returns true if the server is in rotation and is not failing requests, even if its task reports itself unready.
 bool still_answers(const Candidate& s) { return works(s) && s.health < Health::kOnTrial; }
 bool is_unready(const Candidate& s) { return s.suspicion == Suspicion::kUnready && s.probe != Probe::kUnknown; }
 bool is_silent(const Candidate& s) { return s.suspicion > Suspicion::kUnproven && s.probe == Probe::kSilent; }
@@ -43,7 +43,7 @@ unsigned served_by(const BackendModel& backend) {
   return indices_where(backend.servers().size(), [&](std::size_t i) { return backend.gets_requests(i); });
 }
 
-/// Returns the servers that have no weight, and get one by the model's last decision.
+/// Returns a bitmask of the servers whose weight the latest decision raises from 0.
 unsigned opened_by(const BackendModel& backend) {
   return indices_where(backend.servers().size(), [&](std::size_t i) {
     const Decision& decision = backend.decisions()[i];
@@ -107,8 +107,9 @@ const char* Judge::breach_of(const Servers& servers) {
     const char* const breach = breach_of_start(is, by_socket);
     return breach != nullptr ? breach : breach_of_start(is, by_file);
   }
-  // A server that no task speaks for keeps its weight, so weights cannot give it its place in the order.
-  // Nor is the order final while a suspect's first probe is under way.
+  // Layouts other than kAdded rely on weights to enforce the priority of backup servers. That cannot work if a server
+  // has no task, because the sidecar leaves its weight alone. The priority is also not final while a suspect server
+  // awaits its first connection probe. In both cases, check only that the decisions converge.
   const auto is_unprobed = [](const Candidate& s) {
     return s.suspicion > Suspicion::kUnproven && s.probe == Probe::kUnknown;
   };
@@ -127,7 +128,8 @@ const char* Judge::breach_of(const Servers& servers) {
     return by_socket.servers()[i].present_weight != by_file.servers()[i].present_weight;
   });
   if (backups() == 0) return differing == 0 ? nullptr : "5: socket and file differ";
-  // On the socket, weight 0 stands in for the order of the lines and for the keyword `backup`.
+  // Compare only the servers that get requests. An idle backup may have weight 0 when managed through the socket,
+  // whereas haproxy.cfg keeps it idle through the `backup` keyword and the order of the lines.
   const Set served = served_by(by_file);
   return served == served_by(by_socket) && (differing & served) == 0 ? nullptr
                                                                      : "5: socket and file differ with backups";
@@ -163,7 +165,8 @@ const char* Judge::breach_of_first_step(const Census& is, const BackendModel& fi
   const Set kept = indices_where(servers.size(), [&](std::size_t i) {
     return first.decisions()[i].weight > 0 || first.decisions()[i].cause == Cause::kEjected;
   });
-  // A backup hands its weight over to a preceding server that HAProxy has as up.
+  // The last serving backup may lose its weight if a higher-priority server, which is already up in HAProxy, gets a
+  // weight in the same step.
   const Set up = servers_where(
       servers, [](const Candidate& s) { return s.position == Position::kServing || s.takes_bound_clients; });
   const bool hands_over = backups() > 0 && layout_ != Layout::kAdded && (kept & up) != 0;
@@ -207,7 +210,7 @@ const char* Judge::breach_of_floor(const Census& is, const BackendModel& settled
     return "3: a failing or unproven server serves beside enough healthy ones";
   const bool has_backups = policy_.backups.uses_all ? meets_floor(usable, is.backups) : (usable & is.backups) != 0;
   if (has_backups && (failing & is.backups) != 0) return "3: a failing or unproven backup serves beside healthy ones";
-  // Only a healthy backup displaces an active server.
+  // While a non-backup server gets requests, a backup is expected to take over only if it is fully healthy.
   const Set able = (served & is.active) != 0 ? is.healthy | (is.working & is.active) : is.healthy | is.working;
   if (able != 0 && (served & servers_where(servers, works)) == 0) return "4: the backend is empty";
   return nullptr;
@@ -262,7 +265,7 @@ const char* Judge::breach_of_backups(const Census& is, const BackendModel& settl
 void Judge::report(const Servers& servers, const char* breach) {
   if (breach == nullptr) return;
   ++breaches_;
-  static std::vector<const char*> reported;  // One example of each is enough.
+  static std::vector<const char*> reported;  // Print only the first example of each kind of violation.
   if (std::find(reported.begin(), reported.end(), breach) != reported.end()) return;
   reported.push_back(breach);
   std::string text = std::string(breach) + "; rule " + std::string(rule_text_) + field("floor", policy_.floor_percent) +

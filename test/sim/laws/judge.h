@@ -1,4 +1,5 @@
-// Checks `decide` against the laws of docs/concepts.md, and against what docs/haproxy.md promises of backups.
+// Judge checks the output of `decide`, the sidecar's function that chooses each server's state and weight. The output
+// must satisfy the invariants ("laws") in docs/concepts.md and the guarantees for backup servers in docs/haproxy.md.
 #pragma once
 
 #include <cstdint>
@@ -8,12 +9,14 @@
 
 namespace shoal::sidecar::decide_laws_test {
 
-/// Returns true if neither its address, its task nor an operator keeps new clients from the server.
+/// Returns true if nothing forces the server out of rotation. That is, its address is not disputed or dead, and neither
+/// its task nor an operator has taken it out.
 [[nodiscard]] bool is_unlimited(const Candidate& s);
 
 class Judge {
  public:
-  /// `rule` is the text of a rule, or "none". The written file is compared with `layout`.
+  /// `rule` is a traffic-splitting rule such as "v=2 80%", or "none". `layout` says how servers are added through the
+  /// runtime socket. check_all() also checks that writing them to haproxy.cfg gives the same result.
   Judge(const BackendPolicy& policy, std::string_view rule, Layout layout = Layout::kAdded);
   Judge(const Judge&) = delete;
   ~Judge();
@@ -23,12 +26,14 @@ class Judge {
   [[nodiscard]] std::size_t backups() const { return policy_.backups.count; }
 
  private:
-  /// Has a bit for each server.
+  /// A Set is a bitmask in which bit i stands for server i.
   using Set = unsigned;
   struct Census {
     Set active = 0;
     Set backups = 0;
-    Set chosen = 0;  // These are active, as are those on standby.
+    // Each active (non-backup) server is in `chosen` if its version has a share of the traffic, and otherwise in
+    // `standby`.
+    Set chosen = 0;
     Set standby = 0;
     Set rolled_back = 0;
     Set healthy = 0;
@@ -37,7 +42,7 @@ class Judge {
 
   [[nodiscard]] Census census_of(const Servers& servers) const;
   [[nodiscard]] bool meets_floor(Set some, Set all) const;
-  // Each of these returns the law that is broken, or null.
+  // Each breach_of* method returns a description of the violated invariant, or null if there is none.
   [[nodiscard]] const char* breach_of(const Servers& servers);
   [[nodiscard]] const char* breach_of_limits(const BackendModel& first) const;
   [[nodiscard]] const char* breach_of_first_step(const Census& is, const BackendModel& first) const;

@@ -1,4 +1,5 @@
-# The laws are exhaustive, so they are optimised. The quick build is the exception: its precompiled header forbids that.
+# These exhaustive tests are slow, so compile them with -O2. The quick build (optimization=plain) cannot do that,
+# because the flags must match those of its precompiled header.
 laws_args = get_option('optimization') == 'plain' ? [] : ['-O2']
 laws_sources = files('backend_model.cc', 'decide_laws_test.cc', 'endpoint_laws_test.cc', 'judge.cc')
 sim_laws = executable('sim-laws', laws_sources, link_with: doctest_main,

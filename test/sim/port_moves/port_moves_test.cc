@@ -1,5 +1,6 @@
-// A seed chooses HAProxy's mode, the source of the tasks, and what goes wrong while they change their ports. A task
-// gives up its old port as soon as the sidecar allows it. The checker looks at HAProxy's table after every command.
+// Tests that tasks can change their ports without leaving rotation. The seed chooses how the sidecar manages HAProxy's
+// servers, whether it discovers tasks by gossip, etcd or both, and which faults occur. A task releases its old port as
+// soon as the sidecar allows it. HAProxy's server table is checked after every command.
 #include <set>
 #include <string>
 #include <string_view>
@@ -32,8 +33,8 @@ struct Task {
   std::uint16_t port = kFirstPort;
   std::set<std::uint16_t> held_ports{kFirstPort};
   std::uint64_t seq = 1;
-  bool stands_by = false;  // Its version has no share.
-  bool is_marked = false;  // An operator has put it into maintenance on HAProxy's socket.
+  bool stands_by = false;  // The task's version gets 0% of the traffic.
+  bool is_marked = false;  // An operator has put the task's server into maintenance through HAProxy's socket.
 };
 
 struct VersionInName final : sidecar::TagSource {
@@ -60,7 +61,7 @@ class Run {
     load_configuration();
   }
 
-  /// Returns the first thing that went wrong, or nothing.
+  /// Runs the simulation. Returns the first failure, or an empty string on success.
   std::string play() {
     meet_tasks();
     run(20s);
@@ -154,7 +155,8 @@ class Run {
     word.has_moved = task.port != kFirstPort && plant_ != Plant::kKeepsItsName;
     if (source_ == Source::kGossip) return h_.announce(task.name, word);
     if (source_ == Source::kKeys) return put_key(task);
-    // A key that overtakes the announcement counts as another task for a moment, which marks and shares would show.
+    // If the etcd key arrives before the gossip announcement, the sidecar briefly treats it as a separate task. That
+    // would fail the checks for manual maintenance and 0% versions, so this order is not combined with them.
     const bool is_key_first = !task.is_marked && !tasks_.back().stands_by && rng_.one_in(3);
     if (is_key_first) note("key first");
     is_key_first ? put_key(task) : h_.announce(task.name, word);
@@ -186,7 +188,8 @@ class Run {
     h_.lease(sidecar::LeaseFact::Kind::kCanAsk);
   }
 
-  /// Lets time pass, in which the tasks prove themselves whenever the sidecar asks.
+  /// Runs until the stage of the task's port change is between `least` and `most`. Meanwhile every task renews its etcd
+  /// lease whenever the sidecar is waiting for a renewal.
   void wait_for(const Task& task, MoveStage least, MoveStage most) {
     for (int steps = 0; stage(task) < least || stage(task) > most; ++steps) {
       if (steps == 300) return expect(false, "a move did not reach its next stage");
@@ -241,7 +244,8 @@ class Run {
     run(1s);
     change_server(task, old_port, [&](Shown& server) {
       const bool is_busy = std::exchange(server.sessions, 0) > 0 && task.port != old_port;
-      // A new sidecar cannot tell whose slot it was.
+      // The move must not finish while the old port has a connection. Mode::kSlots is exempt, because a restarted
+      // sidecar cannot tell which task the old `server-template` slot belonged to.
       expect(!is_busy || mode_ == Mode::kSlots || stage(task) != MoveStage::kDone, "a websocket was not counted");
     });
     wait_for(task, MoveStage::kDone, MoveStage::kDone);
@@ -258,7 +262,7 @@ class Run {
   std::vector<Task> tasks_;
   std::vector<haproxy::FileServer> file_;
   std::uint16_t last_port_ = kFirstPort;
-  Instant filled_at_ = kNever;  // From then on HAProxy's present process must have its servers.
+  Instant filled_at_ = kNever;  // From this time on, the current HAProxy process must have all its servers.
   std::string story_;
   std::string failure_;
 };

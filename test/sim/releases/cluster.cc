@@ -37,7 +37,7 @@ std::optional<std::string_view> Cluster::find(const sidecar::TaskRecord& task, s
 
 std::uint64_t Cluster::wall_clock_ms() const { return 1 + static_cast<std::uint64_t>(to_ms(stage_.now - Instant{})); }
 
-// ---- the orchestrator
+// ---- starting and stopping tasks and the sidecar
 
 void Cluster::announce(Task& task) {
   stage_.member(task.node, task.host);
@@ -80,13 +80,14 @@ void Cluster::restart_sidecar() {
   stage_.cluster_ready();
 }
 
-// ---- commands
+// ---- the operator's commands
 
 void Cluster::set_rule(const share::Rule& rule, std::uint64_t version, const std::optional<share::RuleMemory>& memory) {
   rule_ = rule;
   rule_version_ = version;
   stage_.change_shares("shoal", [&](sidecar::ShareRules& rules) {
-    // As in SidecarShares, only a sidecar that has just started judges by the timestamp whether a rule is new.
+    // A sidecar that has just started treats a rule as new only if the rule's timestamp, `version`, is not before the
+    // start. Later on, every rule that arrives is new. SidecarShares uses the same logic.
     const bool is_new = stage_.now >= rules.all_heard_at() || version >= sidecar_started_ms_;
     return rules.set_rule("shoal", rule_, {version, is_new, memory});
   });
@@ -131,7 +132,9 @@ bool Cluster::rollout(int version, bool keeps_clients) {
     if (rollout.must_set_rule()) set_rule(rules.with_amount(rollout.amount()).value(), wall_clock_ms());
     const share::Rule own = rule_;
     pass(rollout.must_set_rule() ? 100ms : 1s);
-    if (rule_ != own) SHOAL_ASSERT(rules.follow(own, rule_));  // The share of a replaced version has ended.
+    // The sidecar changes the rule by itself when a replaced version's traffic share expires. The rollout must accept
+    // that change.
+    if (rule_ != own) SHOAL_ASSERT(rules.follow(own, rule_));
     rollout.on_look(stage_.now, look(version, rollout.amount()));
   }
   return rollout.reason() == share::Rollout::Reason::kDone;

@@ -1,5 +1,6 @@
-// The sidecar's whole core, a HAProxy that hands out requests by its weights, tasks of several versions, and the
-// commands of an operator. What clients see is counted by version.
+// Cluster simulates a service during deployments. It runs the real sidecar::Core with tasks of several versions and a
+// fake HAProxy that distributes requests by weight. Tests issue operator commands, and read how many requests each
+// version received and failed.
 #pragma once
 
 #include <cstdint>
@@ -29,16 +30,16 @@ class Cluster final : sidecar::TagSource {
   Cluster(const Setup& setup, Rng rng);
 
   Worker& start(int version);
-  /// Its oldest task, gracefully.
+  /// Gracefully stops the oldest task of `version`.
   void stop(int version);
   [[nodiscard]] std::uint32_t tasks(int version) const;
   void restart_sidecar();
   void set_rate(std::uint32_t per_second) { rate_ = per_second; }
   void pass(Duration time);
 
-  /// `shoal share`
+  /// Sets the version's share of the traffic, like `shoal share`. `amount` is in hundredths of a percent.
   void share(int version, std::uint16_t amount);
-  /// `shoal rollout`. Whether it has passed.
+  /// Shifts traffic to `version` in steps, like `shoal rollout`. Returns true if the rollout succeeded.
   [[nodiscard]] bool rollout(int version, bool keeps_clients);
 
   [[nodiscard]] std::string rule() const { return share::to_text(rule_); }
@@ -47,13 +48,13 @@ class Cluster final : sidecar::TagSource {
 
  private:
   struct Task {
-    std::string node;  // "v2-17"
+    std::string node;  // The node name combines the version and the host number, as in "v2-17".
     std::string server;
     int version;
     int host;
     std::uint64_t start_id;
     Worker worker;
-    std::int64_t credit = 0;  // For the round robin.
+    std::int64_t credit = 0;  // The weighted round robin sends each request to the task with the most credit.
   };
 
   [[nodiscard]] std::optional<std::string_view> find(const sidecar::TaskRecord& task,
@@ -72,7 +73,7 @@ class Cluster final : sidecar::TagSource {
   std::deque<Task> tasks_;
   int hosts_ = 0;
   std::uint32_t rate_ = 0;
-  std::uint64_t owed_ = 0;  // Thousandths of a request.
+  std::uint64_t owed_ = 0;  // Holds the fraction of a request that is carried over to the next tick, in thousandths.
   share::Rule rule_;
   std::uint64_t rule_version_ = 0;
   std::uint64_t sidecar_started_ms_ = 0;

@@ -11,7 +11,7 @@ namespace {
 
 Setup random_setup(Rng& rng) { return {static_cast<Overload>(rng.below(3)), rng.one_in(2), rng.one_in(2)}; }
 
-/// A service at five eighths of its capacity, and all the ways in which it gets a new version.
+/// Service runs at 5/8 of its capacity and goes through a series of releases, each with a random deployment strategy.
 class Service {
  public:
   explicit Service(std::uint64_t seed)
@@ -24,7 +24,7 @@ class Service {
     cluster_.pass(10s);
   }
 
-  /// Returns what clients have seen, without the excused failures.
+  /// Performs eight releases. Returns the numbers of requests and of failures, not counting expected failures.
   Served run() {
     static constexpr std::array kWays = {&Service::good_canary,      &Service::bad_canary,
                                          &Service::plain_deployment, &Service::deployment_on_standby,
@@ -37,7 +37,7 @@ class Service {
       const std::uint64_t failed_before = cluster_.served().failed - excused_;
       (this->*kWays[way])(++newest_);
       check_served_by(serving_, 3s);
-      // Less than two seconds' worth, in any one release.
+      // A single release may fail at most two seconds' worth of requests.
       CHECK(cluster_.served().failed - excused_ - failed_before <= 2 * rate());
     }
     return {cluster_.served().requests, cluster_.served().failed - excused_};
@@ -62,7 +62,7 @@ class Service {
     cluster_.pass(5s);
   }
 
-  /// The part of the requests in the next `time`.
+  /// Runs for `time`, and returns the fraction of the requests that went to `version`.
   double share_of(int version, Duration time) {
     const std::uint64_t all = cluster_.served().requests;
     const std::uint64_t own = cluster_.served_by(version).requests;
@@ -72,7 +72,7 @@ class Service {
   }
   void check_served_by(int version, Duration time) { CHECK(share_of(version, time) == 1); }
 
-  /// The orchestrator's way: one task at a time, as soon as the last new one is healthy.
+  /// Performs a rolling deployment as an orchestrator would, replacing one task at a time.
   void roll(int version) {
     const bool stops_first = rng_.one_in(3);
     const Duration pause = 1s + rng_.below(6s);
@@ -96,7 +96,7 @@ class Service {
     for (std::uint32_t i = 0; i < size_; ++i) cluster_.start(version).fail();
     CHECK(!cluster_.rollout(version, rng_.one_in(2)));
     const Served before = cluster_.served_by(version);
-    // The next release may come before anybody has stopped it.
+    // Sometimes deploy the next release while the bad version's tasks are still running.
     if (rng_.one_in(2)) rng_.one_in(2) ? plain_deployment(++newest_) : deployment_on_standby(++newest_);
     CHECK(cluster_.served_by(version).requests == before.requests);
     excused_ += before.failed;
@@ -106,7 +106,7 @@ class Service {
   void plain_deployment(int version) {
     const int old = serving_;
     roll(version);
-    cluster_.start(old);  // A host that was away comes back with it.
+    cluster_.start(old);  // Simulate a host that missed the deployment and comes back with the old version.
     CHECK(share_of(old, 3s) < 1.3 / size_);
     cluster_.stop(old);
   }
@@ -116,7 +116,8 @@ class Service {
     const int restarts = restarts_;
     const std::uint64_t failed = cluster_.served().failed;
     roll(version);
-    // docs/releases.md, Limits: a new sidecar does not know how large a group was.
+    // Failures are expected if the sidecar restarted during the deployment, because it then does not know how many
+    // tasks the old version had (see "Limits" in docs/releases.md).
     if (restarts_ != restarts) excused_ += cluster_.served().failed - failed;
     cluster_.share(version, share::kWhole);
   }
@@ -131,7 +132,8 @@ class Service {
     cluster_.set_rate(rate());
   }
 
-  /// Two switches by hand, with all three versions running, and a rollback.
+  /// Switches all traffic to a second and then a third version, while all three keep running. Then rolls the third
+  /// back, and checks that the traffic returns to the second.
   void switch_and_return(int version) {
     for (const int next : {version, ++newest_}) {
       stage(next);
@@ -151,7 +153,8 @@ class Service {
   Cluster cluster_;
   int serving_ = 1;
   int newest_ = 1;
-  std::uint64_t excused_ = 0;  // Failed requests of bad versions, or within a stated limit.
+  // Counts the expected failures, which come from deliberately bad versions or from a documented limitation.
+  std::uint64_t excused_ = 0;
   int restarts_ = 0;
 };
 
@@ -184,7 +187,8 @@ TEST_CASE("a group spills over when its short queues are full, also after refusa
   CHECK(200 * served.failed < served.requests);
 }
 
-/// In two minutes in which one of four servers answers 500: always, or with odd seeds to every third request.
+/// Returns how many requests fail when one of four servers is broken for two minutes. That server responds with 500 to
+/// every request if `seed` is even, and to every third request if it is odd.
 std::uint64_t failed_with_one_broken(const Setup& setup, std::uint32_t rate, std::uint64_t seed) {
   Cluster cluster(setup, Rng(seed));
   for (int i = 0; i < 3; ++i) cluster.start(1);
@@ -201,13 +205,15 @@ TEST_CASE("at any load, no more requests fail with ejection than without") {
   for (std::uint64_t seed = seeds.first; seed <= seeds.last; ++seed) {
     Rng rng(seed);
     Setup setup = random_setup(rng);
-    const auto rate = static_cast<std::uint32_t>(24 + rng.below(21));  // Of 48, and of 36 after an ejection.
+    // Four servers can handle 48 requests/s, and three can handle 36. The rate is drawn from both sides of 36.
+    const auto rate = static_cast<std::uint32_t>(24 + rng.below(21));
     setup.ejects = false;
     const std::uint64_t without = failed_with_one_broken(setup, rate, seed);
     setup.ejects = true;
     const std::uint64_t with = failed_with_one_broken(setup, rate, seed);
     INFO("seed ", seed, " rate ", rate, " overload ", int(setup.overload), " random ", setup.has_random_arrivals);
-    // Finding out that the others cannot take over may cost a second's requests.
+    // At low load, ejecting the broken server must halve the failures. At high load, the sidecar may lose one extra
+    // second's worth of requests before it finds that the remaining servers are overloaded.
     CHECK(with <= (rate < 28 ? without / 2 : without + rate));
   }
 }

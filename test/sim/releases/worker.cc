@@ -6,7 +6,9 @@
 namespace shoal::test::releases {
 namespace {
 
+// A worker that rejects excess requests queues at most this many, which is about 0.5 s of work.
 constexpr std::size_t kBacklog = 6;
+// HAProxy averages the response time over a sliding window of this many requests.
 constexpr std::uint64_t kWindow = 512;
 
 }  // namespace

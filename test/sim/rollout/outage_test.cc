@@ -1,5 +1,6 @@
-// A rollout during which a dependency of all tasks fails. Each task feels the outage at its own time, and a model of
-// the sidecar takes tasks out of rotation as far as the removal floor allows.
+// Tests a gradual rollout of a new version while a dependency of all tasks fails. The outage reaches each task at a
+// slightly different time. A model of the sidecar takes failing tasks out of rotation, but keeps at least half of all
+// tasks in unless they have crashed.
 #include <algorithm>
 #include <cstdint>
 #include <vector>
@@ -21,12 +22,12 @@ constexpr Duration kHold = 1min;
 
 struct Task {
   bool is_new = false;
-  // These two count from the beginning of the step that has the outage.
+  // `fails_at` and `recovers_at` are relative to the start of the rollout step in which the outage occurs.
   Duration fails_at{};
   Duration recovers_at{};
   Instant ejected_until{};
   bool is_broken = false;
-  bool is_failing = false;  // The sidecar knows that it is.
+  bool is_failing = false;  // The sidecar has noticed that the task is broken.
   bool is_open = true;
   std::uint32_t in_flight = 0;
 };
@@ -40,7 +41,7 @@ class Cluster {
         rate_(rng_.one_in(2) ? 40 : 200),
         length_(5s + rng_.below(rng_.one_in(2) ? 20s : 4min)),
         rollout_({.steps = {500, 2500, share::kWhole}, .hold = kHold, .has_check = sort == Sort::kCheck}, now_) {
-    // The new tasks fail up to 5 s before an old one, and recover up to 10 s after it.
+    // The new version's tasks fail up to 5 s earlier than the old version's, and recover up to 10 s later.
     const Duration start = 5s + rng_.below(40s);
     const Duration end = start + 5s + length_;
     for (auto count = 1 + rng_.below(3); count > 0; --count)
@@ -91,7 +92,7 @@ class Cluster {
       }
       task.is_failing = now_ < task.ejected_until;
     } else if (sort_ != Sort::kErrors && sort_ != Sort::kHangs) {
-      // The health check takes some seconds to notice either change.
+      // The health check takes 5 s to detect the failure and 3 s to detect the recovery.
       task.is_failing = time >= task.fails_at + 5s && time < task.recovers_at + 3s;
     }
   }
@@ -100,7 +101,8 @@ class Cluster {
     look_.new_side = {look_.new_side.counts};
     look_.old_side = {look_.old_side.counts};
     auto open = std::count_if(tasks_.begin(), tasks_.end(), [](const Task& task) { return !task.is_failing; });
-    // The floor holds those that have failed last, which are old tasks.
+    // To keep half of the tasks in rotation, the sidecar retains those that failed last. These are the old version's
+    // tasks, at the end of `tasks_`.
     for (auto task = tasks_.rbegin(); task != tasks_.rend(); ++task) {
       const bool is_held = task->is_failing && !crashes() && 2 * open++ < std::ssize(tasks_);
       task->is_open = !task->is_failing || is_held;
@@ -137,7 +139,7 @@ class Cluster {
   Rng rng_;
   std::size_t step_;
   int rate_;
-  Duration length_;  // For so long all tasks are broken.
+  Duration length_;  // All tasks are broken simultaneously for at least this long.
   Instant now_{};
   Instant step_began_{};
   Duration step_took_{};

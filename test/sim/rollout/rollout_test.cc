@@ -54,7 +54,8 @@ TEST_CASE("a bad version is rolled back in the first step") {
       ++missed;
       MESSAGE(describe(seed, world, outcome));
     }
-    // 200 requests may be lucky ones.
+    // Tolerate fewer than one miss in 1,000 runs. A rollout step can pass after only 200 requests, and so small a
+    // sample may look good by chance.
     CHECK_MESSAGE(missed * 1000 < seeds.last - seeds.first + 1, "fault ", int(fault));
   }
 }

@@ -30,7 +30,7 @@ std::uint64_t poisson(Rng& rng, double mean) {
   return count;
 }
 
-/// What happens to one side in one second.
+/// Weather holds the error rates and response times of one version during one second.
 struct Weather {
   double error_rate = 0;
   bool hangs = false;
@@ -123,16 +123,17 @@ class Simulation {
     return fresh;
   }
 
-  /// The mean of so many response times, as a factor on their long-run mean.
+  /// Samples the mean response time of a batch of requests, and returns it as a multiple of the long-run mean.
   double time_factor(std::uint64_t requests) {
-    const std::uint64_t drawn = std::clamp<std::uint64_t>(requests, 1, 8);  // Fewer draws only make it more uneven.
+    // Draw at most 8 samples. The cap only adds variance, so it does not make the test easier.
+    const std::uint64_t drawn = std::clamp<std::uint64_t>(requests, 1, 8);
     double sum = 0;
     for (std::uint64_t i = 0; i < drawn; ++i)
       sum += std::exp(world_.unevenness * (normal(rng_) - world_.unevenness / 2));
     return sum / static_cast<double>(drawn);
   }
 
-  /// Returns how many requests have ended.
+  /// Simulates one second of requests to one version. Returns the number of requests that finished.
   std::uint64_t serve(const Weather& weather, double mean, share::SideLook& side) {
     if (weather.hangs) {
       side.in_flight += static_cast<std::uint32_t>(poisson(rng_, mean));
@@ -159,7 +160,7 @@ class Simulation {
 
   void pass_second() {
     now_ += 1s;
-    // Two in a row would be one that is longer.
+    // Keep outages at least a minute apart, because two in a row would act like a single longer outage.
     if (world_.has_outages && now_ > outage_until_ + 1min && rng_.one_in(60)) {
       outage_until_ = now_ + 1s + rng_.below(9s);
       outage_ = {std::min(1.0, 1.5 * uniform(rng_)), rng_.one_in(4)};

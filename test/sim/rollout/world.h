@@ -1,4 +1,5 @@
-// One rollout of 5%, 25% and 100% on virtual time, with sidecars that count random requests.
+// Simulates one rollout on virtual time. The rollout sends 5%, then 25% and then 100% of the traffic to a new version.
+// It compares the new and old versions using the request counts that simulated sidecars report.
 #pragma once
 
 #include <cstddef>
@@ -19,43 +20,46 @@ enum class Fault : std::uint8_t {
   kIsReplaced,
   kAnswers4xx,
   kIsAborted,
-  kIsSlow,    // 3 s until the head, or 60 times as long.
-  kTrickles,  // Likewise for the body.
+  kIsSlow,    // The response headers take 60 times the normal response time, and at least 3 s.
+  kTrickles,  // The response body takes 60 times the normal response time, and at least 3 s.
   kCrashes,
-  kFailsAfterOutage,  // Both sides fail everything for 6 s, early in the step.
-  kFailsUnderLoad,    // Only with more than three quarters of the requests.
+  kFailsAfterOutage,  // Acts like kFails, but both versions also fail all requests for 6 s early in the step.
+  kFailsUnderLoad,    // The new version fails requests only while it gets more than 75% of the traffic.
 };
 
 struct World {
-  double requests_per_second = 100;  // At all sidecars together.
-  double baseline = 0;               // The error rate of both sides.
+  double requests_per_second = 100;  // This is the total over all sidecars.
+  double baseline = 0;               // Both versions normally fail this fraction of their requests.
   std::size_t sidecars = 2;
   std::uint32_t old_tasks = 6;
   std::uint32_t new_tasks = 2;
   double response_seconds = 0.05;
   Duration hold = 2min;
-  bool is_noisy = false;     // Each side's baseline is drawn anew each second, between nothing and twice as much.
-  bool has_outages = false;  // About every 2 minutes, both sides fail up to all requests, or hang, for up to 10 s.
+  bool is_noisy = false;     // Each version's error rate varies randomly every second, between 0 and twice `baseline`.
+  bool has_outages = false;  // About every 2 minutes, both versions hang or fail requests for up to 10 s.
   bool has_hiccups = false;  // About every 10 minutes, each task fails all its requests for a second or two.
-  bool has_churn = false;    // Sidecars fall silent for a while, and come back with or without their counters.
-  double not_found = 0;      // The share of 4xx on both sides.
-  double unevenness = 0;     // Of response times: the standard deviation of their logarithm.
-  double slowdown = 1;       // Of the new side.
-  Duration cold_start{};     // For so long at first, the new side takes 3 s more, and a third of its clients give up.
-  std::uint32_t cold_requests = 0;  // So do that many first requests of each new task.
+  bool has_churn = false;    // Sidecars sometimes stop reporting for up to 10 s, and may lose their counters.
+  double not_found = 0;      // Both versions respond with 4xx to this fraction of their requests.
+  double unevenness = 0;     // Response times are log-normal, and this is the standard deviation of their logarithm.
+  double slowdown = 1;       // The new version's response time is multiplied by this factor.
+  // During this warm-up period, the new version takes 3 s longer to respond, and 30% of its clients abort.
+  Duration cold_start{};
+  // The new version also behaves as in `cold_start` until it has served this many requests per task.
+  std::uint32_t cold_requests = 0;
   Fault fault = Fault::kNone;
-  double failing = 0.2;  // kFails: of the new side's requests.
+  double failing = 0.2;  // With Fault::kFails, the new version fails this fraction of its requests.
   std::size_t fault_from_step = 0;
 };
 
-/// Rates from 10 to 10,000 a second, baselines up to 10%, and any mix of the disturbances.
+/// Returns a World with 10 to 10,000 requests per second, a baseline error rate of up to 10%, and random values for the
+/// other conditions. `fault` stays kNone.
 [[nodiscard]] World random_world(std::uint64_t seed);
 
 struct Outcome {
   share::Rollout::Reason reason;
   bool is_rolled_back;
   std::size_t step;
-  Duration in_step;  // Until the verdict.
+  Duration in_step;  // This is the time from the start of `step` until the rollout's result was decided.
   std::uint64_t new_requests;
   std::optional<share::Symptom> symptom;
   std::uint32_t trials;

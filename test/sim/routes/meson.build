@@ -1,4 +1,4 @@
-# The route tables of several proxies, on a network that loses and cuts.
+# Simulates how proxies synchronize their route tables despite packet loss and network partitions.
 simulator = executable('sim-routes', files('routes_test.cc', 'world.cc'), link_with: doctest_main,
   implicit_include_directories: false, cpp_args: doctest_args, dependencies: route_dep)
 test('sim-routes', simulator, timeout: 300, suite: 'sim')

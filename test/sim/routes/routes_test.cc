@@ -11,9 +11,11 @@
 namespace shoal::test::routes {
 namespace {
 
-// The tasks of its owner are always in the first proxy's sight, and that proxy is never restarted. Rivals claim it.
+// The backend "owner" must keep this route although other backends request it. Its task can always reach the first
+// proxy, which never restarts.
 const std::string kept_route = "kept.example.com";
-// Their tasks are gone before the trouble begins. The one is then removed, and nobody touches the other.
+// The task that declared these two routes stops before the faults begin. An operator may later remove `removed_route`,
+// while `idle_route` must survive.
 const std::string removed_route = "removed.example.com";
 const std::string idle_route = "idle.example.com";
 
@@ -21,7 +23,7 @@ class Story {
  public:
   Story(std::uint64_t seed, Plant plant) : world_(seed, plant) {}
 
-  /// What is wrong in the end, or nothing.
+  /// Runs the simulation. Returns an error message, or an empty string on success.
   std::string run() {
     begin();
     world_.loss_ppm = static_cast<std::uint32_t>(rng_.below(500'000));
@@ -45,7 +47,7 @@ class Story {
   std::int64_t any_skew() { return static_cast<std::int64_t>(rng_.below(2 * skew_max_ms_) - skew_max_ms_); }
   Proxy& any_proxy() { return world_.proxies[rng_.below(world_.proxies.size())]; }
   [[nodiscard]] const route::Router& first() const { return world_.proxies[0].process->router; }
-  /// Long ones make for several pages.
+  /// Returns a random route. Some routes are long, so that the route table does not fit into one message.
   std::string any_route() {
     const std::uint64_t number = rng_.below(8);
     return number < 2 ? kept_route : "h.example.com/" + std::string(number * number * 4, 'p');
@@ -140,8 +142,8 @@ class Story {
   Rng& rng_ = world_.rng;
   const std::uint64_t skew_max_ms_ = rng_.one_in(2) ? 20 : 3'600'000;
   Task* owner_task_ = nullptr;
-  std::set<std::string> removed_;        // At some time, by some proxy.
-  std::set<std::string> once_in_force_;  // At a proxy that was then killed.
+  std::set<std::string> removed_;        // Holds every route that was ever removed at any proxy.
+  std::set<std::string> once_in_force_;  // Holds the routes that were active at a proxy when it was killed.
 };
 
 bool is_found(Plant plant, std::string_view fault) {

@@ -27,7 +27,8 @@ void World::start(Proxy& proxy) {
   for (const auto& [route, entry] : file.entries) {
     if (plant_ != Plant::kDropsRemovals || !entry.is_removed()) process.router.load(route, entry);
   }
-  for (const Proxy& other : proxies) tell_of_proxy(proxy, other);  // The push/pull of its join.
+  // On joining the cluster, a proxy learns of all other proxies immediately.
+  for (const Proxy& other : proxies) tell_of_proxy(proxy, other);
   after(gossip_delay, proxy, [&process] { process.knows_tasks = true; });
   gossip();
   pump(proxy);

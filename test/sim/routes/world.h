@@ -1,5 +1,6 @@
-// Proxies with the program's own Router, PeerSync and map file, driven as app/proxy does it. Simulated are time, the
-// network, each proxy's clock, and gossip, which tells each proxy of tasks and other proxies late.
+// World simulates proxies that synchronize their route tables, which they send to each other in pages. Each proxy runs
+// the real Router, PeerSync and map file code, connected as in app/proxy. Time, the network, clock skew and gossip are
+// simulated. Gossip informs each proxy about tasks and other proxies with a delay.
 #pragma once
 
 #include <cstdint>
@@ -15,18 +16,19 @@
 
 namespace shoal::test::routes {
 
+/// A Plant is a deliberately injected bug that the simulation must detect.
 enum class Plant : std::uint8_t {
   kNone,
-  kLosesFile,        // A proxy restarts without its routes.
-  kDropsRemovals,    // Its file has no removed routes.
-  kSkipsLines,       // The first line of each page is not read.
-  kForgetsLifetime,  // To a proxy, each task is new at each page.
+  kLosesFile,        // A proxy loses its saved routes when it restarts.
+  kDropsRemovals,    // A proxy's map file does not record which routes were removed.
+  kSkipsLines,       // A proxy ignores the first line of each page of routes that it receives.
+  kForgetsLifetime,  // Whenever a proxy receives a page of routes, it treats all tasks as newly started.
 };
 
 struct Task {
   std::string backend;
   std::string routes;
-  int side = 0;  // Of a partition.
+  int side = 0;  // The task is on this side of a network partition.
   bool is_alive = true;
 };
 
@@ -45,7 +47,7 @@ struct Proxy {
   std::int64_t skew_ms = 0;
   int side = 0;
   std::optional<Process> process{};
-  std::uint32_t life = 0;  // Another one after each start and each kill.
+  std::uint32_t life = 0;  // This counter increases whenever the proxy is started or killed.
   std::string file{};
 };
 
@@ -58,9 +60,10 @@ class World {
   void kill(Proxy& proxy);
   Task& start_task(const std::string& backend, const std::string& routes, int side);
   void stop(Task& task);
-  /// After sides have changed or something has ended: in a while each proxy knows whom it can reach.
+  /// Tells each proxy, after a delay, which tasks and proxies it can reach. Call this when a partition changes or a
+  /// process ends.
   void gossip();
-  /// As `shoal routes --remove`. False if it is refused.
+  /// Removes a route like `shoal routes --remove`. Returns false if the proxy refuses.
   bool remove_route(Proxy& proxy, const std::string& route);
   void run_for(Duration time);
 
@@ -69,11 +72,11 @@ class World {
   Duration gossip_delay = 1s;
   std::size_t requests = 0;
   std::deque<Proxy> proxies;
-  std::deque<Task> tasks;  // The index is the id.
+  std::deque<Task> tasks;  // A task's index is its Router::TaskId.
 
  private:
   [[nodiscard]] std::int64_t clock_of(const Proxy& proxy) const;
-  /// Unless that process has ended by then.
+  /// Runs `action` after `delay`, unless the proxy is killed or restarted in the meantime.
   void after(Duration delay, Proxy& proxy, const std::function<void()>& action);
   void send(const Proxy& from, Proxy& to, const std::function<void()>& arrive);
   void tell_of_task(Proxy& proxy, route::Router::TaskId id);

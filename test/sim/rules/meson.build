@@ -1,4 +1,5 @@
-# The rule books of tasks and sidecars, on a network that loses, repeats and cuts.
+# Simulates how tasks and sidecars synchronize their traffic-splitting rules despite lost and duplicated packets and
+# network partitions.
 simulator = executable('sim-rules', files('rules_test.cc', 'world.cc'), link_with: doctest_main,
   implicit_include_directories: false, cpp_args: doctest_args, dependencies: share_dep)
 test('sim-rules', simulator, timeout: 300, suite: 'sim')

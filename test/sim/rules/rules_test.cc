@@ -16,7 +16,8 @@ Member& any_of(World& world) {
 
 std::string any_rule(Rng& rng) {
   if (rng.one_in(6)) return {};
-  const std::string value(rng.one_in(4) ? 120 : 2, 'v');  // Long ones make for several pages.
+  // Some rules are long, so that the full set of rules does not fit into one message.
+  const std::string value(rng.one_in(4) ? 120 : 2, 'v');
   return "version=" + value + " " + std::to_string(rng.below(100)) + "%";
 }
 
@@ -53,7 +54,8 @@ void make_trouble(World& world) {
   }
 }
 
-/// Loss, repeats, partitions, restarts, skewed clocks and commands at the same moment. What is wrong, or nothing.
+/// Checks that all members end up with the newest rules despite lost and duplicated packets, partitions, restarts,
+/// clock skew and concurrent commands. Returns an error message, or an empty string on success.
 std::string converge(std::uint64_t seed, Plant plant) {
   World world(seed, plant);
   Rng& rng = world.rng;
@@ -66,7 +68,7 @@ std::string converge(std::uint64_t seed, Plant plant) {
   world.partition(false);
   world.loss_ppm = 0;
   start_skewed(world, true);
-  world.run_for(1s);  // Nothing of the dead is on its way any more.
+  world.run_for(1s);  // Wait until no message from a killed member is still in transit.
   share::RuleBook newest;
   for (const Member* member : world.living()) {
     for (const share::VersionedRule& rule : member->book.all()) newest.merge(rule);
@@ -87,7 +89,9 @@ std::string converge(std::uint64_t seed, Plant plant) {
   return {};
 }
 
-/// Each new sidecar has the rule from the tasks, or, if those are released ones, from another sidecar.
+/// Checks that a rule survives when the sidecar is replaced repeatedly. A new sidecar normally learns the rule from the
+/// tasks. If the tasks run an older shoal without support for rules, it learns the rule from the previous sidecar.
+/// Returns an error message, or an empty string on success.
 std::string replace_sidecars(std::uint64_t seed, Plant plant) {
   World world(seed, plant);
   Rng& rng = world.rng;
@@ -109,7 +113,7 @@ std::string replace_sidecars(std::uint64_t seed, Plant plant) {
     }
     world.kill(*sidecar);
     world.run_for(6s);
-    Member& last = *std::exchange(task, &world.start(false));  // No sidecar lives.
+    Member& last = *std::exchange(task, &world.start(false));  // Replace the task while no sidecar is running.
     world.run_for(2s);
     world.kill(last);
     sidecar = &world.start(true);
@@ -173,7 +177,7 @@ TEST_CASE("a command costs 1,000 tasks about one request each, however many rule
                        << "; at a sidecar in a second: " << most_in_a_second(sidecars[0]->requests_got));
   CHECK(world.requests < 1200);
 
-  for (int i = 0; i < 100; ++i) {  // A script that has gone wild.
+  for (int i = 0; i < 100; ++i) {  // Simulate a runaway script that changes the rule ten times a second.
     world.command(*sidecars[0], "web-7", "version=v2 " + std::to_string(i) + "%");
     world.run_for(100ms);
   }

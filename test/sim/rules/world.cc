@@ -45,7 +45,8 @@ Member& World::start(bool is_sidecar, bool is_released) {
   members_.push_back(std::make_unique<Member>(*this, std::to_string(members_.size()), is_sidecar, rng.fork()));
   Member& member = *members_.back();
   member.is_released = is_released;
-  for (const auto& other : members_) tell(member, *other);  // The push/pull of its join.
+  // On joining the cluster, a member learns of all other members immediately.
+  for (const auto& other : members_) tell(member, *other);
   gossip(member, {});
   return member;
 }
@@ -76,7 +77,8 @@ void World::tell(Member& to, Member& of) {
   } else {
     to.sync.on_other(now_, of.name);
   }
-  if (is_new && to.is_sidecar && !of.is_sidecar) send(to, of, [this, &of, &to] { announce(of, to); });  // A solicit.
+  // A sidecar asks each newly discovered task to announce itself.
+  if (is_new && to.is_sidecar && !of.is_sidecar) send(to, of, [this, &of, &to] { announce(of, to); });
   after({}, [this, &to] { pump(to); });
 }
 
@@ -98,7 +100,7 @@ void World::announce(Member& task, Member& sidecar) {
   });
 }
 
-/// As DirectQueries: three attempts, and the first answer to any of them counts.
+/// Sends a request up to three times and accepts the first response, as the real DirectQueries class does.
 void World::request(Member& from, const share::RuleSync::Request& request) {
   Member& to = find(request.node);
   const auto is_open = std::make_shared<bool>(true);

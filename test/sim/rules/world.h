@@ -1,5 +1,6 @@
-// Members with the program's own RuleBook and RuleSync. Simulated are time, the network, each member's clock, and
-// gossip, which tells each member of joins, tags and failures late, and of a partition only after some seconds.
+// World simulates how cluster members synchronize their traffic-splitting rules, using the real RuleBook and RuleSync.
+// Time, the network, clock skew and gossip are simulated. Gossip reports joins and tag changes after a short delay, and
+// failures and partitions after several seconds.
 #pragma once
 
 #include <cstdint>
@@ -13,12 +14,13 @@
 
 namespace shoal::test::rules {
 
+/// A Plant is a deliberately injected bug that the simulation must detect.
 enum class Plant : std::uint8_t {
   kNone,
-  kTiesStay,         // Of two rules with one version, each member keeps its own.
-  kOnlyPulls,        // The member that is asked takes nothing.
-  kClockAlone,       // A command's version is its clock's.
-  kNeverWaits,       // A new sidecar enables servers at once.
+  kTiesStay,   // When two different rules have the same version number, each member keeps the rule that it already has.
+  kOnlyPulls,  // A member ignores the rules that are included in a sync request.
+  kClockAlone,       // A new rule's version number comes from the local clock alone, even if a higher version exists.
+  kNeverWaits,       // A new sidecar enables servers without waiting for the rules.
   kAnnouncesNothing  // Announcements carry no rule.
 };
 
@@ -31,12 +33,13 @@ class Member final : private share::RuleSync::Host {
   const std::string name;
   const bool is_sidecar;
   bool is_alive = true;
-  bool is_released = false;  // A task that knows no rules.
-  int side = 0;              // Of a partition.
+  bool is_released = false;  // The task runs an older release of shoal that does not support rules.
+  int side = 0;              // The member is on this side of a network partition.
   std::int64_t clock_ms = 0;
   share::RuleBook book;
   share::RuleSync sync;
-  std::map<std::string, bool> sees;  // Living members, and whether each is a sidecar.
+  // Maps the name of each member that this member considers alive to whether it is a sidecar.
+  std::map<std::string, bool> sees;
   share::DigestText tag;
   Instant timer = kNever;
   std::size_t requests_open = 0;
@@ -61,18 +64,19 @@ class World {
   std::uint32_t loss_ppm = 0;
   std::uint32_t repeat_ppm = 0;
   Duration gossip_delay = 500ms;
-  /// Tasks are not told of each other: for a crowd.
+  /// If true, gossip reports only sidecars and no tasks, which keeps the simulation of a large cluster fast.
   bool tells_only_of_sidecars = false;
-  /// Called when a sidecar enables a server of the backend "web".
+  /// This callback runs when a sidecar enables a server of the backend "web".
   std::function<void(const Member&)> on_enable;
   std::size_t requests = 0;
-  std::size_t most_open = 0;  // At one member.
+  std::size_t most_open = 0;  // Records the highest number of requests that any one member had outstanding.
 
   Member& start(bool is_sidecar, bool is_released = false);
   void kill(Member& member);
-  /// With false everybody is on one side again.
+  /// Splits the members randomly into two sides if `is_cut` is true, and heals the partition otherwise.
   void partition(bool is_cut);
-  /// As `shoal share`: a look at the sidecars that answer, then the rule to each.
+  /// Simulates running `shoal share` on member `at`. Reads the rule's current version from the reachable sidecars, then
+  /// sends them the new rule and returns it.
   share::VersionedRule command(Member& at, std::string_view backend, std::string_view text);
   void run_for(Duration time);
 
@@ -91,7 +95,7 @@ class World {
   void pump(Member& member);
 
   Instant now_{};
-  std::vector<std::unique_ptr<Member>> members_;  // A name is the index.
+  std::vector<std::unique_ptr<Member>> members_;  // A member's name is its index in this vector, in decimal.
   std::multimap<Instant, std::function<void()>> events_;
 };
 

@@ -1,5 +1,6 @@
-// A seed makes up a cluster, and three acts: lost packets, pauses of a second, and silence. The checker looks at
-// HAProxy's table and at the aborts.
+// Tests that the sidecar quickly takes an unresponsive host out of rotation, without false alarms. Each seed generates
+// a cluster and runs three phases: packet loss, one-second pauses, and finally an outage of one host or of all hosts.
+// The test checks which servers are in rotation and which requests the sidecar aborts.
 #include <string>
 #include <string_view>
 
@@ -36,7 +37,7 @@ class Run {
     }
   }
 
-  /// What went wrong first; empty if nothing did.
+  /// Runs the simulation. Returns the first failure, or an empty string on success.
   std::string play() {
     run_harmless(has_traffic_ ? 2s : 32s);
     stage_.loss_ppm = 50'000;
@@ -72,7 +73,7 @@ class Run {
     for (int i = 0; i < count_; ++i) expect(i == except || !stage_.is_out(i), kRemoved);
   }
 
-  /// One link, all links, or the sidecar.
+  /// Pauses one host, all hosts or the sidecar for 1 s, and checks that no server is taken out.
   void pause_something() {
     run_harmless(2s + rng_.below(Duration(1s)));
     const std::uint64_t kind = rng_.below(3);

@@ -1,5 +1,5 @@
-// What the operator has chosen, and whether HAProxy's weights agree with it. This follows docs/releases.md, and reads
-// nothing of the sidecar's state.
+// Intent tracks which versions of a service the operator wants to receive traffic, and checks HAProxy's servers against
+// that. It implements docs/releases.md independently, without reading the sidecar's state.
 #pragma once
 
 #include <array>
@@ -16,8 +16,8 @@ inline constexpr std::size_t kVersions = 3;
 struct VersionCount {
   std::uint32_t tasks = 0;
   std::uint32_t healthy = 0;
-  std::uint32_t serving = 0;  // HAProxy gives these new clients.
-  std::uint32_t bound = 0;    // A cookie can lead to these.
+  std::uint32_t serving = 0;  // Counts the servers to which HAProxy sends new clients.
+  std::uint32_t bound = 0;    // Counts the servers that a client with a sticky cookie can reach.
 };
 using Counts = std::array<VersionCount, kVersions>;
 
@@ -26,9 +26,10 @@ using Counts = std::array<VersionCount, kVersions>;
 class Intent {
  public:
   void on_command(const share::Rule& next, const Counts& counts);
-  /// The sidecar has ended a share. Returns why it must not have done so, or nothing.
+  /// Call this when the sidecar has expired a version's traffic share, resulting in the rule `next`. Returns an error
+  /// message if the expiry was not allowed, or else an empty string.
   [[nodiscard]] std::string on_lapse(const share::Rule& next, const Counts& counts);
-  /// Returns the breach of the sixth law, or nothing.
+  /// Returns an error message if requests go to the wrong versions, or else an empty string.
   [[nodiscard]] std::string judge(const Counts& counts) const;
 
   [[nodiscard]] const share::Rule& rule() const { return rule_; }

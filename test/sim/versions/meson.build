@@ -1,4 +1,5 @@
-# Tasks of three versions restart, scale and fail in any order, while an operator chooses between them.
+# Simulates tasks of three versions that restart, scale and fail in random order, while an operator shifts traffic
+# between the versions.
 simulator = executable('sim-versions', files('intent.cc', 'versions_test.cc', 'world.cc'), link_with: doctest_main,
   implicit_include_directories: false, cpp_args: doctest_args, dependencies: sidecar_dep)
 test('sim-versions', simulator, timeout: 300, suite: 'sim')

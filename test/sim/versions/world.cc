@@ -15,7 +15,8 @@ namespace {
 using sidecar::EventKind;
 
 constexpr int kSteps = 60;
-constexpr int kHostsMax = 230;  // Each task has an address of its own in one /24.
+// Every task gets a new address in the same /24, so the run must end before the addresses run out.
+constexpr int kHostsMax = 230;
 constexpr std::size_t kTasksMax = 9;
 constexpr Duration kSettlesWithin = 8s;
 
@@ -87,7 +88,8 @@ class World final : sidecar::TagSource {
     note((crashes ? "kill " : "stop ") + task.node);
     stage_.host_result[task.host] = sidecar::ConnectResult::kRefused;
     FakeHaproxy::Server* const server = stage_.haproxy().find("shoal", "shoal-" + task.node + "-1");
-    if (server != nullptr && !has_sidecar_) server->check_down = true;  // HAProxy's check finds the dead server first.
+    // While no sidecar is running, HAProxy's health check detects the dead server.
+    if (server != nullptr && !has_sidecar_) server->check_down = true;
     if (has_sidecar_ && !crashes) stage_.depart(task.node, 1, task.announcements + 1);
     if (has_sidecar_) stage_.member(task.node, task.host, crashes ? MemberStatus::kFailed : MemberStatus::kLeft);
     return task.version;
@@ -141,7 +143,8 @@ class World final : sidecar::TagSource {
     share::RuleFacts facts;
     if (in_force() != nullptr) facts.previous = previous_version(*stage_.core, *in_force());
     share::Rule rule = intent_.rule();
-    if (!apply_change(rule, change, facts).empty()) rule = {};  // The operator clears the rule instead.
+    // If the change is rejected, the operator clears the rule instead.
+    if (!apply_change(rule, change, facts).empty()) rule = {};
     note("share " + to_text(rule));
     intent_.on_command(rule, count());
     set_rule({++rule_version_, true});
@@ -212,7 +215,7 @@ class World final : sidecar::TagSource {
     }
   }
 
-  // ---- judging
+  // ---- checks
 
   [[nodiscard]] Counts count() {
     Counts counts{};
@@ -254,7 +257,8 @@ class World final : sidecar::TagSource {
   int hosts_ = 0;
   std::uint64_t rule_version_ = 0;
   bool has_sidecar_ = false;
-  bool has_warned_ = false;  // The sidecar has warned since a rolled-back version was last seen idle.
+  // The sidecar has warned that a rolled-back version is getting requests. This is reset when those requests stop.
+  bool has_warned_ = false;
   std::string story_;
   std::string breach_;
 };

@@ -1,5 +1,6 @@
-// One seeded run of the sidecar's core and a HAProxy. Tasks of three versions start, stop, crash, fail their health
-// check and are drained. The sidecar and HAProxy restart, and an operator switches, stages and rolls back.
+// Simulates the real sidecar::Core with a fake HAProxy, and checks that requests go to the versions that the operator
+// chose. Tasks of three versions start, stop, crash, fail their health checks and are drained. Meanwhile the sidecar
+// and HAProxy restart, and the operator changes the versions' traffic shares.
 #pragma once
 
 #include <cstdint>
@@ -7,10 +8,10 @@
 
 namespace shoal::test::versions {
 
-/// A fault that the run must find.
+/// A Plant is a deliberately injected bug that the simulation must detect.
 enum class Plant : std::uint8_t { kNone, kForgetsVersions, kForgetsRollbacks };
 
-/// Returns the first breach with the steps that led to it, or nothing.
+/// Runs one simulation. Returns the first failure and the steps that led to it, or an empty string on success.
 [[nodiscard]] std::string run_versions(std::uint64_t seed, Plant plant = Plant::kNone);
 
 }  // namespace shoal::test::versions
