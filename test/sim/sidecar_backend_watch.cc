@@ -39,7 +39,7 @@ bool is_known_to_be_out(const World& world, std::size_t which) {
 
 /// Returns true if a new server has the temporary weight 1 that works around a `leastconn` bug in HAProxy before 3.2.
 /// The server may get a request meanwhile, even if its version has a 0% traffic share (docs/releases.md).
-bool is_moment_of_weight(const HaproxyProcess& process, const ModelPool& pool, const ModelServer& server) {
+bool has_temporary_weight(const HaproxyProcess& process, const ModelPool& pool, const ModelServer& server) {
   return pool.algorithm == "leastconn" && process.version() < HaproxyVersion::k32 && server.weight == 1 &&
          server.served_until == Instant{};
 }
@@ -71,7 +71,7 @@ void BackendWatch::on_change(World& world, std::size_t host, HaproxyProcess& pro
                              const ModelServer* before, const ModelServer* after) {
   if (&process != world.host(host).live()) return;
   const std::size_t which = after == nullptr ? Node::kNoStart : world.start_of(after->who());
-  if (which != Node::kNoStart && (hand != Hand::kShoal || is_moment_of_weight(process, pool, *after))) {
+  if (which != Node::kNoStart && (hand != Hand::kShoal || has_temporary_weight(process, pool, *after))) {
     std::vector<TaskState>& tasks = hosts_[host].tasks;
     tasks.resize(world.starts().size());
     tasks[which].is_disturbed = true;

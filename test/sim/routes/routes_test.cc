@@ -40,7 +40,7 @@ class Story {
     world_.run_for(90s);
     std::string fault = check_routes();
     if (fault.empty()) fault = check_tasks();
-    return fault.empty() ? check_rest() : fault;
+    return fault.empty() ? check_quiescence() : fault;
   }
 
  private:
@@ -130,7 +130,7 @@ class Story {
     return {};
   }
 
-  std::string check_rest() {
+  std::string check_quiescence() {
     const std::uint64_t changes = first().changes();
     world_.requests = 0;
     world_.run_for(1min);
