@@ -287,7 +287,7 @@ void Client::Impl::on_authenticated(const CallEnd& end) {
     for (Call& call : calls) call.refusal.reset();
     return be_ready();
   }
-  if (!Retry::is_for_people(end.code) && end.code != Code::kNotFound) return lose(end.text);
+  if (!Retry::needs_operator(end.code) && end.code != Code::kNotFound) return lose(end.text);
   const std::string why = "login failed for the user \"" + options.user +
                           "\": check etcd.user and etcd.password_file (" + std::string(end.text.view()) + ")";
   if (!login.on_rejected(now, with_endpoint(why), rng)) {
@@ -443,7 +443,7 @@ void Client::Impl::check_deadlines() {
     case State::kGreeting: return lose("connected, but the handshake timed out");
     case State::kAuthenticating:
       return on_authenticated(call_end(Code::kDeadlineExceeded, "the login of etcd.user timed out"));
-    case State::kLeaving: return lose(connection->farewell());
+    case State::kLeaving: return lose(connection->goaway_reason());
     case State::kWaiting:
     case State::kReady: return;
   }
@@ -461,7 +461,7 @@ void Client::Impl::settle() {
     up_since = now;
     options.user.empty() || !login.token().empty() ? be_ready() : log_in();
   }
-  if (connection && !connection->farewell().empty() && state != State::kLeaving) {
+  if (connection && !connection->goaway_reason().empty() && state != State::kLeaving) {
     state = State::kLeaving;
     state_until = now + kGoawayGrace;
   }
@@ -469,7 +469,7 @@ void Client::Impl::settle() {
   while (connection && connection->take_end(ended)) on_stream_end(ended);
   if (!leave_why.empty()) leave(std::exchange(leave_why, {}));
   if (connection && !connection->failure().empty()) lose(connection->failure());
-  if (state == State::kLeaving && !has_stream(false)) lose(connection->farewell());
+  if (state == State::kLeaving && !has_stream(false)) lose(connection->goaway_reason());
   const auto is_refused = [](const Call& call) { return call.refusal.has_value() && !call.end.has_value(); };
   if (state == State::kReady && std::any_of(calls.begin(), calls.end(), is_refused)) log_in();
   put_waiting_on_connection();

@@ -103,8 +103,8 @@ struct GrpcConnection::Impl {
   std::string output;
   std::size_t output_taken = 0;
   std::string failure;
-  std::string farewell;     // This is the reason for the GOAWAY that the server sent.
-  std::string broken_rule;  // This is the protocol error for which we sent GOAWAY.
+  std::string goaway_reason;  // This is the reason for the GOAWAY that the server sent.
+  std::string broken_rule;    // This is the protocol error for which we sent GOAWAY.
   bool heard = false;
   bool up = false;
   bool too_many_pings = false;
@@ -184,7 +184,7 @@ void GrpcConnection::Impl::fill_output() {
   }
   reading = false;
   if (nghttp2_session_want_read(session) == 0 && nghttp2_session_want_write(session) == 0) {
-    fail(!broken_rule.empty() ? broken_rule : !farewell.empty() ? farewell : "the HTTP/2 session ended");
+    fail(!broken_rule.empty() ? broken_rule : !goaway_reason.empty() ? goaway_reason : "the HTTP/2 session ended");
   }
 }
 
@@ -297,11 +297,11 @@ void GrpcConnection::Impl::on_stream_end(Stream& stream) {
 void GrpcConnection::Impl::on_goaway(const nghttp2_goaway& frame) {
   const std::string_view text = text_of(frame.opaque_data, frame.opaque_data_len);
   too_many_pings = frame.error_code == NGHTTP2_ENHANCE_YOUR_CALM && text == "too_many_pings";
-  farewell = "it is going away";
+  goaway_reason = "it is going away";
   if (frame.error_code != NGHTTP2_NO_ERROR) {
-    farewell = std::string("it closed the connection: ") + nghttp2_http2_strerror(frame.error_code);
+    goaway_reason = std::string("it closed the connection: ") + nghttp2_http2_strerror(frame.error_code);
   }
-  if (!text.empty()) farewell += " (" + std::string(text.substr(0, 100)) + ")";
+  if (!text.empty()) goaway_reason += " (" + std::string(text.substr(0, 100)) + ")";
 }
 
 void GrpcConnection::Impl::on_frame(const nghttp2_frame& frame) {
@@ -370,7 +370,7 @@ void GrpcConnection::sent(std::size_t size) {
 
 GrpcConnection::StreamId GrpcConnection::start(const Request& request) {
   SHOAL_ASSERT(impl_->streams.size() < impl_->options.streams_max);
-  if (!impl_->farewell.empty() || !impl_->failure.empty()) return 0;
+  if (!impl_->goaway_reason.empty() || !impl_->failure.empty()) return 0;
   const std::string timeout = std::to_string(std::clamp<std::int64_t>(to_ms(request.timeout), 1, 99'999'999)) + "m";
   InlineVector<nghttp2_nv, 10> headers;
   for (const nghttp2_nv& always :
@@ -434,7 +434,7 @@ bool GrpcConnection::take_end(End& end) {
 }
 bool GrpcConnection::has_ends() const { return !impl_->ends.empty(); }
 bool GrpcConnection::is_up() const { return impl_->up; }
-std::string_view GrpcConnection::farewell() const { return impl_->farewell; }
+std::string_view GrpcConnection::goaway_reason() const { return impl_->goaway_reason; }
 bool GrpcConnection::had_too_many_pings() const { return impl_->too_many_pings; }
 std::string_view GrpcConnection::failure() const { return impl_->failure; }
 

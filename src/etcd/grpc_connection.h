@@ -76,7 +76,7 @@ class GrpcConnection {
   [[nodiscard]] bool is_up() const;
   /// Returns the reason for the server's GOAWAY, or "" if it has sent none. After GOAWAY, the server accepts no new
   /// calls but may finish open calls.
-  [[nodiscard]] std::string_view farewell() const;
+  [[nodiscard]] std::string_view goaway_reason() const;
   /// Returns true if the server sent GOAWAY because we pinged too often.
   [[nodiscard]] bool had_too_many_pings() const;
   /// Returns an error message if the connection has failed, and "" while it is usable.

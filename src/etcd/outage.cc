@@ -26,14 +26,14 @@ void Outage::on_deadline(Instant now) {
   probe_.on_deadline(now);
 }
 
-Outage::Event Outage::on_watcher(Instant now, bool is_current, bool has_old_copy) {
+Outage::Event Outage::on_watcher(Instant now, bool is_current, bool has_stale_copy) {
   notice_suspension(now);
   const State before = state_;
   if (is_current) {
     state_ = State::kWatching;
   } else if (before == State::kWatching) {
     state_ = State::kAway;
-  } else if (has_old_copy) {
+  } else if (has_stale_copy) {
     state_ = State::kOldCopy;
   }
   const auto is_outage = [](State state) { return state == State::kOldCopy || state == State::kAway; };

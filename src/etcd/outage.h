@@ -36,7 +36,7 @@ class Outage {
   enum class Event : std::uint8_t { kNone, kWatchLost, kWatchResumed };
   /// Records the Watcher's state. Call this after each input to the Watcher, before handling the key changes that it
   /// reports.
-  Event on_watcher(Instant now, bool is_current, bool has_old_copy);
+  Event on_watcher(Instant now, bool is_current, bool has_stale_copy);
   void on_deadline(Instant now);
   [[nodiscard]] Instant next_deadline() const { return earlier(probe_.next_deadline(), check_at_); }
 

@@ -41,7 +41,7 @@ class Retry {
   [[nodiscard]] Duration next(Rng& rng) { return rng.below(wait_after(failures_++, kFirst, kMost)); }
   /// Returns the delay before retrying a call that failed with `code`.
   [[nodiscard]] Duration after(Code code, Rng& rng) {
-    if (is_for_people(code)) {
+    if (needs_operator(code)) {
       const Duration most = wait_after(failures_++, 2 * kFirst, kMostDenied);
       return most - rng.below(most / 2);
     }
@@ -51,7 +51,7 @@ class Retry {
     return code == Code::kUnavailable || code == Code::kDeadlineExceeded ? std::min(wait, rng.below(kFirst)) : wait;
   }
   /// Returns true for errors that only an operator can fix.
-  [[nodiscard]] static bool is_for_people(Code code) {
+  [[nodiscard]] static bool needs_operator(Code code) {
     return code == Code::kInvalidArgument || code == Code::kPermissionDenied || code == Code::kUnauthenticated;
   }
   [[nodiscard]] bool is_first() const { return failures_ == 0; }

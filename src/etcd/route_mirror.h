@@ -39,7 +39,7 @@ class RouteMirror final : private CallHandler {
   [[nodiscard]] Instant next_deadline() const;
 
   /// Returns true once the routes have been read, or if etcd denies access to them.
-  [[nodiscard]] bool is_settled() const { return watcher_.has_read() || watcher_.has_old_copy() || is_denied(); }
+  [[nodiscard]] bool is_settled() const { return watcher_.has_read() || watcher_.has_stale_copy() || is_denied(); }
   [[nodiscard]] bool is_denied() const { return watcher_.is_denied() || is_write_denied_; }
 
  private:

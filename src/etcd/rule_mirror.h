@@ -58,7 +58,7 @@ class RuleMirror final : private CallHandler {
   [[nodiscard]] Instant next_deadline() const { return earlier(watcher_.next_deadline(), write_at_); }
 
   /// Returns true once the rules have been read, or if etcd denies access to them.
-  [[nodiscard]] bool is_settled() const { return watcher_.has_read() || watcher_.has_old_copy() || is_denied(); }
+  [[nodiscard]] bool is_settled() const { return watcher_.has_read() || watcher_.has_stale_copy() || is_denied(); }
   [[nodiscard]] bool is_current() const { return watcher_.is_current(); }
   [[nodiscard]] bool is_denied() const { return watcher_.is_denied(); }
 

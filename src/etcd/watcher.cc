@@ -83,7 +83,7 @@ struct Watcher::Impl {
   Instant read_again_at = kNever;  // If this is kNever, the next full read is scheduled when a watch is confirmed.
   Instant good_since = kNever;
   std::string trouble;
-  bool has_old_copy = false;
+  bool has_stale_copy = false;
   bool has_read = false;
   bool is_current = false;
   bool is_denied = false;
@@ -123,7 +123,7 @@ Duration Watcher::Impl::back_off(Instant now, Code code) {
   good_since = kNever;
   const bool is_first = retry.is_first();
   const Duration wait = retry.after(code, rng);
-  return is_first && !Retry::is_for_people(code) ? Duration{} : wait;
+  return is_first && !Retry::needs_operator(code) ? Duration{} : wait;
 }
 
 void Watcher::Impl::start_call(Instant now, State next, Method method, const std::string& request) {
@@ -151,7 +151,7 @@ void Watcher::Impl::read(Instant now) {
   next_key = range.key;
   first = {};
   total = 0;
-  is_old = !has_read && !has_old_copy && has_failed;
+  is_old = !has_read && !has_stale_copy && has_failed;
   read_page(now);
 }
 
@@ -218,14 +218,14 @@ void Watcher::Impl::end_reading(Instant now) {
   table.end_reading(total);
   is_denied = false;
   if (is_old) {
-    has_old_copy = true;
+    has_stale_copy = true;
     return pause(now, back_off(now, Code::kUnavailable));
   }
   next_revision = first.revision + 1;
   cluster_id = first.cluster_id;
   raft_term = first.raft_term;
   must_read = false;
-  has_old_copy = false;
+  has_stale_copy = false;
   has_read = true;
   read_again_at = now + rng.jittered(table.has_room_again() ? kReadForRoom : options.read_again_every);
   follow(now);
@@ -349,7 +349,7 @@ bool Watcher::take_change(Change& change) {
 }
 
 std::int64_t Watcher::lease_of(std::string_view key) const { return impl_->table.lease_of(key); }
-bool Watcher::has_old_copy() const { return impl_->has_old_copy; }
+bool Watcher::has_stale_copy() const { return impl_->has_stale_copy; }
 bool Watcher::has_read() const { return impl_->has_read; }
 bool Watcher::is_current() const { return impl_->is_current; }
 bool Watcher::is_denied() const { return impl_->is_denied; }

@@ -50,15 +50,15 @@ class Watcher final : private CallHandler {
     bool is_missing = false;  // True if a removed key vanished without a delete event, so etcd may have lost it.
   };
   /// Pops the next changed key with its latest value, or returns false if there is none. Several changes of one key are
-  /// merged, and a reread reports only the keys that differ. Nothing is reported until `has_read` or `has_old_copy` is
-  /// true.
+  /// merged, and a reread reports only the keys that differ. Nothing is reported until `has_read` or `has_stale_copy`
+  /// is true.
   [[nodiscard]] bool take_change(Change& change);
   /// Returns the key's current lease, or 0 if it has none. `take_change` does not report a change of the lease alone.
   [[nodiscard]] std::int64_t lease_of(std::string_view key) const;
 
   /// Returns true if the only data so far is one etcd member's local copy, read without a quorum. Its keys are reported
   /// because a stale server list is better than none. A key that is absent from this copy may still exist.
-  [[nodiscard]] bool has_old_copy() const;
+  [[nodiscard]] bool has_stale_copy() const;
   /// Returns true if all keys have been read with a quorum at least once.
   [[nodiscard]] bool has_read() const;
   /// Returns true while the watch is running. Otherwise the local copy may be stale.

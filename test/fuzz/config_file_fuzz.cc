@@ -39,7 +39,7 @@ void render(const std::string& text) {
   const auto again = ConfigTemplate::parse(full.text, kPrefix);
   SHOAL_ASSERT(again.ok() && again.value().found().size() == 2 * pools);
   SHOAL_ASSERT(again.value().render(servers, options).text == full.text);
-  SHOAL_ASSERT(retell_faults(text, "web", "api", full, 100).size() <= 100);
+  SHOAL_ASSERT(summarize_alerts(text, "web", "api", full, 100).size() <= 100);
 }
 
 }  // namespace

@@ -139,7 +139,7 @@ class EtcdCalls final : public etcd::Calls {
 
   [[nodiscard]] std::size_t open() const { return calls_.size(); }
   [[nodiscard]] std::size_t started(etcd::Method method) const;
-  [[nodiscard]] std::size_t times_left() const { return times_left_; }
+  [[nodiscard]] std::size_t endpoint_switches() const { return times_left_; }
   std::size_t calls_max = 16;
   // This hook runs after each response, so that a test can change the store between two responses.
   std::function<void()> after_answer;

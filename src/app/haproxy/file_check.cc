@@ -153,7 +153,7 @@ void FileCheck::run(const FileSet& files, const std::string& written, reactor::S
 std::string FileCheck::reason_of(const reactor::ProcessResult& answer, const std::string& staged,
                                  const haproxy::RenderedConfig& rendered) const {
   if (answer.is_missing()) return answer.output;
-  std::string reason = haproxy::retell_faults(answer.output, staged, settings_.template_file, rendered);
+  std::string reason = haproxy::summarize_alerts(answer.output, staged, settings_.template_file, rendered);
   if (reason.empty()) reason = "`haproxy -c` exited with status " + std::to_string(answer.status);
   if (answer.output.find("(no listener)") != std::string::npos) reason += ": the configuration has no `bind`";
   if (answer.timed_out) reason = "`haproxy -c` timed out after 30 s";

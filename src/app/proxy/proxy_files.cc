@@ -21,7 +21,7 @@ Result<void> update_file(const std::string& path, std::string_view text, mode_t 
 
 std::string challenge_socket_of(const config::Config& config) {
   const std::string& dir = config.proxy.dir;
-  if (config.acme.email.empty() || reactor::RemoteMounts().on_way_to(dir).empty()) {
+  if (config.acme.email.empty() || reactor::RemoteMounts().remote_mount_of(dir).empty()) {
     return proxy::Files(dir).challenge_socket;
   }
   // proxy.dir is on a remote mount, so put the socket in /dev/shm. Any client can make HAProxy connect to this socket,

@@ -140,7 +140,7 @@ void EtcdSource::settle(Instant tell_from) {
   update_outage();
   rules_->settle();
   if (routes_ != nullptr) routes_->settle();
-  const bool has_keys = watcher_->has_read() || watcher_->has_old_copy();
+  const bool has_keys = watcher_->has_read() || watcher_->has_stale_copy();
   if (has_keys) rules_awaited_until_ = earlier(rules_awaited_until_, loop_.now() + kRulesWaitMost);
   if (!rules_->is_settled()) tell_from = std::max(tell_from, rules_awaited_until_);
   const bool may_tell = has_told_ || loop_.now() >= tell_from;
@@ -322,7 +322,8 @@ void EtcdSource::log_unreadable(std::string_view key, std::string_view value, st
 
 void EtcdSource::update_outage() {
   const Duration away = outage_->away_for(loop_.now());
-  const etcd::Outage::Event event = outage_->on_watcher(loop_.now(), watcher_->is_current(), watcher_->has_old_copy());
+  const etcd::Outage::Event event =
+      outage_->on_watcher(loop_.now(), watcher_->is_current(), watcher_->has_stale_copy());
   if (event == etcd::Outage::Event::kWatchLost) {
     logged_trouble_ = trouble();
     on_lease_({sidecar::LeaseFact::Kind::kWatchLost});

@@ -239,8 +239,8 @@ RenderedConfig ConfigTemplate::render(std::vector<FileServer> servers, const Opt
   return out;
 }
 
-std::string retell_faults(std::string_view said, std::string_view checked, std::string_view template_path,
-                          const RenderedConfig& rendered, std::size_t size_max) {
+std::string summarize_alerts(std::string_view said, std::string_view checked, std::string_view template_path,
+                             const RenderedConfig& rendered, std::size_t size_max) {
   std::string out;
   while (!said.empty() && out.size() < size_max) {
     const std::size_t end = std::min(said.find('\n'), said.size());

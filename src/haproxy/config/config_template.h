@@ -79,7 +79,8 @@ class ConfigTemplate {
 
 /// Condenses the alerts in the output of `haproxy -c` into one log line of at most `size_max` bytes. Locations in the
 /// generated file, whose path is `checked`, are translated to locations in `template_path`.
-[[nodiscard]] std::string retell_faults(std::string_view said, std::string_view checked, std::string_view template_path,
-                                        const RenderedConfig& rendered, std::size_t size_max = 600);
+[[nodiscard]] std::string summarize_alerts(std::string_view said, std::string_view checked,
+                                           std::string_view template_path, const RenderedConfig& rendered,
+                                           std::size_t size_max = 600);
 
 }  // namespace shoal::haproxy

@@ -57,7 +57,7 @@ void RemoteMounts::read_table() {
   }
 }
 
-std::string_view RemoteMounts::on_way_to(std::string_view path) {
+std::string_view RemoteMounts::remote_mount_of(std::string_view path) {
   if (pollfd change{table_.get(), POLLPRI, 0}; ::poll(&change, 1, 0) > 0) read_table();
   if (points_.empty() || path.empty()) return {};
   std::array<char, PATH_MAX> buffer{};

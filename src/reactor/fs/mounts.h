@@ -18,14 +18,14 @@ class RemoteMounts {
   /// Resolves `path`, following symlinks, and returns the first remote mount point that it crosses, or an empty string.
   /// The root file system counts as local, because this program was loaded from it. The result is valid until the next
   /// call.
-  [[nodiscard]] std::string_view on_way_to(std::string_view path);
+  [[nodiscard]] std::string_view remote_mount_of(std::string_view path);
 
  private:
   void read_table();
 
   OwnedFd table_;
   std::vector<std::string> points_;
-  // on_way_to() keeps the resolved and the remaining part of the path here, to avoid allocating on every call.
+  // remote_mount_of() keeps the resolved and the remaining part of the path here, to avoid allocating on every call.
   std::string reached_;
   std::string rest_;
 };

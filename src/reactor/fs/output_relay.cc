@@ -98,7 +98,7 @@ void relay_remote_output() {
   RemoteMounts mounts;
   const auto is_remote_file = [&mounts](int fd) {
     struct stat info {};
-    return !mounts.on_way_to(path_of_descriptor(fd)).empty() && ::fstat(fd, &info) == 0 && S_ISREG(info.st_mode);
+    return !mounts.remote_mount_of(path_of_descriptor(fd)).empty() && ::fstat(fd, &info) == 0 && S_ISREG(info.st_mode);
   };
   if (is_remote_file(STDOUT_FILENO)) {
     const bool is_one_file = is_same_file(path_of_descriptor(STDOUT_FILENO), path_of_descriptor(STDERR_FILENO));

@@ -51,7 +51,8 @@ Result<void> ParkedFile::park(int fd) const {
 }
 
 void ParkedFile::take_if_remote(OwnedFd& file, const std::string& path) {
-  if (file.open() && !RemoteMounts().on_way_to(path).empty() && reserve().ok() && park(file.get()).ok()) file.reset();
+  if (file.open() && !RemoteMounts().remote_mount_of(path).empty() && reserve().ok() && park(file.get()).ok())
+    file.reset();
 }
 
 OwnedFd ParkedFile::borrow() const { return receive(MSG_PEEK); }

@@ -59,7 +59,7 @@ struct StallGuard {
   std::uint64_t refusals = 0;
 
   GuardedMount& mount_of(const std::string& path) {
-    const std::string_view point = remote ? remote->on_way_to(path) : "";
+    const std::string_view point = remote ? remote->remote_mount_of(path) : "";
     const auto found = std::find_if(mounts.begin(), mounts.end(), [&](const auto& one) { return one.point == point; });
     return found != mounts.end() ? *found : mounts.emplace_back(GuardedMount{.point = std::string(point)});
   }
@@ -84,7 +84,7 @@ void guard_against_stalls() {
 
 bool may_stall(const std::string& path) {
   std::optional<RemoteMounts>& remote = stall_guard().remote;
-  return remote && !ForkedCall::is_inside() && !remote->on_way_to(path).empty();
+  return remote && !ForkedCall::is_inside() && !remote->remote_mount_of(path).empty();
 }
 
 Result<std::string> call_guarded(const std::string& path, const ForkedCall::Work& work, KeptFds kept_fds) {
@@ -108,7 +108,7 @@ Result<std::string> call_at_start(const std::string& path, const ForkedCall::Wor
                                   Duration most) {
   ForkedCall call(path, work, kept_fds);
   // A local disk gets a longer timeout, because it is often slow while the machine boots.
-  const bool is_remote = !RemoteMounts().on_way_to(path).empty();
+  const bool is_remote = !RemoteMounts().remote_mount_of(path).empty();
   return call.wait(is_remote ? most : kLocalStartMost) ? call.take_result() : stall_error(path);
 }
 

@@ -119,8 +119,8 @@ void Ejector::pause_if_overloaded(Instant now, std::span<const std::uint32_t> ro
     if (!state.is_active()) continue;
     // Wait longer before ejecting the server again if it still completes over 30% of its requests. Each attempt loses
     // requests to overload, and ejecting such a server saves few.
-    const bool serves_most = state.cause != Outlier::kStalls && state.own.share() < 0.7;
-    state.for_load.begin(now, rng_, serves_most ? 1min : Ejection::kFirstPause);
+    const bool still_serves_many = state.cause != Outlier::kStalls && state.own.share() < 0.7;
+    state.for_load.begin(now, rng_, still_serves_many ? 1min : Ejection::kFirstPause);
     schedule_.plan(row);
   }
 }

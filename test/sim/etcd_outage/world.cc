@@ -75,15 +75,15 @@ class Source {
     if (plant_ != Plant::kNoProbe) outage_.on_deadline(now);
     departures_.on_deadline(now);
     link.run(now, incident);
-    const bool has_old_copy = watcher_.has_old_copy() && plant_ != Plant::kOldCopyIsCurrent;
+    const bool has_stale_copy = watcher_.has_stale_copy() && plant_ != Plant::kOldCopyIsCurrent;
     const bool resumed =
-        outage_.on_watcher(now, watcher_.is_current(), has_old_copy) == etcd::Outage::Event::kWatchResumed;
+        outage_.on_watcher(now, watcher_.is_current(), has_stale_copy) == etcd::Outage::Event::kWatchResumed;
     if (resumed && outage_.awaits_keys() && plant_ != Plant::kNoSecondRead) watcher_.read_again(now);
     outage_.extend(now, [this](std::string_view node, const etcd::Outage::Tolerated& tolerated) {
       if (plant_ == Plant::kNoExtension) return;
       proxy_.key({announce::NodeName(node), MemberStatus::kFailed, {.place = tolerated.address}, tolerated.until});
     });
-    if (!watcher_.has_read() && !watcher_.has_old_copy()) return;
+    if (!watcher_.has_read() && !watcher_.has_stale_copy()) return;
     for (etcd::Watcher::Change change; watcher_.take_change(change);) {
       const std::string_view node = facts_.node_of(change.key);
       if (change.removed && !node.empty()) departures_.add(now, node, change.lease);

@@ -11,7 +11,7 @@ using Event = Outage::Event;
 struct Sidecar {
   Event watch(bool current) {
     is_current = current;
-    return outage.on_watcher(now, is_current, has_old_copy);
+    return outage.on_watcher(now, is_current, has_stale_copy);
   }
   void pass(Duration time) {
     for (const Instant end = now + time; now < end;) {
@@ -41,7 +41,7 @@ struct Sidecar {
 
   Instant now = Instant{} + 1h;
   bool is_current = false;
-  bool has_old_copy = false;
+  bool has_stale_copy = false;
   std::map<std::string, Instant> until;
   int extensions = 0;
   test::EtcdStore store;
@@ -108,11 +108,11 @@ TEST_CASE("a time in which the sidecar did not run is an outage, whatever wakes 
 
 TEST_CASE("keys from a member without a quorum are from before the end of an outage") {
   Sidecar s;
-  s.has_old_copy = true;
+  s.has_stale_copy = true;
   CHECK(s.watch(false) == Event::kNone);
   s.outage.on_put(s.now, "a");
   s.pass(20s);
-  s.has_old_copy = false;
+  s.has_stale_copy = false;
   s.pass(1s);
   CHECK(s.watch(true) == Event::kNone);
   CHECK(s.outage.on_removed("a") == s.now + 8s);

@@ -171,11 +171,11 @@ TEST_CASE("a member that says nothing is left before the lease ends") {
   world.pass(10s);
   world.calls.freeze(true);
   world.pass(6s);
-  CHECK(world.calls.times_left() == 1);
+  CHECK(world.calls.endpoint_switches() == 1);
   CHECK(world.registration.is_there());
   world.pass(30s);
   CHECK(world.registration.is_there());
-  CHECK(world.calls.times_left() == 1);
+  CHECK(world.calls.endpoint_switches() == 1);
   CHECK(world.calls.started(Method::kLeaseGrant) == 1);
 }
 
@@ -422,7 +422,7 @@ TEST_CASE("damaged answers: another member, and in the end all is well") {
     CHECK(world.registration.is_there());
     CHECK(world.there() == std::to_string(i));
   }
-  CHECK(world.calls.times_left() > 0);
+  CHECK(world.calls.endpoint_switches() > 0);
 }
 
 TEST_CASE("the granted time counts, not the one asked for") {

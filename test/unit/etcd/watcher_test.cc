@@ -66,7 +66,7 @@ TEST_CASE("a start without a quorum: what one member knows is better than nothin
   CHECK(world.news().empty());
   world.pass(10s);
   CHECK(world.news() == "+a +b");
-  CHECK(world.watcher.has_old_copy());
+  CHECK(world.watcher.has_stale_copy());
   CHECK_FALSE(world.watcher.has_read());
   CHECK_FALSE(world.watcher.is_current());
   CHECK_FALSE(world.watcher.trouble().empty());
@@ -76,12 +76,12 @@ TEST_CASE("a start without a quorum: what one member knows is better than nothin
   world.pass(10s);
   CHECK(world.news() == "-a");
   CHECK(world.watcher.has_read());
-  CHECK_FALSE(world.watcher.has_old_copy());
+  CHECK_FALSE(world.watcher.has_stale_copy());
   CHECK(world.watcher.is_current());
   world.calls.lose_quorum(true);
   // A watcher that has already read with a quorum does not fall back to one etcd member's possibly stale copy.
   world.pass(60s);
-  CHECK_FALSE(world.watcher.has_old_copy());
+  CHECK_FALSE(world.watcher.has_stale_copy());
   CHECK(world.news().empty());
 }
 
@@ -250,7 +250,7 @@ TEST_CASE("an answer that cannot be read: another member is asked, for everythin
   world.calls.damage_next();
   world.put("b", "2");
   world.pass(1s);
-  CHECK(world.calls.times_left() == 1);
+  CHECK(world.calls.endpoint_switches() == 1);
   CHECK(world.calls.started(Method::kRange) == readings + 1);
   CHECK(world.news() == "+b");
   CHECK(world.watcher.is_current());

@@ -191,11 +191,11 @@ TEST_CASE("HAProxy's words name the template's lines, not those of the file that
       "('a').\n"
       "[ALERT]    (61) : config : Error(s) found in configuration file : /etc/.new\n"
       "[ALERT]    (61) : config : Fatal errors found in configuration.\n";
-  CHECK(retell_faults(said, "/etc/.new", "/etc/t", rendered) ==
+  CHECK(summarize_alerts(said, "/etc/.new", "/etc/t", rendered) ==
         "parsing [/etc/t:4] : unknown keyword 'balanse' in 'backend' section; "
         "[/etc/t:3] : 'server web/b' : 'id' : custom id 5 already used at /etc/t:3 ('a').");
-  CHECK(retell_faults("[ALERT] (1) : Fatal\x1b errors\n", "/etc/.new", "/etc/t", rendered) == "Fatal? errors");
-  CHECK(retell_faults(said, "/etc/.new", "/etc/t", rendered, 20).size() == 20);
+  CHECK(summarize_alerts("[ALERT] (1) : Fatal\x1b errors\n", "/etc/.new", "/etc/t", rendered) == "Fatal? errors");
+  CHECK(summarize_alerts(said, "/etc/.new", "/etc/t", rendered, 20).size() == 20);
 }
 
 TEST_CASE("Whatever the template holds, only lines of servers are added, each where its marker is") {

@@ -27,11 +27,11 @@ TEST_CASE("a remote mount is found on the way to a path, also behind links") {
   RemoteMounts mounts((top + "/table").c_str());
   for (const char* name : {"/n fs", "//n fs/./b", "/hidden/../n fs/b", "/n fs/../table", "/absolute", "/relative/b"}) {
     CAPTURE(name);
-    CHECK(mounts.on_way_to(top + name) == top + "/n fs");
+    CHECK(mounts.remote_mount_of(top + name) == top + "/n fs");
   }
   for (const char* name : {"", "/n fs2", "/hidden/b", "/table", "/loop", "/../../../.."}) {
     CAPTURE(name);
-    CHECK(mounts.on_way_to(top + name).empty());
+    CHECK(mounts.remote_mount_of(top + name).empty());
   }
 }
 
