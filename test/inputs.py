@@ -27,7 +27,8 @@ INPUTS = {
         test/base-images test/tools test/interop/cases/platforms test/interop/rig/platforms""",
     "deb": """src/*/service_manager.* src/*/service_notify.* src/app/keeper docs/reference/systemd.md packaging/deb
         packaging/files packaging/haproxy.cfg packaging/hold.lua packaging/links packaging/man/*.in packaging/systemd
-        packaging/tree test/deb test/interop/rig/platforms/machine.py""",
+        packaging/tree test/deb test/interop/rig/platforms/machine.py test/interop/rig/platforms/guides.py
+        test/interop/rig/documents.py docs/proxy.md docs/several-machines.md""",
     "release_files": """.gitattributes proto/meson.build packaging/deb packaging/files packaging/image packaging/links
         packaging/meson.build packaging/release packaging/tree test/release""",
 }
