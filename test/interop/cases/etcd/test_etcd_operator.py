@@ -1,4 +1,4 @@
-"""People's hands with etcd alone: the commands that shoal's messages name, and the steps that docs/etcd.md gives."""
+"""Tests the commands that shoal's messages suggest with etcd alone, and the manual's steps to replace a controller."""
 import os
 import pathlib
 import re
@@ -87,11 +87,16 @@ SERVER_LINE = r"(?m)^ +server .*\n"
 RELOAD = f"haproxy -D -f {CONFIG} -p /run/haproxy.pid -sf $(cat /run/haproxy.pid)"
 
 
-def exchange_as_the_manual_says(scene, row, keeps_servers=True):
-    """The controller by `row` of the table, and then its backend by the last row."""
-    section = documents.text_of("docs/etcd.md").partition("## Exchanging a controller")[2].partition("\n## ")[0]
-    rows = [[re.findall(r"`(.*?)`", cell) for cell in line.split(" | ")[1:]]
-            for line in section.splitlines() if line.startswith("| ")][1:]
+def manual_section(heading):
+    """Returns the text under `heading`, and its code blocks by language, with continued lines joined."""
+    page = documents.text_of("docs/reference/etcd-controller.md")
+    section = page.partition(f"## {heading}\n")[2].partition("\n## ")[0]
+    return section, {block.language: block.text.replace("\\\n", "") for block in documents.read(section)[0]}
+
+
+def exchange_as_the_manual_says(scene, heading, keeps_servers=True):
+    """Replaces a controller by following the steps under `heading`, and then adds a task."""
+    section, blocks = manual_section(heading)
     own_network()
     for folder in ("/run", "/etc/haproxy"):
         own_tmpfs(folder)
@@ -119,13 +124,13 @@ def exchange_as_the_manual_says(scene, row, keeps_servers=True):
     controller.stop(10)
     for command in re.findall(r"`((?:mkdir|cp) .*?)`", section):
         subprocess.run(shlex.split(command), cwd=ROOT, check=True)
-    (command, *_), needs = rows[row]
-    in_global, in_backend = needs[needs.index("global") + 1:-1], needs[-1]
-    text = pathlib.Path(CONFIG).read_text(encoding="ascii").replace("global", "\n    ".join(["global", *in_global]))
+    command = blocks["sh"]
+    in_global, in_backend = blocks["cfg"].split("backend web\n")
+    text = pathlib.Path(CONFIG).read_text(encoding="ascii").replace("global\n", in_global)
     template = re.search(r"--haproxy-template (\S+)", command)
     text = text if keeps_servers else re.sub(SERVER_LINE, "", text)
     edited = pathlib.Path(template.group(1) if template else CONFIG)
-    edited.write_text(f"{text}    {in_backend}\n", encoding="ascii")
+    edited.write_text(text + in_backend, encoding="ascii")
     load = Load(port, seconds=50, clients=1, pause_ms=20)
     if template:
         pathlib.Path(scene.path("sidecar.toml")).write_text(
@@ -140,23 +145,23 @@ def exchange_as_the_manual_says(scene, row, keeps_servers=True):
         subprocess.run(RELOAD, shell=True, check=True, timeout=20)
     wait_until(lambda: [s.name[:6] for s in servers_in(SOCKET, "web") or [] if s.in_rotation] == ["shoal-"], 20,
                "HAProxy has the sidecar's server alone", every=0.1)
-    start("task", rows[-1][0][0], PYTHON, WORKER, "--name", "new", "--log",
-          scene.path("new"))
+    _, task_blocks = manual_section("Replace a server's own registration")
+    start("task", task_blocks["sh"], PYTHON, WORKER, "--name", "new", "--log", scene.path("new"))
     wait_until(lambda: served_by("new"), 20, "the task is served", every=0.1)
     result = load.result()  # A reload as the controller does it can reset a connection.
     check(result["ok"] and "status 503" not in str(result["errors"]), f"it had no server: {result['errors']}")
 
 
 @test(seconds=60)
-def test_the_manuals_table_leads_from_a_controller_to_a_sidecar(scene):
-    exchange_as_the_manual_says(scene, 0)
+def test_the_manual_leads_from_a_controller_to_a_sidecar(scene):
+    exchange_as_the_manual_says(scene, "Replace the controller")
 
 
 @test(seconds=60)
-def test_the_manuals_table_leads_from_a_controller_to_a_sidecar_that_reloads(scene):
-    exchange_as_the_manual_says(scene, 1)
+def test_the_manual_leads_from_a_controller_to_a_sidecar_that_reloads(scene):
+    exchange_as_the_manual_says(scene, "Replace the controller and keep writing a file")
 
 
 @test(seconds=60)
 def test_a_controllers_file_is_not_replaced_by_one_without_servers(scene):
-    exchange_as_the_manual_says(scene, 1, keeps_servers=False)
+    exchange_as_the_manual_says(scene, "Replace the controller and keep writing a file", keeps_servers=False)
