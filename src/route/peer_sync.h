@@ -34,8 +34,10 @@ struct Page {
 
 class PeerSync {
  public:
+  // Changes are reported at once, so this interval only bounds the delay if such a report is lost.
   static constexpr Duration kInterval = 5s;
-  static constexpr std::size_t kRequestsMax = 8;  // At most this many requests are in flight at once.
+  // At most this many requests are in flight at once, so that a change causes no burst of queries in a large cluster.
+  static constexpr std::size_t kRequestsMax = 8;
 
   /// The caller sends each Request to `node`, and must then call on_answer(), even if no response arrives.
   struct Request {

@@ -27,7 +27,6 @@ inline constexpr std::string_view kAnyHost = "*";
 /// The names of the proxy's internal frontends and backends begin with this prefix.
 inline constexpr std::string_view kReservedPrefix = "shoal_";
 
-/// A Target is the destination of a route.
 struct Target {
   std::string backend;
   Options options{};

@@ -1,4 +1,4 @@
-// RouteTable records which backend owns each route that a task has ever requested. Proxies copy entries from each
+// RouteTable records which backend owns each route that has been granted to a task. Proxies copy entries from each
 // other, and the newest entry wins. A removed route stays as a tombstone (an entry without a backend), so that a proxy
 // that missed the removal does not restore the route.
 #pragma once

@@ -157,8 +157,8 @@ bool Router::may_have_unknown_tasks(std::int64_t now_ms, const Entry& entry) con
 
 bool Router::are_options_wanted(std::int64_t now_ms, const std::string& route, const Entry& entry) {
   const std::string_view pairs = entry.target.options.pairs();
-  // Older proxies drop NAME=VALUE options when they copy an entry. So if the entry has no such options, we correct it
-  // without waiting to discover more tasks.
+  // Proxies that run an older shoal drop NAME=VALUE options when they copy an entry. So if the entry has no such
+  // options, we correct it without waiting to discover more tasks.
   if (!pairs.empty() && may_have_unknown_tasks(now_ms, entry)) return true;
   const auto backend = backends_.find(entry.target.backend);
   if (backend == backends_.end()) return false;
@@ -185,7 +185,8 @@ bool Router::settle_options(std::int64_t now_ms, const std::string& route, const
     const bool has_rewritten = std::exchange(backend->second.disputes[route].has_rewritten, true);
     if (has_rewritten && entry->target.options.pairs() > wanted.pairs()) return false;
   }
-  // Keep since_ms. If it advanced, the other proxies would see a later, competing claim and restore their own entry.
+  // Keep since_ms, the time at which the backend got the route. If that time advanced, the other proxies would see a
+  // later, competing claim and restore their own entry.
   const std::int64_t version = std::max(now_ms, entry->next_version());
   table_.put(route, {target_for(route, task.backend, wanted), entry->since_ms, version});
   has_news_ = true;
@@ -250,9 +251,9 @@ void Router::merge(std::int64_t now_ms, std::string_view route, const Entry& the
   const Entry* const ours = table_.find(route);
   if (ours != nullptr && !theirs.is_newer_than(*ours)) return;
   const bool is_owned = ours != nullptr && !ours->is_removed();
-  // Reassert our earlier entry if its backend has had tasks since before the peer's entry was made. Do so even if the
-  // peer's entry is a removal or names the same backend. Accepting such an entry would advance since_ms, and a
-  // competing backend could then appear to have been first.
+  // Reassert our earlier entry if its backend still claims the route, and has had tasks since before the peer's entry
+  // was made. Do so even if the peer's entry is a removal or names the same backend. Accepting such an entry would
+  // advance since_ms, and a competing backend could then appear to have been first.
   if (is_owned && ours->since_ms < theirs.since_ms) {
     const auto owner = backends_.find(ours->target.backend);
     if (owner != backends_.end() && owner->second.has_tasks_since_ms < theirs.since_ms &&

@@ -79,7 +79,7 @@ class Router {
   };
 
   /// After another proxy reports that a backend owns a route, we wait this long before concluding that the backend has
-  /// no tasks, because they may not have contacted us yet.
+  /// no tasks, because they may not have contacted us yet. A longer wait would delay moving an abandoned route.
   static constexpr std::int64_t kNewOwnerWaitMs = 5000;
 
   // In the methods below, `now_ms` is Unix time.

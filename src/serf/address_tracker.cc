@@ -5,6 +5,8 @@
 namespace shoal::serf {
 namespace {
 
+// A longer interval would leave a node unreachable for longer after its address changes. A shorter interval would wake
+// an idle process more often.
 constexpr Duration kAddressCheckInterval = 1s;
 /// A missing address is checked again after this delay, because an address briefly disappears while it moves between
 /// interfaces.

@@ -51,8 +51,8 @@ class AddressTracker {
 
   /// Starts the periodic checks. `present` is true if the host has the advertised address.
   void start(Instant now, bool present);
-  /// Call this when the member list changes. A task calls it only if the list includes a sidecar, and a sidecar only if
-  /// the list includes another node.
+  /// Call this when the member list changes, provided that the list includes a sidecar (if this node is a task) or any
+  /// other node (if this node is a sidecar).
   void on_contact(Instant now);
   [[nodiscard]] Lookup lookup(const Check& check) const;
   /// `candidates` holds the addresses found by the search that lookup() requested. Empty addresses are skipped.

@@ -6,6 +6,7 @@
 namespace shoal::serf {
 namespace {
 
+// A broadcast goes to this many members, so that it survives a lost datagram or a dead member.
 constexpr std::size_t kHandOverTo = 3;
 // A query goes out in bursts with pauses between them, so that the responses do not overflow the socket's buffer.
 constexpr std::size_t kFanOutBurst = 64;

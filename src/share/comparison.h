@@ -74,7 +74,8 @@ class Comparison {
  private:
   Outcomes own_;
   Outcomes peers_;
-  // Holds the most recent part of `own_`, as long as that part's share is below half of the whole window's.
+  // Counts the most recent requests of `own_` while they suggest a recovery, that is, while their share of bad requests
+  // is less than half that of the whole window.
   Outcomes better_tail_;
   Duration better_for_{};
   // These two sums estimate how long the servers have been failing. Let e be a sample's bad requests above the margin.

@@ -35,9 +35,14 @@ constexpr double kPeerTrialsPerSecond = 100;
 constexpr Duration kSampleSpanMax = 2s;
 // The old side's baseline covers about this much time. If an unusual failure rate lasts longer, it enters the baseline.
 constexpr Duration kUsualMemory = 30s;
+// rewind() restores the older of two checkpoints, and so forgets 10 to 20 s. That covers the start of an outage that
+// reaches the new side some seconds before the old side.
 constexpr Duration kCheckpointEvery = 10s;
+// If the new side fails more than this many times as often as the old side, a shared outage does not explain it.
 constexpr double kAlikeInOutage = 1.5;
+// A baseline of fewer requests is too noisy to show that a sample is unusual.
 constexpr double kUsualRequestsMin = 20;
+// This caps the allowance for a small baseline. Without a cap, an empty baseline would excuse any failure rate.
 constexpr double kUsualUncertaintyMax = 0.05;
 /// Without a control group, tolerate this extra fraction of bad requests over a step. They may be due to outages that
 /// would have hit the old side too.
@@ -92,8 +97,9 @@ void Judge::Track::add(const Outcomes& own, const Outcomes& peers, const Sample&
   const bool are_peers_unusual = is_unusual(peer_trials);
   note_failures(own, peer_trials, has_control);
   // Keep a severe outage of both sides out of the baseline (`usual`). Other lasting failures, such as one broken old
-  // task, must enter the baseline. Otherwise they would look like a permanent outage and hide a much worse new side. A
-  // new side without requests is out of rotation, so its failure rate is taken as 100%.
+  // task, must enter the baseline. Otherwise they would look like a permanent outage and hide a much worse new side.
+  //
+  // If the new side has no requests, assume that its tasks have left rotation, and take its failure rate as 100%.
   const bool is_alike = (own.requests > 0 ? own.share() : 1) <= kAlikeInOutage * peers.share();
   const bool is_grave = sample.is_excused && are_peers_unusual && is_alike && peers.share() > usual_max / 2;
   if (peers.requests > 0 && !is_grave) {
@@ -127,8 +133,8 @@ Judge::Judge(const Limits& limits, const Counts& earlier) : limits_(limits), pac
   track(Symptom::kStatus3xx).margin = margin_of(limits.rise_of_3xx);
   track(Symptom::kAborts).margin = margin_of(limits.rise_of_aborts);
   track(Symptom::kSlow).recovery = track(Symptom::kAborts).recovery = kSlowRecovery;
-  // By Markov's inequality, up to 1/slowdown of the samples can exceed `slowdown` times the mean, so base the margin on
-  // that fraction.
+  // By Markov's inequality, up to 1/slowdown of a good version's samples can exceed `slowdown` times the mean response
+  // time. Tolerate that fraction of slow samples, clamped to between 30% and 50%.
   if (limits.slowdown) track(Symptom::kSlow).margin = Margin{1, std::clamp(1 / *limits.slowdown, 0.3, 0.5)};
   for (const auto& [symptom, bad] : kCounted) {
     const Outcomes usual = part_of(earlier, bad).at_most(kPeerTrialsPerSecond * seconds_of(kUsualMemory));

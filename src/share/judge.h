@@ -22,7 +22,8 @@ namespace shoal::share {
 enum class Symptom : std::uint8_t { kErrors, kStatus4xx, kStatus3xx, kSlow, kAborts };
 inline constexpr std::size_t kSymptoms = 5;
 
-/// The new side may have 1.5 times the old side's odds of an error, plus one percentage point.
+/// The new side may have 1.5 times the old side's odds of an error, plus one percentage point. Without that point, any
+/// error would exceed the margin if the old side has none.
 inline constexpr Margin kErrorMargin{1.5, 0.01};
 
 class Judge {
@@ -82,7 +83,8 @@ class Judge {
   };
   struct Track {
     std::optional<Margin> margin;  // The symptom is ignored if it has no margin.
-    double usual_max = 1;  // A higher fraction of bad requests always counts as an outage, however long it lasts.
+    // A fraction of bad requests above this limit is never accepted as normal, however long it lasts.
+    double usual_max = 1;
     Duration recovery{};
     Comparison comparison;
     Outcomes usual;  // This is the old side's recent history.

@@ -9,6 +9,8 @@ constexpr Duration kOutageMin = 2s;
 // The new tasks are not judged for this long after an outage. That outlasts a server's first ejection (about 10 s), and
 // allows for a task that passes its health checks some seconds later than the rest.
 constexpr Duration kOutageRecovery = 15s;
+// Crashes within this time are added up, because an outage reaches the tasks some seconds apart. A much longer time
+// would make unrelated crashes look like an outage.
 constexpr Duration kCrashesTogetherWithin = 15s;
 
 }  // namespace

@@ -7,18 +7,27 @@
 namespace shoal::share {
 namespace {
 
+// The request rate is averaged over a short time, because it must follow each step of a rollout. The old version's
+// usual response time is averaged for longer, so that a few slow requests barely move it.
 constexpr Duration kRateMemory = 5s;
 constexpr Duration kUsualTimeMemory = 1min;
+// Responses from before the rollout count as at most this many, so that fresh measurements soon outweigh them.
 constexpr double kEarlierResponsesMax = 200;
-// Smoothing ensures that one response, however slow, does not make the new version count as slow.
+// The new version's response time is smoothed over about this many responses, so that one response, however slow, does
+// not make the version count as slow.
 constexpr double kResponsesSmoothed = 4;
-// Fewer requests in flight are not evidence of slowness, because they may be a few long downloads.
+// Requests in flight are evidence of slowness only if there are at least this many, because a few may just be long
+// downloads.
 constexpr double kInFlightMin = 5;
+// A version can count as stalled only with this many requests in flight, because one or two may just be long.
 constexpr std::uint64_t kStalledRequestsMin = 3;
+// These are multiples of the usual request duration. A version that completes nothing for that long is "stalled" or
+// "silent". A stall causes a rollback, so it needs more certainty than silence, which only suggests an outage.
 constexpr double kStalledResponseTimes = 20;
 constexpr double kSilentResponseTimes = 5;
 // At least this many requests are needed to estimate the usual request duration.
 constexpr double kSilentHistoryMin = 20;
+// If requests usually take this long, a rollout step counts open requests too, because too few might finish in time.
 constexpr double kLongRequestSeconds = 10;
 
 bool is_side_stalled(const Counts& ended, std::uint64_t in_flight) {

@@ -80,7 +80,8 @@ class Pace {
   Mean usual_whole_;
   Mean whole_before_silence_;  // This is `usual_whole_` as it was when the old side last answered.
   std::array<double, 2> last_slow_times_{};
-  double lateness_ = 0;  // This is the smoothed ratio of the time until the headers to its limit. Above 1 is too slow.
+  // This is the new side's response time divided by the allowed time, smoothed. A value above 1 is too slow.
+  double lateness_ = 0;
   Duration stalled_for_{};
   bool is_stalled_ = false;
   bool has_control_ = true;

@@ -15,6 +15,7 @@ namespace {
 
 using Period = Judge::Period;
 
+// A rollback waits at most this long for all sidecars to apply it, so that a dead sidecar cannot block the command.
 constexpr Duration kRollbackWait = 10s;
 // At a timeout, the step's overall error rate can cause a rollback only if the timeout is at least this long, so that
 // one burst does not decide.
@@ -26,10 +27,11 @@ constexpr Duration kCountedWithin = 3s;
 // The old side needs 24% of the requests to be a control group. A trial gives it 25%, but integer weights are inexact.
 constexpr std::uint32_t kControlShareMin = kWhole - Rollout::kTrialAmount - 100;
 
-// The new side counts as hanging once it has completed no request for the longest of these three times that applies.
+// The new side counts as hanging once it has completed no request for kStalledFor. The next two constants can lengthen
+// that time. The simulator requires a hanging version to be rolled back within 15 s.
 constexpr Duration kStalledFor = 10s;
 constexpr Duration kStalledAloneFor = 20s;  // This applies if there is no control group to reveal a common cause.
-// This is multiplied by the number of tasks, because a sidecar polls a large backend less often.
+// The limit is at least this long per task, because a sidecar polls a large backend less often.
 constexpr Duration kStalledPerTask = 20ms;
 
 // Slow or aborted requests cause a rollback only after kSlowFor. To allow for a cold start, the first step waits up to
@@ -39,9 +41,14 @@ constexpr Duration kColdStartMax = 1min;
 constexpr double kColdRequestsPerTask = 10;
 constexpr double kColdRequestsMax = 500;
 
+// Failures must last this long to start a trial. That is less than a rollback needs, because a needless trial only
+// costs time.
 constexpr Duration kTroubleBeforeTrial = 2s;
+// A trial ends after a good period of at least this length and this many requests, so that a brief lull in the failures
+// does not end it.
 constexpr Duration kTrialStretch = 5s;
 constexpr std::uint64_t kTrialRequests = 50;
+// Failures that return this soon after a trial are a relapse. One relapse may be chance, so a rollback takes two.
 constexpr Duration kRelapseWithin = 10s;
 constexpr std::uint32_t kRelapsesMax = 2;
 
@@ -50,8 +57,11 @@ constexpr std::uint32_t kRelapsesMax = 2;
 // already taken some seconds to detect.
 constexpr Duration kAccusedFor = 10s;
 constexpr Duration kAccusedOfErrorsFor = 3s;
+// A step is watched for at least this long after an outage, so that a version that stays broken does not pass at once.
 constexpr Duration kWatchedAfterOutage = 5s;
 
+// The user's --check command first runs early in a step, so that a bad version does not serve for the whole hold. It is
+// then repeated to catch later faults.
 constexpr Duration kFirstCheckAfter = 10s;
 constexpr Duration kCheckEvery = 30s;
 
@@ -177,7 +187,7 @@ void Rollout::sit_out_outage(Instant now, const RolloutLook& look) {
   for (Counter& counter : counters_) counter.in_step = {};
   if (check_.has_failed) check_ = {.due_at = now};
   check_.is_excused = true;
-  // Only requests to the old side can show when the outage ends.
+  // Start a trial, because only requests to the old side can show when the outage ends.
   if (judge_.do_new_requests_fail() && can_try_old_side(now, look)) begin_trial(now, 0);
   if (is_in_trial()) {
     judge_.begin(Period::kStep);
@@ -368,7 +378,8 @@ Rollout::Reason Rollout::check_requests(Instant now) {
   const auto open =
       static_cast<double>(judge_.pace().has_long_requests() ? std::min(in_flight_, counts_.new_side.timed) : 0);
   const auto needed = static_cast<double>(plan_.min_requests);
-  // In a rerun the new side already has 100%, so the step may pass without the minimum number of requests.
+  // If the new side already had 100% when the command started (a rerun), no traffic shifts. The step may then pass
+  // without the minimum number of requests.
   const bool is_idle = counts_.new_side.requests + in_flight_ == 0;
   const bool is_excused = plan_.is_rerun && (is_idle || now >= deadline_);
   if (judge_.requests(Period::kStep) + open < needed && !is_excused) return Reason::kFewRequests;

@@ -5,8 +5,8 @@
 namespace shoal::share {
 namespace {
 
-/// Returns true if every share of `a` is unchanged in `b`. For versions other than `own`, which is being rolled out,
-/// shares of 0% are ignored. So are shares of 100%, which only name the version that gets the remaining requests.
+/// Returns true if every share in rule `a` is unchanged in rule `b`. `own` is the version that is being rolled out. The
+/// shares of other versions are ignored if they are 0% or 100% (which means "all remaining requests").
 bool keeps_shares_of(const Rule& a, const Rule& b, const Share& own) {
   return std::all_of(a.shares.begin(), a.shares.end(), [&](const Share& share) {
     if (!share.has_tag_of(own) && (share.amount == 0 || share.amount == kWhole)) return true;

@@ -18,9 +18,12 @@ namespace shoal::share {
 
 struct RolloutPlan {
   std::vector<std::uint16_t> steps;  // Lists each step's amount, in ascending order. It must not be empty.
+  // The default outlasts the minute for which slow responses are put down to a cold start.
   Duration hold = 2min;
-  Duration timeout = 10min;          // A step lasts at least `hold`, and at most `hold` plus this time.
-  std::uint64_t min_requests = 200;  // The new version must receive this many requests in each step.
+  Duration timeout = 10min;  // A step lasts at least `hold`, and times out after `hold` plus this time.
+  // The new version must receive this many requests in each step, because a smaller sample may look good by chance.
+  // With the default, test/sim/rollout requires that fewer than 1 in 1,000 bad versions pass the first step.
+  std::uint64_t min_requests = 200;
   Limits limits{};
   bool has_check = false;
   Counts earlier{};       // These are the old version's counts from just before the rollout.

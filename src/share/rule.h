@@ -18,7 +18,9 @@ namespace shoal::share {
 
 /// Shares are counted in hundredths of a percent.
 inline constexpr std::uint16_t kWhole = 10000;
-inline constexpr std::size_t kSharesMax = 6;  // A rule has at most this many shares.
+// With kOthers and kUndecided, this many shares fill the eight bits of a side_bit() mask.
+inline constexpr std::size_t kSharesMax = 6;
+// The longest rule must fit into one gossip query (see RulePage::kBytesMost).
 inline constexpr std::size_t kRuleTextMax = 300;
 inline constexpr std::string_view kMoveClients = "move-clients";
 
@@ -59,9 +61,9 @@ struct Rule {
   /// null if there is no such share.
   [[nodiscard]] const Share* find(const Share& like) const;
   [[nodiscard]] const Share* whole() const;
-  /// Returns the side of the share with the same tag, or kOthers.
+  /// Returns the side of the share with the same tag and value as `like`, or kOthers.
   [[nodiscard]] Side position_of(const Share& like) const;
-  /// Returns true if both rules give 100% to the same tag, or neither gives it to any.
+  /// Returns true if both rules give 100% to the same tag and value, or if neither has a 100% share.
   [[nodiscard]] bool has_whole_of(const Rule& other) const;
   /// Returns the name of the tag that tells versions apart. REQUIRES: !empty().
   [[nodiscard]] std::string_view version_tag() const;

@@ -36,12 +36,14 @@ using DigestText = FixedString<6>;
 class RuleSync {
  public:
   static constexpr std::size_t kExchangesMax = 4;
-  /// After it first sees another member, a sidecar waits at most this long for the cluster's rules.
+  /// After it first sees another member, a sidecar waits at most this long for the cluster's rules. The wait is short
+  /// because the sidecar enables no server meanwhile.
   static constexpr Duration kAwaitMost = 2s;
   /// A task pauses between exchanges for this time multiplied by the number of members. All tasks together therefore
   /// start about 500 exchanges a second at most, whatever the cluster's size.
   static constexpr Duration kPacePerMember = 2ms;
-  static constexpr Duration kRetryFirst = 1s;  // A tag change takes about this long to reach all members.
+  // A tag change takes about this long to reach all members. In simulation it reaches 99% of 512 members in 0.64 s.
+  static constexpr Duration kRetryFirst = 1s;
   static constexpr Duration kRetryMost = 30s;
 
   /// Host's methods must not call back into RuleSync.

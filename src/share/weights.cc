@@ -10,10 +10,13 @@ constexpr std::uint64_t kOne = 1 << 16;  // This is 1.0 in the fixed-point forma
 // Preferring the local zone may load a task with up to 140% of its fair load. A higher limit would keep more requests
 // in the zone, at the cost of a less even load.
 constexpr std::uint64_t kOverloadPercent = 140;
-// The search for the largest server weight stops here, because smaller weights only increase the rounding error.
+// search_scale() tries each value from 256 down to this one as the largest server weight. Lower values would make the
+// integer weights too coarse.
 constexpr std::uint64_t kHeaviestMin = kWeightMax / 2;
-// A share may be off by at most 0.1 percentage points, and by at most 1% of min(share, 100% - share).
+// The search stops early once every share is within 0.1 percentage points of its target, and also within 1% of
+// min(target, 100% - target).
 constexpr std::uint64_t kToleranceMax = kMillion / 1000;
+// scale() returns this error for a share that is off by exactly its tolerance.
 constexpr std::uint64_t kGoodEnough = 1000;
 
 std::uint16_t clamp_weight(std::uint64_t weight) {

@@ -114,7 +114,9 @@ void Sidecar::note_refusal(const TaskRecord& record, const announce::Standing& s
       record.announcement.has_departed() || !record.is_present())
     return;
   if (record.by_key && core_.registry().claim_of(record).is_taken())
-    return;  // Another entry has this etcd key's address, so the address is still served, under another server name.
+    // This record comes from etcd, and another record has taken over its address. The address still gets requests under
+    // the other server's name, so there is nothing to log.
+    return;
   const std::uint64_t of =
       hash64(record.node.bytes(), record.is_further() ? hash64(record.announcement->pool.bytes()) : 0);
   const std::uint64_t mark = hash64(standing.reason_text.bytes(), of);

@@ -8,16 +8,21 @@
 namespace shoal::sidecar {
 namespace {
 
-// This timeout applies to the rapid probes, several of which are in flight at once.
+// This timeout applies to the rapid probes. They are at least 100 ms apart, so about four per task are open at once.
 constexpr Duration kQuickProbeTimeout = 400ms;
 // After a suspicion is cleared, wait this long before raising it again. Its cause may persist on a live host, for
 // example if only the gossip port is blocked.
 constexpr Duration kSuspectAgainAfter = 1s;
-// A server that has been suspected for this long is not relied on to take retried requests.
+// A server that has been suspected for this long is not relied on to take retried requests. The time cannot be zero,
+// because every routine probe makes a healthy server suspected until it responds.
 constexpr Duration kOverdueAfter = 500ms;
+// Routine probes continue for this long after HAProxy's last traffic. That bridges gaps between requests, yet lets an
+// idle sidecar rest.
 constexpr Duration kTrafficLasts = 30s;
-// This is the minimum time between the later probes of a silent host, and between reads of HAProxy's server table.
+// A host that stays silent is probed at most this often. The same limit applies to extra reads of HAProxy's server
+// table.
 constexpr Duration kSlowGapMin = 1s;
+// The gaps grow with the cluster, which limits the cost to 25 probes and 500 table rows a second.
 constexpr Duration kSlowGapPerHost = 40ms;
 constexpr Duration kReadGapPerServer = 2ms;
 // An abort is attempted several times, because a HAProxy reload may lose the command.
@@ -138,9 +143,9 @@ bool SilentHosts::on_tick(Instant now, Effects& out) {
   return reads_sooner || registry_.has_changed();
 }
 
-/// Searches HAProxy's server tables for failures that make a task suspected, and starts the routine probes. Tasks
-/// without a lifeline depend on this scan, so it has their tables read more often, and returns true if it requested
-/// that.
+/// Searches HAProxy's server tables for failures that make a task suspected, and starts the routine probes. Returns
+/// true if it asked for a table to be read sooner. It does so for tasks without a lifeline, whose failures may show
+/// nowhere else.
 bool SilentHosts::scan(Instant now, bool has_traffic) {
   bool reads_sooner = false;
   scanned_at_ = now;
@@ -167,9 +172,9 @@ bool SilentHosts::scan(Instant now, bool has_traffic) {
   return reads_sooner;
 }
 
-/// Probes the servers as a routine, which finds a silent host sooner than the kernel's once-a-second keep-alive. A
-/// worker is probed only if HAProxy's health check is a plain connect too, so that it is known to tolerate empty
-/// connections.
+/// Starts a routine probe of each server, which finds a silent host sooner than the kernel's once-a-second keep-alive.
+/// A worker is probed only if HAProxy's health check is a plain connect too, which shows that the worker tolerates
+/// empty connections.
 void SilentHosts::probe_round(Instant now, std::size_t proxy, bool includes_lifelines) {
   const HaproxyInstance& instance = core_.instance(proxy);
   std::size_t open_servers = 0;

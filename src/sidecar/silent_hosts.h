@@ -27,13 +27,18 @@ namespace shoal::sidecar {
 
 class SilentHosts {
  public:
+  // This gap fits more than kProbesMin probes into kSilentAfter.
   static constexpr Duration kProbeGap = 100ms;
-  // A probe sent this long after the silence began must fail too, so that a network pause of 1 s is tolerated.
+  // A task becomes silent only if a probe sent this long after the silence began also fails, so that a network pause of
+  // 1 s is tolerated. In `test/bench/run silent`, a dead host gets its last new request after 1.5 s.
   static constexpr Duration kSilentAfter = 1250ms;
   // With 5% packet loss each way, this many probes are all lost only once in ten million times.
   static constexpr std::uint8_t kProbesMin = 7;
-  // This tolerates a link that is down for 1 s and then needs another second for ARP.
+  // This tolerates a link that is down for 1 s and then needs another second for ARP. In `test/bench/run silent`, the
+  // slowest retried request takes 3.6 s, compared with 30 s without aborts.
   static constexpr Duration kAbortAfter = 2800ms;
+  // Routine probes must be more frequent than the once-a-second keep-alive to be of use. The limit on servers keeps
+  // them to 50 connects a second.
   static constexpr Duration kRoundInterval = 400ms;
   static constexpr std::size_t kRoundServersMax = 20;
   static constexpr std::size_t kProbesOpenMax = 128;
@@ -73,7 +78,8 @@ class SilentHosts {
   bool on_tick(Instant now, Effects& out);
   [[nodiscard]] Instant next_deadline() const { return next_at_; }
   /// Returns true if the caller should read the TCP state of its `count` lifelines before on_tick(). Each lifeline
-  /// costs 2 us of CPU per second, so a large cluster without traffic skips this and relies on gossip.
+  /// costs 2 us of CPU per second, and 1,000 of them triple an idle sidecar's CPU use. So a large cluster without
+  /// traffic relies on gossip instead.
   [[nodiscard]] bool reads_lifelines(std::size_t count) const {
     return count <= kRoundServersMax || next_at_ != kNever;
   }

@@ -40,8 +40,8 @@ void TaskProbes::on_result(Instant now, Connects::Asker asker, ConnectResult res
   Endpoints& endpoints = registry_.endpoints();
   TaskRecord& record = registry_[asker.row];
   if (!is_to_gossip_port(asker)) {
-    // If the port accepts connections again after a failure, another program may have taken it, so ask the task to
-    // confirm.
+    // If the port accepts connections again after a failure, another program may have taken it. Ask the task to confirm
+    // that it still owns the port.
     const bool ends_gap = result == ConnectResult::kConnected && record.reachability.failures() > 0;
     if (ends_gap && !endpoints[asker.row].has_just_waited(now))
       endpoints.doubt(now, asker.row, Endpoints::Doubt::kLocal);
@@ -53,8 +53,8 @@ void TaskProbes::on_result(Instant now, Connects::Asker asker, ConnectResult res
     } else if (result == ConnectResult::kRefused) {
       if (record.peer.worker == announce::WorkerKind::kChild) endpoints.doubt(now, index, Endpoints::Doubt::kCertain);
     } else if (endpoints[index].is_withheld(now)) {
-      // The gossip port timed out, perhaps because of a firewall. Stop keeping the server out of rotation while we wait
-      // for the task to respond.
+      // The gossip port timed out, so a firewall may be blocking the task's confirmation of its address. Stop keeping
+      // the server out of rotation for lack of that confirmation.
       endpoints.withhold(index, now);
     }
   });

@@ -10,8 +10,8 @@
 namespace shoal::sidecar {
 
 /// Returns the version that had 100% before the current version, which is where a rollback should send the requests.
-/// Returns nullopt if that is unknown, or if at most one unnamed version is running, so that there is no choice to
-/// make.
+/// Returns nullopt if that version is unknown. Also returns nullopt if fewer than two unnamed versions are running,
+/// because there is then nothing to choose.
 [[nodiscard]] std::optional<share::Share> previous_version(const Core& core, const BackendRule& rule);
 
 /// Returns the rule without the shares that have expired ("lapsed") because their tasks are gone. An expired share

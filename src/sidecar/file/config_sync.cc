@@ -13,7 +13,7 @@ constexpr Duration kDebounceMax = 2s;
 // The file is also re-rendered at this interval, to pick up changes that are caused by timeouts instead of events.
 constexpr Duration kRefreshInterval = 5s;
 // Writes that change only weights are rate-limited, because weights may adapt constantly and each write may cause a
-// reload.
+// reload. The limit is a token bucket, so that a few changes in a row are not delayed.
 constexpr Duration kWeightsInterval = 60s;
 constexpr int kWeightsBurst = 5;
 
@@ -26,8 +26,8 @@ std::vector<haproxy::FileServer> sorted_by_name(std::vector<haproxy::FileServer>
   return servers;
 }
 
-/// Both lists must be sorted. A change to or from weight 0 gives false, because it moves a server into or out of
-/// rotation.
+/// Both lists must be sorted. Returns false if a weight changes to or from 0, because that moves a server into or out
+/// of rotation.
 bool differ_in_weights_only(const std::vector<haproxy::FileServer>& x, const std::vector<haproxy::FileServer>& y) {
   return x != y && std::equal(x.begin(), x.end(), y.begin(), y.end(), [](const auto& a, const auto& b) {
            return a.pool == b.pool && a.name == b.name && a.address == b.address &&
@@ -50,7 +50,7 @@ void ConfigSync::on_file_read(Instant now, const Result<std::string>& text) {
 
 void ConfigSync::on_template_read(Instant now, const Result<std::string>& text) {
   SHOAL_ASSERT(!is_writing());
-  if (text.ok() && hash_of_text(text.value()) == template_hash_) return;  // The contents are unchanged.
+  if (text.ok() && hash_of_text(text.value()) == template_hash_) return;
   auto parsed = text.ok() ? haproxy::ConfigTemplate::parse(text.value(), options_.server_prefix) : text.error();
   if (parsed.ok()) {
     candidate_ = std::move(parsed.value());

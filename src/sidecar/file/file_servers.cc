@@ -65,8 +65,8 @@ std::optional<FileServer> line_of(Instant now, const Core& core, const Server& s
 bool may_stay(Instant now, const Core& core, const FileServer& line) {
   const Registry& registry = core.registry();
   const std::uint32_t task = registry.find_server(line.pool.view(), line.name.view());
-  // A known task can lack a ServerTable entry too: under `shoal maint`, it gets the entry only once HAProxy lists its
-  // server.
+  // A task that an operator has taken out with `shoal maint` is missing from our server table until HAProxy lists its
+  // server. Its line may therefore have to stay too, although the task is known.
   if (task != Registry::kNone) return registry[task].wish == announce::Wish::kMaint && awaits_task(now, core, &line);
   return !core.knows_all(now) && registry.endpoints().occupant(line.address) == Endpoints::kNone;
 }

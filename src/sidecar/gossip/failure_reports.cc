@@ -5,8 +5,9 @@
 namespace shoal::sidecar {
 namespace {
 
-// A task that gossip reports as failed is queried 1 s (4 rounds) after its last response. It counts as failed if it
-// does not respond within another second.
+// If gossip reports a task as failed although the task still responds to us, we query it again 1 s (4 rounds) after
+// each response. It counts as failed if it does not respond within another second. A real failure is thus applied at
+// most 2 s late.
 constexpr Duration kDisputeRound = 250ms;
 constexpr std::uint8_t kRoundsUntilAsked = 4;
 constexpr std::uint8_t kRoundsUntilFailed = 8;

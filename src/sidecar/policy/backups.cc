@@ -27,8 +27,8 @@ Turn BackupOrder::next_turn() {
   if (policy_.backups.count == 0) return {};
   const std::size_t i = next_++;
   if (!is_backup(i)) return {.has_weight = has_weight(i)};
-  // A failed backup keeps its weight until its replacement serves. So after a reload it must wait, like a healthy
-  // backup, until the servers of higher priority are enabled.
+  // A failed backup keeps its weight until its replacement serves, so it can still get requests. After a reload it must
+  // therefore wait, like a healthy backup, until the servers of higher priority are enabled.
   const bool may_get_requests = stays(i) || (planned_[i].is_deferred && planned_[i].weight > 0);
   const Turn turn{.number = static_cast<std::uint16_t>(std::min<std::size_t>(number_, UINT16_MAX)),
                   .is_idle = is_idle(i),

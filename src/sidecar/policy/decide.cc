@@ -138,8 +138,8 @@ class RolePlan {
         has_shares_(role == ServerRole::kActive && policy.rule != nullptr),
         ejects_(role == ServerRole::kActive && policy.ejects),
         floor_percent_(role == ServerRole::kActive || policy.backups.uses_all ? policy.floor_percent : 0) {
-    // A backup that merely seems to work is enough to bar a rolled-back version. So that backup must also be allowed to
-    // replace failing active servers, since the rolled-back version cannot.
+    // Rolled-back servers are barred as soon as a backup seems to work, even if that backup is not fully healthy. Such
+    // a backup must then be allowed to take over from failing active servers, or nothing could replace them.
     const bool must_relieve = role == ServerRole::kBackup && policy.rolled_back != 0;
     // While a hand-written server in haproxy.cfg serves, a backup in a `server-template` slot never gets a weight.
     // Count the backups as serving, so that failing active servers do not wait for them forever.
@@ -149,8 +149,8 @@ class RolePlan {
       has_sound_server_ |= ranked.rank <= Rank::kUnproven && serves_now(server);
       if (ranked.rank != Rank::kHealthy && !(must_relieve && seems_to_work(ranked.rank) && server.can_serve())) return;
       if (must_relieve || server.suspicion == Suspicion::kNone) offer_ = Relief::kReady;
-      // Track this across all servers, because the serving backup may be a slightly suspect one that has priority over
-      // the healthy backup.
+      // The server that is in rotation need not be the one that set `offer_`. For example, a slightly suspect backup
+      // may be serving because it has priority over a healthy backup.
       is_serving = is_serving || (serves_now(server) && (must_relieve || is_confirmed(server)));
     });
     if (offer_ == Relief::kReady && is_serving) offer_ = Relief::kServing;
@@ -184,8 +184,8 @@ class RolePlan {
     }
   }
 
-  /// Visits the servers, best tier first. Within the first tier, unready canaries come last, so that the floor does not
-  /// favour them and raise their share when all tasks fail.
+  /// Visits the servers, best tier first. Within the first tier, the unready servers of a canary version come last.
+  /// Otherwise, when all tasks fail, they could be kept to meet the floor and get more than their share.
   template <typename Visit>
   void each_by_tier(Visit&& visit) {
     for (const Tier tier : kTiersInOrder) {
@@ -206,8 +206,8 @@ class RolePlan {
   [[nodiscard]] bool serves_now(const Candidate& server) const {
     return policy_.is_atomic ? server.can_serve() : server.position == Position::kServing && server.can_serve();
   }
-  /// Returns true if the server may be failing, so that outlier ejection needs other servers with traffic to compare it
-  /// with.
+  /// Returns true if the server completes no requests, or has just returned from an ejection (a temporary removal for
+  /// failing requests). Such a server can be judged only by comparing it with other servers that get traffic.
   [[nodiscard]] bool needs_peers(const Candidate& server) const {
     return ejects_ && (server.health == Health::kOnTrial || server.health == Health::kUseless);
   }
@@ -337,14 +337,15 @@ class RolePlan {
     return out.rank < Rank::kUnavailable && wants_rotation(out.goal) && !out.is_deferred && server.can_serve();
   }
 
-  /// Returns true for a "guest", which is a server from outside the active tier that serves only to meet the floor.
+  /// Returns true for a "guest", which is a server that gets requests only to meet the floor, although its tier is not
+  /// the one in use.
   [[nodiscard]] bool is_guest(const Candidate& server, const Decision& out) const {
     return out.stands_in ||
            (out.rank > Rank::kUnproven && out.rank < Rank::kUnavailable && tier_of(server) != active_tier_);
   }
 
-  /// Chooses the side that servers from other tiers join when they serve to meet the floor. This is the side with the
-  /// largest share, preferring sides that have a working server.
+  /// Chooses the "lead side", whose share of the requests the guests (see is_guest()) help to serve. This is the side
+  /// with the largest share, preferring sides that have a working server.
   void choose_lead_side() {
     std::optional<std::tuple<bool, Tier, bool, int>> best;
     std::uint32_t local = 0, local_with_errors = 0;
@@ -363,8 +364,9 @@ class RolePlan {
     prefers_zone_ = local_with_errors == 0 || 2 * local_with_errors < local;
   }
 
-  /// Returns the group in which the server is weighted. Guests join the lead side. So do the failing servers of a side
-  /// with a larger share, so that they do not get more requests than the working servers.
+  /// Returns the side and zone under which the server's weight is computed. A guest counts as part of the lead side. A
+  /// failing server does too if its own side has the larger share, so that it does not get more requests than the
+  /// working servers.
   [[nodiscard]] share::Group group_of(const Candidate& server, const Decision& out) const {
     share::Group group = server.group;
     group.is_local = group.is_local && prefers_zone_;

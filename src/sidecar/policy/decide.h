@@ -220,9 +220,9 @@ struct Decision {
   friend bool operator==(const Decision&, const Decision&) = default;
 };
 
-/// Returns true if a server of this rank is bad enough to be removed even as the last active server, provided that a
-/// healthy backup can take over. The same goes for the last backup if a healthy active server can take over. Losing
-/// contact with the task is not bad enough.
+/// Returns true if a server of this rank is failing badly enough to be removed even if it is the last active server,
+/// provided that a healthy backup can take over. (The last backup likewise gives way to a healthy active server.)
+/// Returns false if the sidecar has merely lost contact with the task.
 [[nodiscard]] constexpr bool yields_to_relief(Rank rank) {
   return rank == Rank::kUnready || (rank >= Rank::kOutlier && rank < Rank::kUnavailable);
 }

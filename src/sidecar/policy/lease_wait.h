@@ -2,8 +2,8 @@
 //
 // If a task's address may have passed to another program, its server stays out of rotation until the task proves that
 // it is alive by renewing its lease. That can take many minutes, but ending the wait early risks sending requests to
-// the wrong service. So the wait ends only if this server would get requests, and the backend has fewer usable servers
-// than its "floor" (the percentage in haproxy.removal_floor).
+// the wrong service. So the wait ends early only if this server would get requests, and the backend has fewer usable
+// servers than its "floor" (the percentage in haproxy.removal_floor).
 #pragma once
 
 #include <array>
@@ -21,7 +21,7 @@ enum class Preference : std::uint8_t { kChosen, kStandby, kBackup, kRolledBack }
 
 [[nodiscard]] Preference preference_of(const BackendPolicy& policy, share::Side side, bool is_backup);
 
-/// Call add() for each task of a backend that wants requests, including the waiting tasks, and then call ends_for().
+/// Call add() for each of the backend's tasks that wants requests, including the waiting tasks. Then call ends_for().
 class LeaseWait {
  public:
   /// The floor is capped at this percentage here. Operators raise the floor to keep known servers in rotation, not to

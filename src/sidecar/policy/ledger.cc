@@ -13,8 +13,9 @@ using haproxy::Totals;
 constexpr std::uint64_t kGrowthMax = 1 << 24;
 constexpr std::uint64_t kAverageWindow = 512;  // This is HAProxy's TIME_STATS_SAMPLES.
 // TCP connections on which the server sends nothing count as aborts only after a run of this many, because health
-// checks from upstream load balancers look the same.
+// checks from upstream load balancers look the same. A server that has never sent a byte gets no such allowance.
 constexpr std::uint32_t kMuteConnectionsMin = 8;
+// If the server has sent data again after a run of empty connections, tolerate a run this many times as long, up to 64.
 constexpr std::uint32_t kMuteRunFactor = 4;
 
 /// Returns `a - b`, clamped to the range from 0 to kGrowthMax.
@@ -137,8 +138,9 @@ Tally Ledger::explain_tcp(const Totals& more, std::uint32_t ended) {
 std::uint32_t Ledger::mean_time(const haproxy::CountRow& row) {
   const double weight =
       weight_of_earlier(totals_.heads() + totals_.status_1xx, row.totals.heads() + row.totals.status_1xx);
-  // HAProxy rounds its average up to whole milliseconds, and an error of 1 ms there becomes 512 ms for a single
-  // response. So change our estimate of the exact average only as far as the reported value requires.
+  // HAProxy rounds its average up to whole milliseconds. The average covers 512 responses, so an error of 1 ms in it
+  // becomes 512 ms when we solve for a single response. To limit that error, move our estimate of the exact average
+  // only as far as the reported value requires.
   const double shown = row.response_ms;
   const double before = std::exchange(average_ms_, std::clamp(average_ms_, shown - 1, shown));
   return weight < 1

@@ -60,7 +60,7 @@ class Ledger {
   std::uint32_t open_ = 0;
   std::uint32_t bound_ = 0;     // Counts the open attempts from sticky clients.
   std::uint32_t headless_ = 0;  // Counts the open attempts without final response headers.
-  std::uint32_t tunnels_ = 0;   // Estimates how many of `headless_` were upgraded, as to WebSocket.
+  std::uint32_t tunnels_ = 0;   // Estimates how many of `headless_` are upgraded connections, such as WebSockets.
   // This many of `headless_` may already have failed. The counters cannot confirm that while other responses are still
   // being sent.
   std::uint32_t maybe_broken_ = 0;

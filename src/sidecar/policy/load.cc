@@ -7,19 +7,28 @@
 namespace shoal::sidecar {
 namespace {
 
-// Keeping 90% of the baseline every 2 s makes it cover about 20 s.
+// The baseline is a decaying sum of the backend's normal traffic. Keeping 90% of it every 2 s makes it cover about 20
+// s.
 constexpr Duration kShiftEvery = 2s;
 constexpr double kKeptAtShift = 0.9;
+// Worse traffic enters the baseline after this long. Much sooner, an overload would pass for normal. Without a limit, a
+// lasting change in the service would look like an overload forever.
 constexpr Duration kWorseBecomesUsual = 5min;
 // A baseline without failures is treated as having at least this many requests, so that new failures are significant
 // even in a quiet backend.
 constexpr double kSpotlessRequests = 500;
-// The request counts decay over time. One request decays to this value in about a second.
+// A decaying count below this value is treated as zero. A server's count of one request falls this low in one or two
+// seconds.
 constexpr double kRecent = 0.3;
+// It takes this many waiting requests to make a queue, because one or two may just be long requests.
 constexpr double kQueuedMin = 3;
+// The requests in flight must exceed their usual number by this many standard deviations. With the chaos test's mix of
+// requests, this and keeping isolated slow periods in the baseline cut false overloads from 392 to 24 in 1,000.
 constexpr double kDeviationsByChance = 4;
 
 bool fails_more(const TrafficSums& sums, const TrafficSums& usual) {
+  // This is a log-likelihood ratio, which chance reaches about once in 20 tries. It can be low, because a false alarm
+  // only keeps a few seconds out of the baseline.
   constexpr double kEvidence = 3;
   const auto has_more = [&](double TrafficSums::*bad) {
     return sums.*bad >= 2 &&

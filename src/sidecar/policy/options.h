@@ -78,16 +78,27 @@ struct Options {
   bool meters_backends = false;  // metrics.cloudwatch_namespace is set.
   // The sidecar may take over existing servers whose names match these patterns (haproxy.adopt).
   std::vector<NamePattern> adopt;
+  // HAProxy's whole server table is re-read this often. For 1,000 servers, that costs the sidecar 2.7 ms of CPU and
+  // HAProxy 1.1 ms (docs/benchmarks.md).
   Duration reconcile_interval = 5s;
+  // A newly started sidecar allows this long to discover the tasks of the servers that are already in HAProxy. With too
+  // short a time, it would delete the servers of live tasks.
   Duration adoption_hold = 60s;
-  Duration batch_gap = 5ms;  // This is the minimum pause between two batches of commands to HAProxy.
+  // This is the minimum pause between two batches of commands to HAProxy. It lets a burst of changes share a batch, but
+  // can delay a change by as much.
+  Duration batch_gap = 5ms;
   // Querying one server with `show stat` costs HAProxy about as much as listing this many rows of the full server
   // table. If the table has more rows than this per changed server, the sidecar queries the changed servers
   // individually.
   std::uint32_t rows_for_a_question = 64;
+  // Polls of a draining server back off between these intervals, so that a short drain is confirmed quickly and a long
+  // drain costs little.
   Duration drain_poll_min = 10ms;
   Duration drain_poll_max = 250ms;
-  Duration check_poll_min = 100ms;  // This polling interval doubles each time, up to reconcile_interval.
+  // While a health check's result is awaited, the polling interval starts here and doubles up to reconcile_interval.
+  Duration check_poll_min = 100ms;
+  // Retries of a command that HAProxy has rejected back off between these delays. The maximum bounds how long a fix
+  // goes unnoticed.
   Duration refusal_backoff_min = 1s;
   Duration refusal_backoff_max = 30s;
 

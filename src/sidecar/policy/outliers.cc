@@ -10,35 +10,51 @@ namespace shoal::sidecar {
 namespace {
 
 // With these thresholds, a server that fails every request is detected after 5 to 10 requests, and a server that fails
-// 30% after about 40. Evidence is a log-likelihood ratio: chance reaches x about once in e^x tries.
+// 30% after about 40. In test/sim/ejection, a day of evenly spread errors raises no false alarm. Evidence is a
+// log-likelihood ratio: chance reaches x about once in e^x tries.
 constexpr share::Standard kFailing{
     .seen = {2, 0.1}, .proven = {}, .evidence_in_window = 9.5, .evidence_with_history = 19};
 // Less evidence is needed if the peers have had no failures, because there is no background error rate to rule out.
 constexpr share::Standard kFailingAlone{
     .seen = kFailing.seen, .proven = {}, .evidence_in_window = 7.5, .evidence_with_history = 14.5};
+// Clients also abort requests to healthy servers, so the abort rate must exceed the peers' by 50 percentage points.
 constexpr share::Standard kAborted{.seen = {1, 0.5}, .proven = {}, .evidence_in_window = 19, .bad_min = 10};
 constexpr double kAbortsNewRequestsMin = 8;
-// This test counts polls of HAProxy's counters instead of requests. Its margin is 0.1 because, by Markov's inequality,
-// up to a tenth of the polls can show ten times the mean response time.
+// The test for slowness counts polls of HAProxy's counters instead of requests. Over half of the polls must be slow,
+// and the evidence must rule out a true rate of a tenth. By Markov's inequality, up to a tenth of a healthy server's
+// polls can show kSlowdown times the mean response time.
 constexpr share::Standard kSlower{.seen = {1, 0.5}, .proven = {1, 0.1}, .evidence_with_history = 14};
 constexpr double kSlowdown = 10;
+// After a slow response, a server counts as having long requests for this long. If that were forgotten quickly, an
+// occasional long request would get another server ejected.
 constexpr Duration kUnevenFor = 1min;
+// Status reports show a server as slow or aborted for this long, so that the finding does not flicker between polls.
 constexpr Duration kFindingLasts = 10s;
+// If the backend balances by URL, one broken URL fails on only one server. So a server must fail nearly all requests.
 constexpr double kShareMinByUrl = 0.9;
+// The test for failures restarts after this long, so that old requests do not dilute a new fault.
 constexpr Duration kWindowMax = 5min;
+// Past failures fade in this time. A much longer memory would let an outage that is over excuse a failing server.
 constexpr Duration kHistoryFadesIn = 10s;
 
+// health() reports errors if 8 of about the last 40 requests (20%) failed. With a much smaller sample, a few stray
+// errors would be enough.
 constexpr double kLatestRequests = 40;
 constexpr double kLatestFailuresMin = 8;
 constexpr double kShareForErrors = 0.2;
-// A poll with this fraction of failures counts as all failures. It is below 1 because some of the requests have only
-// just begun.
+// If at least this fraction of a poll's requests failed, the server counts as failing everything. The value is below 1
+// because some of the requests have only just begun.
 constexpr double kShareForUseless = 0.8;
 
+// A server stalls once it has not responded for one of these times, and for kStallResponseTimes times the usual
+// response time. Shorter times would eject a server for a brief pause. The wait is shorter just after an ejection, when
+// a hang is likely, and longer if no comparison with peers confirms the hang.
 constexpr Duration kStallMin = 2s;
 constexpr Duration kStallMinOnTrial = 500ms;
 constexpr Duration kStallMinWithoutPeers = 5s;
 constexpr int kStallResponseTimes = 10;
+// An idle server counts as responsive for this long after its last response, so that a quiet backend still has peers to
+// compare with.
 constexpr Duration kAnswerCountsFor = 60s;
 
 /// Raises the thresholds to allow for testing many servers, each of which could raise a false alarm (a Bonferroni
@@ -131,8 +147,8 @@ double OutlierDetector::failing_share(Instant now) const {
 
 bool OutlierDetector::fails(Instant now, const ServerTraffic& traffic, const BackendSample& backend) {
   const Outcomes last = outcomes_of(traffic.last());
-  // A server's successes can shift the blame for its failures to its sticky clients. In that case restart the test
-  // sooner, so that old successes do not hide that the server has begun to fail everything.
+  // While a server also completes requests, its failures may be blamed on its sticky clients. In that case restart the
+  // test sooner, so that old successes do not hide that the server has begun to fail everything.
   const bool has_excuse = is_proven_ && failures_.own().good() > 0;
   if ((is_proven_ && !blames_clients()) || !failures_.is_open() ||
       now - opened_at_ > (has_excuse ? kHistoryFadesIn : kWindowMax)) {
@@ -154,7 +170,7 @@ bool OutlierDetector::fails(Instant now, const ServerTraffic& traffic, const Bac
 }
 
 bool OutlierDetector::completes_little(const share::Comparison& window) const {
-  // Allow for this many requests, because `balance random` may skip a server for a while.
+  // A healthy server may trail its peers by this many requests, because `balance random` may skip it for a while.
   constexpr double kByChance = 10;
   return 4 * window.own().good() + kByChance <= window.peers().good() / peers_;
 }

@@ -105,8 +105,8 @@ class OutlierDetector {
   std::uint32_t own_ms_ = 0;
   std::uint32_t peers_ms_ = 0;
   Outlier finding_ = Outlier::kNo;
-  // The last reading showed that the server fails. If it stays in rotation because too few servers would remain, the
-  // test starts over.
+  // This is true if the last reading proved the server to be failing. The test then starts over, in case the server has
+  // to stay in rotation.
   bool is_proven_ = false;
   bool is_stalled_ = false;
 };
@@ -115,9 +115,12 @@ class OutlierDetector {
 /// ejection.
 class Ejection {
  public:
+  // The first ejection is short, so that a false alarm costs little. The cap bounds how long a repaired server stays
+  // out.
   static constexpr Duration kFirstPause = 10s;
   static constexpr Duration kLongestPause = 5min;
   static constexpr Duration kForgetOneAfter = 1min;  // Each such period in rotation undoes one doubling.
+  // For this long after an ejection, a stall is detected on less evidence, because the server may well still hang.
   static constexpr Duration kTrial = 5s;
 
   void begin(Instant now, Rng& rng, std::uint32_t level_min = 1);

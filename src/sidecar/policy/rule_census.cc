@@ -7,7 +7,8 @@
 namespace shoal::sidecar {
 namespace {
 
-// A task that has failed this recently may be restarting or cut off, so its version still exists.
+// A task that failed less than this long ago may be restarting or cut off, so its version still counts as running.
+// Otherwise the version would be mistaken for a new release when the task returns.
 constexpr Duration kFailedVersionExists = 1min;
 
 /// Returns the bit of the share that the rule itself shows to be rolled back, or 0. The most recently set share is the
@@ -64,8 +65,8 @@ RuleCensus RuleCensus::of_next_rule(const share::Rule& last, const share::Rule& 
 bool RuleCensus::adopt(const share::RuleMemory& remembered) {
   const bool was_decided = is_decided();
   // Accept the other sidecar's record of which versions were rolled back, with one exception. If that sidecar saw no
-  // tasks (its record is incomplete) and we have just seen the rule being set (`due_at_` is zero), our own count may be
-  // better.
+  // tasks (its record is incomplete) and we have just seen the rule being set (`due_at_` is zero), we still decide from
+  // the tasks that we know.
   if (remembered.is_complete || due_at_ != Instant{}) undecided_ = 0;
   if (remembered.is_complete) {
     due_at_ = kNever;
