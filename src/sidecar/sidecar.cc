@@ -113,10 +113,9 @@ void Sidecar::note_refusal(const TaskRecord& record, const announce::Standing& s
   if (standing.reason == announce::Reason::kNone || !record.announcement.exists() ||
       record.announcement.has_departed() || !record.is_present())
     return;
-  if (record.by_key && core_.registry().claim_of(record).is_taken())
-    // This record comes from etcd, and another record has taken over its address. The address still gets requests under
-    // the other server's name, so there is nothing to log.
-    return;
+  // If another record has taken over an etcd key's address, that address still gets requests under the other server's
+  // name, so there is nothing to log.
+  if (record.by_key && core_.registry().claim_of(record).is_taken()) return;
   const std::uint64_t of =
       hash64(record.node.bytes(), record.is_further() ? hash64(record.announcement->pool.bytes()) : 0);
   const std::uint64_t mark = hash64(standing.reason_text.bytes(), of);
