@@ -9,13 +9,16 @@
 
 namespace shoal::sidecar {
 
-/// We assume that an orchestrator starts a task's replacement within this time of the task's end.
+/// We assume that an orchestrator starts a task's replacement within this time of the task's end. A much shorter time
+/// would end shares during a slow deployment. A much longer time would let a share outlive its tasks until an unrelated
+/// deployment.
 inline constexpr Duration kDeploymentGap = 10min;
 
 class ShareLapse {
  public:
-  /// A share ends this long after a new version has replaced its last task. The delay keeps the share alive when all
-  /// tasks are being stopped for a restart, because the new version then stops within this time too.
+  /// A share ends this long after a new version has replaced its last task. The delay lets the share survive a restart
+  /// of the whole service: if the share's tasks were merely the first to stop, the new version stops within this time
+  /// too.
   static constexpr Duration kAfterReplacement = 10s;
   /// The caller must call update() at this interval while is_counting() is true.
   static constexpr Duration kUpdateEvery = 1s;
@@ -36,8 +39,9 @@ class ShareLapse {
  private:
   Facts last_;
   Instant updated_at_{};
-  // When a new version disappears, all tasks may be restarting, and that version may simply be the first to return. So
-  // the short delay kAfterReplacement does not apply before this time.
+  // The short delay kAfterReplacement does not apply before this time. The time is set when a new version disappears,
+  // because the whole service may be restarting. If the new version is the first to return, it has not replaced the
+  // share's tasks.
   Instant restart_until_{};
   Duration abandoned_for_{};
   Duration succeeded_for_{};

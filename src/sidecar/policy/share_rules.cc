@@ -1,4 +1,5 @@
-// Implements ShareRules. A rule such as `version=v2 5%` gives a share of a backend's requests to the tasks with a tag.
+// Stores the traffic-splitting rules, and carries their history over when they change. A rule such as `version=v2 5%`
+// gives a share of a backend's requests to the tasks with that tag.
 #include "sidecar/policy/share_rules.h"
 
 #include <algorithm>
@@ -14,9 +15,9 @@ namespace {
 // This is the time constant of the request rate's moving average. A larger value is steadier, but reacts later.
 constexpr double kRateSeconds = 5;
 
-/// Handles the end of a 100% share whose tasks were replaced by tasks of a new version (the successors). If there are
-/// fewer successors than there were tasks, the next rule inherits that shortfall (`vacant`), so that idle tasks may
-/// still help when the successors are overloaded.
+/// Handles the end of a 100% share whose tasks were replaced by tasks of a new version (the successors). If the
+/// successors are fewer than the tasks that they replaced, `next` inherits the shortfall (`vacant`). That allows idle
+/// tasks to help when the successors are overloaded.
 void pass_places_to_successors(BackendRule& next, const BackendRule& last) {
   const share::Share* const ended = last.rule.whole();
   if (ended == nullptr || next.rule.find(*ended) != nullptr) return;
@@ -145,8 +146,9 @@ bool ShareRules::set_rule(std::string_view backend, const share::Rule& rule, con
 /// Handles a rule whose text equals the known rule's. The counters and the history are kept.
 bool ShareRules::renew_rule(BackendRule& known, const RuleSource& source) {
   const bool is_set_again = std::exchange(known.version, source.version) != source.version;
-  // The census records which versions are running. Do not restart a census that is still waiting for the tasks. This
-  // case arises when a rule that was written into etcd by hand is assigned its revision number.
+  // The census is the survey of which versions were running when the rule was set. A new revision of the rule restarts
+  // it, unless it is still waiting for the tasks. It may still be waiting if the rule was written into etcd by hand,
+  // and has just been assigned a revision number.
   if (is_set_again && known.census.memory().is_complete) known.census = begin_census(&known, known.rule, source);
   const bool has_learned = source.memory && known.census.adopt(*source.memory);
   if (!is_set_again && !has_learned) return false;

@@ -102,7 +102,9 @@ class ShareRules {
  public:
   /// This leaves room for the rules set by commands plus the rules from the settings.
   static constexpr std::size_t kRulesMax = share::RuleBook::kCapacity + share::kRulesMax;
-  /// All tasks normally announce themselves to a new sidecar within this time of the first announcement.
+  /// All tasks normally announce themselves to a new sidecar within this time of the first announcement. In test/bench,
+  /// a restarted sidecar knew 10,000 tasks after 1.1 s. A longer time would delay a new sidecar's failover to standby
+  /// servers.
   static constexpr Duration kAllHeardWithin = 3s;
 
   /// `source` must outlive this object. Without a source, no task has tags.

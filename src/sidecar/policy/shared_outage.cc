@@ -24,8 +24,8 @@ OutageSigns outage_signs(const BackendPolicy& policy, std::span<const Candidate>
     const bool is_good = server.suspicion <= Suspicion::kSlight;
     if (tier != Tier::kRolledBack && server.suspicion != Suspicion::kUnready && passes_limits(server))
       signs.has_ready_server |= server.can_serve();
-    // A backup counts as standby whatever its version, so a healthy backup shows that the outage does not affect all
-    // tasks.
+    // Count a backup server as standby even if it runs the version that gets the requests. A healthy backup shows that
+    // the outage does not affect all tasks.
     const bool is_backup = i + policy.backups.count >= servers.size();
     if (tier == Tier::kChosen && !is_backup) {
       signs.has_troubled_chosen |= !is_good;

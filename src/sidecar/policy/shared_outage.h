@@ -18,8 +18,8 @@ class SharedOutage {
   /// Tasks notice the same event within this time of each other. By default a health check runs every 2 s and may take
   /// 1 s, and a task takes some seconds to reconnect.
   static constexpr Duration kSpread = 5s;
-  /// A standby task that has not replied to the sidecar for this long counts as unreachable, even before gossip
-  /// declares it failed.
+  /// A standby task that has not replied to the sidecar for this long counts as unreachable. Waiting for gossip to
+  /// declare the task failed would take 6 s or more (docs/benchmarks.md).
   static constexpr Duration kAnswersWithin = 3s;
 
   /// Returns the current phase of the outage, if any. `asks_members` is true if the sidecar queries a standby task by

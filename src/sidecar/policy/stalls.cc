@@ -10,25 +10,30 @@ namespace shoal::sidecar {
 namespace {
 
 // A web page opens several long polls at once. Requests that arrive this soon after the first unanswered requests are
-// taken as part of the same burst, and are not evidence of a hang.
+// taken as part of the same burst, and are not evidence of a hang. A longer time would delay the detection of every
+// hang.
 constexpr Duration kBurstLasts = 500ms;
 
-// Evidence of a hang is -ln(p), where p is the probability that the requests all wait by chance. With four servers,
-// seven waiting requests reach 12. A recently ejected server ("on trial") has the lower threshold.
+// Evidence of a hang is -ln(p), where p is the probability that the requests all wait by chance. So 12 means about 1 in
+// 160,000, and 5 about 1 in 150. With four servers, these thresholds take seven and three waiting requests. The lower
+// threshold applies to a server that was recently ejected from rotation ("on trial").
 constexpr double kStallEvidence = 12;
 constexpr double kStallEvidenceOnTrial = 5;
 // The evidence from one request is capped, because long requests tend to arrive in clusters, even if they are rare at
-// the other servers.
+// the other servers. With this cap, reaching kStallEvidence takes at least six requests.
 constexpr double kEvidencePerRequestMax = 2;
 
-// A "flood" is a sustained stream of unanswered requests. With these three values, ten requests per second count as a
-// flood after 3 s, and fewer than four per second never do.
+// A "flood" is a sustained stream of unanswered requests, and counts as a hang. With these three values, ten requests
+// per second are a flood after 3 s, and fewer than four per second never are. The cap per second keeps a single burst
+// of long polls from counting.
 constexpr double kFloodRequests = 20;
 constexpr double kFloodRequestsPerSecondMax = 12;
 constexpr Duration kFloodFadesIn = 5s;
-// A server counts as having worked before the hang if it finished this many requests in the preceding 10 to 20 s.
+// A server counts as having worked before the hang if it finished this many requests in the preceding 10 to 20 s. With
+// a much lower number, a new server that mainly receives long polls would seem to have stopped responding.
 constexpr std::uint32_t kEarlierAnswersMin = 10;
-// A server looks hung once this many requests were aborted or failed, and as many new requests have arrived.
+// A server looks hung once this many requests were aborted or failed, and as many new requests have arrived. One or two
+// could be clients that merely reopen their long polls.
 constexpr double kGivenUpRequests = 5;
 
 }  // namespace

@@ -23,8 +23,8 @@ bool starts_from_table(const LineInputs& inputs) {
   return inputs.shown.takes_new_clients() && !inputs.is_down && !has_lost_weight;
 }
 
-/// Like target_of(), but takes the current state from the server's haproxy.cfg line. If the decision only means "keep
-/// the current weight", its weight was read from HAProxy, so the line's weight is used instead.
+/// Works like target_of(), but takes the current state from the server's haproxy.cfg line. A decision to keep the
+/// current weight carries the weight that HAProxy reported, so this function substitutes the line's weight.
 ServerState target_of_line(Decision decision, const Endpoint& endpoint, ServerState line) {
   if (line.has_mark()) line.weight = 0;  // The operator's maintenance is in the file, but has ended in HAProxy.
   if (decision.is_deferred && wants_rotation(decision.goal) && line.is_at(endpoint)) return line;
@@ -64,8 +64,9 @@ ServerState state_to_restore(const Decision& decision, const Endpoint& endpoint,
   const bool has_moved = !saved.is_at(endpoint) || (loaded.exists && !loaded.is_at(endpoint));
   if (has_moved || decision.cause == Cause::kNotAllowed) return {};
   if (!target.is_closed() || decision.cause == Cause::kOperator) return target;
-  // A server that belongs in maintenance need not be added. But the new process may have loaded it from outdated files,
-  // either enabled, or disabled with a weight, which looks like an operator's maintenance. Correct both.
+  // A server that belongs in maintenance need not be added. But it must be corrected if the new process has loaded it
+  // from outdated files. It may be enabled there, or be disabled with a weight above 0, which looks like an operator's
+  // maintenance.
   return loaded.exists && (saved.is_closed() || loaded.has_mark()) ? target : ServerState{};
 }
 

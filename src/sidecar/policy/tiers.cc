@@ -59,8 +59,8 @@ void Tiers::survey(std::span<const Candidate> servers, std::span<const Decision>
 bool Tiers::is_recalled(const Candidate& server) const {
   const bool precedes =
       of(server) < recalls_before_ || (has_only_failing_canaries_ && of(server) == Tier::kChosen && !is_canary(server));
-  // Only an unready server may return to rotation this way. If its task is unreachable instead, another program may
-  // have taken the address while the server was out of rotation.
+  // A failing server may return to rotation only if its task is reachable and reports an unready worker. If the task is
+  // unreachable, another program may have taken the address while the server was out of rotation.
   return precedes && server.position == Position::kClosed && server.can_serve() &&
          server.suspicion == Suspicion::kUnready && server.probe == Probe::kAccepts && server.expiry == Expiry::kNone;
 }

@@ -51,8 +51,9 @@ class Tiers {
   }
   /// Returns true if a version that is not rolled back has a working server.
   [[nodiscard]] bool has_alternative() const { return has_alternative_; }
-  /// Returns true if this unready server may return to rotation, because the later tier or the canary that replaced it
-  /// is failing too. Otherwise a version would keep the requests merely because it was the last to fail.
+  /// Returns true if this server may return to rotation although its worker is unready. That is allowed when the
+  /// servers that replaced it (a later tier, or a canary) are failing too. Otherwise a version would keep the requests
+  /// merely because it was the last to fail.
   [[nodiscard]] bool is_recalled(const Candidate& server) const;
 
  private:

@@ -6,13 +6,16 @@
 namespace shoal::sidecar {
 namespace {
 
-// This many unanswered requests make a server suspect. The value can be low, since stalls.h demands further evidence.
+// This many unanswered requests raise the suspicion of a hang. The value can be low, since stalls.h demands further
+// evidence.
 constexpr std::uint32_t kUnansweredRequestsMin = 3;
 // The threshold is higher in TCP mode, because a client may just be filling its connection pool.
 constexpr std::uint32_t kUnansweredConnectionsMin = 8;
-// Unanswered requests are forgotten if no new request arrives for this long.
+// Unanswered requests are forgotten if no new request arrives for this long. Otherwise occasional long-lived requests
+// would add up to a suspected hang. A much shorter time would hide a hang at a server with little traffic.
 constexpr Duration kUnansweredCountFor = 60s;
 constexpr std::uint32_t kUnansweredMax = 1 << 24;
+// The sums in latest() decay with this time constant. At 1 s, their counts can be read as rates per second.
 constexpr Duration kLatestMemory = 1s;
 
 Duration time_in_bucket(Instant at) { return at.time_since_epoch() % ServerTraffic::kBucketTime; }
@@ -85,8 +88,8 @@ void ServerTraffic::on_counters(Instant now, const haproxy::CountRow& row) {
 void ServerTraffic::note_answers(Instant now, std::uint32_t started, bool has_answered) {
   if (has_answered) answered_at_ = now;
   if (started > 0) started_at_ = now;
-  // Wait 1 s even if nothing is in flight, because the clients of a hung server may have given up and be about to
-  // retry.
+  // Keep the count of unanswered requests for 1 s even if nothing is in flight, because the clients of a hung server
+  // may have given up and be about to retry.
   if (has_answered || now - started_at_ >= (in_flight_ == 0 ? 1s : kUnansweredCountFor)) return forget_unanswered();
   unanswered_ = std::min(unanswered_ + started, kUnansweredMax);
   if (unanswered_ >= (is_http_ ? kUnansweredRequestsMin : kUnansweredConnectionsMin)) {
@@ -141,6 +144,7 @@ Duration ServerTraffic::recent_span(Instant now) const {
 bool ServerTraffic::is_failing(Instant now) const {
   const Tally tally = recent(now);
   const std::uint64_t failures = tally.failures();
+  // Warn at a failure rate of 10%, but demand several failures, so that one or two at a quiet server do not count.
   return (failures >= 5 && failures * 10 >= tally.requests) || (failures >= 3 && failures * 2 >= tally.requests);
 }
 

@@ -39,6 +39,7 @@ class RecentTally {
 
 class ServerTraffic {
  public:
+  // The buckets hold three minutes of history for status reports.
   static constexpr Duration kBucketTime = 10s;
   static constexpr std::size_t kBuckets = 18;
   [[nodiscard]] static std::uint64_t bucket_number(Instant at) {

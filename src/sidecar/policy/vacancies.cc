@@ -10,7 +10,9 @@
 namespace shoal::sidecar {
 namespace {
 
-// Ending a spill-over risks another overload, so its duration doubles, within these bounds, each time it soon recurs.
+// A spill-over lasts at least kFirstSpillTime. Ending it risks another overload and more failed requests, so the
+// duration doubles whenever the overload returns soon. kLongestSpillTime bounds how long a spill-over can outlast the
+// need for it.
 constexpr Duration kFirstSpillTime = 1min;
 constexpr Duration kLongestSpillTime = 1h;
 constexpr std::uint32_t kEveryTask = UINT32_MAX;
@@ -98,8 +100,8 @@ class Vacancies {
   /// Lets a newly started sidecar infer, from the weights in HAProxy, which places the previous sidecar had filled.
   void adopt_places(SideHistory& past, std::uint32_t present) const {
     past.places = std::max(past.places, std::min(history_.found_serving, present + serving_new_ + serving_staged_));
-    // If tasks at 0% are serving, the previous sidecar probably found the side overloaded. That does not follow if the
-    // side has no task left, because tasks at 0% always take over in that case.
+    // If tasks with a share of 0% are serving, the previous sidecar had probably started a spill-over, so continue it.
+    // An empty side is the exception, because tasks at 0% replace it even without an overload.
     if (present + serving_new_ == 0) return;
     if (serving_staged_ > 0 && past.places > present && !past.spills) past.spill(inputs_.now);
   }

@@ -67,8 +67,9 @@ struct RuleHistory {
 struct VacancyInputs {
   Instant now;
   double rate = 0;  // This is the backend's rate in requests per second.
-  // The next two fields are copies of the fields with the same names in BackendPolicy (decide.h).
+  // This is false at startup, when some tasks may not be discovered yet.
   bool knows_all_sides = true;
+  // This has a bit for each side whose version the operator has rolled back.
   std::uint8_t rolled_back = 0;
   // The sidecar has the record of which versions ran when the rule was set. Without that record, the weights that a new
   // sidecar finds in HAProxy may result from a different rule.

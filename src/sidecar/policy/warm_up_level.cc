@@ -1,3 +1,6 @@
+// Computes a cold server's "level": the fraction of its weight that it gets while it warms up. Its "peers" are the
+// other servers. With the constants in this file, rolling deployments of six kinds of cold worker lost at most 0.9% of
+// their requests, against 3 to 9% without a warm-up (docs/benchmarks.md).
 #include "sidecar/policy/warm_up_level.h"
 
 #include <algorithm>
@@ -9,7 +12,8 @@ namespace {
 // kFreshLoss for about 2 s, and above kOldLoss for about 7 s.
 constexpr double kFreshLoss = 0.1;
 constexpr double kOldLoss = 0.001;
-// A server with this mean response time counts as slow, and is allowed only the shortest queue.
+// A server with this mean response time counts as slow, and is allowed only the shortest queue. Each queued request
+// could add another second, and the clients in test/bench/warm_up give up after 2 s.
 constexpr double kSlowMs = 1000;
 
 /// Returns the server's recent losses if its loss rate is at least twice that of the other servers, and otherwise 0. A
@@ -34,9 +38,8 @@ double extra_waiting_allowed(const WarmUpReading& reading) {
   return kLeast + (kMost - kLeast) * std::clamp(quickness, 0.0, 1.0);
 }
 
-/// Returns a lower bound for the level, which is the fraction of its weight that the server gets. The bound approaches
-/// 1 as the server's response time and queue length approach those of its peers. Without it, servers that are all cold
-/// and overloaded would shift the load back and forth.
+/// Returns a lower bound for the level. The bound approaches 1 as the server's response time and queue length approach
+/// those of its peers. Without it, servers that are all cold and overloaded would shift the load back and forth.
 double earned_level(const WarmUpReading& reading) {
   constexpr double kFewestResponses = 2;
   if (reading.traffic.timed < kFewestResponses || unusual_losses(reading) > kOldLoss) return 0;
@@ -50,9 +53,11 @@ double earned_level(const WarmUpReading& reading) {
 double next_warm_up_level(double level, const WarmUpReading& reading) {
   // This is added to the numerator and denominator of `factor`, so that a single request cannot halve the level.
   constexpr double kNoise = 2;
+  // Each reading changes the level by a limited factor, because the queue reacts to a new weight only after a delay.
   constexpr double kSteepestFall = 0.5;
   constexpr double kSteepestRise = 1.5;
   constexpr Duration kIdleRiseEvery = 1s;
+  // A loss shows that the worker is at its limit, so the level drops sharply and approaches that limit again slowly.
   constexpr double kFallAtLoss = 0.6;
   constexpr double kRiseAfterLoss = 1.03;
 

@@ -15,7 +15,10 @@
 
 namespace shoal::sidecar {
 
+// A much higher first level would overload a cold worker before the first reading. From this level, six readings can
+// reach the full weight.
 inline constexpr double kFirstWarmUpLevel = 0.1;
+// At the default weight of 100, this level gives weight 1, the lowest that still gets requests.
 inline constexpr double kLowestWarmUpLevel = 0.01;
 
 /// Holds one reading of HAProxy's counters for a server that is warming up, and for its peers.

@@ -16,8 +16,8 @@ Mark mark_on(const Server& server) {
 
 namespace {
 
-// When a task changes its port, the server at the old port keeps serving for at most this long. If the new port does
-// not work, the task gives up sooner than this and returns to the old port.
+// When a task changes its port, the server at the old port keeps serving for at most this long. This must exceed the 30
+// s (Renewer::kMoveMost) after which a task gives up on the new port, and returns to the old port.
 constexpr Duration kFormerServesAtMost = 60s;
 
 class CandidateBuilder {
@@ -102,8 +102,8 @@ class CandidateBuilder {
     if (verdict.ownership == Ownership::kTaken) out_.cause = Cause::kTaken;
     if (link.is_superseded()) out_.cause = Cause::kSuperseded;
     // HAProxy's state file enables a `server-template` slot and restores its port, but leaves the template's loopback
-    // address in place. Remove such a server. If real tasks may use loopback too, probe the server instead, and rely on
-    // a refused connection.
+    // address in place. Remove such a server. If real tasks may use loopback too, probe the server first, and remove it
+    // only if it refuses the connection.
     const bool is_on_loopback = server_.slot.exists() && !last_.in_maintenance() && last_.address.addr.is_loopback();
     const bool is_template = is_on_loopback && !policy.allow_loopback && !policy.allow_loopback_keys;
     const bool is_forgotten_tasks = link.has_record() && !last_.present && !link.is_superseded();
@@ -192,8 +192,8 @@ class CandidateBuilder {
     }
     out_.takes_bound_clients = takes_bound_clients();
     out_.probe = SuspectProbes::result(now_, server_);
-    // A task deletes its etcd key when its worker is unready, and after that we cannot see whether the task is alive.
-    // So it counts as merely unready only while its port accepts connections.
+    // A task deletes its etcd key when its worker is unready, and without the key we cannot see whether the task is
+    // alive. So we treat the task as alive but unready only while its port accepts connections.
     const bool accepts = out_.probe == Probe::kAccepts && out_.ownership == Ownership::kOwned;
     if (accepts && task_ != nullptr && task_->is_key_unready) out_.suspicion = Suspicion::kUnready;
     out_.is_verified = out_.probe == Probe::kAccepts || server_.observed().is_enabled();
@@ -219,8 +219,9 @@ class CandidateBuilder {
     const bool is_needed = is_open && is_wanted && !has_arrived(moved, task, table);
     const Instant since = task_ != nullptr ? task_->membership.gone_since() : server_.task.unclaimed_since();
     const bool is_overdue = is_needed && has_come(earlier(since, now_) + kFormerServesAtMost);
-    // An etcd key may be written by a program other than shoal, which will not return to its old port. After the
-    // timeout, treat it like any vanished key, whose server stays only if the backend has too few others.
+    // A program other than shoal may have written the etcd key, and would not return to the old port if the new port
+    // fails. So after the timeout, treat the old server as if its key had vanished: it stays only if the backend has
+    // too few other servers.
     if (is_overdue && task_ != nullptr) return;
     out_.cause = Cause::kMoved;
     out_.intent = is_needed && !is_overdue ? Intent::kServe : Intent::kRemove;

@@ -10,26 +10,35 @@
 namespace shoal::sidecar {
 namespace {
 
-// A task that has several backends announces all of them within this time.
+// A task that has several backends announces all of them within this time. A shorter wait could remove a server that
+// the task is about to announce. A longer wait would send more requests to a reused address.
 constexpr Duration kOtherBackendsWithin = 2s;
-// We wait this long for a proof before we stop a health check. A live task normally replies sooner.
+// We wait this long for a proof before we stop a health check. A live task normally replies sooner. The longer we wait,
+// the likelier the check is to pass for another program.
 constexpr Duration kStopCheckAfter = 250ms;
 // A health check that is in progress when checks are stopped can still bring the server up. So we keep polling the
-// server table for this long.
+// server table for kLastCheckWithin, which exceeds the default check interval of 2 s. kLastCheckPoll bounds how long
+// such a server goes unnoticed.
 constexpr Duration kLastCheckWithin = 3s;
 constexpr Duration kLastCheckPoll = 250ms;
-// After a health check is restarted, the server table shows it passing within this time.
+// After a health check is restarted, the server table shows it passing within this time. If the time were too short,
+// that recovery would count as a new gap, and the task would have to give a second proof.
 constexpr Duration kCheckPassesWithin = 10s;
-// Live tasks normally announce themselves to a restarted sidecar within this time.
+// Live tasks normally announce themselves to a restarted sidecar within this time. In test/bench, 10,000 tasks took 1.1
+// s.
 constexpr Duration kClaimedWithin = 3s;
-// When HAProxy and its sidecar boot together, they start within this time of each other.
+// When HAProxy and its sidecar boot together, they start within this time of each other. A server that came up even
+// earlier is trusted more, because a previous sidecar was presumably watching it.
 constexpr Duration kBootTakes = 5s;
-// A new sidecar looks for earlier gaps only at servers that came up within this time.
+// A new sidecar looks for earlier gaps only at servers that came up within this time. Without a limit, it would
+// distrust servers for old outages that the previous sidecar has already handled.
 constexpr Duration kRevivedWithin = 10min;
 // A reload resets HAProxy's counts of failed checks, so a new sidecar reads them at once if there are at most this many
 // servers. With more servers it waits for kClaimedWithin, and reads only the counts of servers without a task.
 constexpr std::size_t kEarlyHistoriesMax = 256;
-// We assume that even an infrequent health check fails within this time after a host stops responding.
+// We assume that even an infrequent health check fails within this time after a host stops responding. If the check
+// still passes after the sidecar's probes have timed out for this long, only the sidecar was cut off, and there was no
+// gap.
 constexpr Duration kAnyCheckFailsWithin = 2min;
 
 }  // namespace
@@ -222,8 +231,9 @@ void CheckGaps::examine(Instant now, std::uint32_t row, const TaskRecord* task) 
   if (index == Registry::kNone) return;
   const TaskRecord* const moved = moved_task_of(server, registry_);
   if (moved != nullptr && !has_new_occupant(endpoint, *moved, registry_)) return;
-  // A task (the occupant) has this server's address. The server may be that task's own, in a backend that the task has
-  // yet to announce. A different server name rules that out only if both names come from gossip.
+  // This server has no task, but some task (the occupant) has its address. The server may still belong to the occupant,
+  // in a backend that the occupant has yet to announce. Different server names rule that out only if both are names of
+  // gossip tasks, rather than of etcd keys or `server-template` slots.
   const TaskRecord& occupant = registry_[index];
   const bool is_named = !occupant.by_key && !server.slot.exists() && !has_name_of_a_key(server, registry_);
   const bool has_own_server = !server.slot.exists() && occupant.announcement->pool == server.backend.view();

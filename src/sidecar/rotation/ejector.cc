@@ -9,16 +9,22 @@
 namespace shoal::sidecar {
 namespace {
 
-// These three limits define when an ejection has overloaded the remaining servers (OverloadLimits in load.h): the
-// statistical evidence required, the smallest rise in their failure rate, and the extra response time.
+// An ejection takes a failing server out of rotation for a while, and is undone if it overloads the remaining servers.
+// These limits define that overload (OverloadLimits in load.h): the log-likelihood ratio required, the smallest rise in
+// the failure rate, and the extra response time. test/sim/releases checks that ejection then adds almost no failures,
+// even at high load.
 constexpr double kEvidenceOfOverload = 5;
 constexpr double kHarmMin = 0.05;
 constexpr Duration kDelayOfOverload = 400ms;
-// If a server starts failing this soon after another was ejected, sticky clients may have brought the failures along.
+// If a server starts failing this soon after another was ejected, sticky clients may have brought the failures along. A
+// much longer time would blame the clients for unrelated failures, and keep a broken server in rotation.
 constexpr Duration kClientsMoveWithin = 10s;
-// We assume that a backend-wide outage starts, or ends, at all servers within this time.
+// We assume that a backend-wide outage starts, or ends, at all servers within this time. Ejections this close to the
+// start or end are kept short. test/sim/ejection checks that all servers are back within 13 s after each outage.
 constexpr Duration kOutageSpread = 15s;
-// A backend is in an outage when over two thirds of its servers fail at least this fraction of their requests.
+// A backend is in an outage when over two thirds of its servers are slow, or fail at least this fraction of their
+// requests. With a much lower fraction, ordinary errors would count as an outage, and shorten the ejections of broken
+// servers.
 constexpr double kFailingShareInOutage = 0.45;
 
 bool is_judged(const Server& server) { return server.gets_requests() && !server.ejection.is_active(); }
@@ -117,8 +123,8 @@ void Ejector::pause_if_overloaded(Instant now, std::span<const std::uint32_t> ro
   for (const std::uint32_t row : rows) {
     EjectionState& state = table_[row].ejection;
     if (!state.is_active()) continue;
-    // Wait longer before ejecting the server again if it still completes over 30% of its requests. Each attempt loses
-    // requests to overload, and ejecting such a server saves few.
+    // Wait longer before ejecting the server again if it still completes over 30% of its requests. Each ejection loses
+    // requests by overloading the other servers, and gains little if this server partly works.
     const bool still_serves_many = state.cause != Outlier::kStalls && state.own.share() < 0.7;
     state.for_load.begin(now, rng_, still_serves_many ? 1min : Ejection::kFirstPause);
     schedule_.plan(row);
@@ -155,7 +161,7 @@ void Ejector::on_counters(Instant now, std::span<const std::uint32_t> rows, cons
     const Health before = server.outlier().health(now);
     const Outlier verdict = server.stats->outlier.judge(now, server.traffic(), backend, server.ejection.level(now) > 0);
     if (server.outlier().health(now) != before) schedule_.plan(row);
-    // Eject only a server that is meant to be in rotation, because no other would be brought back afterwards.
+    // Eject only a server whose goal is to be in rotation. With any other goal, it would not return after the ejection.
     if (verdict == Outlier::kNo || !may_propose || server.decision().goal != Goal::kInRotation) continue;
     if (!is_on_for(verdict, server.backend.view()) || (verdict == Outlier::kFails && excuse(now, server, rows)))
       continue;

@@ -10,11 +10,12 @@
 namespace shoal::sidecar {
 namespace {
 
-// A new backup server waits at most this long for the active servers to enter rotation. This is shorter than the 5 s
-// for which hold.lua lets requests wait at an empty backend.
+// A new backup server waits at most this long for the active servers to enter rotation. This must be shorter than the 5
+// s for which packaging/hold.lua lets requests wait at an empty backend.
 constexpr Duration kBackupsWaitAtMost = 3s;
-// The sidecar may have to switch to a backup itself, so this polling interval bounds the failover delay. It grows with
-// the number of servers, so that HAProxy reports at most 1,000 rows per second.
+// While there are backups, HAProxy's server table is polled at this interval. The sidecar may have to switch to a
+// backup itself, so the interval bounds the failover delay. It grows with the number of servers, so that HAProxy
+// reports at most 1,000 rows per second, which was measured at 1 to 2 ms of CPU time.
 constexpr Duration kBackupPoll = 250ms;
 constexpr Duration kBackupPollPerServer = 1ms;
 
@@ -194,7 +195,7 @@ bool Rotation::is_expected(Instant now, Server& server, const Candidate& candida
   since = has_arrived || cannot_come ? kNever : earlier(since, now);
   if (server.retry.is_refused()) return false;
   if (server.saved.exists()) {
-    // Mark the wait as expired, so that a server that was down is not later awaited like a new one.
+    // Backdate `since`, so that backups do not wait for this failing server once it has been restored.
     if (candidate.health == Health::kDown) since = now - kBackupsWaitAtMost;
     return candidate.health != Health::kDown;
   }

@@ -9,7 +9,8 @@ namespace {
 
 // These are the intervals for reading HAProxy's server table while traffic is split by a rule or by zones. The shorter
 // applies if there are standby servers, because only the sidecar can enable them when others fail. With many servers
-// the interval grows, so that HAProxy reports at most 1,000 rows per second.
+// the interval grows, so that HAProxy reports at most 1,000 rows per second, which was measured at 1 to 2 ms of CPU
+// time.
 constexpr Duration kStandbyPoll = 250ms;
 constexpr Duration kSharesPoll = 1s;
 constexpr Duration kSharesPollPerServer = 1ms;
@@ -48,7 +49,8 @@ void ShareProgress::on_decided(std::uint32_t backend, const BackendPolicy& polic
     const bool is_empty = !rule.empty() && rule.wanted(side) > 0 && (summary.sides & bit) == 0;
     if (is_empty == ((reported & bit) != 0)) continue;
     reported ^= bit;
-    // Do not log that these tasks are back if the rule has merely stopped giving them requests.
+    // A side is a group of tasks, such as `version=v2`. Do not log that it has servers again if the rule has merely
+    // stopped giving it requests.
     if (!is_empty && (rule.empty() || rule.wanted(side) == 0)) continue;
     log_side(is_empty ? EventKind::kSideEmpty : EventKind::kSideBack, table_.backend_name(backend), rule, side, report);
   }

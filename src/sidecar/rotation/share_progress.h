@@ -46,8 +46,7 @@ class ShareProgress {
   ServerTable& table_;
   PlanSchedule& schedule_;
   RollbackWatch rollbacks_{registry_, table_};
-  // The following fields are indexed by backend number.
-  // Each bit stands for a side that was last logged as having a share but no server.
+  // Holds, for each backend, a bit mask of the sides that were last logged as having a share but no server.
   ZeroedArray<std::uint8_t> empty_sides_{ServerTable::kBackendsMax + 1};
   IndexSet with_rule_{ServerTable::kBackendsMax + 1};
   IndexSet with_standby_{ServerTable::kBackendsMax + 1};

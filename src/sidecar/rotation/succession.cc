@@ -10,6 +10,8 @@ namespace {
 
 // For kAlertFor after a task has left, weak evidence is enough to conclude that the remaining tasks are overloaded.
 // After that we demand stronger evidence, because the more often we test, the likelier a false alarm becomes.
+// `evidence` is a log-likelihood ratio, so the two values mean odds of about 700 and a million to one. With these
+// limits, 59 of 860,000 requests failed in 100 runs of test/sim/releases.
 constexpr Duration kAlertFor = 15s;
 constexpr OverloadLimits kWhileAlert{.evidence = 6.5, .points = 0.02, .delay = 100ms};
 constexpr OverloadLimits kAfterAlert{.evidence = 14, .points = 0.02, .delay = 400ms};
@@ -51,7 +53,7 @@ std::uint8_t Succession::fill(Instant now, std::uint32_t backend, std::span<Cand
     const std::uint8_t bit = share::side_bit(side);
     if ((history.spilled > 0) == ((spilling_[backend] & bit) != 0)) continue;
     spilling_[backend] ^= bit;
-    // Log nothing if the rule has changed and gives these tasks no requests.
+    // Log nothing if the traffic-splitting rule has changed, and gives this group of tasks (`side`) no requests.
     if (rule->rule.wanted(side) == 0) continue;
     log_side(history.spilled > 0 ? EventKind::kSideSpills : EventKind::kSpillEnded, name, rule->rule, side, report);
   }
@@ -68,7 +70,8 @@ void Succession::on_counters(Instant now, std::span<const std::uint32_t> rows, c
     SideHistory& history = rule->history.sides[side];
     // If the load per task is no higher than before tasks left, any failures must have a cause other than overload.
     if (!history.may_spill || history.load <= history.load_when_full) continue;
-    // If the version with 100% has no task left, check the standby tasks that serve in its place for overload instead.
+    // If the version that should get all requests has no task left, standby tasks serve in its place. Check those tasks
+    // for overload instead.
     const bool is_gone =
         history.vacant == history.places && history.successors == 0 && rule->rule.wanted(side) == share::kWhole;
     GroupLoad load(usual, now - history.shrunk_at < kAlertFor ? kWhileAlert : kAfterAlert);

@@ -5,13 +5,16 @@
 namespace shoal::sidecar {
 namespace {
 
+// Every running probe ends within this time (Connect::kDeadline), which makes room for new probes.
 constexpr Duration kRetryWhenConnectsFull = 1s;
+// These three short intervals apply while a server's removal or return waits for the next probe, so they add directly
+// to that delay. interval() describes each case.
 constexpr Duration kLifelineProbeMin = 5ms;
 constexpr Duration kIntervalWhileUnsure = 100ms;
 constexpr Duration kIntervalWhileAwaited = 500ms;
-// A service that stops deletes its etcd key first and exits soon after. We probe it quickly for this long, to notice
-// the exit early. Until we do, the backend seems short of a server, which could keep the next stopping server in
-// rotation.
+// A service that stops deletes its etcd key first and exits soon after. We probe it often for this long, to notice the
+// exit early. Until the exit is noticed, the server counts as failed rather than gone, so haproxy.removal_floor could
+// keep the next stopping server in rotation.
 constexpr Duration kKeyOwnerStopsWithin = 60s;
 
 /// Returns true if no further probe could change the decision about the server.

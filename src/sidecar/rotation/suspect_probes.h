@@ -13,7 +13,9 @@ namespace shoal::sidecar {
 
 class SuspectProbes {
  public:
-  /// A server that still gets requests ("open") is probed more often than a server that is out of rotation.
+  /// A server that still gets requests ("open") is probed more often than a server that is out of rotation. Longer
+  /// intervals would leave a dead server in rotation for longer. Shorter intervals would use up the limited concurrent
+  /// probes when many hosts time out.
   static constexpr Duration kIntervalWhileOpen = 5s;
   static constexpr Duration kIntervalWhileClosed = 10s;
   /// A probe's result expires after this time, which must exceed both intervals.

@@ -15,11 +15,13 @@ namespace {
 // get nearly all requests.
 constexpr Duration kWarmUpHeadStart = 3s;
 // A server's "level" is the fraction of its weight that it gets while warming up. The level normally follows HAProxy's
-// counters, but those are not read in an idle backend. After this long without a reading, it rises linearly with time.
+// counters, but those are not read in an idle backend. After this long without a reading, the level rises linearly with
+// time. This must exceed the interval between readings in a busy backend, which is normally 200 ms.
 constexpr Duration kWarmUpIdleAfter = 2s;
+// This must be 1 s, because update_level() divides the number of ticks by the warm-up's length in seconds.
 constexpr Duration kWarmUpTick = 1s;
 
-/// The result stays true while the server is being restored after a reload.
+/// Returns true if the server gets requests, or did so before a reload and is being restored.
 bool is_given_requests(const Server& server) {
   return server.last_known().in_rotation() && !server.decision().is_idle_backup;
 }

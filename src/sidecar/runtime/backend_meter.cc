@@ -12,14 +12,19 @@ constexpr Duration kMeterPause = 1s;
 // This shorter interval applies to processes that may exit, and lose their counters, before the next reading: old
 // processes after a reload, and any process that we reach through the master CLI.
 constexpr Duration kShortMeterPause = 200ms;
+// A period without a reading is still published if HAProxy replied within this time, which spans several readings.
+// After a longer silence, zeros would make the backends look idle.
 constexpr Duration kAnswerIsRecentFor = 5s;
-constexpr Duration kMeterPausePerRow = 5ms;  // One row of `show stat` costs HAProxy about 10 µs.
-// Requests from a longer gap between readings are dropped, because they would look like a burst of load.
+// The interval grows with the number of backends. One row of `show stat` was measured to cost HAProxy about 10 µs, so
+// the readings take at most 0.2% of a core.
+constexpr Duration kMeterPausePerRow = 5ms;
+// If HAProxy could not be read for longer than this, the requests of that gap are not published, because they would
+// look like a burst of load.
 constexpr Duration kCatchUpMost = 1min;
 // An old process forwards requests to the new process through a special "hand-over" server in each backend. With more
 // backends than this, we skip the rows of those servers, because the reply might get too long.
 constexpr std::size_t kHandOverRowsMax = 3000;
-// This allows for requests that arrive between `show info` and `show stat`.
+// has_inherited_counters() tolerates this many requests arriving between `show info` and `show stat`.
 constexpr std::uint64_t kStreamsSlack = 1000;
 
 template <typename Map>
@@ -29,8 +34,8 @@ auto& entry_of(Map& map, std::string_view name) {
 }
 
 std::int64_t errors_in(const haproxy::CountRow& row) {
-  // Our `status_5xx` includes `status_other`: requests whose client left before the response. They are not the
-  // backend's fault.
+  // `totals.status_5xx` includes `status_other`, which counts requests whose client left before the response. Subtract
+  // them, because they are not the backend's fault.
   const haproxy::Totals& totals = row.totals;
   return static_cast<std::int64_t>(row.is_http ? totals.status_5xx - row.status_other : totals.refused + totals.broken);
 }

@@ -9,14 +9,19 @@
 namespace shoal::sidecar {
 namespace {
 
+// The server table is reread at this interval until it shows the new address of a `server-template` slot. The interval
+// is short, because the slot cannot be enabled any earlier.
 constexpr Duration kAddressPoll = 10ms;
+// While HAProxy is unreachable, decisions are updated at most this often, so that a burst of changes shares one update.
 constexpr Duration kUnseenPassGap = 20ms;
-// shoal changes a drain that an operator has set only if it read the server's state at most this long ago.
+// shoal changes a drain that an operator has set only if it read the server's state at most this long ago. The older
+// the reading, the likelier shoal is to overwrite a newer command of the operator.
 constexpr Duration kMarkValidFor = 100ms;
 // If shoal manages servers only through haproxy.cfg, it reads HAProxy's server table this soon after a task changes, so
 // that the next file includes what an operator has just set by hand.
 constexpr Duration kReadBeforeWrite = 100ms;
-// This limits the extra `show stat` queries that accompany each read of the server table.
+// This limits the extra `show stat` queries that accompany each read of the server table. At a measured 0.1 to 0.2 ms
+// each, they cost HAProxy about 10 ms in total.
 constexpr std::size_t kDetailQueriesMax = 64;
 constexpr std::string_view kCrashedTwice =
     "HAProxy crashed twice when servers were added to this backend, so it is paused; if it has `option "
@@ -183,8 +188,9 @@ void HaproxyInstance::handle_session_events(Instant now, Outbox& out) {
         slots_.bind_marked_slots(now);
         saved_.on_retired(now, event.slot, session_);
         if (variables_.may_lease()) session_.keep_old_lease(event.slot);
-        // Ending its lease makes the old process forward new requests to the new process. Do that if there are static
-        // servers, because the reload may have removed one, and the old process has stopped checking their health.
+        // The old process uses its own servers while the sidecar renews a deadline (the "lease"), and afterwards
+        // forwards new requests to the new process. End the lease at once if there are static servers, because the
+        // reload may have removed one of them, and the old process has stopped checking their health.
         if (reader_.has_foreign_beside_hand_over()) session_.end_old_lease(event.slot);
         break;
       case Kind::kOldCount: old_.on_count(event, report); break;
@@ -556,7 +562,8 @@ void HaproxyInstance::add_step(Instant now, const PlannedStep& planned) {
   if (rotation_.gaps().on_step(now, server, planned.step)) next_read_at_ = now;
   if (brings_in(planned.step)) crashes_.comes(batch_.number(), server.backend_number);
   if (planned.step == Step::kTakeOut) drains_.watch(planned.row);
-  // Advancing this count makes the next step retry `del server`.
+  // Idle connections are purged at every nth refusal of `del server`. Advance the count, so that the next step is
+  // another `del server` and not another purge.
   if (planned.step == Step::kPurgeIdle) server.count_delete_refusal();
 }
 

@@ -30,6 +30,7 @@ bool HealthChecks::only_connects(const Server& server) const {
   if (server.slot.exists()) return observed.check_kind == haproxy::CheckKind::kConnect;
   const haproxy::ServerOptions& options = backends_.server_options(server.backend.view());
   const auto has = [&](std::string_view word) { return options.text().find(word) != std::string_view::npos; };
+  // The default interval is 2 s. An operator who has chosen rarer checks may not want additional probes either.
   return options.check_interval() <= 2s && !has("check-ssl") && !has("check-send-proxy");
 }
 

@@ -5,10 +5,11 @@
 namespace shoal::sidecar {
 namespace {
 
-// hold.lua lets requests wait at an empty backend until a deadline, which the sidecar advances at this interval. The
-// interval must be shorter than the few seconds by which the deadline lies ahead.
+// packaging/hold.lua lets requests wait at an empty backend until a deadline. At this interval, the sidecar moves the
+// deadline a few seconds into the future. With a much longer interval, the deadline would pass between renewals.
 constexpr Duration kLongHoldRenewalGap = 1s;
-// A task that is starting within this time of another task's clean stop is assumed to replace it.
+// A task that is starting within this time of another task's clean stop is assumed to replace it, so requests wait for
+// it. A much shorter time would fail requests during a slow restart.
 constexpr Duration kSuccessorStartsWithin = 1min;
 
 bool is_expected_back(const TaskRecord& task) {

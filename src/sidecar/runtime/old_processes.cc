@@ -8,11 +8,15 @@
 namespace shoal::sidecar {
 namespace {
 
-// The servers are rescanned periodically, because a server without a task can leave rotation without any event.
+// The sidecar rescans its servers at this interval to find those that it must poll in old HAProxy processes, because a
+// server without a task can leave rotation without any event. Each scan visits all servers.
 constexpr Duration kOldPollInterval = 250ms;
+// If the sidecar stops tracking ("abandons") an old process, the servers that may have requests there are not reported
+// as drained for this long. Clients can keep such a process alive for hours.
 constexpr Duration kAbandonedCountsFor = 24h;
-// All servers of an old HAProxy process are polled once it has been replaced for kPollAllAfter, or once kPollAllBehind
-// newer old processes exist. Both come well before the sidecar stops tracking the process.
+// The sidecar tracks at most kOldMax old processes, each for a limited time. Well before it abandons a process, it
+// polls all servers there to learn which are idle. It starts kPollAllAfter after the reload, or once kPollAllBehind
+// further reloads have left old processes behind.
 constexpr Duration kPollAllAfter = 10min;
 constexpr std::size_t kPollAllBehind = haproxy::kOldMax - 2;
 

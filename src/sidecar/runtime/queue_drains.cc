@@ -5,8 +5,10 @@
 namespace shoal::sidecar {
 namespace {
 
+// A leaving server keeps getting new requests until a poll shows that the queue is done, so the interval is short.
 constexpr Duration kQueuePollGap = 50ms;
-// A backend's last server stays at most this long to work off the queue. A stopping task normally times out sooner.
+// A backend's last server stays in rotation at most this long to work off the queue, so that a stuck queue cannot block
+// a drain forever. A stopping task normally times out sooner.
 constexpr Duration kQueueDrainMax = 1min;
 
 struct QueueCounts {

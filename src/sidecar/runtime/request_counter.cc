@@ -7,11 +7,13 @@ namespace shoal::sidecar {
 namespace {
 
 // These are the base polling intervals. The shorter applies when the sidecar must react quickly to the counters, for
-// example to take a failing server out of rotation (haproxy.eject).
+// example to take a failing server out of rotation (haproxy.eject). In test/bench, at 40 requests per second, 6 errors
+// got through before such a server was out.
 constexpr Duration kCountPause = 1s;
 constexpr Duration kCountPauseToEject = 200ms;
-// The polling interval grows with the number of `show stat` rows. A row costs HAProxy 10 µs and the sidecar 1 µs, so 5
-// ms per row takes about 0.2% of a core. Each command costs as much as several rows.
+// The polling interval grows with the number of `show stat` rows. A row costs HAProxy 10 µs and the sidecar 1 µs, so
+// pausing for 5 ms per row limits polling to about 0.2% of a core, or 0.5% for failing backends. Each command costs as
+// much as several rows.
 constexpr Duration kPausePerRow = 5ms;
 constexpr Duration kPausePerFailingRow = 2ms;
 constexpr std::size_t kRowsPerCommand = 8;
@@ -125,6 +127,8 @@ RequestCounter::Reading RequestCounter::on_servers(Instant now, std::string_view
     backend.totals.retries += traffic.last().retries;
     // Keep polling a server that may be hung, because a hang changes none of the backend's counters.
     if (traffic.waiting_since() != kNever) backend.has_traffic = traffic_poll_.is_needed = true;
+    // Poll faster while a server is failing or building a queue. The count of failures decays, so a single failure
+    // keeps it above 0.7 for about a third of a second.
     if ((traffic.latest().failures > 0.7 && options_.eject.is_on(counts.backend)) ||
         (traffic.has_backlog() && traffic.last().started > 0 && options_.eject.is_on_for_slow(counts.backend))) {
       backend.has_failures = failures_poll_.is_needed = true;

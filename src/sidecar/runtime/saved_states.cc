@@ -32,9 +32,11 @@ namespace {
 
 // Restoring waits at most this long for the old process's table, because the new process has no servers meanwhile.
 constexpr Duration kOldTableWait = 100ms;
-// We assume that a reload completes within this time, so a state saved more recently still counts as current.
+// We assume that a reload completes within this time, so a state saved more recently still counts as current. A much
+// longer time would put servers into rotation on stale information, without a probe.
 constexpr Duration kReloadTakesAtMost = 5s;
-// A server without a task is not restored from a state older than this, because its address may have been reused.
+// A server without a task is not restored from a state older than this, because its address may have been reused. With
+// a much shorter time, a slow restart of HAProxy would lose such servers although they work.
 constexpr Duration kUnclaimedValidFor = 60s;
 
 std::uint32_t mark_of(const Observed& observed) { return observed.is_operators() ? observed.admin : 0; }
@@ -130,8 +132,8 @@ void SavedStates::update(Instant now, Server& server, const haproxy::ServerRow& 
   Observed last = server.last_known();
   last.copy_from(shown);
   last.is_check_disabled = last.is_check_disabled && last.weight > 0 && !server.check.is_withheld();
-  // The operator changed the mark in the old process. A mark in the new process may thus be the outdated one that we
-  // restored, and must not count as a new action of the operator.
+  // If the operator changed the mark in the old process, we may already have restored the outdated mark in the new
+  // process. Clear `is_added_`, so that next_step() does not mistake that mark for a new action of the operator.
   if (mark_of(last) != saved.mark_) saved.is_added_ = false;
   if (saved.exists()) {
     SlowStart::on_row(now, server, shown);
@@ -175,8 +177,8 @@ std::optional<PlannedStep> SavedStates::next_step(Instant now, std::uint32_t row
   // Put a slot with nothing to restore into maintenance, because HAProxy's state file may have enabled it.
   if (!step && server.slot.exists()) {
     step = restore_as(haproxy::AdminState::kMaint, 0);
-    // Overwrite the saved state too. The reason for not restoring the slot may vanish with the task's record before the
-    // slot has reached maintenance.
+    // Overwrite the saved state too, to make this final. Otherwise the slot could be restored after all if its task's
+    // record, which holds the reason against restoring, is deleted first.
     server.saved.observed_.admin = haproxy::kAdminForcedMaint;
     server.saved.observed_.weight = 0;
   }

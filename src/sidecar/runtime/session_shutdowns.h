@@ -16,6 +16,8 @@ namespace shoal::sidecar {
 
 class SessionShutdowns {
  public:
+  // The sessions are listed at this interval. A longer interval would delay the retries, and a shorter one would burden
+  // HAProxy, because `show sess` prints every session.
   static constexpr Duration kListGap = 500ms;
 
   SessionShutdowns(const ServerTable& table, const SlotTable& slots, const Registry& registry)

@@ -9,7 +9,8 @@
 namespace shoal::sidecar {
 namespace {
 
-// After HAProxy has accepted a slot's new address, we wait this long for its server table to show the address.
+// After HAProxy has accepted a slot's new address, we wait this long for its server table to show the address. HAProxy
+// 3.0 applies the change a moment after it replies. A much longer wait would delay the retry of a lost change.
 constexpr Duration kAddressTimeout = 1s;
 
 void retry_differently(Server& server) {
@@ -137,7 +138,8 @@ std::uint32_t SlotAllocator::find_row_by_address(Instant now, const Slot& slot) 
   if (slot.is_free()) return ServerTable::kNone;
   if (slot.server != Slot::kNone) return slot.server;
   const std::uint32_t row = table_.find_or_add(backend, slot_name(slot.number, registry_.server_prefix()));
-  // We know all valid slots from the previous process, so do not wait for a task to claim this slot.
+  // If the sidecar managed the previous HAProxy process too, it knows every slot that should be in use. This slot is
+  // not among them, so do not wait for a task to claim it.
   if (row != ServerTable::kNone && knows_all_used_) table_[row].task.abandon(now, true);
   return row;
 }

@@ -103,7 +103,8 @@ class StepWriter {
     if (planned_.weight == 0) return;
     if (planned_.state == AdminState::kReady) return serve();
     phase_ = Phase::kAdd;
-    set_weight(planned_.weight);  // The weight identifies this drain or maintenance as an operator's.
+    // A weight above 0 shows that an operator, and not shoal, set this drain or maintenance.
+    set_weight(planned_.weight);
   }
 
   void leave_maintenance() {

@@ -30,9 +30,10 @@ using StepCommands = InlineVector<StepCommand, kStepCommandsMax>;
 struct StepContext {
   const haproxy::Traits& traits;
   const haproxy::ServerOptions& server_options;  // The options must stay valid until HAProxy has replied.
-  haproxy::ServerName name;                      // This is the server's name in HAProxy.
-  Endpoint endpoint;                             // Only Step::kAdd uses the endpoint.
-  const PoolFact* backend = nullptr;             // This is null if the backend is unknown.
+  // This is the server's name in HAProxy, which for a `server-template` slot differs from Server::name.
+  haproxy::ServerName name;
+  Endpoint endpoint;                  // Only Step::kAdd uses the endpoint.
+  const PoolFact* backend = nullptr;  // This is null if the backend is unknown.
   const Slot* slot = nullptr;
   bool check_first = false;  // The server must pass HAProxy's health check before it gets requests.
   bool may_check = true;     // The health check may be enabled immediately.

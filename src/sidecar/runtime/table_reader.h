@@ -44,13 +44,13 @@ class TableReader {
   /// Records that HAProxy does not have the server, or that its slot is being freed. Erases the server's row unless it
   /// is still needed.
   void on_absent(Instant now, std::uint32_t row, Reporter& report);
-  /// Returns the number of enabled "foreign" servers (not managed by shoal) in the backend, as of the last
+  /// Returns the number of "foreign" servers (not managed by shoal) that were in rotation in the backend at the last
   /// read_table().
   [[nodiscard]] std::uint32_t foreign_servers(std::string_view backend) const {
     const std::uint32_t number = table_.backend_number(backend);
     return number == ServerTable::kBackendsMax ? 0 : foreign_[number];
   }
-  /// Returns true if some backend has both an enabled foreign server and a "hand-over" server, through which an old
+  /// Returns true if some backend has both a foreign server in rotation and a "hand-over" server, through which an old
   /// HAProxy process forwards requests to the new process after a reload.
   [[nodiscard]] bool has_foreign_beside_hand_over() const { return hand_overs_.has_foreign_beside; }
 

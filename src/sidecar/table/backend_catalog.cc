@@ -87,8 +87,9 @@ void BackendCatalog::query_missing_files() {
   if (!missing_files_.empty()) query_tls_files();
 }
 
-/// A full batch of commands can be ignored here. Only server changes fill a batch, and the first batch of a connection
-/// has none.
+/// Asks HAProxy which TLS files it has loaded. The queries are dropped if the batch of commands is full. That is
+/// harmless, because the first batch of a connection always has room, and later queries are repeated while a file is
+/// missing.
 void BackendCatalog::query_tls_files() {
   std::array<bool, 3> is_asked{};
   each_tls_file(options_, [&](haproxy::TlsFiles files, std::string_view) {
@@ -167,7 +168,6 @@ ReasonText BackendCatalog::missing_backend_fault(std::string_view backend, std::
                                       " to one that exists");
   const char* separator = ": ";
   for (const haproxy::BackendName& name : names_) {
-    // Stop at the first name that does not fit completely.
     if (!out.append(joined<ReasonText>(std::exchange(separator, ", "), name.view()))) break;
   }
   return out;

@@ -18,9 +18,9 @@ namespace shoal::sidecar {
 /// Holds what the runtime socket reports about the configuration of a backend ("pool").
 struct PoolFact {
   haproxy::BackendName name;
-  std::uint32_t id = 0;        // This is HAProxy's numeric id of the backend.
-  FixedString<15> algorithm;   // This is the `balance` algorithm, without the `hash-type`.
-  bool has_cookie = false;     // The backend uses a persistence cookie.
+  std::uint32_t id = 0;       // This is HAProxy's numeric id of the backend.
+  FixedString<15> algorithm;  // This is the `balance` algorithm, without the `hash-type`.
+  bool has_cookie = false;
   bool is_published = true;    // Frontends skip a backend that is not published.
   bool is_tried = false;       // We have tested whether added servers get a cookie value.
   bool was_given_key = false;  // We have set a dynamic-cookie-key for the cookie test.

@@ -19,7 +19,7 @@ struct BackendConfig {
   bool lacks_cookie_key = false;        // The backend has a `cookie` line, but added servers would get no cookie value.
   bool has_stick_rule = false;
   bool has_external_check = false;  // With `option external-check`, adding a server with `check` crashes HAProxy.
-  bool uses_all_backups = false;    // The backend has `option allbackups`.
+  bool uses_all_backups = false;
   // The backend lacks the rule that lets requests wait for a server (lua.shoal_hold), although other sections have it.
   bool lacks_hold = false;
 };

@@ -24,10 +24,13 @@ namespace shoal::sidecar {
 class Crashes {
  public:
   static constexpr std::uint32_t kNone = 0xffffffff;
+  // A single crash may be a coincidence, but each further crash takes all backends down.
   static constexpr std::uint32_t kFatalTimes = 2;
-  // In careful mode, health checks start this long after the new process appears.
+  // In careful mode, health checks start this long after the new process appears. A much shorter delay would blame the
+  // checks when an operator restarts HAProxy repeatedly. A longer delay would leave the servers unchecked for longer.
   static constexpr Duration kBeforeChecks = 10s;
-  // A blamed backend gets no servers for this long. The pause doubles each time, up to kPauseMax.
+  // A blamed backend gets no servers for kPauseMin. The pause doubles each time, because every new attempt may crash
+  // HAProxy for all backends. kPauseMax bounds how long a repaired backend stays empty.
   static constexpr Duration kPauseMin = 1min;
   static constexpr Duration kPauseMax = 1h;
 
