@@ -18,7 +18,8 @@ const route::Declaration* DeclaredRoutes::find(const sidecar::TaskRecord& record
 }
 
 void DeclaredRoutes::sweep(Instant now, const sidecar::Registry& registry) {
-  // Routes can arrive before the registry has confirmed their task, so an entry without a task is kept for this long.
+  // Routes can arrive before the sidecar has confirmed their task's announcement, so an entry without a task is kept
+  // for this long. That is well above the 10 s that a confirmation query can take with all its retries.
   constexpr Duration kConfirmedWithin = 1min;
   std::erase_if(entries_, [&](const auto& entry) {
     const auto is_its = [&](std::uint32_t index) {

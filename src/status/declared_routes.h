@@ -18,8 +18,8 @@ class DeclaredRoutes {
   struct Key {
     std::string node;
     std::string backend;
-    // Identifies one run of a gossip task, whose routes are fixed by its first declaration. The id is 0 for an etcd
-    // key, whose routes may change.
+    // Identifies one run of a task that uses gossip. Such a task cannot change its routes during a run. The id is 0 for
+    // an etcd key, whose routes may change.
     std::uint64_t start_id = 0;
     friend auto operator<=>(const Key&, const Key&) = default;
   };

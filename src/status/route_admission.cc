@@ -8,8 +8,8 @@
 namespace shoal::status {
 namespace {
 
-/// Returns true if a HAProxy uses a failed task's server, or is about to use it again. While the sidecar cannot read
-/// HAProxy's table, as during a reload, the server counts as it was last seen.
+/// Returns true if a HAProxy uses a failed task's server, or is about to use it again. While the sidecar cannot query
+/// HAProxy, as during a reload, the server's last known state is used.
 bool may_get_requests(const sidecar::Core& core, const sidecar::TaskRecord& record) {
   for (std::size_t proxy = 0; proxy < core.proxies(); ++proxy) {
     const sidecar::HaproxyInstance& haproxy = core.instance(proxy);

@@ -18,14 +18,16 @@ class RouteAdmission {
   RouteAdmission(const sidecar::Core& core, const DeclaredRoutes& declared, route::Router& router)
       : core_(core), declared_(declared), router_(router) {}
 
-  /// Implements sidecar::RouteJudge::admits. `published` holds the routes that are in HAProxy's map.
+  /// Returns true if the task's routes allow it to join its backend (see sidecar::RouteJudge::admits). `published`
+  /// holds the routes that are in HAProxy's map.
   [[nodiscard]] bool admits(std::int64_t unix_ms, const route::Routes& published, const sidecar::TaskRecord& record,
                             bool is_allowed, bool is_ready);
   /// Returns and clears the set of task records whose routes were missing from HAProxy's map. The next call of `admits`
   /// for a record adds it again if its routes are still missing.
   [[nodiscard]] std::set<std::uint32_t> take_unpublished() { return std::exchange(unpublished_, {}); }
 
-  /// A task that gossip reports as failed keeps its routes for as long as HAProxy may send it requests.
+  /// Returns true if a task that gossip reports as failed still has routes. Such a task keeps its routes for as long as
+  /// HAProxy may send it requests.
   [[nodiscard]] bool has_failed_tasks() const { return !failed_.empty(); }
   /// Forgets the failed tasks that get no more requests. Returns true if any task was forgotten.
   [[nodiscard]] bool release_failed_tasks();

@@ -14,7 +14,8 @@ namespace {
 /// Returns 0 if the route is for `host`, whatever its path. Otherwise the result grows with the difference between
 /// `host` and the route's host.
 std::size_t distance_to_route(const std::string& host, std::string_view route) {
-  constexpr std::size_t kComparedMax = 32;  // This bounds the work for 10,000 routes with long hosts.
+  // Edit distance takes quadratic time, and there may be 10,000 routes, so only this many characters are compared.
+  constexpr std::size_t kComparedMax = 32;
   const std::string other(route::host_of(route));
   if (other == host || other == route::wildcard_of(host)) return 0;
   const std::string domain = other.starts_with("*.") ? other.substr(2) : other;

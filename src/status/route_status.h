@@ -15,14 +15,14 @@
 
 namespace shoal::status {
 
-/// Describes the progress of the reload with which `shoal proxy` adds a backend to HAProxy.
+/// Describes the progress of the HAProxy reload that `shoal proxy` performs in order to add a backend.
 struct BackendReload {
   bool is_loading = false;
   bool is_wanted = false;  // The generated haproxy.cfg has the backend, or is about to get it.
   std::string_view fault{};
 };
 
-/// Returns true if HAProxy's route map sends every granted route to `backend`.
+/// Returns true if HAProxy's route map sends every route in `verdict.granted` to `backend`.
 [[nodiscard]] bool are_published(const route::Routes& published, const route::Router::Grant& verdict,
                                  std::string_view backend);
 

@@ -12,7 +12,9 @@
 namespace shoal::status {
 namespace {
 
-constexpr Duration kCountsFor = 3s;  // Request counts older than this are too stale to show as current.
+// Request counts older than this are too stale to show as current. The sidecar normally reads them about once a second,
+// so one late reading is tolerated.
+constexpr Duration kCountsFor = 3s;
 
 /// Accumulates the state of one server across all HAProxies.
 struct Shown : ProxyTally {
@@ -78,8 +80,8 @@ ReasonDetails reason_details(const sidecar::Core& core, const sidecar::TaskRecor
   return details;
 }
 
-/// Returns the initial value for every task. If the sidecar never read the server list of a HAProxy process from before
-/// a reload, that process may have requests for any task.
+/// Returns the value from which each task's `Shown` starts. If the sidecar never read the server list of a HAProxy
+/// process from before a reload, that process may have requests for any task.
 Shown shown_of_any_task(const sidecar::Core& core) {
   Shown shown;
   for (std::size_t i = 0; i < core.proxies(); ++i) {
@@ -141,8 +143,8 @@ ServerCondition condition_of(const sidecar::Core& core, const sidecar::ServerVie
   out.by_hand = server.observed.is_operators() || (!serves && has_task && is_task_out_by_hand(core, server.fact));
   out.missing = sidecar::wants_rotation(server.row->decision().goal) && !server.row->decision().is_kept() && !serves &&
                 !out.by_hand && !server.is_ejected && !server.is_standby;
-  // Use the drain poller's count only while the server is draining in maintenance. A server in HAProxy's DRAIN state is
-  // not polled, and a server that is back in rotation still has its last, stale count.
+  // `drain.in_flight()` is polled only while the server is finishing its requests in maintenance. The count is stale if
+  // the server is in HAProxy's DRAIN state or back in rotation.
   const std::uint64_t polled = server.observed.is_draining() ? server.row->drain.in_flight() : 0;
   const std::uint64_t counted = has_counts && server.observed.present ? server.row->traffic().in_flight() : 0;
   out.requests = std::max(polled, counted) + server.row->old.in_flight();

@@ -35,8 +35,8 @@ class OwnedServer {
   [[nodiscard]] bool is_intended() const { return task_.standing.by_operator || is_key_draining(); }
   [[nodiscard]] bool needs_a_fix() const { return announce::needs_a_fix(task_.standing.reason, is_intended()); }
   [[nodiscard]] bool is_leaving() const { return task_.has_ended || task_.departs; }
-  /// Returns true if a running task has withdrawn its server while the worker is suspended, restarting or being
-  /// replaced.
+  /// Returns true if a running task has taken its server out of rotation ("withdrawn" it) while the worker is
+  /// suspended, restarting or being replaced.
   [[nodiscard]] bool is_withdrawn() const { return !task_.has_ended && task_.departs && !task_.is_etcd_key; }
 
   [[nodiscard]] ServerState state_if_idle() const {

@@ -49,7 +49,8 @@ struct OwnerFacts {
   bool is_etcd_key = false;
   bool is_host_silent = false;
   bool is_being_probed = false;
-  bool has_role = false;     // task.backup, task.warm_up or health.any_of applies to the server now.
+  // True if the setting task.backup, task.warm_up or health.any_of currently affects the server.
+  bool has_role = false;
   bool awaits_tags = false;  // A traffic-splitting rule uses tags that the task has yet to fetch from Amazon ECS.
 };
 

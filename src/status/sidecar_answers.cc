@@ -70,7 +70,7 @@ admin::SidecarRow sidecar_row(Instant now, const SidecarAnswer& sidecar) {
 std::string why_not_in_backend(const announce::AnnouncerSet& sidecars, const Announcer& announcer, Instant since) {
   if (!announcer.is_ready() && sidecars.backends().front().announcer->is_ready())
     return "the worker is not accepting connections on this service, or is unhealthy";
-  // A secondary backend is announced only to sidecars that support several backends.
+  // If a task joins several backends, older sidecars are told only about the first, so the others may have no sidecar.
   if (announcer.sidecars_here() == 0)
     return "the sidecars are too old for a task with several backends; update the sidecars";
   std::string why;

@@ -12,7 +12,8 @@ namespace {
 
 // To keep the report readable, each kind of finding lists at most this many servers.
 constexpr std::size_t kServersMost = 32;
-// Clock skew is reported if a task's start time is more than this many milliseconds in the future.
+// Clock skew is reported if a task's start time is more than this many milliseconds in the future. A much lower limit
+// would also report ordinary clock drift.
 constexpr std::int64_t kClockMost = 60'000;
 
 /// In the mode "render", shoal manages servers by writing haproxy.cfg, so the runtime socket is optional.
@@ -52,6 +53,7 @@ admin::Finding finding_of(const ListedServer& server, admin::Severity severity) 
 }
 
 void find_wrongly_failed(const sidecar::Registry& registry, Instant now, std::vector<admin::Finding>& out) {
+  // False failure reports are intermittent, so the finding stays visible for this long after the last report.
   constexpr Duration kShownFor = 5min;
   std::size_t count = 0;
   std::string example;
@@ -76,7 +78,7 @@ void find_wrongly_failed(const sidecar::Registry& registry, Instant now, std::ve
 
 /// Reports the tasks that can reach this sidecar but that the sidecar cannot reach, and returns their number.
 std::size_t find_unreachable(const sidecar::Registry& registry, Instant now, std::vector<admin::Finding>& out) {
-  // An unreachable task announces itself at least twice in this time, so its finding stays visible.
+  // A task that gets no response repeats its announcement at least twice in this time, so its finding stays visible.
   constexpr Duration kShownFor = 1min;
   std::size_t count = 0;
   for (std::uint32_t i = 0; i < registry.size(); ++i) {

@@ -7,8 +7,8 @@
 namespace shoal::status {
 namespace {
 
-/// Adds one server to the counts in `row`. The caller has already counted in `row.by_hand` all tasks that an operator
-/// took out of rotation, because such a task may have no server in HAProxy. They are not counted again here.
+/// Adds one server to the counts in `row`. If an operator has taken the server's task out of rotation, `row.by_hand` is
+/// not incremented. The caller counts such tasks itself, because they may have no server in HAProxy.
 void count_server(const sidecar::Core& core, const sidecar::ServerView& server, admin::ProxyRow& row) {
   const ServerCondition condition = condition_of(core, server, false);
   if (server.row->gets_requests()) {

@@ -44,8 +44,8 @@ admin::Finding rotation_finding(const TaskReport& report, const HostFacts& host,
   if (report.own.registered != admin::Registered::kUnasked) return out;
   if (report.sidecars.sidecars_here() > 0) {
     if (!report.ready(Instant{}).healthy) return out;
-    // The task counts as ready if older responses are included, so a sidecar has merely stopped responding. Its HAProxy
-    // keeps the servers that it has.
+    // The task would count as ready if sidecar responses from before `since` were included. So a sidecar has accepted
+    // the task and then stopped responding, and its HAProxy still has the task's server.
     out.seen = why_not_served(report.sidecars, since);
     out.matters = "HAProxy keeps its current servers; none is added or removed until the sidecar answers";
     out.fix = "check that the sidecar is running, and its log";
@@ -94,8 +94,8 @@ void find_open_ports(const TaskReport& report, const HostFacts& host, std::vecto
   }
 }
 
-/// Reports each sidecar that keeps the task out of rotation. `said` is the text of the task's main finding, and a
-/// reason that already appears there is normally not repeated.
+/// Reports each sidecar that keeps the task out of rotation. `said` is the text of the main finding, which explains why
+/// the task is not ready. A reason that already appears in `said` is normally not repeated.
 void find_refusals(const TaskReport& report, const admin::TaskStatus& task, Instant since, std::string_view said,
                    std::vector<admin::Finding>& out) {
   for (std::size_t i = 0; i < report.sidecars.backends().size() && i < task.services.size(); ++i) {

@@ -19,8 +19,8 @@ struct TaskReport {
   const admin::TaskHealth& latch;
   TaskCondition own;
 
-  /// Returns true if the task can know how many HAProxies have it in rotation. A task that uses etcd and knows no
-  /// sidecar cannot.
+  /// Returns true if the task can know how many HAProxies have it in rotation. Only sidecars report that number, so the
+  /// result is false for a task that uses etcd and knows no sidecar.
   [[nodiscard]] bool counts_proxies() const;
   [[nodiscard]] bool is_out_by_hand() const;
   [[nodiscard]] admin::Blockers blockers() const;

@@ -15,8 +15,8 @@ void Core::observe_node(const wire::NodeState& node) {
   if (node.name == options_.name.view()) return;
   const auto state = static_cast<State>(node.state);
   const bool is_gone = state == State::kDead || state == State::kLeft;
-  // Apply a newer incarnation even if the member is gone, because the member may have changed its tags and then left
-  // between two push/pulls.
+  // Apply a newer incarnation (version of the member's state) even if the member is gone, because the member may have
+  // changed its tags and then left between two push/pulls.
   const Slot known = members_.find(node.name);
   if (!is_gone || known == kNoSlot || node.incarnation > members_[known].incarnation) {
     apply_alive(AliveNews{.message = {node.incarnation, node.name, node.addr, node.port, node.meta, node.vsn},

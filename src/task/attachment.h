@@ -21,9 +21,11 @@ namespace shoal::task {
 
 class Attachment final {
  public:
-  /// The polling interval bounds how long the server's exit goes unnoticed.
+  /// A longer polling interval would send more requests to a server that has exited. A shorter interval would cost more
+  /// CPU time, because each poll queries the kernel.
   static constexpr Duration kLookEvery = 200ms;
-  /// Limits how long a replacement listener gets requests without having passed the readiness check.
+  /// A replacement listener that has not passed the readiness check leaves rotation at the first poll after this time.
+  /// The value lies between one and two polling intervals, so the listener gets about 400 ms.
   static constexpr Duration kRecheckWithin = 300ms;
   /// With SO_REUSEPORT, a server has one listener per process. Tracking a subset is enough, because any listener that
   /// survives between polls shows that the server is the same.

@@ -9,18 +9,18 @@
 namespace shoal::task {
 namespace {
 
-// The worker's connections are polled at the first interval, or at the faster second interval once they are all that
-// the drain is waiting for.
+// The worker's connections are normally polled every kPortCheckInterval. Once the drain is waiting only for requests to
+// finish, polling speeds up to kDecisiveCheckInterval, because any delay then lengthens the drain.
 constexpr Duration kPortCheckInterval = 100ms;
 constexpr Duration kDecisiveCheckInterval = 25ms;
 // The task waits this long for the sidecars before it blocks connections. Each sidecar has been asked three times by
 // then, so a single lost datagram cannot cause a block, which would delay requests.
 constexpr Duration kBlockAfter = 2s;
 // With a plain (not JSON) etcd value, the task waits at least this long before it blocks connections. A plain value
-// cannot say "draining", and some sidecars, including older releases, miss the separate flag that announces a stop. If
-// too few servers remain, such a sidecar keeps this server in rotation until other stopping tasks have exited, and a
-// block would fail its requests. A 20 s drain still has 6 s left for HAProxy's check to fail, and 5 s for requests to
-// finish.
+// cannot say "draining", so a sidecar may mistake the stop for a failure. (Older releases always do, because they
+// ignore the separate flag that announces a stop.) If most tasks stop at once, such a sidecar keeps the last servers in
+// rotation until the first tasks have exited. Blocking after 3 s failed requests to those servers. The value is the
+// default drain time of 20 s, minus kCheckFailsWithin, minus 5 s for requests to finish.
 constexpr Duration kBlockHeldAfter = 9s;
 // HAProxy marks a blocked server down within this time. With the default server options, it takes up to 2 s until the
 // next check, and then three checks time out after 1 s each.
@@ -28,7 +28,9 @@ constexpr Duration kCheckFailsWithin = 6s;
 // The ports count as idle after this long without a connection. By then the sidecars have learned that the task left
 // the cluster, and HAProxy has sent its pending requests.
 constexpr Duration kUnconnectedFor = 2s;
-// A steady stream of short requests may never leave a gap, so these two limits end the wait for a gap.
+// A steady stream of short requests may never leave the worker idle. These limits end the wait for an idle moment,
+// while the task is still in rotation and after it has left rotation, respectively. Shorter limits would interrupt more
+// requests, and longer limits would delay the worker's replacement.
 constexpr Duration kBusyInRotationFor = 2s;
 constexpr Duration kBusyWithdrawnFor = 5s;
 
@@ -86,8 +88,8 @@ void Drain::on_port_check(Instant now, const Traffic& traffic) {
   if (now < next_port_check_) return;
   traffic_ = traffic;
   const bool may_be_held = !witnesses_.etcd_says_draining && now - began_ < kBlockHeldAfter;
-  // Continued traffic indicates a dead reader of etcd only if the task is stopping permanently. During a restart, a
-  // sidecar that is short of servers may keep this server on purpose, and the next worker will serve the same port.
+  // If requests keep arriving during a permanent stop, assume that a sidecar which reads etcd has died. This does not
+  // hold during a restart, when a sidecar that is short of servers may keep this server in rotation on purpose.
   const bool is_stop_overdue =
       phase_ >= Phase::kDepart && !may_be_held && has_lasted(decisive_since_, kBlockAfter, now);
   is_reader_lost_ = is_reader_lost_ || (witnesses_.uses_etcd && is_stop_overdue && traffic.has_fresh_request);
@@ -110,8 +112,9 @@ void Drain::follow_senders(Instant now) {
     traffic_.reset();
     next_port_check_ = now;
   }
-  // Idle ports may substitute for the confirmation of a sidecar that is unable to confirm drains. They prove nothing
-  // while a sidecar has not responded or etcd's readers have not had time, because more requests may still arrive.
+  // If a sidecar is unable to confirm drains, idle ports count as its confirmation. But more requests may still arrive
+  // until every sidecar has responded and the programs that read etcd have had time to react, so idle time does not
+  // count before then.
   if (!witnesses_.etcd_aside || witnesses_.sidecar_silent) unconnected_since_ = kNever;
 }
 

@@ -57,15 +57,15 @@ class Drain final {
     // True if a sidecar cannot see the requests of a HAProxy process from before a reload.
     bool sidecar_unsure = false;
     bool uses_etcd = false;
-    // True if the task's etcd value is JSON, which can say "draining". Sidecars obey that even if too few servers
-    // remain.
+    // True if the task's etcd value is JSON, and so can carry the state "draining". Sidecars take a draining task out
+    // of rotation even if too few servers remain.
     bool etcd_says_draining = false;
     bool etcd_aside = false;  // The readers of etcd have had time to send requests elsewhere.
     bool etcd_left = false;   // True if the task's etcd keys are deleted, or the deletion has timed out.
   };
   /// Specifies how much evidence makes a connection count as a request, depending on the connection's source host.
   struct Criteria {
-    // Applies to hosts whose sidecars are all alive and can see all their HAProxy processes.
+    // Applies to connections from hosts whose sidecars are all alive and can query all their HAProxy processes.
     Evidence from_live_sidecars = Evidence::kClear;
     Evidence from_others = Evidence::kClear;
     bool is_decisive = false;  // If true, the drain ends as soon as a check finds no request.
@@ -74,7 +74,7 @@ class Drain final {
   struct Traffic {
     std::uint64_t requests = 0;
     bool has_long_request = false;
-    bool has_connection = false;  // This is also true if the kernel cannot list the connections.
+    bool has_connection = false;  // True if a connection is open, or if the kernel cannot list the connections.
     bool has_fresh_request = false;
   };
 

@@ -7,12 +7,12 @@
 namespace shoal::task {
 namespace {
 
-/// A connection counts as busy for this long after a response. A client with more requests is expected to send the next
-/// request sooner.
+/// A connection counts as busy for this long after a response, because the client may be about to send another request.
+/// A much shorter time would stop the worker between two such requests, and a longer time would delay drains.
 constexpr Duration kPause = 400ms;
-/// If both sides last sent data in the same kernel clock tick, the connection counts as busy for this long. The cause
-/// may be a finished multi-packet response, which the client acknowledges at once, or a new request right behind a
-/// response. The two cases look alike, and few requests take longer than this.
+/// If both sides last sent data in the same kernel clock tick, the connection counts as busy for this long. Either the
+/// worker has finished a multi-packet response, which the client acknowledges at once, or a new request has arrived
+/// right behind a response. The two cases look alike, so wait long enough for most requests to finish.
 constexpr Duration kUnclearMost = 3s;
 /// Replaces kUnclearMost if the worker has sent no more packets than it received. Multi-packet responses are rare on
 /// such a connection, so a pending request is more likely.
@@ -20,8 +20,11 @@ constexpr Duration kLikelyMost = 6s;
 /// An HTTP/2 client sends control frames within this time after a response, so only later data is clearly a new
 /// request.
 constexpr Duration kReplyWithin = 100ms;
-/// A client is expected to acknowledge a response within this time.
+/// A client is expected to acknowledge a response within this time, which is just above Linux's usual delayed-ACK
+/// timeout of 40 ms.
 constexpr Duration kAcknowledgedWithin = 50ms;
+/// A request counts as long once either side has been silent for this time. A drain may give up waiting for a stream of
+/// short requests, but waits for long requests, so a much larger value would interrupt slow requests.
 constexpr Duration kLongRequest = 500ms;
 
 /// Returns true if both sides last sent data in the same kernel clock tick, and no later ACK reveals the order.

@@ -16,17 +16,19 @@ constexpr Duration kFirstPatience = 1s;
 constexpr Duration kLaterPatience = 3s;
 // A task departs at least this long before it deletes its keys, so that sidecars can read in etcd that it is stopping.
 constexpr Duration kLeadForEtcd = 750ms;
-// The task leaves rotation this long before the drain's deadline. A stop needs less time than a restart, because the
-// task then waits another second while it leaves the cluster.
+// The task leaves rotation this long before the drain's deadline, so that short requests can finish. The margin is
+// smaller for a stop, because a stopping task spends another second leaving the cluster.
 constexpr Duration kLastMomentOfRestart = 1s;
 constexpr Duration kLastMomentOfStop = 250ms;
-// The task returns to rotation only if more than this much time is left for serving.
+// The task returns to rotation only if it can serve for longer than this. A shorter return would not be worth two more
+// changes in every HAProxy.
 constexpr Duration kShortestReturn = 500ms;
+// Response times are sampled only a few times a second, so a request may take this much longer than was observed.
 constexpr Duration kSlowRequestMargin = 300ms;
 
-/// Returns how much earlier the task must leave rotation so that a request as slow as `slowest_request` can finish.
-/// Returns zero for very slow requests such as long polls, because new requests would time out in HAProxy while the
-/// task waits for those.
+/// Returns the extra time by which the task must leave rotation early, so that a request as slow as `slowest_request`
+/// can finish. Returns zero for very slow requests such as long polls, because new requests would time out in HAProxy
+/// if the task were out of rotation for that long.
 Duration lead_for(Duration slowest_request) {
   const Duration needed = slowest_request + kSlowRequestMargin;
   return needed > kLaterPatience ? Duration{} : std::max(Duration{}, needed - kLastMomentOfRestart);

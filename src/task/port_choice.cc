@@ -14,7 +14,8 @@ namespace {
 // A server that uses both sets them up in quick succession.
 constexpr Duration kSocketsHeadStart = 1s;
 // A worker has "settled" (finished starting) when its set of ports has not changed for kSettledAfter, and it has used
-// less than kBusyTime of CPU in that period, which is 8% of one core.
+// less than kBusyTime of CPU in that period, which is 8% of one core. A shorter period could select a metrics port that
+// opens before the main port. A longer period would delay workers that choose their own port.
 constexpr Duration kSettledAfter = 5s;
 constexpr Duration kBusyTime = 400ms;
 

@@ -70,8 +70,8 @@ class PortChoice {
  public:
   struct Options {
     std::uint16_t offered = 0;
-    // Waiting for a better port ends this long after the worker's start. The task sets this to 3/4 of
-    // worker.ready_timeout.
+    // PortChoice stops waiting for a better port this long after the worker's start. The task sets this to 3/4 of
+    // worker.ready_timeout, which leaves time for the readiness check.
     Duration patience = 45s;
     PortSource previous = PortSource::kNone;  // This and `previous_port` describe the last worker that served.
     std::uint16_t previous_port = 0;

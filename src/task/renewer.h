@@ -8,8 +8,9 @@
 //   Moving     If the new worker has its own port, the task announces that port and keeps the old worker as a fallback.
 //   Changing   If both workers share a listening socket, the task drains the old worker instead.
 //
-// Each worker has a sequence number, called its generation. The next worker to start runs the new program, so it
-// satisfies a renewal request whatever caused it to start. Its generation is the "ticket" that identifies the request.
+// Each worker has a sequence number, called its generation. A renewal request is satisfied by the next worker that
+// starts, even after a crash, because any new worker runs the updated program. So that worker's generation serves as
+// the request's id, or "ticket".
 #pragma once
 
 #include <cstdint>
@@ -23,13 +24,14 @@ namespace shoal::task {
 
 class Renewer final {
  public:
-  /// The trial is long enough that a program which opens its port and then fails to reach its database has usually
-  /// exited.
+  /// A program that opens its port and then fails to reach its database has usually exited within this time. A longer
+  /// trial would catch more failures, but would delay every renewal.
   static constexpr Duration kTrial = 1500ms;
   /// The old worker is kept for this long after HAProxy has switched ports, in case the new worker crashes on its first
   /// requests.
   static constexpr Duration kStandBy = 1s;
-  /// The renewal fails if some HAProxy has not switched to the new port within this time.
+  /// The renewal fails if some HAProxy has not switched to the new port within this time. With a much shorter limit, a
+  /// slow HAProxy reload or a sidecar's restart would fail a good renewal.
   static constexpr Duration kMoveMost = 30s;
 
   enum class Check : std::uint8_t { kPending, kPassed, kFailed };

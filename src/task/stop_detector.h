@@ -25,7 +25,8 @@ struct WorkerProcess {
 
 class StopDetector {
  public:
-  /// Shorter pauses are ignored, because they do not justify a change in every HAProxy.
+  /// A worker counts as stopped only after this long. A shorter time would update every HAProxy for each brief pause,
+  /// and a longer time would leave more requests hanging.
   static constexpr Duration kGrace = 1500ms;
   static constexpr std::size_t kWatchedMax = 8;
   static constexpr std::uint32_t kAllServices = ~0U;
@@ -38,7 +39,8 @@ class StopDetector {
   /// Skips the kGrace delay. Call this if the stop is known to last, as when the worker is waiting for terminal access.
   void skip_grace(Instant now) { verdict_at_ = earlier(verdict_at_, now); }
 
-  /// Returns one process from each group of siblings with the same command line, preferring a running process.
+  /// Returns one process from each of the first kWatchedMax groups of siblings with the same command line, preferring a
+  /// running process.
   [[nodiscard]] std::span<const WorkerProcess> watched() const { return {watched_.begin(), watched_.size()}; }
   /// Returns true if a process in watched() is stopped, and probes have not shown that to be harmless.
   [[nodiscard]] bool is_undecided() const { return verdict_at_ != kNever; }

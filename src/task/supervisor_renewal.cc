@@ -8,7 +8,7 @@ namespace shoal::task {
 namespace {
 
 // After switching to the new worker, the task returns to rotation within this time, even if the old worker has not
-// exited.
+// exited. A much longer wait would fail requests to a backend's only task, because HAProxy lets them wait for just 5 s.
 constexpr Duration kReturnMost = 1s;
 // After the old worker exits, the task waits this long before it returns to rotation, so that HAProxy notices the
 // closed connections. HAProxy keeps idle connections while a server is in maintenance, and would otherwise reuse them

@@ -12,7 +12,8 @@ namespace shoal::tls {
 
 inline constexpr std::string_view kUsableKeys = "RSA or ECDSA (P-256, P-384, P-521)";
 
-/// A certificate's origin determines which critical extensions it may have in addition to those that Mbed TLS supports.
+/// Says where a certificate comes from. The origin determines which critical extensions are accepted, beyond those that
+/// Mbed TLS supports.
 enum class Origin : std::uint8_t {
   kTrusted,  // A certificate in the CA file may have name constraints, which ChainVerifier enforces.
   kOwn,      // The client's own certificate may have any extension, because the server verifies it.

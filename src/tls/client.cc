@@ -223,7 +223,7 @@ Bytes Client::read() {
   while (my.state == State::kOpen) {
     const int code = mbedtls_ssl_read(&my.ssl, my.plain.data(), my.plain.size());
     if (code > 0) return Bytes(my.plain).first(static_cast<std::size_t>(code));
-    // Mbed TLS 3.6.0 returns WANT_READ before a session ticket even if input remains.
+    // When Mbed TLS 3.6.0 encounters a session ticket, it returns WANT_READ even if input remains.
     if (code == MBEDTLS_ERR_SSL_WANT_READ && !my.in.empty()) continue;
     if (code == MBEDTLS_ERR_SSL_WANT_READ || code == MBEDTLS_ERR_SSL_WANT_WRITE) return {};
 #if defined(MBEDTLS_ERR_SSL_RECEIVED_NEW_SESSION_TICKET)

@@ -15,7 +15,8 @@ constexpr int kKeyUpdate = 24;             // Neither Mbed TLS 2.28 nor 3 suppor
 /// send different alerts for this.
 bool is_about_our_certificate(const Failure& failure) {
   switch (failure.alert) {
-    // Once the server has sent its certificate, the cipher is agreed, so a cipher mismatch cannot be the cause.
+    // This alert can also mean a cipher mismatch, but not after the server has sent its certificate, because the cipher
+    // is agreed by then.
     case MBEDTLS_SSL_ALERT_MSG_HANDSHAKE_FAILURE: return failure.has_seen_certificate;
     case kCertificateRequired:
     case MBEDTLS_SSL_ALERT_MSG_NO_CERT:

@@ -17,8 +17,8 @@ class PlanSchedule {
   void plan_all() { plans_all_ = true; }
   void plan_all_at(Instant at) { all_at_ = earlier(all_at_, at); }
   void plan(std::uint32_t row) { changed_.insert(row); }
-  /// Marks a server whose next step depends on other servers. The server is included in every pass, until the next full
-  /// pass clears the mark.
+  /// Marks a server whose next command depends on other servers. The server is planned in every pass, until the next
+  /// pass over all servers clears the mark.
   void plan_with_others(std::uint32_t row) { dependent_.insert(row); }
 
   [[nodiscard]] bool has_work() const { return plans_all_ || !changed_.empty(); }

@@ -13,7 +13,7 @@
 
 namespace shoal::sidecar {
 
-/// Accumulates the changes of all HAProxies that the sidecar manages.
+/// Accumulates the change notifications from all HAProxies that the sidecar manages.
 struct Changes {
   explicit Changes(std::size_t records_max) : statuses(records_max) {}
 

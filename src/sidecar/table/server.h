@@ -2,7 +2,7 @@
 // of which is modified only by its own methods or by its friend class.
 //
 // An "old process" is a HAProxy process that is still finishing its requests after a reload. "HAProxy's table" is the
-// output of `show servers state`.
+// output of `show servers state`. A server's "goal" is the state that the sidecar wants the server to have.
 #pragma once
 
 #include <array>
@@ -66,8 +66,8 @@ class SlotBinding {
   friend class SlotAllocator;
   std::uint32_t index_ = NameIndex::kNone;
   std::uint32_t number_ = 0;
-  // True if a drain or maintenance that an operator set on the slot may be left over from the slot's previous user. The
-  // flag is cleared once the slot is seen in neither state.
+  // True if the slot's drain or maintenance state may have been set by an operator for the slot's previous server. The
+  // flag is cleared once the slot is seen without such a state.
   bool may_inherit_mark_ = false;
 };
 
@@ -90,8 +90,8 @@ class RotationState {
   /// Returns true if this failing server is kept in rotation because its backend would otherwise have too few servers,
   /// and the sidecar has logged that.
   [[nodiscard]] bool is_held() const { return is_held_; }
-  /// Returns whether and how the server is on standby (kept in reserve, without requests). Unlike the value in
-  /// `decision()`, this value lasts until HAProxy shows the server with a weight again.
+  /// Returns whether and how the server is on standby (kept in reserve, without requests). When the sidecar decides to
+  /// end the standby, `decision()` changes at once, but this value changes only when HAProxy reports a nonzero weight.
   [[nodiscard]] Standby standby() const { return standby_; }
   /// Returns the server's last known address, for use when neither HAProxy nor a task can supply an address.
   [[nodiscard]] const Endpoint& address() const { return address_; }
@@ -99,8 +99,8 @@ class RotationState {
   /// (see Mark::kClosedDrain).
   [[nodiscard]] bool has_closed_drain() const { return has_closed_drain_; }
   [[nodiscard]] bool was_open() const { return was_open_; }
-  /// Returns true if the sidecar has lost contact with the server's task, and a new server has since joined the
-  /// backend.
+  /// Returns true if the sidecar has lost contact with the server's task, and counts a server that has since joined the
+  /// backend as its replacement. Each new server replaces at most one lost server.
   [[nodiscard]] bool is_replaced() const { return is_replaced_; }
 
  private:
@@ -108,7 +108,7 @@ class RotationState {
   friend class Server;
   Decision decision_;
   Endpoint address_;
-  // Since this time, backup servers have been held back because this server is expected to enter rotation.
+  // Backup servers get no requests while this server is expected to enter rotation. That wait began at this time.
   Instant expected_since_ = kNever;
   Standby standby_ = Standby::kNo;
   bool is_held_ = false;
@@ -151,7 +151,7 @@ class OldRequests {
   };
   std::array<InProcess, haproxy::kOldMax> processes_;
   bool in_abandoned_process_ = false;
-  Goal goal_ = Goal::kNone;  // This was the server's goal (desired state) at the last poll.
+  Goal goal_ = Goal::kNone;  // This was the server's goal at the last poll.
   Endpoint address_;
 };
 
@@ -186,12 +186,13 @@ class SavedState {
   friend class SavedStates;
   static constexpr std::uint8_t kNoProcess = 0xff;
   Observed observed_;
-  Instant valid_at_{};                     // The previous process was last known to serve at this time.
-  bool is_from_reload_ = false;            // True if the previous process served until the current one took over.
-  bool is_inherited_ = false;              // True if the state was copied from the server at the task's previous port.
-  bool is_added_ = false;                  // True if shoal had to add the server to the current process.
-  std::uint8_t old_process_ = kNoProcess;  // Identifies the old process whose final table has yet to be read.
-  // Holds the admin state bits that an operator had set, as known before the old process's final table is read.
+  Instant valid_at_{};           // The previous process was last known to serve at this time.
+  bool is_from_reload_ = false;  // True if the previous process served until the current one took over.
+  bool is_inherited_ = false;    // True if the state was copied from the server at the task's previous port.
+  bool is_added_ = false;        // True if shoal had to add the server to the current process.
+  // Identifies the old process from which the sidecar must still read the server's final state.
+  std::uint8_t old_process_ = kNoProcess;
+  // Holds the admin state bits (drain or maintenance) that an operator had set, as last seen before the reload.
   std::uint32_t mark_ = 0;
 };
 
@@ -217,8 +218,8 @@ class GapState {
  private:
   friend class CheckGaps;
   LocalEvidence evidence_;
-  // True if HAProxy had the server before this sidecar started, unless HAProxy had only just loaded it from a file that
-  // shoal wrote.
+  // True if the server was already in HAProxy when this sidecar started. The flag stays false if HAProxy had only just
+  // loaded the server from a configuration file that shoal wrote.
   bool was_inherited_ = false;
   bool is_check_stopped_ = false;
   // The following fields reflect the last read of HAProxy's table.
@@ -232,9 +233,10 @@ class GapState {
   bool was_revived_ = false;
 };
 
+/// Describes how far shoal has got in replacing a server that it did not add (the setting haproxy.adopt).
 enum class Foreign : std::uint8_t {
   kNo,
-  kStands,  // The server is left alone, because no server of shoal's replaces it yet.
+  kStands,  // The server is left alone, because shoal has not added a replacement yet.
   kGoes,    // The server is taken out of rotation and then deleted.
   kOut,     // The server is kept in maintenance, because HAProxy cannot delete it.
 };
@@ -253,8 +255,9 @@ class AdoptionState {
 /// Tracks whether the last change of the traffic-splitting rules has taken effect for the server.
 class ShareState {
   friend class ShareProgress;
-  bool is_settled_ = true;           // True once HAProxy shows the server as the new rules require.
-  bool has_older_requests_ = false;  // True if the next counter sample includes requests from before the rules changed.
+  bool is_settled_ = true;  // True once HAProxy shows the server as the new rules require.
+  // True if HAProxy's counters, when next read, will include requests from before the rules changed.
+  bool has_older_requests_ = false;
   bool was_ejected_ = false;
 };
 
@@ -327,8 +330,8 @@ class Server {
   [[nodiscard]] bool is_backup() const { return haproxy::is_backup_name(name.view()); }
   /// Returns true if the server is in rotation and is not a backup that sits idle behind other servers.
   [[nodiscard]] bool gets_requests() const { return observed_.in_rotation() && !decision().is_idle_backup; }
-  /// Returns true if the server gets no requests only because its share of the traffic is 0%, or because it is a backup
-  /// whose turn has not come (see backups.h).
+  /// Returns true if the server is kept in reserve, either because its share of the traffic is 0% or because it is a
+  /// backup that is not needed yet (see backups.h).
   [[nodiscard]] bool is_on_standby() const;
   /// Returns true if a failing HAProxy check keeps the server from being in rotation or on standby.
   [[nodiscard]] bool fails_check() const {

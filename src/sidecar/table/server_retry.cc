@@ -13,7 +13,8 @@ void ServerRetry::on_step(Instant now, Step step, std::uint64_t batch, const Ret
   // If a step is repeated and the server's state has not changed, either HAProxy ignores the step or something undoes
   // it. Back off to avoid a busy loop.
   if (step == last_step_) back_off(now, policy.repeat_min, policy);
-  // A purge of idle connections is followed by another delete, so it never counts as a repeated step.
+  // A purge of idle connections is followed by another `del server`. Forget the last step, so that neither command
+  // counts as a repetition.
   last_step_ = step == Step::kPurgeIdle ? Step::kNone : step;
   last_batch_ = batch;
   in_doubt_ = in_doubt_ || brings_in(step);

@@ -37,7 +37,7 @@ class ServerRetry {
   /// Clears the backoff and any refusal, because the sidecar has a new connection to HAProxy.
   void on_reconnect();
 
-  /// The server is about to be added with this id.
+  /// Records the id that the next `add server` will request.
   void set_id(haproxy::ServerId id) { id_ = id; }
   /// Handles an `add server` that failed because the id was in use. The next id is tried without delay.
   void on_id_taken(bool by_same_endpoint);

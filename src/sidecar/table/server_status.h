@@ -30,7 +30,7 @@ enum class Visibility : std::uint8_t {
 void add_to_status(announce::Standing& status, const TaskRecord& task, const Server* server, bool is_current,
                    Visibility visibility, std::string_view server_prefix, bool has_excuse = false);
 
-/// Sets the reason why a task that wants requests gets none through `server`, which may be null.
+/// Writes into `status` why HAProxy sends no requests to a task that wants them. `server` may be null.
 void explain_server(announce::Standing& status, const TaskRecord& task, const Server* server, bool has_slots,
                     std::string_view socket, const Options& options);
 
@@ -44,7 +44,7 @@ struct ServerView {
   std::uint32_t fact = 0;    // This is the index of the task's record, or Registry::kNone.
   haproxy::ServerName slot;  // Names the `server-template` entry that the server uses, or is empty.
   Observed observed;
-  const Server* row = nullptr;  // Gives access to the details that are not copied here.
+  const Server* row = nullptr;
   bool is_ejected = false;
   // True if the server is in reserve: its share of the traffic is 0%, it is an idle backup, or `is_excused` is set.
   bool is_standby = false;

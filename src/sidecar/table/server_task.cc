@@ -5,10 +5,12 @@
 namespace shoal::sidecar {
 namespace {
 
-// This allows time to ask all tasks to announce themselves, to retry those queries, and to receive the responses.
+// Members get this long to respond when a new sidecar asks them to announce themselves. The timeouts of that query and
+// all its retries add up to at most 9.5 s.
 constexpr Duration kSolicitTimeout = 10s;
-// After startup, a pause this long between tasks claiming their servers suggests that all live tasks have responded. A
-// longer wait would keep the servers of dead tasks in rotation for longer.
+// After the sidecar starts, live tasks claim their servers by announcing themselves. Once no claim has arrived for this
+// long, the remaining servers are suspected of having no task. A shorter wait would suspect tasks that merely lost a
+// datagram, and a longer wait would keep the servers of dead tasks in rotation for longer.
 constexpr Duration kNextClaimWithin = 3s;
 
 }  // namespace
@@ -19,8 +21,7 @@ void Startup::on_claim(Instant now, bool was_awaited) {
 
 Instant Startup::members_known_at(const Options& options) const {
   if (cluster_ready_at == kNever) return kNever;
-  // The second term covers a sidecar that joins the cluster long after it started. The members still need time to
-  // respond after the join.
+  // If the sidecar joins the cluster long after it started, the members still need time to respond after the join.
   return std::max(started + options.adoption_hold, cluster_ready_at + kSolicitTimeout);
 }
 

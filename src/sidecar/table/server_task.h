@@ -15,8 +15,8 @@ struct Startup {
   Instant started;
   Instant cluster_ready_at = kNever;  // The sidecar joined the gossip cluster at this time.
   Instant keys_read_at = kNever;      // The first full read of etcd's keys ended at this time.
-  // The initial burst of claims counts as over at this time. The first claim sets the deadline, and each claim of an
-  // existing server before the deadline extends it.
+  // After startup, tasks claim their servers in a burst, which counts as over at this time. The first claim sets this
+  // deadline. Until it passes, each claim of a server that HAProxy already has extends it.
   Instant claims_end_at = kNever;
 
   /// Records that a task has confirmed that it is alive. `was_awaited` is true if HAProxy already had the task's

@@ -27,6 +27,8 @@ enum class ConnectResult : std::uint8_t { kConnected, kRefused, kTimedOut, kUnre
 /// Instructs the I/O layer to connect once to `place` and to close the connection without sending data. The I/O layer
 /// must pass the result and `id` to Core::on_connect_result within `kDeadline`.
 struct Connect {
+  // Linux retransmits a SYN after 1 s, so a single lost packet makes a probe time out. A longer deadline would let
+  // unresponsive addresses delay other probes.
   static constexpr Duration kDeadline = 1s;
   enum class Before : std::uint8_t { kComing, kLeaving };
 
@@ -39,8 +41,8 @@ struct Connect {
 /// Holds the results of probing a server's address since its task was first suspected of having failed. A "silence" is
 /// a probe that timed out or found the address unreachable.
 struct ProbeHistory {
-  // An address that stays silent for this long counts as dead. The limit is long because silence may be only a network
-  // partition.
+  // An address that stays silent for this long counts as dead. With a much shorter limit, a brief network partition
+  // would remove healthy servers.
   static constexpr Duration kSilenceMax = 5min;
   // After this many consecutive silences, the task must prove that it still owns the address. Fewer silences could be
   // mere packet loss.
@@ -58,7 +60,7 @@ struct ProbeHistory {
   [[nodiscard]] bool refused() const { return answered && result == ConnectResult::kRefused; }
 };
 
-/// Holds the per-server state of the class MaintenanceProbes.
+/// Tracks the probes of a server in maintenance, where HAProxy runs no health checks (see MaintenanceProbes).
 struct MaintenanceProbe {
   std::uint64_t connect = 0;  // This is the id of the pending probe, or 0 if there is none.
   Instant not_before{};
@@ -69,8 +71,8 @@ class Connects {
  public:
   /// Limits the number of concurrent probes, each of which needs a file descriptor.
   static constexpr std::size_t kOpenMax = 128;
-  // The I/O layer gets this much time beyond Connect::kDeadline to report a result, before the probe counts as timed
-  // out.
+  // The I/O layer gets this much time beyond Connect::kDeadline to report a result, so that a busy event loop does not
+  // turn a successful probe into a timeout.
   static constexpr Duration kAnswerMargin = 1s;
 
   /// Identifies who waits for a probe's result. For kComing, `row` is the index of a task's record in the registry. For

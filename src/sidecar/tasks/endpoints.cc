@@ -13,17 +13,20 @@ namespace {
 
 using ClaimStage = Claim::Stage;
 
-// Keys for one endpoint that are written within this time are assumed to belong to one worker, whatever their names.
+// Keys for one endpoint that are written within this time are assumed to belong to one worker, whatever their names. A
+// much shorter time would make one worker's keys compete with each other. A much longer time would miss a new task that
+// takes over a dead task's endpoint.
 constexpr Duration kPutTogetherWithin = 500ms;
-// A dead task's key remains until its lease expires. If two rival keys both outlast this time, which is three times the
-// default etcd.ttl, both are accepted as valid.
+// If the keys of two tasks name the same endpoint, one task may be dead, and its key will expire with its lease. If
+// both keys still exist after this time, which is three times the default etcd.ttl, both are accepted as valid.
 constexpr Duration kLeaseEndsWithin = 30s;
-// If a claim that cannot be asked for a proof outlasts a doubt by this long, its task was alive. Lease expiry or gossip
-// would have revealed a dead task sooner.
+// Some claims cannot be asked for a proof. If such a claim still exists this long after a doubt, the doubt is dropped,
+// because gossip or the expiry of a lease (10 s by default) would have revealed a dead task sooner.
 constexpr Duration kOutlivesDoubtAfter = 60s;
 // etcd counts as unreachable after this long, so that one failed call or a leader election is not taken for an outage.
 constexpr Duration kEtcdAwayAfter = 3s;
-// A restarted `shoal task --attach` gets this long to announce the worker that outlived the previous task.
+// With `shoal task --attach`, the worker outlives its task. A restarted task gets this long to announce that worker
+// again. A much shorter time would take a healthy worker out of rotation during the restart.
 constexpr Duration kSuccessorReadyWithin = 10s;
 
 Instant answer_due(Instant doubted_at) { return doubted_at == kNever ? kNever : doubted_at + kConfirmWithin; }
@@ -79,8 +82,8 @@ void Endpoints::update(Instant now, std::uint32_t index, const Claim& claim) {
   if (is_new) {
     state.arrived_at_ = state.queued_at_ = now;
     state.is_displaced_ = state.is_displaced_ && before.order == claim.order;
-    // A key that is created again is a new claim, so treat it like a lease renewal. The earlier call of `prove` could
-    // not tell the new key from an update of the old key.
+    // If a key was deleted and has been created again, count that as a lease renewal. This is done here because `prove`
+    // cannot tell a new key from an update of the old key.
     if (claim.is_key && before.order != claim.order && state.is_live()) on_renewal(now, index);
     state.unexcused_until_ = state.barred_until_ = state.successor_due_ = {};
   }
@@ -272,7 +275,8 @@ void Endpoints::doubt(Instant now, std::uint32_t index, Doubt doubt) {
 }
 
 void Endpoints::restore_doubt(Instant now, std::uint32_t index) {
-  // At startup, lease queries are about to become possible, so wait briefly for them instead of waiving the proof.
+  // At startup, the sidecar cannot query etcd's leases yet. Wait briefly until it can, instead of accepting the key
+  // without a proof.
   if (!has_watched_) excuse_keys_at_ = earlier(excuse_keys_at_, now + kEtcdAwayAfter);
   add_doubt(now, index, Doubt::kLocal);
 }
@@ -312,7 +316,8 @@ void Endpoints::clear_doubt(Instant now, std::uint32_t index) {
 
 void Endpoints::prove(Instant now, std::uint32_t index, Instant asked_at) {
   ClaimState& state = states_[index];
-  // While a rival key exists, a write to this key is no proof, because the task may have died just after writing.
+  // While another task's key names the same endpoint, a write to this key is no proof, because the writer may have died
+  // just afterwards.
   if (now < state.unexcused_until_) return;
   if (state.has_doubt() && asked_at < state.doubted_at_) return ask(now, index);
   clear_doubt(now, index);

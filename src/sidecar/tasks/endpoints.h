@@ -33,8 +33,8 @@
 
 namespace shoal::sidecar {
 
-/// After a doubt, a task has this long to give a proof before its server leaves rotation. A longer time would tolerate
-/// slower tasks, but would let more requests reach the wrong program.
+/// After a doubt, a task has this long to give a proof before its server leaves rotation. The time allows two queries
+/// over UDP (200 ms each) and one over TCP (600 ms). A longer time would let more requests reach the wrong program.
 inline constexpr Duration kConfirmWithin = 1s;
 
 /// The values are ordered from best to worst.
@@ -52,7 +52,9 @@ struct Claim {
     kFailed,
     kRejoined,    // The member is back after a failure, but has not announced itself again.
     kRemembered,  // The task is known only from the state file that an earlier sidecar saved.
-    kBound,       // The task is starting, unready or refused. This stage and all later stages count as "live".
+    // The task is starting or unready, or no HAProxy accepts its server. This stage and all later stages count as
+    // "live".
+    kBound,
     kDeparting,
     kServing,
   };
@@ -70,7 +72,7 @@ struct Claim {
   std::uint64_t gossip = 0;
   std::uint64_t backend = 0;      // This is a hash of the backend's name.
   std::uint64_t lease_owner = 0;  // Identifies the task that wrote a leased key, and is 0 otherwise.
-  // Later claims have higher numbers. The claims of one service in several backends share a number.
+  // Later claims have higher numbers. If a task announces one port for several backends, those claims share a number.
   std::uint64_t order = 0;
   std::uint64_t order_when_gone = 0;
 
@@ -116,8 +118,8 @@ class ClaimState {
   [[nodiscard]] bool has_doubt() const { return doubted_since_ != kNever; }
   /// Returns true if the claim has an unresolved doubt and is not excused.
   [[nodiscard]] bool needs_proof(Instant now) const;
-  /// Returns true if this key has a doubt and is excused only because etcd is unreachable. The key's server gets
-  /// requests only if the backend has too few other servers.
+  /// Returns true if this is a key's claim that has a doubt, and is excused only because etcd is unreachable. The key's
+  /// server gets requests only if the backend has too few other servers.
   [[nodiscard]] bool is_unproven() const { return is_unproven_; }
   /// Returns true if the claim was loaded from the state file and the sidecar is still waiting for its first proof.
   [[nodiscard]] bool is_withheld(Instant now) const { return now < withheld_until_; }
@@ -129,8 +131,9 @@ class ClaimState {
   [[nodiscard]] bool is_asked() const { return asked_since_ != kNever; }
   [[nodiscard]] Instant asked_since() const { return asked_since_; }
   [[nodiscard]] bool awaits_renewal() const { return claim_.is_key && is_asked() && is_live(); }
-  /// Returns true if the wait for this key's lease renewal ended a moment ago. If the endpoint starts to accept
-  /// connections again at this point, that is the end of the same outage, so callers do not demand a second renewal.
+  /// Returns true if the sidecar stopped waiting for this key's lease renewal less than `within` ago. If the endpoint
+  /// starts to accept connections again that soon, the same outage has ended, so callers do not demand a second
+  /// renewal. With a much larger `within`, a second outage could pass without a proof.
   [[nodiscard]] bool has_just_waited(Instant now, Duration within = 2s) const {
     return wait_ended_at_ != kNever && now - wait_ended_at_ < within;
   }
@@ -164,7 +167,8 @@ class ClaimState {
   // Until this time, the key cannot be excused, because another task's key names the same endpoint for a different
   // backend.
   Instant unexcused_until_{};
-  // Until this time, the verdict is kTaken even if the lease is renewed, because a rival key was written later.
+  // Until this time, the verdict is kTaken even if the lease is renewed, because another task has written a newer key
+  // for the same endpoint.
   Instant barred_until_{};
   std::uint32_t epoch_ = 0;
   bool is_displaced_ = false;

@@ -50,8 +50,8 @@ Freshness StartHistory::freshness(Instant now, const TaskRecord& record, const a
   const announce::Announcement& known = is_claims ? record.confirmation.claim() : *record.announcement;
   const bool is_gone = !is_claims && record.announcement.is_outdated();
   const bool has_departed = !is_claims && record.announcement.has_departed();
-  // A peer that runs the Go implementation sends no start id or sequence number. Its latest message always applies,
-  // even after a departure.
+  // A task that runs shoal's Go prototype sends no start id or sequence number. Its latest message always applies, even
+  // after a departure.
   if (said.start_id == 0) {
     return !has_departed && !is_gone && same_content(filled_in(word), known) ? Freshness::kRepeat : Freshness::kNews;
   }

@@ -11,15 +11,15 @@
 
 namespace shoal::sidecar {
 
-/// Classifies a message relative to earlier messages from the same node. All freshness checks use this classification.
+/// Classifies a message relative to earlier messages from the same node.
 enum class Freshness : std::uint8_t {
   kNews,
-  kRepeat,  // The message repeats the last message.
+  kRepeat,
   // The message repeats the last message of a task that has since failed or left. It counts as new only if the task has
   // just sent it, and not if it is a delayed copy.
   kAgain,
-  // The message has a lower start id than the known start. It counts as new only if its start turns out to be the one
-  // that is running.
+  // The message comes from a start with an earlier start time than the known start. It counts as new only if its sender
+  // turns out to be running, as happens after the clock was set back.
   kEarlierStart,
   kStale,
   kDeparted,  // The message comes from a start that has departed permanently.

@@ -13,7 +13,8 @@ namespace {
 constexpr std::size_t kPortSize = 6;  // A server's name has a suffix of up to "-65535" after the node name.
 constexpr std::size_t kHashSize = 9;  // A key that had to be shortened or sanitized gets a suffix like ":1a2b3c4d".
 constexpr std::size_t kKeySizeLeast = 4;
-// Bounds the search for a node name that the key had earlier at the same address.
+// A key's nodes are named etcd:KEY, etcd:KEY:2 and so on. When a key returns to an earlier address, only this many
+// names are searched for the node that it had there. If the search fails, the key simply gets a new node.
 constexpr std::size_t kNamesTried = 4;
 
 /// Replaces each character that HAProxy does not allow in a name with '_'.
@@ -181,8 +182,8 @@ const KeyTags& KeyFacts::tags_of(std::string_view node) const {
 std::optional<std::string_view> KeyFacts::tag_of(std::string_view node, std::string_view name) const {
   const auto known = nodes_.find(node);
   if (known == nodes_.end()) return std::nullopt;
-  // `lives` counts both puts and removals. A node that is not live and has a count below 2 was only restored from the
-  // state file, so its tags are unknown.
+  // `lives` increases both when the node's key is written and when the node fails. So a node that is not live and has a
+  // count below 2 was only restored from the sidecar's state file, and its tags are unknown.
   if (!known->second.is_live && known->second.lives < 2) return std::nullopt;
   for (const auto& [tag, value] : known->second.tags) {
     if (tag == name) return value;

@@ -86,7 +86,9 @@ class KeyFacts {
     // This is the length of haproxy.server_prefix. Node names are shortened so that prefix and name fit in a server
     // name.
     std::size_t prefix_size = 6;
-    std::size_t nodes_max = 7500;  // At this many nodes, failed nodes are forgotten before `forget_after` has passed.
+    // At this many nodes, failed nodes are forgotten before `forget_after` has passed. The sidecar sets this to 3/4 of
+    // gossip.members_max, and `forget_after` to gossip.reap_after.
+    std::size_t nodes_max = 7500;
     Duration forget_after = 10min;
   };
   explicit KeyFacts(const Options& options) : options_(options) {}

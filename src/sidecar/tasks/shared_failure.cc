@@ -19,8 +19,8 @@ bool are_peers(const TaskRecord& one, const TaskRecord& other) {
          one.announcement->role.is_backup == other.announcement->role.is_backup;
 }
 
-/// Appends the failing tasks among `task` and its peers to `out`, if there are at least two and they outnumber the
-/// ready tasks.
+/// Appends the failing tasks among `task` and its peers in the same backend to `out`, if there are at least two and
+/// they outnumber the ready tasks.
 void add_failing_majority(const Registry& registry, const TaskRecord& task, std::vector<std::uint32_t>& out) {
   const std::size_t before = out.size();
   std::size_t ready = 0;
@@ -38,8 +38,8 @@ void add_failing_majority(const Registry& registry, const TaskRecord& task, std:
 WorkerState worker_state_of(const Registry& registry, const TaskRecord& task) {
   if (!task.has_server() || task.announcement->port == 0) return WorkerState::kAbsent;
   if (task.by_key && is_key_of_member(registry, task)) return WorkerState::kAbsent;
-  // Trust the failing flag only while the task's etcd key is missing or draining. After a recovery, the sidecar sees
-  // the key return a few seconds before it clears the flag.
+  // A task reports an unhealthy worker through a flag in etcd. After a recovery, the sidecar sees the task's key return
+  // a few seconds before it sees the flag cleared. So trust the flag only while the key is missing or draining.
   if (task.has_failing_flag && (!task.is_present() || task.departs())) return WorkerState::kFailing;
   if (!task.is_present() || task.announcement.has_departed() || task.wish != announce::Wish::kNone)
     return WorkerState::kAbsent;

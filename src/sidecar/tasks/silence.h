@@ -24,8 +24,8 @@ class Silence {
   enum class Lifeline : std::uint8_t {
     kAnswers,
     kQuiet,
-    // The lifeline (the task's idle TCP connection to the sidecar) is unresponsive, but the worker's port has responded
-    // since. So only the gossip port is blocked.
+    // The lifeline (the task's idle TCP connection to the sidecar) has stopped responding, but the worker's port still
+    // responds. So the host is up, and only its gossip port is blocked.
     kBlocked,
   };
 

@@ -5,7 +5,8 @@
 namespace shoal::sidecar {
 namespace {
 
-// Failed test connections are retried with exponential backoff. The maximum bounds how long a recovery goes unnoticed.
+// Failed test connections are retried with exponential backoff. Shorter delays would spend the limited number of
+// concurrent probes on dead addresses, and longer delays would keep a recovered task out of rotation.
 constexpr Duration kProbeBackoffMin = 1s;
 constexpr Duration kProbeBackoffMax = 30s;
 

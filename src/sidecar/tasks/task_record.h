@@ -39,7 +39,7 @@ class Membership {
   [[nodiscard]] const IpAddress& address() const { return address_; }
   [[nodiscard]] Instant gone_since() const { return gone_since_; }  // Returns kNever while the member is present.
   [[nodiscard]] Instant back_since() const { return back_since_; }
-  /// Returns the value that `last_order` had when the member failed or left.
+  /// Returns the highest TaskRecord::order that existed when the member failed or left.
   [[nodiscard]] std::uint64_t order_when_gone() const { return order_when_gone_; }
 
  private:
@@ -93,9 +93,9 @@ class LastAnnouncement {
   bool became_ready_ = false;
 };
 
-/// Tracks whether the member has confirmed, from its own address, that it sent an announcement that bears its name. An
-/// unconfirmed announcement is called a claim, and the sidecar does not act on it. Only the registry modifies this
-/// state.
+/// Tracks whether an announcement really came from the member that it names. The member confirms this by responding
+/// from its own address. Until then, the announcement is called a claim, and the sidecar does not act on it. Only the
+/// registry modifies this state.
 class Confirmation {
  public:
   /// Marks the start that sent the last announcement as confirmed.
@@ -131,7 +131,8 @@ class Reachability {
   enum class State : std::uint8_t { kUnknown, kProbing, kReached, kFailed };
 
   void reset() { state_ = State::kUnknown; }
-  /// Discards the probe result if `epoch`, which is ClaimState::epoch(), has changed since the last call.
+  /// Discards the probe result if `epoch` has changed since the last call. Pass ClaimState::epoch(), which increases
+  /// whenever a different program may be listening at the endpoint.
   void follow(std::uint32_t epoch) {
     if (std::exchange(epoch_, epoch) != epoch) reset();
   }
@@ -224,10 +225,10 @@ struct TaskRecord {
   // The lifeline connection closed at this time. The value returns to kNever when the task proves to be alive.
   Instant cut_since = kNever;
 
-  // The following fields concern the name of the task's server in HAProxy.
-  haproxy::ServerName server;  // The name is empty until the task has announced itself.
-  bool name_taken = false;     // True if another node already uses this server name.
-  // True if the name has changed, which leaves the previous server without an owner. Core clears the flag.
+  // Names the task's server in HAProxy. The name is empty until the task has announced itself.
+  haproxy::ServerName server;
+  bool name_taken = false;  // True if another node already uses this server name.
+  // True if `server` has changed, which leaves the previous server without an owner. Core clears the flag.
   bool server_changed = false;
 
   // The next three fields help to decide which task owns an address that several tasks announce (see endpoints.h).
