@@ -17,10 +17,10 @@ constexpr Duration kDecisiveCheckInterval = 25ms;
 // then, so a single lost datagram cannot cause a block, which would delay requests.
 constexpr Duration kBlockAfter = 2s;
 // With a plain (not JSON) etcd value, the task waits at least this long before it blocks connections. A plain value
-// cannot say "draining", so a sidecar may mistake the stop for a failure. (Older releases always do, because they
-// ignore the separate flag that announces a stop.) If most tasks stop at once, such a sidecar keeps the last servers in
-// rotation until the first tasks have exited. Blocking after 3 s failed requests to those servers. The value is the
-// default drain time of 20 s, minus kCheckFailsWithin, minus 5 s for requests to finish.
+// cannot say "draining", so a sidecar that misses the separate flag for a stop, as older releases do, mistakes the stop
+// for a failure. If most tasks stop at once, such a sidecar keeps the last servers in rotation until the first tasks
+// have exited. With a wait of 3 s, requests to those servers failed unless HAProxy had `option redispatch`. The default
+// drain time of 20 s still leaves kCheckFailsWithin, plus 5 s for requests to finish.
 constexpr Duration kBlockHeldAfter = 9s;
 // HAProxy marks a blocked server down within this time. With the default server options, it takes up to 2 s until the
 // next check, and then three checks time out after 1 s each.
