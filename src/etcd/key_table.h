@@ -33,7 +33,7 @@ class KeyTable {
     std::string value;
     bool too_long = false;
     bool removed = false;
-    // True if the key was removed because a full read did not return it. Valid only if `removed` is set.
+    // True if the key was removed because a full read did not return it. This is meaningful only if `removed` is set.
     bool is_missing = false;
     std::int64_t lease = 0;  // The lease is 0 if the key has none. A new lease alone does not count as a change.
     Revisions revisions{};   // New revisions alone do not count as a change.
@@ -50,8 +50,8 @@ class KeyTable {
            Revisions revisions = {});
   void remove(std::string_view name);
 
-  // Starts a full read. Call `read` for each key and then `end_reading`, which applies the changes. Do not call `put`
-  // or `remove` in between.
+  // Starts a full read, which reloads all keys from etcd. Call `read` for each key and then `end_reading`, which
+  // applies the changes. Do not call `put` or `remove` in between.
   void begin_reading();
   void read(std::string_view name, std::string_view value, std::int64_t lease = 0, Revisions revisions = {});
   /// Returns true if the full read can stop early, because it has seen every known key and no more keys fit.

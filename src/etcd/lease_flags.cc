@@ -9,12 +9,16 @@
 namespace shoal::etcd {
 namespace {
 
-// A new flag is polled every kPollGap so that drains finish quickly. After this time, the slower intervals below apply
-// to reduce the load on etcd.
+// A flag (a lease without keys that serves as a signal) is polled every kPollGap for this long, which covers a drain's
+// wait of at most 9 s for the sidecars. Afterwards, the slower intervals below reduce the load on etcd.
 constexpr Duration kFlagIsNewFor = 10s;
+// This must be short enough to catch kReadmit, which stays raised for only 2 s.
 constexpr Duration kOldWatchGap = 600ms;
+// A flag that expires stays absent for up to about this long, until its owner polls it and raises it again. Other
+// processes tolerate an absence of 5 s, so this must be shorter.
 constexpr Duration kOldRaiseGap = 3s;
 constexpr Duration kGapPerFlag = 2ms;  // This limits polling to 500 calls a second, however many flags there are.
+// This caps the backoff after failed calls, and so the time until flags work again after an outage.
 constexpr Duration kFlagPauseMax = 4s;
 
 }  // namespace

@@ -32,8 +32,8 @@ enum class Flag : std::int64_t {
   kLeaving = 0x5348'0000'0000'0001,
   kUnready = 0x5348'0000'0000'0002,
   kServing = 0x5348'0000'0000'0003,
-  // A key's successive lease IDs differ in their lowest bits, so the following flags use higher bits to avoid
-  // collisions.
+  // A key's successive lease IDs differ in their low 16 bits. The following values leave those bits alone, so that a
+  // flag of one lease never gets the same ID as a different flag of the next lease.
   kFailing = 0x5348'0000'0004'0000,
   kSharedFailure = 0x5348'0000'0005'0000,
   kReadmit = 0x5348'0000'0006'0000,
@@ -47,9 +47,11 @@ enum class Flag : std::int64_t {
 
 class LeaseFlags final : private CallHandler {
  public:
-  // A flag stays raised for at most this long after the process that raised it dies.
+  // This is the TTL of a flag's lease. A longer TTL leaves the flags of a dead process raised for longer. With a
+  // shorter TTL, a live process has to raise its flags again more often.
   static constexpr Duration kTtl = 10s;
-  /// A new flag is polled this often. A shorter interval notices changes sooner, but puts more load on etcd.
+  /// A new flag is polled this often. A draining task waits 1 s for kServing (ServiceKey::kControllersAct), so several
+  /// polls must fit into that time.
   static constexpr Duration kPollGap = 250ms;
 
   struct Id {

@@ -8,13 +8,17 @@
 namespace shoal::etcd {
 namespace {
 
-// The poll interval is a tenth of the time spent waiting for a renewal, clamped to kPollGapMin..kPollGapMax.
+// The poll interval is a tenth of the time spent waiting for a renewal, clamped to this range. A live holder is thus
+// noticed quickly, while the lease of a dead holder puts little load on etcd.
 constexpr Duration kPollGapMin = 300ms;
 constexpr Duration kPollGapMax = 2s;
 constexpr Duration kPollGapPerLease = 5ms;  // This limits polling to 200 calls a second, however many leases there are.
-// The expiry time must move by more than this margin for timing errors before we count it as a renewal.
+// The expiry time must move by more than this margin to count as a renewal, so that timing errors are not mistaken for
+// renewals. A real renewal moves the expiry by about a third of the TTL, and etcd's shortest TTL is 2 s by default.
 constexpr Duration kClockSlack = 250ms;
 constexpr Duration kElectionTimeout = 1s;  // This is etcd's default.
+// After a failed call, all polling backs off within this range. Shorter pauses add load to a failing etcd, and longer
+// pauses delay the detection of renewals once it has recovered.
 constexpr Duration kPauseAfterFailure = 2s;
 constexpr Duration kPauseAfterFailureMax = 30s;
 constexpr std::int64_t kRenewalsPerTtl = 3;  // etcd's own client renews a lease this often.

@@ -27,6 +27,8 @@ namespace shoal::etcd {
 class LeaseProbe final : private CallHandler {
  public:
   static constexpr std::size_t kCallsMax = 4;
+  /// A holder renews every third of the TTL, so this wait covers TTLs of up to 30 s. For a longer TTL the caller gets
+  /// Finding::kLongWait, so that it need not keep a server out of rotation for minutes.
   static constexpr Duration kLongWait = 10s;
 
   struct Subject {
@@ -37,8 +39,8 @@ class LeaseProbe final : private CallHandler {
   enum class Finding : std::uint8_t {
     kNotRenewed,
     kRenewed,
-    // No renewal was seen for the duration LeaseProbe::kLongWait, but the TTL is so long that a live holder may not
-    // have had to renew yet.
+    // We have waited for LeaseProbe::kLongWait without seeing a renewal. That proves nothing, because the TTL is so
+    // long that the holder's next renewal may not be due yet.
     kLongWait,
   };
   struct Result {
@@ -69,7 +71,8 @@ class LeaseProbe final : private CallHandler {
   struct Poll {
     Subject subject;
     Instant at{};  // This is when the call in flight was sent, or else when the next call is due.
-    // The lease expires by this time, unless it was renewed after the first response in `term`.
+    // This is the latest possible expiry time, according to the responses in raft term `term`. A response that shows a
+    // later expiry indicates a renewal.
     Instant expires_by = kNever;
     Instant answered_at{};
     std::uint64_t term = 0;

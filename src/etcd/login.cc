@@ -8,8 +8,8 @@
 namespace shoal::etcd {
 namespace {
 
-// The delay before a rejected password is retried is a quarter of the time since the first rejection, clamped to this
-// range. The delay is long because each login costs etcd 60 to 100 ms for bcrypt.
+// A rejected password is retried after a quarter of the time since the first rejection, clamped to this range and then
+// randomly shortened by up to half. The delay is long because a login took 60 to 100 ms on etcd 3.4.23 (bcrypt).
 constexpr Duration kLoginPause = 15s;
 constexpr Duration kLoginPauseMost = 60s;
 constexpr Duration kLoginPauseLeast = 500ms;  // This minimum delay applies even if a lease is about to expire.
@@ -21,7 +21,7 @@ constexpr std::uint32_t kUselessLoginsFree = 2;
 
 bool Login::may_try(Instant now, std::string_view password, Instant lease_end) const {
   if (now >= retry_at_ || password != newest_) return true;
-  // Retry early to save the lease, once half of the time that it had left at the start of the backoff has passed.
+  // If a lease depends on the login, retry early: halfway between the start of the backoff and the lease's expiry.
   return lease_end != kNever && now < lease_end && now - paused_at_ >= std::max(lease_end - now, kLoginPauseLeast);
 }
 

@@ -1,6 +1,6 @@
-// Encodes and decodes the etcd messages that shoal uses, with the names from etcd's rpc.proto and kv.proto. The code is
-// not generated with nanopb, which would take 28 KB instead of 8 KB, and whose fixed-size strings a long response could
-// exceed.
+// Encodes and decodes the etcd messages that shoal uses, with the names from etcd's rpc.proto and kv.proto. We do not
+// generate this code with nanopb, because that took 28 KB instead of 8 KB, and a long response could exceed nanopb's
+// fixed-size strings.
 //
 // Decoding copies nothing, so strings and lists point into the message. The input is treated as untrusted, and unknown
 // fields are skipped.

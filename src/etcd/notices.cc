@@ -5,10 +5,11 @@
 namespace shoal::etcd {
 namespace {
 
-// The kReadmit flag stays raised long enough for each sidecar to poll it at least twice.
+// The kReadmit flag (see notices.h) stays raised long enough for each sidecar to poll it at least twice. A sidecar
+// normally polls every 250 to 600 ms.
 constexpr Duration kReadmitRaisedFor = 2s;
-// A sidecar tracks a flag for this long after it last had a reason to. A flag expires after LeaseFlags::kTtl and the
-// task may take 3 s to raise it again, so this time must exceed that gap.
+// A sidecar stops tracking a flag this long after the flag was last needed. This must exceed 3 s, which is how long a
+// task may take to notice that its flag has expired and to raise it again.
 constexpr Duration kInterestLasts = 5s;
 constexpr std::size_t kInterestsPerNode = 3;
 

@@ -1,12 +1,12 @@
 // Lets tasks and sidecars notify each other of worker failures through etcd. They use flags, which are leases without
 // keys that one side creates ("raises") and the other side polls (lease_flags.h).
 //
-//   flag             raised by      meaning
-//   kFailing         a task         The task's key is deleted or draining because its worker is unhealthy or
-//   restarting. kSharedFailure   any sidecar    Most other tasks in the failing task's backend are failing too.
-//   kReadmit         a task         An operator has just run `shoal ready`, which ends an ejection.
+//   flag             raised by     meaning
+//   kFailing         a task        The key is deleted or draining because the worker is unhealthy or restarting.
+//   kSharedFailure   any sidecar   Most other tasks in the failing task's backend are failing too.
+//   kReadmit         a task        An operator has just run `shoal ready`, which ends an ejection.
 //
-// An ejection is a sidecar's removal of a server from rotation because its requests fail. No flag is polled while all
+// A sidecar "ejects" a server, that is, takes it out of rotation, if its requests fail. No flag is polled while all
 // tasks are healthy.
 #pragma once
 
@@ -62,8 +62,8 @@ class SidecarNotices {
 
   /// Starts to poll kFailing for a node whose key is deleted or draining. `lease` is the key's last lease.
   void on_withdrawn(Instant now, std::string_view node, std::int64_t lease);
-  // `on_ejected` polls kReadmit, and `tell_shared_failure` raises kSharedFailure. Each lasts only a few seconds, so
-  // repeat the call while the ejection or the failure persists.
+  // `on_ejected` polls kReadmit, and `tell_shared_failure` raises kSharedFailure. The effect of either call ends after
+  // a few seconds, so repeat the call while the ejection or the failure persists.
   void on_ejected(Instant now, std::string_view node, std::int64_t lease);
   void tell_shared_failure(Instant now, std::string_view node);
 

@@ -8,9 +8,10 @@
 namespace shoal::etcd {
 namespace {
 
-// A server whose etcd key is missing is kept for a grace period. We extend that period only this long before it ends,
-// so that a long outage updates each server only once every few seconds.
+// A server whose etcd key is missing is kept for a grace period, which is extended while etcd is unavailable. The
+// extension happens this long before the period would end, so each server is updated only once every few seconds.
 constexpr Duration kExtendAhead = 2s;
+// A grace period that is about to end is rechecked this often, in case a new outage begins at the last moment.
 constexpr Duration kExtendInterval = 100ms;
 
 }  // namespace

@@ -27,7 +27,8 @@ namespace shoal::etcd {
 
 class Outage {
  public:
-  /// A longer period gives tasks more time to register again, but keeps the servers of dead tasks longer.
+  /// The grace period must let a task reconnect (up to 3 s of backoff and 2 s to connect) and write its key again. A
+  /// longer period would keep the servers of dead tasks for longer.
   static constexpr Duration kGrace = 8s;
 
   /// `prefix` is the watched key prefix. `calls` must outlive this object.
@@ -83,7 +84,8 @@ class Outage {
   std::unordered_map<std::uint64_t, Instant> put_at_;
   std::map<std::string, Tolerated, std::less<>> tolerated_;
   Instant check_at_ = kNever;
-  Instant missed_probe_ = kNever;  // This is the deadline of the last probe that a suspension delayed.
+  // This is the last deadline of `probe_` that was missed because the sidecar was suspended.
+  Instant missed_probe_ = kNever;
 };
 
 }  // namespace shoal::etcd

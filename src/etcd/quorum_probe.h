@@ -14,7 +14,8 @@ class QuorumProbe final : private CallHandler {
  public:
   static constexpr Duration kInterval = 3s;
   /// A read that takes this long counts as failed. An outage shorter than kInterval + kLate can go unnoticed, so that
-  /// sum must be too short for a lease to expire.
+  /// sum must be too short for a lease to expire. A sum of 5 s proved too long, whereas 4 s is safe for an etcd.ttl of
+  /// 8 s or more.
   static constexpr Duration kLate = 1s;
 
   /// `key` is any key that the etcd user may read. `calls` must outlive this object.

@@ -12,10 +12,11 @@ namespace {
 
 // This caps the delay before a failed removal is retried, because a drain or an exit is waiting for the removal.
 constexpr Duration kRemoveAgain = 500ms;
-// The key is read back after this many keep-alives, which is about once per TTL.
+// The key is read back after this many keep-alives, which is about once per TTL. Such a read takes about 1 ms.
 constexpr std::uint32_t kLookEvery = 3;
 // We react to watch events at most this often, so that two clients which overwrite each other's key do not spin.
 constexpr Duration kWatchReactionGap = 1s;
+// A TTL from etcd is capped at this many seconds, so that a bogus value cannot overflow our time arithmetic.
 constexpr std::int64_t kTtlMost = 86'400;
 
 std::int64_t whole_seconds(Duration d) { return std::chrono::ceil<std::chrono::seconds>(d).count(); }
@@ -72,8 +73,9 @@ struct Registration::Impl {
   Retry keep_retry;
   std::string trouble;       // Explains why the last request failed.
   std::string keep_trouble;  // Explains why the last keep-alive failed.
-  std::string finding;       // This text moves to `remark` once the key has been restored.
-  std::string remark;        // Tells the operator what another client did to the key.
+  // Describes what another client did to the key. The text moves to `remark` once we have restored the key.
+  std::string finding;
+  std::string remark;  // Tells the operator what another client did to the key.
 
   std::optional<std::string> wanted;
   std::uint64_t version = 0;  // This is incremented whenever `wanted` gets a new value.
@@ -107,8 +109,8 @@ struct Registration::Impl {
   std::uint32_t answers = 0;
 
   // We watch our own key, and read it back when it changes unexpectedly. A stale leader in etcd 3.4 can revoke live
-  // leases, and without the watch we would not notice until the next keep-alive. The watch also reveals a lost
-  // connection, by ending.
+  // leases, and without the watch we would not notice until the next keep-alive. The watch also ends when the
+  // connection is lost, so we learn of that at once.
   CallId watch = 0;
   Instant heard_at{};
 };
@@ -276,6 +278,7 @@ void Registration::Impl::on_alive(Instant now, Bytes message) {
   // The response can already be out of date if the call waited long for a connection. The next keep-alive will show
   // whether the lease is alive.
   is_lapsed = now >= lease_end;
+  // Renew after a third of the TTL, as etcd's own client does. Jitter of 10% either way spreads the tasks' calls.
   keep_at = sent_at + ttl / 3 - ttl / 30 + rng.below(ttl / 15);
   // Read the key back periodically, and also when the watch has to be restarted after a lost connection. etcd may have
   // been restored from a backup in which the key was different.

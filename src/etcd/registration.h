@@ -40,7 +40,7 @@ class Registration final : private CallHandler {
   [[nodiscard]] bool is_out_of_reach() const;
   /// Returns true if etcd has confirmed that the key is deleted, or if `put` was never called.
   [[nodiscard]] bool is_gone() const;
-  /// Returns true if a call failed with "permission denied" and no call has succeeded since. `remove` resets this.
+  /// Returns true if the last attempt to register the key failed with "permission denied". `remove` resets this.
   [[nodiscard]] bool is_denied() const;
   /// Returns 0 if the key has no lease.
   [[nodiscard]] std::int64_t lease_id() const;

@@ -7,16 +7,22 @@ namespace shoal::etcd {
 namespace {
 
 constexpr Flag kMoveFlags[] = {Flag::kPortUnreachable, Flag::kOldPortOpen, Flag::kOldPortBusy, Flag::kPortMoved};
-// These two limits stop the polling for a port change or a drain that never finishes.
+// These two limits stop the polling of etcd for a port change or a drain that never finishes. The first must be
+// generous, because the port change then counts as done even if the old port still has requests.
 constexpr Duration kRenewalFollowedFor = 10min;
 constexpr Duration kWithdrawalFollowedFor = 1min;
+// A sidecar updates its flags at this interval, which must be well below kObjectionWithin. The interval grows with the
+// number of keys, so that at most 1,000 keys are checked per second.
 constexpr Duration kRenewalLookGap = 100ms;
 constexpr Duration kRenewalLookGapPerKey = 1ms;
-// A sidecar that still uses a task's old port is expected to raise a flag within kObjectionWithin. Third-party
-// controllers raise no flags, so a port change that nobody confirms gives them kUnseenMoveTakes to reload HAProxy.
+// A sidecar that still uses a task's old port is expected to raise a flag (see renewal_flags.h) within this time, which
+// allows for several polls. Every port change takes at least this long.
 constexpr Duration kObjectionWithin = 2s;
+// A port change that no sidecar confirms takes at least this long. This gives time to a sidecar that is restarting, for
+// which 2 s proved too short, and to third-party controllers, which raise no flags.
 constexpr Duration kUnseenMoveTakes = 10s;
-// A flag expires after LeaseFlags::kTtl, and its owner may take more than 3 s to raise it again.
+// A flag expires after LeaseFlags::kTtl, and its owner may take more than 3 s to raise it again. An old flag therefore
+// counts as lowered only after it has been absent for this long.
 constexpr Duration kRaisedAgainWithin = 5s;
 
 std::int64_t lease_at_port(std::int64_t lease, std::uint16_t port) { return lease ^ (std::int64_t{port} << 32); }

@@ -58,7 +58,7 @@ class KeyRenewal {
   [[nodiscard]] Instant next_deadline() const { return flags_.next_deadline(); }
 
   [[nodiscard]] PortMove move() const { return move_; }
-  /// Returns true if the move still needs a confirmation, and the last poll found no kOldPortOpen flag either.
+  /// Returns true if the move needs a confirmation but no sidecar has reacted, with either kPortMoved or kOldPortOpen.
   [[nodiscard]] bool is_unanswered() const { return awaits_confirmation() && !has_objection_; }
   /// Returns true if a sidecar has reported, during the task's current drain, that the backend has no other server.
   [[nodiscard]] bool is_needed() const { return is_needed_; }
@@ -71,7 +71,8 @@ class KeyRenewal {
   Key key_;
   PortMove move_ = PortMove::kDone;
   Instant moved_at_{};
-  // These are the last times at which kOldPortOpen and kOldPortBusy, respectively, may have been raised.
+  // These are the last times at which kOldPortOpen and kOldPortBusy, respectively, were raised or their state was
+  // unknown.
   Instant open_at_{};
   Instant busy_at_{};
   // True if the key was ready for requests on the old port. If it was not, sidecars see a new key instead of a move.

@@ -1,5 +1,5 @@
 // Responder answers the questions that commands and tasks send to all sidecars through etcd (survey.h). It also keeps a
-// presence key in etcd, which tells them to wait for this sidecar's answer.
+// presence key in etcd, so that the senders know to wait for this sidecar's answer.
 #pragma once
 
 #include <cstddef>
@@ -24,10 +24,12 @@ class Responder final : private CallHandler {
   static constexpr std::size_t kQuestionsMax = 64;
   // A longer answer is replaced by an empty answer, because etcd limits a request to 1.5 MiB.
   static constexpr std::size_t kAnswerBytesMax = std::size_t{1} << 20U;
+  /// The presence key has the same TTL as a task's key by default. Senders expect answers from a dead sidecar for this
+  /// long, and overlook a live sidecar that has been cut off from etcd for longer.
   static constexpr Duration kTtl = 10s;
+  /// Retries after "permission denied" are rare, because the permission is optional and may never be granted.
   static constexpr Duration kDeniedPause = 30s;
 
-  /// Returns the current answer to `question`.
   using Answer = std::function<std::string(std::string_view question)>;
   /// `calls` must outlive this object.
   Responder(const ShareKeys& keys, std::string_view name, Calls& calls, Answer answer, Rng rng, Instant now);

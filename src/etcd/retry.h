@@ -24,6 +24,7 @@ namespace shoal::etcd {
 [[nodiscard]] inline Duration timeout_within_lease(Duration usual, const Lease& lease, Instant now) {
   // This must exceed 500 ms, the interval at which etcd's gRPC proxy forwards keep-alives.
   constexpr Duration kLeast = 700ms;
+  // With the default TTL of 10 s, a renewal starts with about 6.7 s left. This cap leaves time to try three members.
   constexpr Duration kMost = 2s;
   if (lease.end == kNever || now >= lease.end) return usual;
   return std::min(usual, std::clamp((lease.end - now) / 2, kLeast, kMost));
@@ -33,9 +34,12 @@ namespace shoal::etcd {
 /// at once.
 class Retry {
  public:
+  /// The longest possible delay doubles from kFirst to kMost. Lower values add load to a failing etcd, and higher
+  /// values delay the recovery.
   static constexpr Duration kFirst = 250ms;
   static constexpr Duration kMost = 15s;
-  // Denied calls are cheap to retry often, because etcd::Client rate-limits the expensive logins separately.
+  // This caps the delay after etcd has denied a call. Frequent retries are cheap, because etcd::Client rate-limits the
+  // expensive logins separately.
   static constexpr Duration kMostDenied = 4s;
 
   [[nodiscard]] Duration next(Rng& rng) { return rng.below(wait_after(failures_++, kFirst, kMost)); }

@@ -11,6 +11,7 @@ Watcher::Options route_watcher_options(const std::string& prefix) {
   Watcher::Options options;
   options.prefix = prefix;
   options.keys_max = 4 * (route::RouteTable::kLiveMax + route::RouteTable::kRemovedMax);
+  // Retry rarely after "permission denied", because only an operator can fix that error.
   options.denied_pause = 30s;
   return options;
 }

@@ -8,8 +8,8 @@
 namespace shoal::etcd {
 namespace {
 
-// We wait for a short random time before writing a rule to etcd, because the command that set the rule, or another
-// sidecar, usually writes it first.
+// We wait for 100 to 500 ms before writing a traffic-splitting rule to etcd. The command that set the rule, or another
+// sidecar, usually writes it in that time. Without the random delay, all sidecars would write at once.
 constexpr Duration kWriteBackAfter = 100ms;
 constexpr Duration kWriteBackSpread = 400ms;
 

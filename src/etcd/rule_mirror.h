@@ -1,5 +1,5 @@
 // RuleMirror synchronizes a sidecar's RuleBook with etcd in both directions. A rule splits a backend's traffic among
-// its tasks by their tags, and the newest version of a rule wins. The same etcd watch also delivers questions from
+// its tasks by their tags, and the newest version of a rule wins. The watch on the rules also delivers questions from
 // shoal's commands (share_keys.h), which go to `on_request`.
 //
 //   - If etcd has a newer rule, the book adopts it.
@@ -7,12 +7,12 @@
 //     restored from a backup, or when a rule arrives by gossip.
 //   - If etcd has a rule without a version, an operator wrote it by hand. The book adopts it as the next version,
 //     and it is written back with the current time as its version.
-//   - If the watch sees a rule's key deleted, this counts as an empty hand-written rule, which clears the rule.
+//   - If the watch sees a rule's key deleted, an operator deleted it, so the rule is cleared.
 //
 // Writes happen only if the etcd user has the permission. Each is a compare-and-swap against the last value seen, so it
 // never overwrites a newer value.
 //
-// A rule also has a "memory", which records the application versions that existed when the rule was set. Once etcd
+// A rule also has a "memory", which records the application releases that were running when the rule was set. Once etcd
 // and the book have the same rule, their copies of the memory are merged.
 #pragma once
 
@@ -36,8 +36,8 @@ namespace shoal::etcd {
 class RuleMirror final : private CallHandler {
  public:
   static constexpr std::size_t kCallsMax = 2;
-  /// This is the retry delay after "permission denied". A missing permission is not an error, because most
-  /// installations never use rules.
+  /// This is the retry delay after "permission denied". It is long because most installations never use rules, and may
+  /// never grant the permission.
   static constexpr Duration kDeniedPause = 30s;
 
   struct Handlers {

@@ -92,8 +92,8 @@ void ServiceKey::set_flag(Instant now) {
   if (flag_) flags_.drop(now, {lease_, *flag_});
   flags_.drop(now, {lease_, Flag::kServing});
   if (flag) flags_.watch(now, {lease, Flag::kServing});
-  // Restart the wait for the sidecars. They may have kept the unready server in rotation because too few others
-  // remained.
+  // Restart the wait for the sidecars to take the server out. While it was merely unready, they may have kept it in
+  // rotation because too few other servers remained.
   if (flag_ == Flag::kUnready && flag == Flag::kLeaving) served_at_ = now;
   flag_ = flag;
   lease_ = lease;

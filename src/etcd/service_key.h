@@ -55,11 +55,17 @@ struct Binding {
 
 class ServiceKey {
  public:
+  /// With a controller that reloads HAProxy, a server's last response came at most 559 ms after its key was deleted,
+  /// measured on a busy machine.
   static constexpr Duration kControllersAct = 1s;
+  /// Readers need time to see the state "draining", because a deletion alone looks the same as an expired lease.
   static constexpr Duration kDrainingFor = 500ms;
+  /// This outlasts a change of etcd's leader (measured at under 4 s), but lets a task stop while etcd is down.
   static constexpr Duration kRemovalTimeout = 5s;
-  /// This limits how long a sidecar that still has the server in rotation can delay the drain.
+  /// This limits how long a sidecar that still has the server in rotation can delay the drain. It must allow for a slow
+  /// reload: with 10,000 servers, checking haproxy.cfg and reloading took about 3 s on a busy machine.
   static constexpr Duration kSidecarsWaitMax = 8s;
+  /// The waits above are checked this often, so each can last this much longer.
   static constexpr Duration kPollInterval = 100ms;
   static constexpr std::size_t kFlagCallsMax = 2;
   static constexpr std::size_t kCallsMax = Registration::kCallsMax + kFlagCallsMax;

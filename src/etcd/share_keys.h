@@ -53,8 +53,8 @@ class ShareKeys {
 
 /// Returns the rule's text followed by "@VERSION".
 [[nodiscard]] std::string rule_value(const share::VersionedRule& rule);
-/// Parses a rule, and returns an error message or an empty string on success. A value without "@VERSION" gets version
-/// 0.
+/// Parses a rule. Returns an error message, or an empty string on success. If the value lacks "@VERSION", the rule's
+/// version is 0.
 [[nodiscard]] std::string read_rule_value(std::string_view backend, std::string_view value, share::VersionedRule& out);
 /// Returns the value for a "remembered/" key. The memory has its own key because older sidecars reject a rule with
 /// extra fields.

@@ -12,6 +12,8 @@ namespace {
 // etcd deletes the request key and its answer keys after this TTL, which outlasts Survey::kTimeout.
 constexpr std::int64_t kRequestSeconds = 5;
 constexpr std::int64_t kSurveyKeysMax = 1024;
+// The pause between polls or retries doubles within this range. Prompt answers are thus seen quickly, while waiting for
+// a sidecar that never answers costs only a few reads per second.
 constexpr Duration kSurveyPauseFirst = 10ms;
 constexpr Duration kSurveyPauseMost = 250ms;
 

@@ -24,8 +24,9 @@ namespace shoal::etcd {
 
 class Survey final : private CallHandler {
  public:
+  /// This limits the whole survey. It must stay below the 3 s that commands such as `shoal wait` allow for a result.
   static constexpr Duration kTimeout = 2500ms;
-  // This limits the wait for answers. kTimeout still limits the whole survey.
+  // This limits the wait for answers, so that a frozen sidecar does not delay the result for all of kTimeout.
   static constexpr Duration kAnswerTimeout = 1500ms;
 
   struct Options {

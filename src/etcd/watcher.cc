@@ -14,13 +14,16 @@ namespace {
 // This is the timeout for creating a watch after a read. An etcd member that has just served the read should confirm
 // the watch at once.
 constexpr Duration kConfirmedWithin = 5s;
-// The backoff is reset once a watch has worked for this long.
+// The backoff is reset once a watch has worked for this long. With a much shorter time, a watch that keeps failing soon
+// after it starts would be retried without delay.
 constexpr Duration kSteadyAfter = 10s;
-// After a lost connection we reread all keys, with a random delay so that clients do not all read at once. etcd may
-// have been restarted from a snapshot, and after enough new writes its revision would not reveal that.
+// After a lost connection we reread all keys, because etcd may have been restored from a snapshot. We cannot always
+// tell from its revision, which new writes may have advanced past ours. The random delay keeps clients from all reading
+// at once.
 constexpr Duration kReadAfterLoss = 5s;
 constexpr Duration kReadAfterLossSpread = 25s;
-// If keys were left out of a full table and space has since been freed, we reread all keys after about this time.
+// If keys were left out of a full table and space has since been freed, we reread all keys after about this time. The
+// delay lets one read follow many removals.
 constexpr Duration kReadForRoom = 10s;
 
 }  // namespace
@@ -253,9 +256,9 @@ void Watcher::Impl::on_answer(Instant now, Bytes message) {
 }
 
 void Watcher::Impl::on_created(Instant now, const WatchResponse& answer) {
-  // The header carries the etcd member's own revision. If that is behind ours, either the member lags or etcd was
-  // restored from a snapshot. After a restore, our watch would silently wait for a future revision. A full read handles
-  // both cases, because every member gives the same result.
+  // The header carries the etcd member's own revision. If that revision is behind ours, either the member lags or etcd
+  // was restored from a snapshot. After a restore, our watch would silently wait for a future revision. A full read
+  // handles both cases, because it is linearizable and so never returns stale data.
   const ResponseHeader& header = answer.header;
   // etcd's gRPC proxy omits the cluster ID and the raft term when it confirms a watch that it shares among clients.
   const bool is_other = header.cluster_id != 0 && (header.cluster_id != cluster_id || header.raft_term < raft_term);

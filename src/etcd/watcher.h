@@ -27,7 +27,8 @@ class Watcher final : private CallHandler {
     // This limits the total size of keys and values. Keys that do not fit are counted in `left_out()`.
     std::size_t bytes_max = 16u << 20;
     std::uint32_t page_keys = 1000;
-    // All keys are reread periodically, because etcd is known to lose watch events around a compaction.
+    // All keys are reread periodically, because etcd is known to lose watch events around a compaction. Rereading is
+    // cheap: 20,000 keys took 20 ms on etcd 3.4.23.
     Duration read_again_every = 5min;
     Duration denied_pause{};  // This is the retry delay after "permission denied". Zero selects the default backoff.
   };

@@ -14,7 +14,8 @@ namespace shoal::gossip {
 
 class GossipTroubles {
  public:
-  // A problem that persists is noted again within this time, so a longer silence means that it has ended.
+  // A problem that persists is noted again within this time, so a longer silence means that it has ended. This is twice
+  // the longest interval (60 s) between attempts to join the addresses in gossip.join.
   static constexpr Duration kRecent = 2min;
   static constexpr std::size_t kMost = 32;
 

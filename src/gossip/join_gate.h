@@ -27,10 +27,11 @@ inline constexpr std::string_view kStateJoining = "starting";
 
 class JoinGate {
  public:
-  /// If a seed rejects us and then becomes unreachable, its rejection still counts for this long, because it may be
-  /// restarting.
+  /// If a seed rejects us and then becomes unreachable, its rejection still counts for this long. A shorter time could
+  /// open the gate while the seed is merely restarting. A longer time delays readiness if the seed is gone for good.
   static constexpr Duration kRestartTakes = 10s;
-  /// This is ten times the average wait until some member of a running cluster contacts its seeds again (serf/seeds.h).
+  /// In a running cluster, some member contacts its seeds every 500 ms on average (serf::Seeds::kClusterRound). This
+  /// wait is ten times as long.
   static constexpr Duration kFoundWithin = 5s;
 
   /// `seeds` is the number of seeds, which the other methods identify by index. Without seeds, the gate starts open.

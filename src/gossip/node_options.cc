@@ -59,6 +59,8 @@ serf::NodeOptions node_options(const config::Config& config, const Endpoint& adv
 serf::SeedOptions seed_options(const config::Config& config) {
   serf::SeedOptions options;
   options.seeds = config.gossip.join.size();
+  // This is the longest interval between attempts to join the addresses in gossip.join. It bounds how long two separate
+  // parts of a cluster take to find each other.
   options.keep_interval = config.role == config::Role::kSidecar ? 30s : 60s;
   return options;
 }

@@ -11,6 +11,7 @@
 
 namespace shoal::gossip {
 
+/// These limit the concurrent TCP connections for gossip, and so their memory. Further inbound connections are closed.
 inline constexpr std::size_t kInboundStreams = 16;
 inline constexpr std::size_t kOutboundStreams = 8;
 

@@ -12,7 +12,8 @@ namespace shoal::gossip {
 
 class StrangerPacer {
  public:
-  /// The next exchange waits this long after the last one has ended.
+  /// The next exchange waits this long after the last one has ended, so a flood of pings causes at most one exchange
+  /// per second.
   static constexpr Duration kPause = 1s;
 
   /// Returns true if an exchange with `stranger` may begin. The exchange counts as running until `on_join` is called or

@@ -26,7 +26,6 @@ inline constexpr std::string_view kShoalTagValue = "3";
 /// Parses a value of kShoalTag. Returns 0 if the member is not shoal, and 1 if the value is not a number.
 [[nodiscard]] std::uint32_t shoal_version(std::string_view tag);
 
-/// Returns all tags of a node with this role and state.
 [[nodiscard]] Tags tags_of(std::span<const config::Tag> operators, std::string_view role, std::string_view state);
 /// Fails unless the operator's tags and the built-in tags together fit into serf's 512 bytes of metadata, in every role
 /// and state.

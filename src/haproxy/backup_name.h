@@ -13,8 +13,8 @@ inline constexpr std::string_view kBackupSuffix = ".backup";
 [[nodiscard]] constexpr bool is_backup_name(std::string_view server) { return server.ends_with(kBackupSuffix); }
 
 /// Returns a sort key for a server name. Backups sort by their node name or etcd key, so that the order is the same
-/// across restarts and on all sidecars. The key therefore ignores the trailing "-START" (the task's start time), and
-/// the counter such as ":2" that is added when an etcd key changes its address.
+/// across restarts and on all sidecars. The order therefore ignores two suffixes of the name: the task's start time
+/// ("-START"), and a counter such as ":2", which is added when the address in an etcd key changes.
 [[nodiscard]] constexpr std::pair<std::string_view, std::string_view> order_of_server(std::string_view server) {
   if (!is_backup_name(server)) return {server, server};
   const std::string_view node = server.substr(0, server.rfind('-'));

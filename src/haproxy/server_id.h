@@ -29,7 +29,7 @@ class ServerId {
   /// new ID keeps the ring position. Otherwise the position changes, because only one of two servers at a position gets
   /// requests.
   void on_taken(bool by_same_endpoint);
-  /// Takes the ring position of `predecessor`, with different high bits. `predecessor` is the ID of a server with the
+  /// Adopts the ring position of `predecessor`, with different high bits. `predecessor` is the ID of a server with the
   /// same endpoint.
   void follow(std::uint32_t predecessor);
 

@@ -75,8 +75,8 @@ class BackendReferences {
       if (section.is_frontend()) routes_.insert(section.name);
       for (const ConfigLine& line : section.lines) {
         if (is_one_of(line.word(0), "use_backend default_backend")) routes_.insert(line.word(1));
-        // Ignore shoal's own `use_backend` rule. It only returns a request that an old HAProxy process has forwarded to
-        // the backend which that process had already chosen.
+        // Ignore shoal's own `use_backend` rule. It handles only requests that an old HAProxy process forwards after a
+        // reload, and the old process has already chosen their backend.
         if (line.word(0) == "use_backend" && !line.mentions("txn.shoal_backend"))
           computes_names_ |= line.word(1).find_first_of("%$") != std::string_view::npos;
         if (const std::string_view table = word_after(line, "table"); table != section.name) tables_.insert(table);

@@ -23,9 +23,10 @@ struct ConfigAdvice {
   std::string backend;   // This is empty if the finding is not about a single backend.
   std::string seen;
   std::string_view matters;
-  std::string fix;                 // Describes the edits in prose, followed by `note`.
-  std::string note;                // Explains what the operator must decide, or should know about the edits.
-  bool can_crash_haproxy = false;  // True if the problem can crash the HAProxy releases that have Traits::fault set.
+  std::string fix;   // Describes the edits in prose, followed by `note`.
+  std::string note;  // Explains what the operator must decide, or should know about the edits.
+  // True if the problem can crash those HAProxy releases that have a known bug (Traits::fault).
+  bool can_crash_haproxy = false;
   std::vector<ConfigEdit> edits;
   std::vector<SettingEdit> settings;
   bool creates_hold_script = false;
@@ -49,7 +50,7 @@ struct BackendUse {
   bool has_restarted_task = false;
   // True if the backend has no tasks yet, and tasks are meant to replace its `server` lines.
   bool replaces_servers = false;
-  // True if shoal may put tasks into `server-template` servers ("slots"). The method "dynamic" in the settings forbids
+  // True if shoal may assign tasks to `server-template` servers ("slots"). The setting `method = "dynamic"` forbids
   // that.
   bool may_use_slots = true;
 };
@@ -76,7 +77,8 @@ struct SidecarUse {
   // This is the setting haproxy.socket, or empty to skip the check that haproxy.cfg declares that socket.
   std::string socket;
   bool is_socket_given = false;  // True if haproxy.socket is not the default.
-  std::string default_backend;   // If not empty, shoal's settings should name this backend as the default but do not.
+  // This is the backend to recommend for the setting haproxy.default_backend, or empty if no change is needed.
+  std::string default_backend;
   /// Returns why shoal's settings would reject a server option (keyword and value), or an empty string if it is
   /// allowed.
   std::string (*objection_to)(std::string_view option) = [](std::string_view) { return std::string(); };

@@ -64,7 +64,6 @@ struct Listener {
   const ConfigSection* rival = nullptr;  // This is another frontend that binds the same socket, or null.
 };
 
-/// FrontendRoutes describes where a frontend sends requests.
 struct FrontendRoutes {
   bool reads_header = false;
   bool reads_bind_name = false;
@@ -165,8 +164,8 @@ class HandOverReview {
   }
 
   /// Reports a hand-over server that inherits `socks4`. No keyword turns `socks4` off again, so the fix moves it from
-  /// `default-server` to the other `server` lines. The check applies only once shoal's own servers have a line in the
-  /// file to carry the option.
+  /// `default-server` to the other `server` lines. The check is skipped if shoal's servers have no line in the file to
+  /// which the option could move.
   void check_socks(const ReviewedBackend& backend, const ServerLine& server) {
     const auto inherits = [](const ServerLine& one) {
       return one.words.has("socks4") && word_after(*one.line, "socks4").empty();
@@ -239,9 +238,9 @@ class HandOverReview {
     return routes;
   }
 
-  /// Returns true if the backend sets Shoal-Backend on every request that it hands over. Either the rule must be
-  /// unconditional, or `use-server` must test txn.shoal_next as shoal's rule does. Otherwise a request could be handed
-  /// over with a header that the client supplied.
+  /// Returns true if the backend sets the header Shoal-Backend on every request that it hands over. We assume so if the
+  /// `set-header` rule is unconditional, or if `use-server` tests txn.shoal_next, as in the lines that shoal writes.
+  /// Otherwise a request could be handed over with a header that the client supplied.
   [[nodiscard]] bool sets_header(const ReviewedBackend& backend, const ConfigLine& use_server) const {
     for (const ConfigLine* line : review_.config.find_all(*backend.section, "http-request set-header")) {
       if (line->word(2) != kBackendHeader) continue;

@@ -205,8 +205,8 @@ class SectionHolds {
     const bool waits = may_be_unrestored && is_held(rule) && review_.config.find_global(kSteeringLine) != nullptr;
     if (stage_of(line) == Stage::kConnection || !(is_blind || waits)) return;
     if (line.mentions("stopping") || count.line->mentions("stopping")) return;
-    // The fix adds a variable to the result of `nbsrv`. The variable is normally 0, and is 1000 in a stopping process
-    // whose count is wrong.
+    // The fix adds a variable to the result of `nbsrv`. The variable is normally 0. In a stopping process whose count
+    // is wrong it is 1000, so that the rule sees plenty of servers.
     const std::string backend = count.backend == nullptr ? "" : count.backend->section->name;
     std::string variable = backend.empty() ? "txn.shoal_stopping" : "txn.shoal_stopping_";
     for (const char c : backend) variable += is_in_variable_name(c) ? c : '.';
@@ -219,9 +219,9 @@ class SectionHolds {
     // does not accept a computed backend name.
     if (is_faulty)
       write_after_hold(fix, line, backend.empty() ? raise : concat({raise, " !{ be_conn_free(", backend, ") eq 0 }"}));
-    // Raise the count if the process was replaced before the sidecar restored its servers. proc.shoal_hold_until alone
-    // cannot show that, because the sidecar never marks the first HAProxy process as restored. It does set
-    // proc.shoal_serve_until there, and in a process with that variable an empty backend really is empty.
+    // Raise the count if the process was replaced before the sidecar restored its servers. The sidecar normally marks a
+    // process as restored through proc.shoal_hold_until. In the first HAProxy process it sets only
+    // proc.shoal_serve_until, so the rule tests both variables.
     if (may_be_unrestored && !(is_faulty && backend.empty())) {
       // Only a connection's first request can have waited for the servers, so the rule also tests `http_first_req`.
       const bool reads_request = is_http_ && stage_of(line) >= Stage::kRequest;

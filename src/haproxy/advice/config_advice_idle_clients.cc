@@ -82,6 +82,8 @@ class IdleClientReview {
   // worded to replace %1 in kIdleCloseHasItsPrice.
 
   [[nodiscard]] std::string obstacle_for(const ConfigSection& frontend) const {
+    // An idle client keeps the old process and its configuration alive. Beyond 5 minutes, we leave it to the operator
+    // whether the option is worth that.
     constexpr std::uint64_t kIdleMsMax = 300'000;
     if (const auto found = obstacles_.find(&frontend); found != obstacles_.end()) return found->second;
     if (const std::uint64_t idle = idle_milliseconds(review_, frontend); idle == 0 || idle > kIdleMsMax)

@@ -153,7 +153,8 @@ class OldProcessReview {
     if (!has_idle_clients) return;
     if (!rule.mentions("be_conn_free") || rule.mentions("||")) return check_existing(backend, rule);
     Fix fix = report(kHandsOverLate, rule);
-    // A hand-over without txn.shoal_next would run the backend's rules twice, so remove it instead of extending it.
+    // This hand-over has an older form, without txn.shoal_next, which runs the backend's rules in both processes.
+    // Remove it instead of extending it.
     if (decision == nullptr) return remove_hand_over(fix, *server);
     fix.append(rule, concat({"|| ", kIsStale.substr(0, kIsStale.find(" ||"))}));
     if (backend.hand_over_frontend == shared_) write_http_rules(fix, backend);
@@ -197,8 +198,9 @@ class OldProcessReview {
   }
 
   /// Advises handing over all requests of a backend with a stick table, because the old process frees the table's
-  /// entries once the new process has them. This is unnecessary if a `cookie` keeps clients on their servers. It is
-  /// unsafe without retries and redispatch, because requests would fail when HAProxy stops and there is no new process.
+  /// entries once the new process has them. The advice is skipped if a `cookie` keeps clients on their servers anyway.
+  /// It is also skipped if the backend lacks retries and redispatch, because handed-over requests would then fail when
+  /// HAProxy shuts down and no new process exists.
   void check_stick_table(const ConfigSection& section, const ConfigLine& decision) {
     const Configuration& config = review_.config;
     if (!sticks_across_reloads(config, section) || config.find(section, "cookie") != nullptr ||
@@ -217,8 +219,8 @@ class OldProcessReview {
   }
 
   /// Reports a TCP backend that would use a static `backup` server instead of handing over, if the process is replaced
-  /// before shoal has restored its servers. HTTP backends need no such check, because they hand over whenever the
-  /// sidecar has not recently confirmed their servers.
+  /// before shoal has restored its servers. HTTP backends need no such check, because an old process hands their
+  /// requests over unless the sidecar has recently confirmed that its server list is current.
   void check_stand_ins(const ReviewedBackend& backend, const ConfigLine& rule) {
     const auto stands_in = [](const ServerLine& one) { return one.is_foreign() && one.words.has("backup"); };
     if (!starts_held(review_) || !rule.mentions("be_conn_free") || rule.mentions("shoal_hold_until") ||
@@ -244,7 +246,8 @@ class OldProcessReview {
   }
 
   /// Adds rules that copy the Cookie header to Shoal-Cookie, because the old process strips the persistence cookie
-  /// before it forwards a request.
+  /// before it forwards a request. The copy can double the size of the headers, so the limit of 7,000 bytes keeps them
+  /// within HAProxy's default buffer of 16 kB.
   void copy_cookies(Fix& fix, const ConfigSection& section) const {
     const std::string copy = concat({"http-request set-header Shoal-Cookie %[req.fhdr(Cookie)] if ", kGoesToNext,
                                      " { req.fhdr_cnt(Cookie) eq 1 } { req.hdrs,length lt 7000 }"});

@@ -222,15 +222,15 @@ class OptionsReview {
     }
   }
 
-  /// Reports an option whose value shoal's settings would reject, and returns true if so. The fix must omit such an
-  /// option, or all of server_options would be rejected.
+  /// If shoal's settings would reject the option's value, reports the option and returns true. The fix must omit such
+  /// an option, or the whole setting server_options would be rejected.
   bool reports_bad_value(const ServerWord& word) {
     const std::string objection = suits_added_servers(word) ? review_.sidecar.objection_to(word.text()) : "";
     if (!objection.empty()) review_.report(kRefusedValue, section_, source_line(), {word.text(), objection});
     return !objection.empty();
   }
 
-  /// Returns the line that the wanted options come from.
+  /// Returns the `server` or `default-server` line whose options shoal's servers should have.
   [[nodiscard]] const ConfigLine& source_line() const {
     return follows_statics_ ? *statics_.first : *review_.config.find(section_, "default-server");
   }
@@ -297,6 +297,7 @@ class OptionsReview {
   }
 
   void use_slots(Fix fix) const {
+    // The minimum leaves a small backend room to grow, because adding slots requires a reload.
     constexpr std::size_t kSlotsMin = 50;
     if (review_.sidecar.writes_file && !backend_.uses_slots) {
       fix.note("set `haproxy.mode = \"reload\"`, or use slots in place of the written file");

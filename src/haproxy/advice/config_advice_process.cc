@@ -53,7 +53,7 @@ std::string admin_socket_name(const Configuration& config) {
 }
 
 /// Checks that the sidecar has a usable runtime socket. Returns false if the fix adds a new socket. The fix never
-/// raises the level of a socket whose mode may let any user open it.
+/// grants `level admin` to an existing socket that all users may be able to open.
 bool review_admin_socket(ConfigReview& review, const ConfigSection& global) {
   const SidecarUse& sidecar = review.sidecar;
   if (sidecar.socket.empty() || sidecar.socket.starts_with("master@")) return true;

@@ -54,8 +54,8 @@ void review_missing_retries(ConfigReview& review, const ReviewedBackend& backend
   if (review.config.find(section, "timeout connect") == nullptr) {
     // 4 s allows for two retransmissions of a lost SYN, which the kernel sends after 1 s and 3 s.
     Fix fix = review.report(kNoConnectTimeout, section, section.header).write(section, "timeout connect 4s");
-    // `timeout queue` defaults to `timeout connect`, so set it explicitly to keep queued requests from failing after 4
-    // s.
+    // `timeout queue` defaults to `timeout connect`. Set it explicitly, or the new 4 s limit would also apply to queued
+    // requests.
     if (review.config.find(section, "timeout queue") == nullptr) fix.write(section, "timeout queue 24h");
   }
   if (review.value(section, "retries") == "0") return;
@@ -65,7 +65,7 @@ void review_missing_retries(ConfigReview& review, const ReviewedBackend& backend
       !obstacle.empty() && review.value(section, "retries") != "1") {
     return review.hint(kRetryOnHasItsPrice, section, {obstacle});
   }
-  // The fix omits `response-timeout`, because only the operator can decide whether a slow request may run four times.
+  // The fix omits `response-timeout`, which would run a slow request four times with HAProxy's default of 3 retries.
   Fix fix = review.report(kNoRetryOn, section, section.header);
   if (unguarded_methods(review, section) != 0) fix.write(section, kRetryGuard);
   fix.write(section, "retry-on conn-failure empty-response");

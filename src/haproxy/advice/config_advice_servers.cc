@@ -267,8 +267,8 @@ void scale_weights(Fix& fix, const ReviewedBackend& backend, std::uint32_t facto
 }
 
 /// Returns true if a generated `server` line has a second `weight`. It comes from the options after `# shoal: servers`
-/// in the operator's template, and overrides the task's weight. That matters only if shoal works by reloads, and so
-/// never corrects weights at run time.
+/// in the operator's template, and overrides the task's weight. That matters only if shoal applies changes by reloading
+/// HAProxy, and so never corrects weights at run time.
 bool has_weight_of_template(const ConfigReview& review, const ReviewedBackend& backend) {
   if (!review.sidecar.reloads_for_changes || backend.in_file == nullptr) return false;
   const std::vector<std::string>& words = backend.in_file->line->words;
@@ -281,7 +281,7 @@ void review_weights(ConfigReview& review, const ReviewedBackend& backend) {
   if (has_weight_of_template(review, backend)) {
     review.report(kWeightOfTemplate, section, *backend.in_file->line).replace(*backend.in_file->line, "weight", 1, "");
   }
-  const std::uint64_t tasks = std::max<std::uint32_t>(use.tasks, 1);  // If there are no tasks yet, assume one task.
+  const std::uint64_t tasks = std::max<std::uint32_t>(use.tasks, 1);
   const std::uint32_t task_weight = weight_of_tasks(use);
   const ServerLine* heaviest = nullptr;
   std::uint64_t count = 0, weight_sum = 0, adopted = 0;
@@ -293,8 +293,8 @@ void review_weights(ConfigReview& review, const ReviewedBackend& backend) {
   }
   if (use.replaces_servers && heaviest != nullptr && weight_sum != count * heaviest->weight)
     review.report(kServersHaveWeights, section, *heaviest->line);
-  // Warn if the default task weight is at least 3 times the highest static weight. A task weight that the operator
-  // chose is probably intended, so it must be at least 10 times as high.
+  // Warn if the tasks' weight is at least 3 times the highest static weight, as it is with the defaults (100 and 1). If
+  // the operator chose the tasks' weight, a difference is probably intended, so warn only from a factor of 10.
   if (heaviest == nullptr || task_weight / (task_weight == kDefaultTaskWeight ? 3 : 10) < heaviest->weight) return;
   const std::uint64_t task_sum = tasks * (use.tasks == 0 ? task_weight : (use.weight_min + use.weight_max) / 2);
   Fix fix = review.report(

@@ -16,7 +16,7 @@ std::uint32_t template_size(std::string_view range) {
 }
 
 std::string fill_in(std::string_view text, std::string_view name, std::initializer_list<std::string_view> arguments) {
-  // Longer arguments are truncated. The limit leaves room for a full list of server options.
+  // Longer arguments are truncated. The limit leaves room for the longest list of server options (1,024 bytes).
   constexpr std::size_t kArgumentMax = 1100;
   std::string out;
   for (std::size_t i = 0; i < text.size(); ++i) {

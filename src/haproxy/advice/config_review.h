@@ -26,7 +26,8 @@ struct AdviceText {
   const char* matters;
   // Tells the operator what to do if the fix needs a human decision. It is null if the fix consists of automatic edits.
   const char* choice = nullptr;
-  bool can_crash_haproxy = false;  // True if the problem can crash the HAProxy releases that have Traits::fault set.
+  // True if the problem can crash those HAProxy releases that have a known bug (Traits::fault).
+  bool can_crash_haproxy = false;
 };
 
 /// ServerLine describes a `server` or `server-template` line.
