@@ -382,7 +382,8 @@ constexpr Setting kWrittenRows[] = {
      .reload = &reload_field<&Config::haproxy, &Haproxy::removal_floor>},
     {.key = "haproxy.eject", .type = Type::kChoice, .concerns = Concerns::kSidecar, .unit = kFalseOrTrue,
      .fallback = "false", .example = "true",
-     .help = "Temporarily eject servers that hang, or fail far more requests than their peers.",
+     .help = "Temporarily eject servers that hang, or fail far more requests than their peers. "
+             "shoal proxy does so by default.",
      .apply = &set_read<&read_bool, &Config::haproxy, &Haproxy::eject>,
      .reload = &reload_field<&Config::haproxy, &Haproxy::eject>},
     {.key = "haproxy.eject_slow", .type = Type::kDuration, .concerns = Concerns::kSidecar, .unit = kTime,
