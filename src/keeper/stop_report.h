@@ -23,8 +23,8 @@ class StopReport {
   explicit StopReport(std::size_t workers = 0) : workers_(workers) {}
 
   void read(std::string_view piece);
-  /// Returns true if every worker process has responded, is stopping, and has only idle connections and websockets
-  /// left. A truncated or unrecognised response counts as busy.
+  /// Returns true if every HAProxy worker process has responded, is stopping, and has only idle connections and
+  /// websockets left. A truncated or unrecognised response counts as busy.
   [[nodiscard]] bool is_idle() const;
 
  private:

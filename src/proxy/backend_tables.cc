@@ -13,9 +13,10 @@
 namespace shoal::proxy {
 namespace {
 
+// A check may copy all routes, of which there can be thousands, so it must not run in every event loop iteration.
 constexpr Duration kTableCheckGap = 2s;
-// Warnings are delayed by this long, because at first startup every backend looks unused until its tasks have announced
-// their routes.
+// Warnings are delayed by two check intervals, because at first startup every backend looks unused until its tasks have
+// announced their routes.
 constexpr Duration kWarningGrace = 4s;
 constexpr std::size_t kBypassesMax = 32;
 
@@ -40,8 +41,8 @@ route::Router::BackendLines lines_by_backend(const Lines& lines) {
       const std::string line = normal_form(take_until(rest, '\n'));
       std::string_view words = line;
       const std::string_view keyword = take_word(words);
-      // Discard any lines from the TOML table. They were read first, because the key "backend.NAME" sorts before
-      // "sections".
+      // A backend's own section discards the lines from its TOML table. Those lines are already in `out`, because the
+      // key "backend.NAME" sorts before "sections".
       if (haproxy::begins_section(keyword)) {
         const bool is_backend = keyword == "backend" || keyword == "listen";
         its_lines = is_backend ? &(out[std::string(take_word(words, " \"'#"))] = {}) : nullptr;

@@ -18,9 +18,11 @@ struct Certificate {
   bool is_rsa = false;
 
   [[nodiscard]] bool is_valid_at(std::int64_t now_ms) const { return not_before_ms <= now_ms && now_ms < not_after_ms; }
-  /// Returns when renewal is due, which is when a third of the certificate's lifetime remains.
+  /// Returns when renewal is due, which is when a third of the certificate's lifetime remains. This follows Let's
+  /// Encrypt's advice for lifetimes of 45 to 90 days.
   [[nodiscard]] std::int64_t renew_at_ms() const { return not_after_ms - (not_after_ms - not_before_ms) / 3; }
-  /// Returns when to warn of an overdue renewal: a sixth of the lifetime before expiry, or 14 days if that is less.
+  /// Returns when to warn of an overdue renewal, which is halfway between renew_at_ms() and expiry, but no earlier than
+  /// 14 days before expiry.
   [[nodiscard]] std::int64_t warn_at_ms() const;
   friend bool operator==(const Certificate&, const Certificate&) = default;
 };

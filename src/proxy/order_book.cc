@@ -13,10 +13,13 @@ namespace {
 
 // Retries wait 1, 4, 16, 64 minutes and so on, to stay within Let's Encrypt's limit of five failures per hour.
 constexpr Duration kFirstRetry = 1min;
+// A failing host is still tried about twice a day, so that it gets its certificate after the cause has been fixed.
 constexpr Duration kLongestRetry = 12h;
 // After a successful order, the same host is not ordered again for this long, because other proxies that share a
 // network file system may see the new certificate a minute late.
 constexpr Duration kAfterSuccess = 10min;
+// Old attempts are dropped to keep the file small. This must exceed kLongestRetry, or a failing host's back-off could
+// start over.
 constexpr Duration kForgetAfter = 7 * 24h;
 constexpr std::int64_t kLatestMs = std::int64_t{1} << 60;
 constexpr std::size_t kErrorSizeMax = 400;

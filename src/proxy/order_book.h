@@ -29,8 +29,8 @@ class OrderBook {
   [[nodiscard]] static OrderBook from_json(std::string_view text);
   [[nodiscard]] std::string to_json() const;
 
-  // In the functions below, `due_ms` is when the host's certificate became due for renewal, or 0 if it has none.
-  // Attempts before that time are ignored, because they were made to obtain the current certificate.
+  // In the functions below, `due_ms` is when the host's certificate became due for renewal, or 0 if the host has no
+  // certificate. Attempts before that time are ignored, because they were made to obtain the current certificate.
   [[nodiscard]] const Attempt* last_attempt(std::string_view host, std::int64_t due_ms) const;
   [[nodiscard]] std::int64_t may_order_at_ms(std::string_view host, std::int64_t due_ms) const;
   void on_begin(std::int64_t now_ms, const std::string& host, std::int64_t due_ms, Rng& rng);

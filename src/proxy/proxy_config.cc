@@ -130,14 +130,18 @@ class ConfigText {
 
   void write_defaults() {
     section({"defaults shoal_common"});
+    // A burst can overflow a worker's listen queue, and the kernel resends a dropped SYN only after 1 s. A connect
+    // timeout of 1 s would therefore mark a healthy server as down.
     lines({"mode http", "timeout connect 4s   # The kernel repeats a SYN that a full listen queue has dropped."});
     lines({"timeout client 1h", "timeout server 1h", "timeout tunnel 1h", "timeout queue 5s",
            "timeout http-request 75s", "timeout check 1s"});
     // Behind a trusted load balancer, our idle timeout must be longer than the balancer's, so that the balancer closes
-    // first. Cloudflare's is 15 minutes.
+    // first. Cloudflare's is 15 minutes. The default of 75 s outlasts the 60 s of an AWS ALB.
     line({"timeout http-keep-alive ", options_.trusted.empty() ? "75s" : "16m"});
     lines({".if version_atleast(2.9)", "timeout client-hs 75s", ".endif"});
     line({"# These end an exchange when one side is gone, so the timeouts can be long."});
+    // Keep-alive probes detect a vanished client after 60 s, and a vanished worker host after 10 s. With fewer probes,
+    // packet loss could abort healthy requests.
     lines({"option abortonclose", "option clitcpka", "clitcpka-idle 30s", "clitcpka-intvl 10s", "clitcpka-cnt 3",
            "option srvtcpka", "srvtcpka-idle 2s", "srvtcpka-intvl 1s", "srvtcpka-cnt 8"});
     lines({"retries 3", "option redispatch 1", "option idle-close-on-response"});
@@ -221,7 +225,8 @@ class ConfigText {
     line({"# With underscores too: CGI and its heirs cannot tell them from dashes."});
     line({"http-request del-header '^(x[-_]forwarded[-_]|x[-_]real[-_]ip$|forwarded$)' -m reg",
           has_trusted ? " unless shoal_trusted" : ""});
-    // The rule above has deleted these headers unless the peer is trusted. A trusted peer's values are kept.
+    // This helper adds a header unless a trusted peer has supplied it. The `del-header` rule above has already removed
+    // the values that untrusted peers sent.
     const auto add = [&](std::string_view name, std::string_view value, const std::string& condition = {}) {
       const std::string all = condition + (has_trusted ? " !{ req.fhdr(" + std::string(name) + ") -m found }" : "");
       line({"http-request add-header ", name, " ", value, all.empty() ? "" : " if", all});
@@ -331,6 +336,7 @@ class ConfigText {
     write_delivery_limit(own);
     user_lines(own.substr(own.starts_with('\n') ? 1 : 0));
     if (mentions(own, "cookie") || mentions(lines_for(lines_, "defaults"), "cookie")) {
+      // Copying the Cookie header can double the size of the headers, so the limit is below half of tune.bufsize.
       line({"http-request set-header Shoal-Cookie %[req.fhdr(Cookie)] if ", kGoesToNext,
             " { req.fhdr_cnt(Cookie) eq 1 } { req.hdrs,length lt 30000 }"});
       line({"ignore-persist if ", haproxy::kIsStale});

@@ -46,8 +46,8 @@ inline constexpr std::string_view kOneBackend = "backend.";
 /// Returns the names of the user's additional sections of the given kind ("backend", "frontend" or "listen").
 [[nodiscard]] std::set<std::string, std::less<>> own_sections(const Lines& lines, std::string_view kind);
 
-/// This runtime command tells an old HAProxy process that a reload has replaced it. If requests still arrive on its
-/// keep-alive connections, it forwards them to the new process for routing.
+/// This runtime command is sent just before a reload, to tell the running HAProxy process that it is being replaced.
+/// Once that process is stopping, it forwards any further requests to the new process for routing.
 inline constexpr std::string_view kReplacedCommand = "set var proc.shoal_replaced int(1)";
 inline constexpr std::string_view kChallengePath = "/.well-known/acme-challenge/";
 

@@ -33,8 +33,8 @@ bool has_common_route(const MixedBackend& backend, const Routes& fixed) {
       return group.first.empty() ? is_pinned_here : group.first.contains(route);
     });
   };
-  // A common route must be in every non-empty set, so any such set will do. Take the last, as the empty set sorts
-  // first.
+  // A common route is in every task's set of routes, so it is enough to test the routes of one non-empty set. The last
+  // set is not empty, because the empty set sorts first.
   const RouteSet& candidates = backend.tasks.rbegin()->first;
   return std::any_of(candidates.begin(), candidates.end(), is_common);
 }

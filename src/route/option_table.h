@@ -8,7 +8,8 @@
 
 namespace shoal::route {
 
-/// Older shoal releases already support this option, so it keeps its special encoding in files and on the wire.
+/// This option is not encoded as NAME=VALUE in files and on the wire, because older shoal releases expect its original
+/// encoding.
 inline constexpr std::string_view kStripPrefix = "strip_prefix";
 
 struct OptionSpec {

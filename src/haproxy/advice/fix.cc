@@ -8,7 +8,7 @@ namespace {
 // Insertions at the same position are sorted by rank. A new section gets the highest rank, so that it follows any lines
 // that are appended to the previous section.
 constexpr int kSectionRank = 100;
-// If the description of a fix would exceed this size, the user sees kFixIsLong instead.
+// A longer description of a fix would fill the screen, so the user sees kFixIsLong instead.
 constexpr std::size_t kFixBytesMax = 750;
 constexpr std::string_view kFixIsLong = "it takes several lines, which `shoal doctor --diff` prints as a patch";
 
@@ -132,8 +132,8 @@ Fix& Fix::write_last(const ConfigSection& section, std::string_view lines) {
 
 Fix& Fix::write_above(const ConfigSection& section, const ConfigLine& line, std::string_view lines) {
   const Stage stage = stage_of(line);
-  // If `line` is the first rule of its stage, it may be misplaced below rules of a later stage. HAProxy would warn
-  // about new rules next to it too, so insert them where the stage should begin.
+  // The user may have put the first rule of a stage too low, such as `http-request` below `redirect`. HAProxy would
+  // warn about every rule that we add next to it, so insert ours where the stage should begin.
   ConfigEdit place = is_rule(stage) && places_.is_first_of_its_stage(section, line)
                          ? places_.find(section, stage, false)
                          : insertion(ConfigEdit::Kind::kInsertAbove, section, line);

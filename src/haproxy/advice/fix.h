@@ -16,8 +16,8 @@ namespace shoal::haproxy {
 /// HAProxy warns if a file has them in a different order.
 enum class Stage : std::uint8_t {
   kOption,
-  kConnection,  // `tcp-request connection` and `tcp-request session`
-  kContent,     // `tcp-request content`
+  kConnection,  // This covers `tcp-request connection` and `tcp-request session`.
+  kContent,     // This covers `tcp-request content`.
   kMonitor,
   kRequest,
   kRedirect,
@@ -32,7 +32,8 @@ enum class Stage : std::uint8_t {
 /// Finds where to insert a new line in a section. Results are cached, because a long section may need many fixes.
 class LinePlaces {
  public:
-  /// Returns an insertion at the right position. The caller copies it and fills in the text.
+  /// Returns an edit that inserts a line before the section's rules of `stage`, or after them if `is_last` is true. The
+  /// caller copies the edit and fills in its text.
   [[nodiscard]] const ConfigEdit& find(const ConfigSection& section, Stage stage, bool is_last);
   [[nodiscard]] bool is_first_of_its_stage(const ConfigSection& section, const ConfigLine& line);
 

@@ -27,7 +27,8 @@ class LastTry {
 
   const ConfigReview& review_;
   std::map<const ConfigSection*, std::string_view> filters_;
-  // This is the filter keyword, if any, of a frontend with a dynamic `use_backend`, which can reach every backend.
+  // A frontend with a dynamic `use_backend` can reach every backend. If such a frontend uses a filter, this holds the
+  // filter's keyword.
   std::string_view filter_for_all_;
 };
 

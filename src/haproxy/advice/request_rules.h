@@ -14,8 +14,9 @@ namespace shoal::haproxy {
 inline constexpr std::string_view kUploadGuard =
     "http-request set-header Connection close if { fc_http_major 2 } { req.hdr_val(content-length) gt 0 }";
 
-/// These two lines limit a request to two workers, regardless of `retries`. packaging/hold.lua explains how. They do
-/// not work in a `defaults` section.
+/// Together, kLastTryDelay and kLastTryRule limit a request to two workers, regardless of `retries`. They do not work
+/// in a `defaults` section. The rule waits for the worker's response (see packaging/hold.lua), so the delay is close to
+/// the longest that HAProxy accepts, 2^31 ms.
 inline constexpr std::string_view kLastTryDelay = "tcp-response inspect-delay 24d";
 inline constexpr std::string_view kLastTryRule =
     "tcp-response content lua.shoal_last_try unless { method GET HEAD OPTIONS TRACE PUT DELETE } "

@@ -7,7 +7,8 @@
 namespace shoal::haproxy {
 namespace {
 
-// Limits the matches kept per line and per ACL, because every rule that uses an ACL copies its matches.
+// At most this many ServerCounts are kept per line and per ACL. This bounds memory, because an ACL's ServerCounts are
+// copied for every rule that uses the ACL.
 constexpr std::size_t kCountsOfAclMax = 32;
 
 /// Returns the name of the backend that the fetch or converter at `word[at]` refers to, or an empty string if the name

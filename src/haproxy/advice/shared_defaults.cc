@@ -20,7 +20,7 @@ using EditKind = ConfigEdit::Kind;
 struct SharedLine {
   const AddedLine* row = nullptr;
   std::string text;
-  const ConfigLine* source = nullptr;  // This points to the original line, or is null if no backend supplied it.
+  const ConfigLine* source = nullptr;  // This is null if the line was not taken from a backend.
 
   [[nodiscard]] bool is_rule() const { return row->sharing >= AddedLine::Sharing::kRule; }
 };
@@ -99,8 +99,9 @@ class SharingBackend {
 
  private:
   bool takes_rules_ = false;
-  // After a reload, the old HAProxy process forwards requests to the new one, where an `allow` rule skips the backend's
-  // rules for them. This is false if an inherited `allow` would skip a rule that must run in both processes.
+  // After a reload, the old HAProxy process applies the backend's rules to a request and may then forward it to the new
+  // process. There, an `allow` rule keeps the rules from running again. This flag is false if the backend cannot
+  // inherit that `allow`, because it has a rule that must run in both processes.
   bool takes_allow_ = true;
 };
 
@@ -215,7 +216,9 @@ class DefaultsWriter {
  private:
   [[nodiscard]] std::vector<SharedSection> group(const ConfigSection* parent,
                                                  const std::vector<SharingBackend>& backends) {
-    constexpr std::size_t kSectionsMax = 16;  // Backends that would need yet another section keep their lines.
+    // This bounds the number of shared sections that each backend is compared with. Once the limit is reached, a
+    // backend that fits no existing section keeps its own lines.
+    constexpr std::size_t kSectionsMax = 16;
     std::vector<SharedSection> sections;
     for (const auto& [section, shared] : existing_[parent]) {
       if (section < backends.front().section) sections.push_back(shared);

@@ -14,6 +14,8 @@ void write_hold_without_lua(const ConfigReview& review, Fix& fix, const ConfigSe
     condition += concat(
         {" { act_conn le ", std::to_string(crowded_at(review.low_maxconn)), " } || ", waits, " { uptime lt 3 }"});
   }
+  // The pauses double, so a request waits at most about twice as long as necessary. They add up to 3.2 s, which covers
+  // the 3 s that the sidecar may need to restore the servers after a reload (RESTORE_MS in hold.lua).
   for (int pause = 25; pause <= 1600; pause *= 2)
     fix.write(section, concat({"http-request pause ", std::to_string(pause), "ms if ", condition}));
 }
@@ -57,6 +59,8 @@ bool starts_held(const ConfigReview& review) {
 }
 
 void write_steering_variable(const ConfigReview& review, Fix& fix) {
+  // An initial value in the future makes a new HAProxy delay requests until the sidecar has restored its servers. The 5
+  // s match the usual limit on that delay (LONGEST_MS in hold.lua).
   const std::string_view value = review.must_start_held ? "date(5000,ms)" : "int(0)";
   const ConfigLine* const line = review.config.find_global(kSteeringLine);
   if (line == nullptr) return review.write_global(fix, concat({kSteeringLine, " ", value}));
@@ -67,6 +71,7 @@ void write_hold(const ConfigReview& review, Fix& fix, const ConfigSection& secti
   if (!review.sidecar.has_lua) return write_hold_without_lua(review, fix, section, rule);
   const std::string_view keyword = rule.stage == Stage::kRequest ? "http-request" : "tcp-request content";
   const std::string_view backend = rule.at_start_for;
+  // The delay must exceed the 5 s for which hold.lua lets a connection wait for a server.
   if (rule.stage != Stage::kRequest && !rule.has_inspect_delay) fix.write(section, "tcp-request inspect-delay 6s");
   if (backend.empty()) {
     std::string room(kHasRoom);

@@ -12,21 +12,25 @@ namespace shoal::haproxy {
 
 /// This `global` line declares the variable that lets the sidecar control the hold and the hand-over.
 inline constexpr std::string_view kSteeringLine = "set-var proc.shoal_hold_until";
-// These ACL conditions are used in the rules of the hold and the hand-over.
+// The rules of the hold and the hand-over use the following ACL conditions.
 inline constexpr std::string_view kIsEmpty = "{ nbsrv le 1 } { be_conn_free eq 0 } !{ stopping }";
+/// Matches while the sidecar is still restoring servers after a start or reload.
 inline constexpr std::string_view kIsFilling = "{ var(proc.shoal_hold_until) -m int gt 0 }";
+/// Limits the waiting requests per backend, because each occupies a connection. packaging/haproxy.cfg allows 8,000
+/// connections in all.
 inline constexpr std::string_view kHasRoom = "{ be_conn lt 1000 }";
+/// Matches in an old process that has no free server, or whose servers the sidecar has stopped confirming.
 inline constexpr std::string_view kIsStale =
     "{ stopping } !{ date(0,ms),sub(proc.shoal_serve_until) lt 0 } || { stopping } { be_conn_free eq 0 }";
 inline constexpr std::string_view kGoesToNext = "{ var(txn.shoal_next) -m found }";
 inline constexpr std::string_view kCameFromOld = "{ var(txn.shoal_backend) -m found }";
-/// This is the id of the server through which the hand-over forwards requests. It must never have belonged to another
-/// server, because a stick table looks up a removed server by id. HAProxy assigns ids from 1 upwards, and shoal never
-/// gives a task's server a multiple of 2^20 (server_id.h).
+/// This is the id of the server through which the hand-over forwards requests. No other server may ever have had it,
+/// because a stick table would send that server's clients here once the server is removed. 2^20 is safe, since HAProxy
+/// assigns ids from 1 upwards and shoal avoids multiples of 2^20 for tasks (server_id.h).
 inline constexpr std::string_view kHandOverId = "id 1048576";
 
 /// Returns the number of connections above which requests for an empty backend fail instead of waiting (unless HAProxy
-/// has just started). hold.lua uses the same formula.
+/// has just started). This leaves a quarter of `maxconn` for other backends. hold.lua uses the same ratio.
 [[nodiscard]] constexpr std::uint32_t crowded_at(std::uint32_t maxconn) { return maxconn - maxconn / 4; }
 
 /// Returns true if a new HAProxy process makes requests wait for the sidecar even when the backend has servers.
@@ -40,8 +44,8 @@ void write_steering_variable(const ConfigReview& review, Fix& fix);
 
 struct HoldRule {
   Stage stage = Stage::kRequest;  // The stage is either kRequest or kContent.
-  // If this names a backend, requests wait for that backend's servers, but only just after HAProxy starts. If it is
-  // empty, the rule belongs in a backend, and requests wait whenever that backend has no servers.
+  // If this is empty, the rule is for a backend section, and holds requests whenever that backend has no servers.
+  // Otherwise the rule holds requests only just after HAProxy starts, until the backend named here has its servers.
   std::string_view at_start_for;
   bool has_inspect_delay = false;
   std::string_view only_url{};   // With `at_start_for`, a non-empty value limits the rule to this URL.
@@ -50,8 +54,8 @@ struct HoldRule {
 /// Adds a hold rule to `section`, and the lines that the rule depends on to `global`.
 void write_hold(const ConfigReview& review, Fix& fix, const ConfigSection& section, const HoldRule& rule);
 
-/// Returns true if the rule must not be skipped when the new process receives a request that was handed over. This
-/// includes the hand-over's own rules.
+/// A request that is handed over has passed the backend's rules in the old process, so the new process skips most of
+/// them. Returns true if this rule must run there again, or is part of the hand-over itself.
 [[nodiscard]] bool runs_in_both_processes(const ConfigLine& line);
 /// Returns true if the frontend picks the backend by the `name` on its `bind` line, as the hand-over does in TCP mode.
 [[nodiscard]] bool routes_by_bind_name(const Configuration& config, const ConfigSection& frontend);

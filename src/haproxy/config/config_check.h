@@ -10,7 +10,6 @@
 
 namespace shoal::haproxy {
 
-/// A ConfigCheck describes one run of `haproxy -c`.
 struct ConfigCheck {
   std::string program;
   std::vector<std::string> files{};

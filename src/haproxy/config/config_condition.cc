@@ -105,7 +105,8 @@ class ConditionParser {
     const std::string name(rest_.substr(0, rest_.find_first_of(" \t()&|")));
     rest_.remove_prefix(name.size());
     is_valid_ = is_valid_ && !name.empty();
-    // Call strtol only if the name could be a number, because it pages in libc's locale tables (see base/ascii.h).
+    // Call strtol only if the name could be a number. strtol pages in libc's locale tables, which increases our
+    // resident memory (see base/ascii.h).
     if (name.empty() || !is_ascii_letter(name[0])) {
       char* end = nullptr;
       const bool is_nonzero = std::strtol(name.c_str(), &end, 0) != 0;

@@ -86,8 +86,8 @@ class ConfigLayout {
   [[nodiscard]] std::size_t place_of(const ConfigEdit& edit) const {
     std::size_t at = edit.line;
     while (opened_by_[at] > edit.header) at = opened_by_[at];
-    // If the target is a `# shoal: servers` comment, insert above it instead, because the generated `server` lines must
-    // follow that comment directly.
+    // Never insert directly below a `# shoal: servers` comment, because shoal generates its `server` lines there.
+    // Insert above the comment instead.
     if (edit.kind == EditKind::kInsertBelow && !content(at).starts_with('#')) {
       const auto end = closed_at_.find(at);
       return end == closed_at_.end() ? at : end->second;

@@ -16,9 +16,11 @@ struct ConfigEdit {
     // section, both kInsertAbove and kInsertBelow insert outside that block.
     kInsertAbove,
     kInsertBelow,
-    kAddSection,   // Inserts a section above the line, which is a section header or one past the file's end.
-    kAppend,       // Appends `text` after the line's last word.
-    kReplace,      // Replaces the last occurrence of the keyword `old`, and its `values` arguments.
+    kAddSection,  // Inserts a section above the line, which is a section header or one past the file's end.
+    kAppend,      // Appends `text` after the line's last word.
+    // Replaces the last occurrence of the keyword `old`, along with the arguments that follow it. `values` is their
+    // number.
+    kReplace,
     kReplaceWord,  // Replaces the word whose index is `values`.
     kReplaceText,  // Replaces every occurrence of the substring `old`, except in the line's comment.
     kRewrite,      // Replaces all words of the line, or comments the line out if `text` is empty.
@@ -32,9 +34,11 @@ struct ConfigEdit {
   std::string old{};
   std::uint32_t values = 0;
   // Only insertions use the remaining fields.
-  std::uint32_t header = 0;      // This is the line number of the section's header.
-  std::uint32_t first_line = 0;  // New lines copy this line's indentation. It is 0 if the section is empty.
-  int rank = 0;                  // Insertions at the same position appear in ascending order of rank.
+  std::uint32_t header = 0;  // This is the line number of the section's header.
+  // Inserted lines copy the indentation of the section's first line. This is its line number, or 0 if the section is
+  // empty.
+  std::uint32_t first_line = 0;
+  int rank = 0;  // Insertions at the same position appear in ascending order of rank.
 };
 
 /// Sets a value in shoal's own TOML file, under [haproxy.backend.NAME], or under [haproxy] if `backend` is empty.

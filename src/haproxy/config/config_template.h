@@ -39,7 +39,6 @@ struct FileServer {
 /// Returns true if a line that starts with this word begins a section.
 [[nodiscard]] bool begins_section(std::string_view word);
 
-/// Holds a generated haproxy.cfg.
 struct RenderedConfig {
   std::string text;
   // Maps each line of `text` to its line number in the template, counted from 1. A generated `server` line maps to the
@@ -49,7 +48,6 @@ struct RenderedConfig {
 
 class ConfigTemplate {
  public:
-  /// Returns the server options for the given backend.
   using OptionsOf = std::function<std::string_view(std::string_view pool)>;
 
   /// `server_prefix` is the name prefix of shoal's servers. An error message gives the line number and how to fix it.

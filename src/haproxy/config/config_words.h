@@ -44,7 +44,7 @@ struct ConfigVariables {
 };
 
 struct ConfigWords {
-  static constexpr std::size_t kMaxWords = 256;  // HAProxy's own limit is 64.
+  static constexpr std::size_t kMaxWords = 256;  // HAProxy allows only 64 words, so no valid line is cut short.
 
   std::vector<std::string> words;  // A word may be an empty string.
   bool is_certain = true;

@@ -25,11 +25,11 @@ constexpr std::array kCures = {
     Cure{"MUX protocol is not usable",
          "`proto` needs a backend with `mode http`: remove it from this backend's server_options"},
     Cure{"unknown MUX protocol", "this HAProxy was built without it: change `proto` in haproxy.server_options"},
-    // This message comes from HAProxy 3.4.
+    // The next message comes from HAProxy 3.4.
     Cure{"healthcheck section", "add that section to haproxy.cfg, or correct haproxy.server_options"},
-    // This message comes from HAProxy 3.3.
+    // The next message comes from HAProxy 3.3.
     Cure{"directive is experimental", "add that line to haproxy.cfg, or correct haproxy.server_options"},
-    // This message comes from HAProxy 3.4.
+    // The next message comes from HAProxy 3.4.
     Cure{"uses mode log", "such a backend serves no requests; set task.backend to another"},
 };
 

@@ -5,24 +5,29 @@
 namespace shoal::haproxy {
 namespace {
 
-// We pause before a reload, because HAProxy's master may still be finishing the previous one even though its new worker
-// process already responds.
+// We pause before a reload, because HAProxy's master ignores SIGUSR2 while it finishes the previous one. In
+// measurements, signals 60 ms apart lost a reload in 1 of 6 tries, and signals at least 150 ms apart lost none.
 constexpr Duration kReloadPause = 200ms;
-// A reload is delayed for at most this long while too many old HAProxy processes are still running.
+// The sidecar can track the requests of only a few old HAProxy processes. At that limit, a reload waits up to this long
+// for one to exit. The wait must be bounded, because a websocket can keep an old process alive for hours.
 constexpr Duration kCrowdedTimeout = 10s;
 constexpr Duration kCrowdedPoll = 250ms;
+// A busy master is polled often, because it is usually ready within milliseconds and the next reload is waiting.
 constexpr Duration kMasterPoll = 20ms;
-// We assume that the master accepts signals at most this long after its worker first responds. On an idle machine it
-// takes only milliseconds.
+// If we cannot inspect HAProxy's master, we assume that it may ignore signals for this long after the runtime socket
+// first responds. An idle machine needs only milliseconds, and the rest is a margin for a busy one.
 constexpr Duration kMasterStartMax = 3s;
-// A request that HAProxy may have ignored is repeated after this time. A shorter wait risks a double reload.
+// A reload request that HAProxy may have ignored is repeated after this time. A reload with 10,000 servers takes about
+// as long on a busy machine, so a shorter wait risks reloading twice.
 constexpr Duration kRepeatLostAfter = 2s;
-// A new process that appears within this time of a reload request is assumed to result from that request.
+// If an HAProxy gets a new process within this time of a reload request, we conclude that our requests reach it. The
+// time exceeds kConfirmTimeout, so that a slow reload command counts too.
 constexpr Duration kFollowsWithin = 60s;
-// A missed reload is repeated twice, because HAProxy ignores the first repeat if it is still loading an older file.
+// If HAProxy does not match the file, we request up to this many extra reloads. One is not enough, because HAProxy
+// ignores a request while it is still loading an older file.
 constexpr int kRepeatsMax = 2;
-// We stop waiting for an HAProxy after it has ignored this many reloads that worked for the others. The limit is 1 for
-// an HAProxy that we have never reloaded successfully.
+// We stop waiting for an HAProxy after it has missed this many reloads that worked for the other HAProxies. Each miss
+// costs kConfirmTimeout, so the limit is only 1 for an HAProxy that we have never reloaded successfully.
 constexpr int kMissesMax = 5;
 
 }  // namespace
@@ -162,8 +167,8 @@ std::string_view Reloader::failure(std::size_t socket) const {
 bool Reloader::will_reload_first(Instant now) const {
   if (sockets_.empty() || sockets_.front().misses_left == 0) return false;
   const Target& target = targets_.front();
-  // If the file changed during the current reload, another will follow. Count on that only while the current reload is
-  // recent, because a slow one may have failed and would have to time out first.
+  // If the file changed during the current reload, a second reload will follow. We expect it soon only if the current
+  // reload began recently. Otherwise the current reload may have failed, and must time out first.
   const bool is_prompt = target.phase != Phase::kIdle && now < target.requested_at + kRepeatLostAfter;
   return target.phase == Phase::kQueued || (is_prompt && target.is_outdated);
 }

@@ -29,7 +29,11 @@ namespace shoal::haproxy {
 
 class Reloader {
  public:
-  static constexpr Duration kConfirmTimeout = 20s;  // A reload with 10,000 servers takes 2 s on a busy machine.
+  // A reload has failed if no new process responds within this time. That is ten times the 2 s that a reload with
+  // 10,000 servers takes on a busy machine.
+  static constexpr Duration kConfirmTimeout = 20s;
+  /// This caps the back-off while the file is unchanged. A lower cap would disturb clients more often, and a higher one
+  /// would delay recovery after the cause, such as an occupied port, has gone.
   static constexpr Duration kSameFileMaxWait = 5min;
   static constexpr std::string_view kFix =
       "see HAProxy's log (a `bind` whose port is taken passes `haproxy -c`), and check the master's socket, or "
@@ -54,7 +58,7 @@ class Reloader {
     enum class Kind : std::uint8_t {
       kRunCommand,    // Run the reload command, and report the result to on_command_exit().
       kAskMaster,     // Send `reload` to `socket`.
-      kSignalMaster,  // Send SIGUSR2 to the parent of the worker on `socket`.
+      kSignalMaster,  // Send SIGUSR2 to the master of the HAProxy on `socket`.
       kLoaded,        // The reload succeeded and took `elapsed`.
       kFailed,        // The reload failed. Repeated failures with the same `reason` are reported once.
       kOutOfReach,    // We have no way to reload the HAProxy on `socket`.
@@ -72,7 +76,8 @@ class Reloader {
   /// old processes of this HAProxy as it can. Reloads are then delayed for a while, because losing track of an old
   /// process could make a task look drained too early.
   void observe(Instant now, std::size_t socket, Process process, bool is_crowded);
-  /// This only needs to be called just before on_deadline(), once next_deadline() has passed.
+  /// Reports the state of the socket's master. The state is only read when a deadline is due, so it is enough to call
+  /// this just before on_deadline().
   void observe_master(std::size_t socket, Master master) { sockets_[socket].master = master; }
   void on_file_written(Instant now);
   /// Detects a missed reload (for example after a sidecar restart) and requests it again, at most twice per version of
@@ -94,7 +99,6 @@ class Reloader {
   [[nodiscard]] bool is_loading() const { return !targets_.empty() && targets_.front().phase == Phase::kLoading; }
   /// Returns true if, as far as we know, the first socket's HAProxy has loaded the latest file.
   [[nodiscard]] bool is_idle() const { return targets_.empty() || targets_.front().phase == Phase::kIdle; }
-  /// Returns the number of confirmed reloads.
   [[nodiscard]] std::uint64_t confirmed() const { return confirmed_; }
   [[nodiscard]] std::vector<Effect> take_effects() { return std::exchange(effects_, {}); }
 

@@ -3,7 +3,8 @@
 namespace shoal::haproxy {
 namespace {
 
-// This is the assumed length of one `show sess` line, from which we estimate the size of the whole reply.
+// We estimate the size of a `show sess` reply as this many bytes per connection. Too low a value would request lists
+// that do not fit into the reply buffer, and too high a value would forgo lists that do.
 constexpr std::size_t kSessionLineBytes = 512;
 constexpr std::size_t kSessionIdSizeMax = 18;
 

@@ -26,8 +26,11 @@ namespace shoal::reactor {
 
 class NameSearch {
  public:
+  /// An unresponsive server delays the search by this long, which must be well below the 2 s allowed for connecting to
+  /// etcd. A much shorter time would send needless queries while a healthy server is still answering.
   static constexpr Duration kStagger = 250ms;
-  /// After a negative answer, we wait for earlier servers only until the search has run for this long.
+  /// After a negative answer, we wait for earlier servers only until the search has run for this long. The value equals
+  /// resolv.conf's default timeout.
   static constexpr Duration kBetterAnswerWait = 5s;
 
   enum class Kind : std::uint8_t { kHost, kSrv, kSrvTarget };

@@ -35,7 +35,7 @@ struct DnsReply {
     kRefused,
   };
   Status status = Status::kOpen;
-  int asked = 0;       // This counts the calls to ask() for this query.
+  int asked = 0;       // This is the number of times that the query was passed to NameServer::ask().
   std::string packet;  // The raw DNS response is valid only if the status is kFound.
 };
 
@@ -45,7 +45,7 @@ struct SrvTarget {
   bool is_preferred = false;  // This is true if the record has the best (numerically lowest) SRV priority.
 };
 
-using DnsAddresses = InlineVector<IpAddress, 128>;  // The list may mix IPv4 and IPv6 addresses.
+using DnsAddresses = InlineVector<IpAddress, 128>;
 
 /// Appends the addresses in an A or AAAA response to `out`. Returns false if the response has none.
 bool add_addresses_in(const std::string& packet, DnsType type, DnsAddresses& out);

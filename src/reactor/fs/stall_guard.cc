@@ -11,13 +11,17 @@ namespace {
 using StallClock = std::chrono::steady_clock;
 
 // A mount's "patience" is its time budget for blocking the event loop. Waiting uses up the budget, and it refills over
-// time up to this maximum. If the loop blocked for longer, other gossip members would suspect that this node has
-// failed.
+// time up to this maximum. The value equals gossip's default probe timeout. If the loop blocked for longer, other
+// members could suspect that this node has failed.
 constexpr Duration kPatienceMost = 500ms;
+// With less budget than this, a call fails at once instead of forking a child that would have little time to finish.
 constexpr Duration kPatienceLeast = 100ms;
 constexpr int kTimePerPatience = 5;  // The loop spends at most a fifth of its time waiting for one mount.
+// The budget is charged in whole steps of this length, so a call that finishes sooner is free.
 constexpr Duration kPatienceSlice = 20ms;
+// A child that only waits for a CPU gets this much extra time. Without a limit, it could block the loop indefinitely.
 constexpr Duration kStarvedCallMost = 2s;
+// At startup, a local disk gets a longer timeout than a remote mount, because it is often slow while the machine boots.
 constexpr Duration kLocalStartMost = 10s;
 // A stall is considered over when no call has failed for this long. Callers retry within a second after kStalled, so a
 // continuing stall would have caused another failure.
@@ -107,7 +111,6 @@ Result<std::string> call_guarded(const std::string& path, const ForkedCall::Work
 Result<std::string> call_at_start(const std::string& path, const ForkedCall::Work& work, KeptFds kept_fds,
                                   Duration most) {
   ForkedCall call(path, work, kept_fds);
-  // A local disk gets a longer timeout, because it is often slow while the machine boots.
   const bool is_remote = !RemoteMounts().remote_mount_of(path).empty();
   return call.wait(is_remote ? most : kLocalStartMost) ? call.take_result() : stall_error(path);
 }

@@ -28,12 +28,13 @@ void guard_against_stalls();
 
 /// Returns true if the guard is enabled and `path` is on a remote file system such as NFS.
 [[nodiscard]] bool may_stall(const std::string& path);
-/// Runs `work` in a forked child. The work may still complete after this has returned kStalled. REQUIRES: the guard is
-/// enabled.
+/// Runs `work` in a forked child. The work may still complete after this has returned kStalled.
+/// REQUIRES: the guard is enabled.
 [[nodiscard]] Result<std::string> call_guarded(const std::string& path, const ForkedCall::Work& work,
                                                KeptFds kept_fds = kNoFds);
 /// Runs `work` in a forked child during startup, for a file that is not essential. On timeout, kills the child and
-/// returns kStalled. The timeout is `most` for a remote path, and 10 s for a local one.
+/// returns kStalled. The timeout is `most` for a remote path, and 10 s for a local one. A shorter timeout risks
+/// starting without a file that is merely slow, and a longer one delays startup when a mount hangs.
 [[nodiscard]] Result<std::string> call_at_start(const std::string& path, const ForkedCall::Work& work,
                                                 KeptFds kept_fds = kNoFds, Duration most = 3s);
 
@@ -67,6 +68,7 @@ class StallCheck {
 [[nodiscard]] bool poll_stalls();
 /// Returns the paths that have been stalled for at least kStallReportedAfter, including those of BackgroundJobs.
 [[nodiscard]] std::vector<std::string> stalled_paths();
+/// This is ten times the timeout of a single call, so that a brief stall does not cause a warning.
 inline constexpr Duration kStallReportedAfter = 5s;
 
 }  // namespace shoal::reactor

@@ -119,9 +119,10 @@ Result<void> ConnectionBlock::add(int listener) {
   return {};
 }
 
-// Adds one sink per listener. With N listeners on an address, the listeners have the indexes 0 to N-1 and the sinks N
-// to 2N-1, and SYNs end up steered to index N. When a listener closes, the kernel moves the last sink into its
-// position. Having N sinks ensures that index N still exists until the last listener closes.
+// Adds one sink (a dummy listener that drops SYNs) per real listener. With N listeners on an address, the listeners
+// have the indexes 0 to N-1 and the sinks N to 2N-1, and SYNs end up steered to index N. When a listener closes, the
+// kernel moves the last sink into its position. Having N sinks ensures that index N still exists until the last
+// listener closes.
 Result<void> ConnectionBlock::add_sink(Blocked& blocked) const {
   blocked.reused_port = get_int_option(blocked.listener, SOL_SOCKET, SO_REUSEPORT);
   set_int_option(blocked.listener, SOL_SOCKET, SO_REUSEPORT, 1);

@@ -40,7 +40,7 @@ class ConnectionBlock {
  private:
   struct Blocked {
     OwnedFd listener;
-    OwnedFd sink;             // The sink is closed if a socket filter is used instead.
+    OwnedFd sink;             // There is no sink if a socket filter is used instead.
     unsigned sink_index = 0;  // This is the sink's index in the SO_REUSEPORT group.
     int reused_port = 0;      // This saves the listener's original SO_REUSEPORT value.
   };

@@ -15,6 +15,7 @@ namespace {
 // The kernel sends the next keep-alive probe within this time of the last reply. This is the 1 s interval plus an
 // allowance for the kernel's timer rounding.
 constexpr Duration kProbeSentWithin = 1080ms;
+// A reply may take this much longer than the average round trip, so that jitter does not look like a lost probe.
 constexpr Duration kProbeAnswerMargin = 20ms;
 
 /// Enables TCP keep-alive, so that the connection fails two minutes after the peer's host disappears.

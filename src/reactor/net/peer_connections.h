@@ -9,9 +9,10 @@
 namespace shoal::reactor {
 
 struct PeerConnections {
-  std::uint32_t all = 0;        // The total is also 0 if sock_diag is unavailable.
-  std::uint32_t answering = 0;  // These connections received a packet within the last `quiet_for`.
-  // These connections received nothing within `quiet_for`, despite unacknowledged data or keep-alive probes.
+  std::uint32_t all = 0;        // This is 0 if sock_diag is unavailable.
+  std::uint32_t answering = 0;  // This counts the connections that received a packet recently (see `quiet_for` below).
+  // This counts the connections that received nothing recently, although they have retransmitted data or sent
+  // keep-alive probes.
   std::uint32_t stuck = 0;
   std::uint32_t aborted = 0;
 };

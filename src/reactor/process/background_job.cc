@@ -11,8 +11,8 @@ namespace shoal::reactor {
 namespace {
 
 constexpr Duration kUnwatchedJobPoll = 10ms;
-// At shutdown, a job may run until it is kLastJobMost old, and always gets at least kLastJobLeast more. Longer limits
-// would let slower disks finish, but would delay the exit when a file system hangs.
+// At shutdown, we wait for a job until kLastJobMost after its start, but for at least kLastJobLeast. That is enough for
+// a slow disk that takes 2 s for an fsync. Longer limits would delay the exit when a file system hangs.
 constexpr Duration kLastJobMost = 3s;
 constexpr Duration kLastJobLeast = 300ms;
 

@@ -33,6 +33,7 @@ class HelperProcess {
   [[nodiscard]] std::optional<std::string> receive(Duration wait);
 
  private:
+  /// A much shorter wait could interrupt the helper's cleanup, and a longer one delays our exit if the helper hangs.
   static constexpr Duration kEndWait = 5s;
 
   pid_t pid_ = 0;

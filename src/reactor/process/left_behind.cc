@@ -10,6 +10,8 @@
 namespace shoal::reactor {
 namespace {
 
+// Three scans are enough for a daemon that forks twice. A limit is needed because a zombie triggers a rescan every
+// time.
 constexpr int kScansMax = 3;
 
 /// Returns the process's name, or an empty string if it is gone or a zombie.

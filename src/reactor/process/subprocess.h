@@ -26,7 +26,7 @@ namespace shoal::reactor {
 
 struct ProcessResult {
   /// As in a shell, the status is 128 + n after signal n, 127 if the program is missing, and 126 if it cannot be
-  /// executed.
+  /// executed. It is EX_OSERR if a lack of descriptors, processes or memory prevented the start.
   int status = 0;
   bool timed_out = false;
   /// This holds stdout and stderr together, or the reason why the program could not be started.
