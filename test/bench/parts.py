@@ -73,7 +73,7 @@ def rotation(quick):
         turns = {ways.Shoal: most, ways.Serf: 2 * slow, ways.Etcd: 2 * slow, ways.Traefik: 2 * slow, ways.Bare: most}
         servers = {kind: way.prepare(turns[kind]) for kind, way in beside.here.items()}
         time.sleep(2)  # Until the last of them is at rest.
-        beside.take_turns("a server is ready: in rotation", turns, 60,
+        beside.take_turns("from ready to in rotation", turns, 60,
                           lambda way, number: way.arrive(servers[type(way)][number]))
         shoal = beside.here.get(ways.Shoal)
         beside.add("the same without sd_notify, from when it accepts", {
@@ -81,15 +81,15 @@ def rotation(quick):
 
         time.sleep(ways.HEALTHY_SECONDS)
         turns = dict.fromkeys(ways.COMPLETE, slow)
-        beside.take_turns("its processes are killed, the host stays up: out of rotation", turns, 60,
+        beside.take_turns("from killing all its processes to out of rotation", turns, 60,
                           lambda way, number: way.kill(servers[type(way)][number]))
-        beside.take_turns("its worker alone is killed: out of rotation", turns, 40,
+        beside.take_turns("from killing only the worker to out of rotation", turns, 40,
                           lambda way, number: way.kill(servers[type(way)][slow + number], whole=False))
         if shoal:
             crashing = shoal.prepare(slow, restart="on-failure")
             for task in crashing:
                 shoal.arrive(task)
-            beside.add("its worker crashes, and is restarted: out of rotation", {
+            beside.add("from a crash to out of rotation, with `worker.restart`", {
                 ways.Shoal: [tried(ways.Shoal, lambda task=task: shoal.kill(task, whole=False, number=signal.SIGSEGV))
                              for task in crashing]})
         return [beside.table()]
@@ -160,7 +160,7 @@ def replacement(quick):
                 cells[kind] = [why, "", ""]
                 continue
             cells[kind] = tried(kind, lambda way=way: replaced(way, swaps)) or ["failed", "", ""]
-    what = [f"{swaps} times the oldest of 3 servers is replaced: requests failed", "the slowest request",
+    what = [f"{swaps} replacements: failed requests", "the slowest request",
             "how long one replacement takes"]
     return [table(["", *(kind.title for kind in cells)],
                   [[words, *(cells[kind][i] for kind in cells)] for i, words in enumerate(what)])]
@@ -193,7 +193,7 @@ def fault_table(quick, fault, rows):
 
 def silent_host(quick):
     return fault_table(quick, faults.SILENT, [
-        ("silent host: the last new request goes there after", faults.last_delayed, times),
+        ("time until the lost server gets no new requests", faults.last_delayed, times),
         ("the slowest repeatable request (GET)", faults.slowest_get, times),
         ("failed GETs", lambda requests: faults.failed(requests, "GET"), counts),
         ("failed POSTs", lambda requests: faults.failed(requests, "POST"), counts)])
@@ -207,7 +207,7 @@ def unprivileged(quick):
 
 def errors(quick):
     return fault_table(quick, faults.ERRORS, [
-        (f"answers 500: errors that got through, in {faults.RATE * faults.FAULT_SECONDS} requests", faults.failed,
+        (f"errors that reached clients, in {faults.RATE * faults.FAULT_SECONDS} requests", faults.failed,
          counts)])
 
 
@@ -243,7 +243,8 @@ def footprint(quick):
         time.sleep(seconds)  # The span that is measured.
         ms = (time.monotonic() - since) * 1000
         rows = [
-            ["binary", *(f"{os.path.getsize(path) / 1e6:.1f} MB" for path, _ in columns.values())],
+            ["binary", *("[see above](#size-and-memory)" if path == SHOAL else f"{os.path.getsize(path) / 1e6:.1f} MB"
+                         for path, _ in columns.values())],
             ["resident memory", *(f"{resident_kib(program.pid) / 1024:.1f} MiB" for _, program in columns.values())],
             ["CPU, of a core", *(f"{(cpu_ms(program.pid) - before[name]) / ms:.2%}"
                                  for name, (_, program) in columns.items())],
