@@ -3,8 +3,9 @@ import os
 import pathlib
 import re
 
-from rig import AS_ROOT, KEY_TEXT, PROGRAMS, ROOT, HAProxy, Say, accepts_tcp, check, http_get, test, wait_until
+from rig import AS_ROOT, KEY_TEXT, PROGRAMS, HAProxy, Say, accepts_tcp, check, http_get, test, wait_until
 from rig.clients import Load
+from rig.documents import read, text_of
 from rig.platforms.container import compiled_worker
 from rig.platforms.engine import Engine, HalfARequest, check_no_failure, wait_all_busy, wait_requests, wait_serving
 
@@ -192,11 +193,44 @@ def test_image_runs_both_roles_as_pid_1_with_a_read_only_root_and_no_capability(
 
 
 def engine_blocks(document):
-    """The commands that the document's own test leaves to this one."""
-    text = pathlib.Path(ROOT, document).read_text(encoding="utf-8")
-    blocks = re.findall(r"(?ms)^<!-- not run: test/long platforms runs it -->\n```sh\n(.*?)^```", text)
-    check(blocks, f"{document} has no such block")
-    return blocks
+    """Returns each block of commands that the page leaves to this file, with the lines that it should print."""
+    blocks = read(text_of(document))[0]
+    outputs = {block.follows: block.lines for block in blocks if block.language == "text"}
+    found = [(block.text, outputs.get(block, [])) for block in blocks if block.reason == "test/long platforms runs it"]
+    check(found, f"{document} has no such block")
+    return found
+
+
+def run_block(engine, commands, expected=(), folder="."):
+    engine.scene.say(commands.splitlines()[0])
+    done = engine.run("env", "--chdir", folder, "bash", "-euo", "pipefail", "-c", commands, timeout=600)
+    printed = done.stdout + done.stderr
+    for line in expected:
+        check(line.strip("…") in printed, f"{line} is not in what was printed:\n{printed[-3000:]}")
+
+
+@test(seconds=900)
+def test_the_compose_guide_scales_deploys_and_rolls_back_without_a_failed_request(scene):
+    load_image, (build_proxy, _), *start, scale_up, scale_down, deploy, roll_back, remove, stop = engine_blocks(
+        "docs/containers.md")
+    site = scene.path("my-site")
+    with Engine(scene, "debian", "python") as engine:
+        engine.load_release()
+        os.rename(scene.path("shoal.tar"), scene.path(re.search(r"--input (\S+)", load_image[0])[1]))
+        run_block(engine, *load_image, scene.dir)
+        # The proxy's image needs apt, and only `engine.build` has a network. The guide's build reuses those layers.
+        write_dockerfile, build, arguments = build_proxy.partition("docker build")
+        run_block(engine, write_dockerfile, folder=site)
+        engine.build(f"{site}/proxy")
+        run_block(engine, build + arguments, folder=site)
+        for block in start:
+            run_block(engine, *block, site)
+        load = Load(8080, seconds=600, clients=4, pause_ms=40, host="app.localhost", posts=False)
+        for block in (scale_up, scale_down, deploy, roll_back, remove):
+            run_block(engine, *block, site)
+        check_no_failure(scene, load, "the guide")
+        run_block(engine, *stop, site)
+        check(not engine.podman("ps", "--all", "--quiet"), "the guide leaves containers behind")
 
 
 @test(seconds=3000)
@@ -205,14 +239,10 @@ def test_the_documents_container_commands_work_and_the_dockerfile_compiles(scene
         # What needs apt is built first, where there is a network. The commands then find those layers.
         engine.build("-f", "packaging/Dockerfile", "--target=haproxy", ".", timeout=2400)
         engine.env["SHOAL_GOSSIP_KEY"] = KEY_TEXT  # A reader has one shell, and here each block has its own.
-        for document in ("README.md", "docs/containers.md"):
-            for block in engine_blocks(document):
-                if "haproxy.Dockerfile" in block:
+        for document in ("docs/reference/compose.md", "docs/reference/haproxy-containers.md"):
+            for commands, expected in engine_blocks(document):
+                if "haproxy.Dockerfile" in commands:
                     engine.build("-f", "packaging/haproxy.Dockerfile", "packaging")
-                scene.say(f"{document}: {block.splitlines()[0]}")
-                engine.run("bash", "-euo", "pipefail", "-c", block, timeout=600)
-            if document == "README.md":
-                wait_serving(engine.admin_socket("shoal-haproxy-1"), 4)
-                engine.podman("rm", "--force", "my-server")
+                run_block(engine, commands, expected)
         check("tls: 1.2 and 1.3" in engine.podman("run", "--rm", "shoal", "version"), "not the release's TLS")
         engine.build("-f", "packaging/compose/worker.Dockerfile", "packaging")

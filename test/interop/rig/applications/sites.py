@@ -101,7 +101,7 @@ class SystemdSite:
 
 
 class ComposeSite:
-    """Uses the commands of docs/containers.md with the shipped files, and builds an image for each version."""
+    """Uses the commands of docs/reference/compose.md with the shipped files, and builds an image for each version."""
     port = 8080
 
     def __init__(self, scene, engine, application):
@@ -125,7 +125,8 @@ class ComposeSite:
             ENTRYPOINT {json.dumps(["/usr/bin/shoal", "task", "--", *self.application.command.split()])}
             """, encoding="utf-8")
         self.engine.build("--layers=false", f"--tag=docker.io/library/my-app:{version}", folder)
-        commands = re.search(r"(?s)test/long deploys runs it -->\n```sh\n(.*?)```", text_of("docs/containers.md"))[1]
+        page = text_of("docs/reference/compose.md")
+        commands = re.search(r"(?s)test/long deploys runs it -->\n```sh\n(.*?)```", page)[1]
         return start_command(self.scene, [*AS_ROOT, "sh", "-ec", commands.replace("v2", version)],
                              env=self.engine.env, folder=ROOT)
 
