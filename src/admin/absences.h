@@ -1,6 +1,6 @@
 // Defines phrases for two warnings: that a sidecar knows no task, and that a task knows no sidecar. Neither process can
-// tell whether its missing peer is running, so the suggested fix has the form "start X; if one is running, Y". `shoal
-// doctor` sees the whole host, and shortens the fix to Y if X is already running.
+// tell whether its missing peer is running, so the suggested fix has the form "start PEER; if one is running, ADVICE".
+// `shoal doctor` sees the whole host, and prints only ADVICE if the peer is already running.
 #pragma once
 
 #include <string_view>

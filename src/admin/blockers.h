@@ -33,7 +33,7 @@ inline constexpr std::array kCausesOfSidecar = {kCauseEtcd,       kCauseHaproxy,
                                                 kCauseConfigFile, kCauseReload,  kCauseNotLoaded, kCauseJoin};
 
 struct Blocker {
-  /// Logged states which events the code that detects the fault logs itself, so that BlockerLog does not repeat them.
+  /// The code that detects a fault may log the fault's start, or its start and end. BlockerLog then skips those lines.
   enum class Logged : std::uint8_t { kNothing, kStart, kStartAndEnd };
 
   std::string cause;

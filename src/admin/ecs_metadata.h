@@ -23,7 +23,7 @@ struct EcsRequest {
 
 /// Each field holds up to 64 letters, digits, `.`, `_` and `-`, or is empty if the response lacks it.
 struct EcsTask {
-  std::string zone;      // This is the response's AvailabilityZone.
+  std::string zone;
   std::string revision;  // This is the revision of the ECS task definition.
   bool operator==(const EcsTask&) const = default;
 };

@@ -8,7 +8,8 @@
 
 namespace shoal::admin {
 
-/// Node.js prints about 20 lines of stack trace and properties after an error message, so 30 lines include the message.
+/// Node.js prints about 20 lines of stack trace and properties after an error message, so the last 30 lines of its
+/// output still include the message.
 inline constexpr std::size_t kOutputLinesMax = 30;
 inline constexpr std::size_t kOutputLineBytesMax = 240;
 

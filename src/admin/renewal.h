@@ -17,7 +17,7 @@ enum class RenewAction : std::uint8_t {
   kCheck,   // The task reports whether it can renew its worker, and changes nothing.
   kBegin,   // The task starts a renewal, unless it has already seen the request's id.
   kPoll,    // The task reports on the renewal with the request's id.
-  kReload,  // The task rereads its settings and keys before renewing. `systemctl reload` uses this.
+  kReload,  // The task rereads its settings and keys before renewing, as `systemctl reload` requests.
   kUnknown,
 };
 
@@ -34,7 +34,7 @@ enum class RenewState : std::uint8_t {
   kRunning,
   kRenewed,
   kFailed,
-  kReloaded,   // The settings were reread, but the worker was kept because they disable renewal on reload.
+  kReloaded,  // The task reread its settings but kept its worker, because it uses --attach or is set to forward SIGHUP.
   kForgotten,  // The task does not know the id, usually because it has restarted.
   kUnknown,
 };
@@ -45,7 +45,7 @@ enum class RenewState : std::uint8_t {
 /// LastOutput holds a worker's last lines of output, or tells the operator where to find them.
 struct LastOutput {
   std::vector<std::string> lines;
-  bool is_shared = false;     // The lines come from a log that other workers write to as well.
+  bool is_shared = false;     // If true, the lines come from a log that other workers write to as well.
   std::string where;          // This text completes the message "its output is in ...".
   std::string invocation_id;  // This is systemd's invocation ID for the task, if output goes to the journal.
   std::int64_t since_ms = 0;  // The worker was started at this Unix time.

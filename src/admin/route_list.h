@@ -37,8 +37,8 @@ struct RouteClaim {
   std::string route;
   std::string backend;
   std::string address;  // The address identifies the task in the list of servers.
-  // `refusal` explains why the route was denied. It is empty if the claim is still pending, or if the obstacle is that
-  // the task may not join its backend.
+  // `refusal` explains why the route was denied. It is empty if the claim is still pending, or if the task is not
+  // allowed to join its backend at all.
   std::string refusal;
 };
 

@@ -23,10 +23,10 @@ struct Traffic {
   // This is HAProxy's moving average of the response time. With several HAProxies, the highest value is used.
   std::optional<std::uint32_t> response_ms;
   // These two histories have one entry per 10 s for the last few minutes, oldest first. They are empty if there were no
-  // requests, or if the data comes from a member other than the sidecar itself.
+  // requests, or if another member relayed the sidecar's data.
   std::vector<std::uint32_t> past_requests;
   std::vector<std::uint32_t> past_failures;  // Failures are errors plus retries.
-  // These two counts are included in `requests`. They are present only if the data comes from the sidecar itself.
+  // These two counts are included in `requests`. They are absent if the row was fetched from the sidecar by gossip.
   std::optional<std::uint32_t> aborts{};
   std::optional<std::uint32_t> status_4xx{};
 };

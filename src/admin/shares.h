@@ -23,16 +23,17 @@ struct ShareSide {
   std::uint32_t tasks = 0;     // This counts the live tasks that have announced themselves.
   // `healthy` counts the tasks that every HAProxy has in rotation or on standby (ready, but given no requests).
   std::uint32_t healthy = 0;
-  // These counters restart when `BackendShares::counting_id` changes. `requests` counts finished attempts, including
-  // `failures`, which are errors and retries. An ejection is the temporary removal of a server that performs badly.
+  // These three counters are reset when `BackendShares::counting_id` changes. `requests` counts finished attempts.
+  // `failures` counts the attempts that ended in an error or a retry. `ejections` counts how often a server was
+  // temporarily taken out of rotation for performing badly.
   std::uint64_t requests = 0;
   std::uint64_t failures = 0;
   std::uint32_t ejections = 0;
   // These two counters cover only the last 10 to 20 seconds.
   std::uint32_t recent_requests = 0;
   std::uint32_t recent_failures = 0;
-  // For each server, `unanswered` counts the requests in flight or the requests sent since its last response, whichever
-  // number is greater.
+  // `unanswered` is a sum over the servers. Each server contributes the greater of two numbers: its requests in flight,
+  // and the requests sent to it since its last response.
   std::uint32_t unanswered = 0;
   // Older sidecars do not send the remaining fields. share/counts.h describes the counters up to `cold_ejections`.
   std::uint64_t aborts = 0;
@@ -55,9 +56,9 @@ struct RolloutProgress {
 
 struct BackendShares {
   std::string backend;
-  bool exists = false;  // This is true unless the sidecar knows that tasks cannot join the backend.
+  bool exists = false;  // This is false if the sidecar knows that no task can join the backend.
   std::string rule;     // This is the rule in force, or empty if there is no rule.
-  // The rule comes from the setting haproxy.backend.NAME.share, because no command has overridden it.
+  // `is_from_settings` is true if the rule comes from the setting haproxy.backend.NAME.share, and not from a command.
   bool is_from_settings = false;
   // `version` is the revision number of the last command that set or cleared the rule, or 0 if the sidecar knows of no
   // such command.
@@ -112,8 +113,8 @@ struct ShareRequest {
 /// ShareAnswer is the result of querying every sidecar once, which takes at most 3 s. To wait until a rule is applied,
 /// the caller must poll.
 struct ShareAnswer {
-  // If the request names a backend, `version` and `rule` describe the newest rule that a command has set for it, as far
-  // as any queried member knows. This includes a rule set by the request itself.
+  // If the request names a backend, `version` and `rule` describe that backend's newest rule known to any queried
+  // member. Only rules set by commands count, including a rule set by this request.
   std::uint64_t version = 0;
   std::string rule;
   std::vector<SidecarShares> sidecars;  // The sidecars are sorted by name.

@@ -17,9 +17,9 @@ namespace shoal::admin {
 // These are the values of ReportsRequest::question. If a value ends with a colon, the client appends a route.
 inline constexpr std::string_view kAskFindings = "findings";
 inline constexpr std::string_view kAskRoutes = "routes";
-inline constexpr std::string_view kAskRoute = "route:";     // Returns the route, and whether it may be removed.
-inline constexpr std::string_view kAskRemoval = "remove:";  // Removes the route, and returns its RouteRow.
-inline constexpr std::string_view kAskLookup = "lookup:";   // Returns where a request for the host and path would go.
+inline constexpr std::string_view kAskRoute = "route:";     // Asks for the route, and whether it may be removed.
+inline constexpr std::string_view kAskRemoval = "remove:";  // Asks to remove the route and return its RouteRow.
+inline constexpr std::string_view kAskLookup = "lookup:";   // Asks where a request for the host and path would go.
 // This is the size limit of the wire format. It is enough for the longest route.
 inline constexpr std::size_t kQuestionSizeMax = 300;
 

@@ -12,8 +12,8 @@ namespace shoal::admin {
 /// ServerState is the state of a server as shown to operators. `status::state_of` computes it.
 enum class ServerState : std::uint8_t {
   kServing,  // The server is in rotation.
-  // The server's task is reported gone or unready, but the server stays in rotation because too few servers would
-  // remain (the setting haproxy.removal_floor).
+  // The server's task is reported gone or unready, but the server stays in rotation. Removing it would leave fewer
+  // servers than the setting haproxy.removal_floor requires.
   kHeld,
   // The server is healthy but idle. Its share of the traffic is 0%, or it is an unused backup, or its task serves
   // another of the alternative backends listed in the setting health.any_of.
@@ -70,7 +70,7 @@ enum class RouteState : std::uint8_t {
   kAdding,       // HAProxy does not have the route yet.
   kRemoving,     // The route was removed, but HAProxy still has it.
   kUnavailable,  // The route's backend has tasks, but none is in rotation.
-  kHeld,         // Requests go only to failing servers, which stay in rotation because of haproxy.removal_floor.
+  kHeld,         // Requests go only to failing servers, which stay in rotation because too few would remain otherwise.
   kUnknown,
 };
 

@@ -7,14 +7,15 @@
 namespace shoal::announce {
 namespace {
 
-/// Sidecars are polled at a quarter of the move's age, within these bounds, so a quick move is noticed early and a slow
-/// move causes little traffic.
+/// The interval between polls of a sidecar is a quarter of the time since the move began, clamped to these bounds. The
+/// end of a quick move is thus noticed early, and a slow move causes little traffic.
 constexpr Duration kMovePollMin = 50ms;
 constexpr Duration kMovePollMax = 500ms;
-/// After this time, any response counts as completing the move, so that a stuck sidecar is not polled forever.
+/// After this time, any response counts as completing the move, so that a stuck sidecar is not polled forever. A much
+/// shorter time would end a move while long requests still use the old port.
 constexpr Duration kMoveFollowedFor = 10min;
-/// A sidecar that disappears may be restarting while its HAProxy still uses the old port, so a move waits this long for
-/// it.
+/// A move waits this long for a sidecar that has disappeared, because the sidecar may be restarting while its HAProxy
+/// still uses the old port. Our systemd units restart a sidecar after 1 s, and it then needs time to rejoin.
 constexpr Duration kSidecarRestartsWithin = 10s;
 
 }  // namespace
@@ -41,7 +42,7 @@ void Announcer::follow_move(Instant now, Sidecar& sidecar, const AnnounceAnswer&
   sidecar.is_too_old_to_move = false;
   if (moved_at_ == kNever) return;
   const Duration age = now - moved_at_;
-  // Do not wait for a blocked sidecar that never had the old port in rotation, because the move costs it no requests.
+  // Do not wait for a sidecar that cannot use the new port if it never had the old port in rotation either.
   const bool is_unaffected = answer.move == MoveStage::kBlocked && !sidecar.had_us;
   sidecar.move = is_unaffected || age >= kMoveFollowedFor ? MoveStage::kDone : answer.move;
   if (sidecar.move == MoveStage::kDone) return;

@@ -49,7 +49,8 @@ void AnnouncerSet::collect(std::size_t index, AnnouncerEffect effect) {
   }
   if (const auto* drained = std::get_if<AllDrained>(&effect)) {
     outputs_[index].drained = *drained;
-  } else if (index == 0 || !is_about_sidecar(effect)) {  // Report sidecar problems for the first backend only.
+  } else if (index == 0 || !is_about_sidecar(effect)) {
+    // Every backend sees the same sidecar problems, so report them only once.
     effects_.push_back({backends_[index].of.pool, effect});
   }
 }
@@ -69,8 +70,8 @@ AnnouncerSet::Effects AnnouncerSet::on_solicit(Instant now, std::uint64_t query_
                                                Bytes payload) {
   backends_.front().announcer->each_sidecar([&](const Announcer::SidecarView& sidecar) {
     const bool had_accepted = sidecar.name == from && sidecar.answered == Announcer::Answered::kAccepted;
-    // A sidecar that asks again for a task it had accepted has probably restarted. Sidecars of shoal's Go prototype,
-    // which report 0 proxies, are exempt.
+    // If a sidecar requests an announcement although it has already accepted this task, it has probably restarted. This
+    // inference is not made for sidecars of shoal's Go prototype, which report 0 proxies.
     if (had_accepted && sidecar.proxies_total > 0) history_.on_forgotten_by(now, sidecar.gossip);
   });
   return for_each_backend([&](std::size_t i, Announcer& announcer, AnnouncerOutbox& out) {

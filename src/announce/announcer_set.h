@@ -18,6 +18,7 @@ namespace shoal::announce {
 
 class AnnouncerSet {
  public:
+  // This matches config::kTaskBackendsMax, the number of backends that a task's settings may name.
   static constexpr std::size_t kBackendsMax = 16;
 
   struct Target {
@@ -38,7 +39,8 @@ class AnnouncerSet {
   /// A returned span is valid until the next call that returns Effects.
   using Effects = std::span<const Effect>;
 
-  /// The first target is the primary backend. Only this backend is announced to sidecars too old to support several.
+  /// The first target is the primary backend. Old sidecars that support only one backend per task learn only of the
+  /// primary backend.
   AnnouncerSet(std::span<const Target> targets, std::uint64_t start_id, Rng rng, Instant now);
 
   // The methods below forward to the Announcer methods of the same names. `version` is the protocol version in the
@@ -63,8 +65,8 @@ class AnnouncerSet {
   [[nodiscard]] Effects repeat(Instant now);
   [[nodiscard]] Effects confirm(Instant now, Instant since);
 
-  /// Returns nullopt until every backend has drained. It then returns, once per depart(), whether all sidecars
-  /// confirmed the drain.
+  /// Returns whether all sidecars confirmed the drain. The result is returned once per depart(), when every backend has
+  /// drained. All other calls return nullopt.
   [[nodiscard]] std::optional<bool> take_drained();
   [[nodiscard]] Announcer::Drain drain() const;
   [[nodiscard]] Announcer::InFlight in_flight() const;
@@ -77,7 +79,7 @@ class AnnouncerSet {
   [[nodiscard]] MoveProgress move_progress() const;
   [[nodiscard]] Others others() const;
   [[nodiscard]] bool holds_requests() const;
-  /// Returns the lowest count among all backends.
+  /// Returns how many HAProxies have the task in rotation, in the backend where this number is lowest.
   [[nodiscard]] std::uint32_t proxies_in_rotation(Instant since) const;
   [[nodiscard]] std::size_t sidecars_here() const { return backends_.front().announcer->sidecars_here(); }
   [[nodiscard]] Instant next_deadline() const;

@@ -5,7 +5,9 @@
 namespace shoal::announce {
 namespace {
 
-constexpr Duration kAttemptLifetime = 5s;  // The gossip layer accepts responses to an attempt for this long.
+// The gossip layer accepts responses to an attempt for this long. This exceeds the timeout that callers give a single
+// attempt, so a slow response still counts after a retry has been sent.
+constexpr Duration kAttemptLifetime = 5s;
 
 }  // namespace
 

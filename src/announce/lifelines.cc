@@ -7,7 +7,9 @@
 namespace shoal::announce {
 namespace {
 
-constexpr Duration kSteadyAfter = 1min;  // A connection that stayed open this long resets the retry backoff.
+// A connection that stayed open this long resets the retry backoff. With a much shorter time, a sidecar that keeps
+// accepting and then closing connections would be retried at the highest rate.
+constexpr Duration kSteadyAfter = 1min;
 
 }  // namespace
 

@@ -23,6 +23,7 @@ class Lifelines {
   /// The first attempt is delayed because a sidecar accepts few connections at a time. When many tasks start together,
   /// their joins are more urgent than lifelines.
   static constexpr Duration kFirstWait = 500ms;
+  // The retry delay grows between these bounds. A long delay is acceptable, because gossip still detects a dead task.
   static constexpr Duration kRetryMin = 1s;
   static constexpr Duration kRetryMost = 5min;
 

@@ -23,6 +23,7 @@ struct ReportRequest {
 struct ReportPart {
   // A part of this size fits into a gossip (serf) response even with the longest node name.
   static constexpr std::size_t kGossipBytesMax = 680;
+  // A part of this size stays well below etcd's default request limit of 1.5 MiB.
   static constexpr std::size_t kEtcdBytesMax = std::size_t{512} << 10U;
 
   std::uint32_t size = 0;  // This is the size of the whole report, or 0 if the sidecar has discarded the report.
@@ -49,7 +50,7 @@ struct ReportPart {
 /// ReportAssembly reassembles a report. The first part determines the part size, and the rest may arrive in any order.
 class ReportAssembly {
  public:
-  /// This bounds the memory that a sidecar's claimed report size can make us allocate.
+  /// This limit prevents a sidecar from exhausting our memory by claiming a huge report size.
   static constexpr std::size_t kBytesMax = std::size_t{16} << 20U;
 
   /// Returns the next offset to request. Returns nullopt while the first part is pending, or if no parts are left.

@@ -10,6 +10,7 @@
 namespace shoal::announce {
 namespace {
 
+// This is the allowance for the encoded bytes of a RulePage other than its rules.
 constexpr std::size_t kPageOverhead = 20;
 // nanopb's maximum size assumes that the field `state` is full, but the longest state that a task sends is "departing".
 constexpr std::size_t kAnnouncementSizeMax =

@@ -8,7 +8,8 @@ namespace shoal::announce {
 namespace {
 
 // After a sidecar restarts, its request counts are distrusted for this long, since they may miss old HAProxy processes.
-// The value matches the period during which a sidecar itself reports that it began monitoring recently.
+// The value matches kWatchIsNewFor in haproxy/runtime/runtime_session.cc, the period during which newer sidecars report
+// this risk themselves.
 constexpr Duration kUnsureAfterRestart = 10min;
 
 }  // namespace
@@ -51,8 +52,8 @@ void SidecarHistory::on_answer(const Endpoint& gossip, const ProcessWatch& watch
   const bool is_new_watch = sidecar->has_answered && watch.id != 0 && watch.id != sidecar->watch.id;
   sidecar->has_answered = true;
   if (is_new_watch && watch.processes != sidecar->watch.processes) {
-    // The sidecar may have missed old HAProxy processes. Distrust its request counts until a later response clears
-    // this.
+    // The sidecar may have missed old HAProxy processes. Distrust its request counts until a later response resets
+    // `unsure_until`.
     sidecar->unsure_until = kNever;
   } else if (watch.processes != 0 || watch.id != 0) {
     sidecar->unsure_until = Instant{};

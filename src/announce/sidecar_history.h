@@ -1,11 +1,13 @@
 // SidecarHistory tells a draining task when the sidecars' counts of requests in flight may be incomplete. There are two
-// such cases:
+// such cases.
 //
-// - A sidecar is "lost" if it disappeared after the task announced itself to it. Its HAProxy may keep sending requests
-//   indefinitely, so the sidecar is remembered until it is replaced, even after gossip forgets it. The replacement must
-//   have the same gossip address, or monitor the same HAProxy process on the same host.
-// - A sidecar is "unsure" if it recently began monitoring HAProxy and found different processes from before (see
-//   ProcessWatch). The earlier processes may still be finishing requests to the task, but cannot be queried.
+// A sidecar is "lost" if it has disappeared after receiving the task's announcement. Its HAProxy may keep sending
+// requests indefinitely, so the sidecar is remembered until it is replaced, even after gossip forgets it. The
+// replacement must have the same gossip address, or monitor the same HAProxy process on the same host.
+//
+// A sidecar is "unsure" if it has recently restarted or reconnected, and monitors different HAProxy processes than
+// before. The earlier processes may still be finishing requests to the task, but nobody counts those requests. Each
+// response from a sidecar identifies the monitored processes in a ProcessWatch.
 #pragma once
 
 #include <cstddef>
@@ -44,7 +46,8 @@ class SidecarHistory {
     std::uint64_t name = 0;  // This is a hash of the node name.
     bool is_here = true;
     bool has_answered = false;
-    ProcessWatch watch;  // This is the last reported value that did not make the sidecar unsure.
+    // `watch` is the sidecar's last trusted report. It is not updated by a response that makes the sidecar unsure.
+    ProcessWatch watch;
     Instant unsure_until{};
   };
 

@@ -17,7 +17,6 @@ namespace shoal::app {
 
 class CommandContext {
  public:
-  /// Start records how the process was started.
   struct Start {
     // `arguments` excludes the program name, and any arguments that a supervising shoal process added.
     std::vector<std::string> arguments;
@@ -72,7 +71,7 @@ int asks(CommandContext& context) {
       [&context](const ControlClient& client) { return context.call_with_options(kAsk, client); });
 }
 
-/// Returns true if the command must query the cluster named in the settings, because no shoal runs on this host.
+/// Returns true if no shoal runs on this host, but the settings name a cluster that the command can query instead.
 [[nodiscard]] bool falls_back_to_cluster(const config::Loaded& loaded);
 
 }  // namespace shoal::app

@@ -12,7 +12,8 @@
 namespace shoal::app {
 namespace {
 
-/// Sidecars cache their server lists briefly. After waiting this long for fresh lists, we accept stale data.
+/// After waiting this long for fresh server lists, we accept stale data. A sidecar normally caches its list for 150 ms,
+/// but an older sidecar's list is always assumed to be 1.5 s old, so the wait must be longer than 1.5 s.
 constexpr Duration kFreshListWait = 2s;
 constexpr Duration kFreshListPoll = 50ms;
 

@@ -8,6 +8,7 @@
 namespace shoal::app {
 
 Result<admin::ClusterReport> ask_sidecars(const std::string& observer_socket, std::string_view question) {
+  // Wait longer than the control server's own timeout, so that we receive its error response.
   const Result<cli::ControlReply> reply =
       ask_control(observer_socket, "/v1/reports", to_json(admin::ReportsRequest{std::string(question)}), 0,
                   ControlServer::kAnswerMost + 3s);

@@ -24,12 +24,14 @@ namespace {
 
 /// Local shoals are probed one after another, so a hung process must not delay the command for long.
 constexpr Duration kLookWait = 1s;
+// A local shoal without peers gets this long to join, because a script may run a command right after `shoal task &`. If
+// the shoal never joins, the command's error is delayed by this time.
 constexpr Duration kJoinWait = 2s;
 constexpr Duration kJoinPoll = 50ms;
 
 /// Returns true if we trust an abstract socket owned by `uid`. The check is needed because any user can bind an
-/// abstract name. Root also trusts systemd's DynamicUser uids, because they change at each start and the operator
-/// cannot run a command as such a user.
+/// abstract name. If we run as root, we also trust systemd's DynamicUser uids, because they change at each start and
+/// the operator cannot run a command as such a user.
 bool may_be_asked(uid_t uid) {
   return reactor::is_trusted_uid(uid) || (::geteuid() == 0 && reactor::is_dynamic_user(uid));
 }
@@ -44,7 +46,6 @@ class Exchange final : private reactor::ClientStreamHandler {
           end("no answer in " + config::duration_text(wait_) + "; the process is busy or hung");
         }) {}
 
-  /// Connects and sends the request.
   Result<void> begin(const std::string& socket, const std::string& request) {
     socket_ = socket;
     if (Result<void> connected = connect(socket); !connected.ok()) return connected;
@@ -143,9 +144,8 @@ bool has_not_joined(const std::vector<admin::Member>& view) {
   return view.size() == 1 && !cli::is_without_gossip(view);
 }
 
-/// Chooses a local shoal for a request that any cluster member can serve. Returns nullopt if the shoals belong to
-/// different clusters. A shoal without peers gets kJoinWait to join, because a script may run a command right after
-/// `shoal task &`.
+/// Chooses a local shoal for a request that any cluster member can serve. Returns nullopt if none responds, or if the
+/// shoals do not form one cluster and there is no unique choice.
 std::optional<ControlPlace> any_member(std::vector<ControlPlace> places, std::string_view task) {
   // Prefer sidecars, because they outlive tasks.
   std::stable_partition(places.begin(), places.end(), [](const ControlPlace& p) { return p.role == "sidecar"; });

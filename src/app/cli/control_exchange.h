@@ -20,7 +20,6 @@ namespace shoal::app {
 
 /// Returns the monotonic time, for commands that have no event loop.
 [[nodiscard]] Instant time_now();
-/// Sleeps for `time`. Commands call this between polls.
 void pause_command(Duration time);
 
 /// ControlChoice holds either the chosen control socket or the reason why no socket was chosen.

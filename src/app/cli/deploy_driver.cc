@@ -32,10 +32,13 @@ namespace {
 /// The poll interval doubles between these bounds, so short steps finish quickly and long steps cause little load.
 constexpr Duration kDeployPauseFirst = 50ms;
 constexpr Duration kDeployPauseMost = 400ms;
+// The queried member may take 4 s to collect the server lists of all sidecars, so this timeout must be longer.
 constexpr Duration kDeployLookWait = 6s;
-// Failed queries are retried for this long, because the member that we query may be restarting.
+// Failed queries are retried for this long, because the member that we query may be restarting. Our systemd units
+// restart shoal after 1 s, and it then needs time to rejoin.
 constexpr Duration kDeployMemberWait = 10s;
-/// The user's command gets this long to exit after SIGTERM, and is otherwise left running.
+/// The user's command gets this long to exit after SIGTERM. It is then left running, so that a command which ignores
+/// the signal cannot block `shoal deploy`.
 constexpr Duration kCommandEndWait = 5s;
 
 class DeployDriver {
@@ -302,7 +305,8 @@ class DeployDriver {
   int signal_ = 0;
   bool is_port_taken_ = false;  // The output of the user's command reported that a port is in use.
   bool has_looked_ = false;
-  // The member that we query was an old task that this deployment stopped, so failed queries fall back on `last_`.
+  // `has_stopped_member_` is true if the member that we query is an old task that this deployment has stopped. Queries
+  // are then expected to fail, and fall back on `last_`.
   bool has_stopped_member_ = false;
   bool is_stdout_closed_ = false;
 };

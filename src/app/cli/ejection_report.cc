@@ -9,7 +9,8 @@
 namespace shoal::app {
 namespace {
 
-/// `shoal ready` waits this long for servers to return to rotation before it prints a warning.
+/// `shoal ready` waits this long for servers to return to rotation before it prints a warning. The wait covers the 3 s
+/// during which a task retries forwarding the command to a sidecar.
 constexpr Duration kEjectionsEndWithin = 5s;
 constexpr Duration kEjectionsPoll = 100ms;
 

@@ -32,8 +32,8 @@ std::string control_socket_of(pid_t pid, const reactor::WorkerSockets& sockets) 
   return {};
 }
 
-/// Returns true if sending SIGHUP to the task would kill its worker. A task forwards SIGHUP unless it passed a
-/// listening socket to the worker (LISTEN_FDS), and the signal kills a worker that has no handler.
+/// Returns true if sending SIGHUP to the task would probably kill its worker. By default, a task forwards SIGHUP unless
+/// it passed a listening socket to the worker (LISTEN_FDS). The signal kills a worker that has no handler.
 bool hup_would_kill_worker(pid_t task) {
   const std::vector<pid_t> children = reactor::children_of(task);
   return !children.empty() && std::all_of(children.begin(), children.end(), [](pid_t child) {

@@ -23,16 +23,19 @@ using admin::RenewAction;
 using admin::RenewState;
 using RenewResult = cli::TaskRenewal::Result;
 
+// The poll interval grows between these bounds, so short renewals finish quickly and long renewals cause little load.
 constexpr Duration kRenewPollFirst = 50ms;
 constexpr Duration kRenewPollMost = 300ms;
 // Failed polls are retried for this long, which gives the member that relays our requests time to restart.
 constexpr Duration kRenewSilenceMost = 15s;
+// The queried member may take 4 s to collect the server lists of all sidecars, so this timeout must be longer.
 constexpr Duration kRotationLookWait = 6s;
 // A server that dropped out of rotation during the renewal gets this long to return, because HAProxy may require
 // several successful health checks.
 constexpr Duration kLostRotationWait = 1min;
 /// The wait is short for a server that was already out of rotation before the renewal, since it may never return.
 constexpr Duration kAbsentRotationWait = 5s;
+// The timeout for journalctl is short, because its output only adds detail to an error message.
 constexpr Duration kJournalWait = 3s;
 
 /// Fetches the worker's last output with journalctl. A task under systemd lacks permission to read the journal, but the
@@ -79,7 +82,8 @@ class OneRenewal {
       case RenewState::kReloaded: task_.result = RenewResult::kReloaded; return say("reloaded; " + task_.report.reason);
       case RenewState::kFailed:
         task_.result = RenewResult::kFailed;
-        // Skip this for a systemd reload, whose output goes to the journal that already has the worker's lines.
+        // Do not fetch the worker's output during a systemd reload, because we would print it back into the same
+        // journal.
         if (!run_.is_reload) add_lines_from_journal(task_.report.output);
         cli::fit_fix_to_output(task_.report);
         return;

@@ -18,7 +18,8 @@
 namespace shoal::app {
 namespace {
 
-constexpr Duration kRenewAnswerWait = 7s;  // This exceeds the 5 s after which the queried shoal times out itself.
+// The queried shoal reports an unresponsive task after about 5 s. We wait longer in order to receive that error.
+constexpr Duration kRenewAnswerWait = 7s;
 
 Result<cli::ControlReply> post_renew(const std::string& socket, const admin::RenewRequest& request) {
   return ask_control(socket, "/v1/renew", to_json(request), 0, kRenewAnswerWait);
@@ -147,8 +148,8 @@ std::optional<cli::Outcome> find_tasks_to_renew(const cli::SteerOptions& choice,
   }
   cli::TaskChoice chosen = cli::choose_tasks(choice, reach.members, reach.servers, shares);
   for (const std::string& warning : chosen.warnings) print_problem("warning: ", warning);
-  // Without gossip, a task cannot detect that a sidecar is down, and would switch to its new worker's port without
-  // HAProxy following. The command therefore has to check this.
+  // Check that a sidecar is up, because a task without gossip cannot detect this itself. The task would switch to its
+  // new worker's port while HAProxy kept using the old port.
   if (!reach.has_sidecar && choice.names.empty() && !chosen.tasks.empty() &&
       cli::is_without_gossip({reach.members[0]})) {
     chosen.errors.emplace_back(

@@ -23,15 +23,20 @@ namespace shoal::app {
 namespace {
 
 constexpr Duration kLookEvery = 1s;  // This matches the interval at which a sidecar reads HAProxy's counters.
+// While we wait for sidecars to apply a change, the poll interval starts short and doubles up to kLookEvery.
 constexpr Duration kQuickLookFirst = 10ms;
+// Progress is printed at least this often, so that a long step does not look like a hang.
 constexpr Duration kProgressEveryMost = 10s;
-/// The rollout gives up if the queried member is unreachable for this long, because it cannot monitor the new tasks.
+/// The rollout gives up if the queried member is unreachable for this long. The time allows for a quick restart, but is
+/// short because nobody monitors the new tasks meanwhile.
 constexpr Duration kMemberLostAfter = 5s;
+// Sidecars get this long to catch up before a rollout is refused, because they lag briefly whenever a task starts or
+// stops. Without the wait, one in twelve rollouts that began right after a new task was refused.
 constexpr Duration kFitWait = 5s;
 constexpr int kExitSignalled = 128;
 
-/// Returns the sidecars that prevent the rollout from starting. Polls for up to kFitWait, because sidecars are briefly
-/// busy whenever tasks start or stop, as they do just before a rollout. Stores the last response in `answer`.
+/// Polls for up to kFitWait until all sidecars are ready for the rollout, and returns the sidecars that are not. Stores
+/// the last response in `answer`.
 Result<std::vector<cli::PendingSidecar>> await_fit_sidecars(const ShareClient& client, const std::string& backend,
                                                             admin::ShareAnswer& answer) {
   const Instant deadline = time_now() + kFitWait;
@@ -143,8 +148,8 @@ class RolloutDriver {
     const std::size_t steps = rollout_.plan().steps.size();
     if (begins_step) {
       const std::string which = std::to_string(rollout_.step() + 1) + " of " + std::to_string(steps);
-      // For `shoal deploy`, describe the step instead of printing the traffic rule. Its user wrote no rule, and may not
-      // know that "100%" in a rule means all remaining requests.
+      // For `shoal deploy`, describe the step instead of printing the traffic rule. The user of that command wrote no
+      // rule, and may not know that "100%" in a rule means all remaining requests.
       const std::string what = command_.deployment_began_at
                                    ? tag() + " gets " + share::amount_text(rollout_.amount()) + " of the requests"
                                    : set_rule_;

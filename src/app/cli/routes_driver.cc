@@ -10,6 +10,8 @@
 namespace shoal::app {
 namespace {
 
+// This is the timeout of one request, and also how long we wait for HAProxy to drop a removed route. With a much
+// shorter time, a HAProxy that is merely busy or reloading would be reported as a fault.
 constexpr Duration kRoutesWait = 5s;
 constexpr const char* kClaimedAgain = "a task has claimed the route again";
 
@@ -48,8 +50,8 @@ cli::Outcome remove_route_in_cluster(const cli::RoutesOptions& command, bool jso
   }
   const Instant deadline = time_now() + kRoutesWait;
   for (DoublingWait pause(50ms, 500ms);; pause_command(pause.take())) {
-    // Check the deadline before the query, because an unresponsive sidecar can make one query outlast kRoutesWait, and
-    // we still want another attempt.
+    // Check the deadline before the query rather than after it. An unresponsive sidecar can make the first query
+    // outlast kRoutesWait, and the other proxies should still be polled a second time.
     const bool is_last = time_now() >= deadline;
     const Result<admin::ClusterReport> report = ask_sidecars(socket, look);
     if (auto failure = cli::failure_without_proxy(report)) return *std::move(failure);

@@ -12,6 +12,7 @@ namespace shoal::app {
 namespace {
 
 constexpr Duration kRoundWait = 6s;  // This is twice the 3 s that a member may take to query all sidecars.
+// If no sidecar responds, we try this many times. Each attempt can take 3 s, so the command fails within about 9 s.
 constexpr int kLooksMax = 3;
 
 }  // namespace

@@ -14,6 +14,7 @@
 namespace shoal::app {
 namespace {
 
+// The poll interval grows between these bounds, so a quick change is noticed early and a slow one causes little load.
 constexpr Duration kApplyPollFirst = 5ms;
 constexpr Duration kApplyPollMost = 500ms;
 

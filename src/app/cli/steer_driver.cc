@@ -18,7 +18,8 @@
 namespace shoal::app {
 namespace {
 
-constexpr Duration kSteerAnswerWait = 7s;   // This exceeds the 5 s after which the queried shoal times out itself.
+// The queried shoal reports an unresponsive task after about 5 s. We wait longer in order to receive that error.
+constexpr Duration kSteerAnswerWait = 7s;
 constexpr Duration kWarningWait = 1s;       // This is short because the query only serves to print a warning.
 constexpr Duration kEjectionLookWait = 3s;  // Querying all sidecars through etcd can take 2.5 s.
 

@@ -34,11 +34,12 @@ UrlAnswer ask_one_proxy(const route::Url& url, const std::string& socket, const 
   return {{}, cli::judge_url(url, lookup, servers, members_at(socket))};
 }
 
-/// If the proxies disagree, returns the worst verdict, because some requests will reach that proxy.
+/// If the proxies disagree, returns the worst verdict, because any proxy may receive a client's request.
 UrlAnswer ask_all_proxies(const route::Url& url, const std::string& socket) {
   const Result<admin::ClusterReport> report =
       ask_sidecars(socket, std::string(admin::kAskLookup) + lookup_subject(url));
   if (auto failure = cli::failure_without_proxy(report)) return {*std::move(failure)};
+  // The timeout exceeds the 4 s that collecting the server lists of all sidecars may take.
   const Result<cli::ClusterLook> look = look_at_cluster_afresh(socket, 6s);
   if (!look.ok()) return {cli::failed(look.error().code, look.error().message)};
   UrlAnswer out;

@@ -19,19 +19,23 @@
 namespace shoal::app {
 namespace {
 
+// This default for --timeout must allow for a worker to start, or for its requests to drain.
 constexpr Duration kWaitByDefault = 2min;
 // Each query gets at least this timeout, because the queried member takes 2 s to report an unresponsive sidecar.
 constexpr Duration kLookLeast = 3s;
+// The queried member may take 4 s to collect the server lists of all sidecars, so this timeout must be longer.
 constexpr Duration kLookMost = 6s;
+// The poll interval grows between these bounds, so a quick change is noticed early and a slow one causes little load.
 constexpr Duration kFirstPause = 50ms;
 constexpr Duration kLongestPause = 500ms;
-/// Which sidecars have a backend is cached for this long, because finding out costs a query to every sidecar.
+/// We cache for this long which sidecars have a backend, because finding out costs a query to every sidecar. A longer
+/// time would delay noticing that a sidecar has gained or lost the backend.
 constexpr Duration kBackendsCachedFor = 5s;
-/// A sidecar that vanishes from the member list is still waited for this long, because the queried member may have just
-/// restarted and not know all sidecars yet.
+/// If a sidecar vanishes from the member list, we keep expecting it for this long, because the queried member may have
+/// just restarted and not know all sidecars yet. A sidecar that is really gone delays the command by the same time.
 constexpr Duration kSidecarMissedFor = 5s;
-/// A task's rejection counts as final only after this long, because a proxy may briefly reject a backend's first task
-/// until it has received the task's routes.
+/// We give up on a rejected task only after this long, because a proxy may briefly reject a backend's first task until
+/// it has received the task's routes. A longer time would delay the error for a misspelled backend.
 constexpr Duration kRefusalLasts = 3s;
 constexpr std::size_t kMissingShownMost = 50;
 
@@ -181,7 +185,8 @@ class GoalWait {
   const WaitExtras& extras_;
   cli::ExitWatch exits_;
   const Instant began_ = time_now();
-  Instant unrefused_at_ = began_;  // This is the last time at which no task of the missing backend was rejected.
+  // While we wait for the backend to appear, this is the last time at which none of its tasks was being rejected.
+  Instant unrefused_at_ = began_;
   bool has_noted_backend_ = false;
   bool is_first_ = true;
   bool has_given_up_ = false;

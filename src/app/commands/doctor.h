@@ -71,8 +71,8 @@ inline int print_diff(const cli::Outcome& diff) {
 }
 
 /// Runs the checks on this host, or against a cluster if the command line or settings point to a cluster. HAProxy files
-/// given as arguments are always checked locally. Settings that describe a local shoal do not fall back to the cluster
-/// when that shoal is down.
+/// given as arguments are always checked locally. If the settings describe a local shoal that is down, this host is
+/// checked even though the settings also name a cluster.
 inline int examine(const Options& options, const CommandContext& context, config::Loaded& loaded) {
   if (options.diff) {
     if (!loaded.errors.empty()) return fail_with(loaded);

@@ -24,6 +24,7 @@ inline constexpr std::string_view kHelp =
     "Flags:\n"
     "  -f, --follow              Show the last ten, then stream new events until Ctrl-C.\n\n";
 
+// --follow polls at this interval. With a much longer interval, a busy shoal could drop events before we fetch them.
 inline constexpr Duration kFollowEvery = 500ms;
 inline constexpr std::size_t kEventsBefore = 10;  // --follow begins with this many past events.
 

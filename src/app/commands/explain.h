@@ -37,8 +37,8 @@ struct Options {
   std::string name;
 };
 
-/// If the shoal at `socket` is the task `name` and is not ready, returns its own reason, which is more precise than a
-/// sidecar's. Otherwise returns an empty string.
+/// If the shoal at `socket` is the task `name`, returns the task's explanation of why it is not ready, which is more
+/// precise than a sidecar's. Returns an empty string for any other shoal, or if the task is ready.
 inline std::string own_unready_reason(const std::string& socket, const std::string& name) {
   const auto body = ask_for(socket, "/v1/status");
   admin::Status status;

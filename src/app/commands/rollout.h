@@ -57,8 +57,8 @@ inline constexpr std::size_t kStepsMax = 100;
 using Options = cli::RolloutOptions;
 
 /// Splits the value of --steps, allowing for decimal commas. If the value has semicolons, they separate the steps, so
-/// "2,5;25" means 2.5 and 25. Otherwise a comma separates steps, unless it lies within a percentage and splitting there
-/// would not give increasing steps: "5,5%,25%" means 5.5 and 25.
+/// "2,5;25" means 2.5 and 25. Otherwise commas separate the steps, with one exception: "A,B%" is read as the decimal
+/// A.B if A is 0 or B is at most A, because A and B could not be increasing steps. So "5,5%,25%" means 5.5 and 25.
 inline std::vector<std::string_view> split_steps(std::string_view value) {
   if (value.find(';') != std::string_view::npos) return config::split(value, ';');
   std::vector<std::string_view> steps;

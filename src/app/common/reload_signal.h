@@ -1,6 +1,6 @@
-// ReloadSignal reloads HAProxy with SIGUSR2, but first waits until the master process can handle the signal. The master
-// ignores SIGUSR2 from when it starts loading its configuration until shortly after its new worker responds. It may
-// already have read its files by then, so an ignored signal could leave a change unapplied.
+// ReloadSignal reloads HAProxy with SIGUSR2, but first waits until HAProxy's master process can handle the signal. The
+// master ignores SIGUSR2 while it loads its configuration, and until shortly after its new worker process responds. If
+// the master has already read its files, an ignored signal leaves the latest change unapplied.
 #pragma once
 
 #include <sys/types.h>
