@@ -11,6 +11,8 @@ namespace shoal {
 
 class RetryState {
  public:
+  /// The retried operations, such as HAProxy reloads, are too expensive to repeat rapidly. kMaxWait limits how long
+  /// recovery takes once the cause is fixed.
   static constexpr Duration kFirstWait = 5s;
   static constexpr Duration kMaxWait = 60s;
 

@@ -7,7 +7,9 @@
 
 namespace shoal {
 
-inline constexpr Duration kPlatformReserve = 2s;  // shoal aims to exit this long before the platform sends SIGKILL.
+// shoal aims to exit this long before the platform sends SIGKILL. A larger margin would shorten the drain, and with a
+// much smaller margin a slow shutdown could be cut off.
+inline constexpr Duration kPlatformReserve = 2s;
 
 /// Returns the time allowed from the first stop signal until exit, given task.drain_timeout and task.stop_timeout. The
 /// result is at least half a second.

@@ -6,8 +6,8 @@
 
 namespace shoal {
 
-/// The two limits keep each field within two bytes when encoded, because an announcement with many routes has little
-/// room to spare.
+/// kSecondsMax and kWorkerIds keep each field within two bytes when encoded, because an announcement with many routes
+/// has little room to spare.
 struct WarmUp {
   static constexpr std::uint16_t kSecondsMax = 3600;
   static constexpr std::uint16_t kWorkerIds = 1 << 14;

@@ -118,7 +118,7 @@ struct Invocation {
   bool json = false;                 // This is true if -o json was given.
   std::vector<config::Given> flags;  // Each setting that was given as a flag has one entry, even if it was repeated.
   std::vector<std::string> operands;
-  std::vector<std::string> program;  // See `Operands::takes_program`. This is empty if there was no `--`.
+  std::vector<std::string> program;  // These are the arguments after `--`; see `Operands::takes_program`.
   std::any options;                  // This holds the command's own struct; see `options_in`.
 };
 

@@ -16,8 +16,8 @@ namespace shoal::cli {
 struct DeployLook {
   ClusterLook cluster;
   admin::ShareAnswer shares;  // This holds the sidecars' reports on the share rule of the backend being deployed.
-  /// These backends have share rules that name the new version too. A task of that version in one of them may belong to
-  /// another service's deployment.
+  /// These are the backends whose share rules also mention the version being deployed. A task of that version in such a
+  /// backend may belong to another service's deployment.
   std::set<std::string> backends_with_version;
 };
 
@@ -26,8 +26,8 @@ struct DeployTask {
   std::string version;  // When deploying NAME=VALUE, this is the task's own value for the tag NAME, or empty.
   std::set<std::string> backends;
   std::set<std::string> served_backends;  // In these backends the task is in rotation or is a backup.
-  std::string failure;                    // This is the value of admin::kFailureTag.
-  std::string crashes;                    // This is the value of share::kCrashesTag.
+  std::string failure;                    // This says why the worker failed (admin::kFailureTag), or is empty.
+  std::string crashes;                    // This counts the worker's restarts after a crash (share::kCrashesTag).
   bool is_member = false;
   bool runs = false;
   bool has_new_tag = false;
@@ -36,7 +36,8 @@ struct DeployTask {
   std::string refusal;  // If every sidecar rejects the task, this is the reason. Otherwise it is empty.
   bool is_in_backend = false;
   bool is_backup = false;
-  bool is_healthy = false;  // This is true if some sidecar has the task serving, or ready but with 0% of the requests.
+  // This is true if some sidecar reports the task as serving, or as ready but set to get 0% of the requests.
+  bool is_healthy = false;
   bool gets_requests = false;
   // This is true if the share rule gives the task's version more than 0%, and no operator has taken the task out of
   // rotation.

@@ -10,7 +10,7 @@ namespace shoal::cli {
 namespace {
 
 constexpr Duration kDeployProgressEvery = 15s;
-/// An automatic rollback needs at least this many failed requests, so that a stray error cannot trigger it.
+/// A rollback because of failed requests needs at least this many failures, so that a stray error cannot trigger it.
 constexpr std::uint64_t kFailedRequestsLeast = 5;
 
 bool is_viable_task(const DeployTask& task) { return task.is_viable(); }
@@ -182,8 +182,8 @@ DeployStep Deployment::start_tasks() {
   const std::uint32_t running = count_where(tasks_, is_viable_task);
   const bool starts = running < count_ && !options_.command.empty();
   // An interrupted earlier run may have started tasks that have not joined yet, so wait before starting more. Such a
-  // run normally shows in the traffic-splitting rule. A backend's first deployment leaves no such trace, so it always
-  // waits.
+  // run has normally added the new version to the traffic-splitting rule. A backend's first deployment sets no rule
+  // beforehand, so always wait in that case.
   const bool may_be_rerun = first_rule_.find(options_.tag) != nullptr || old_versions_.empty();
   if (starts && may_be_rerun && now_ - entered_at_ < StartWatch::kJoinTime) return {};
   enter(Phase::kStarting);
@@ -421,8 +421,9 @@ DeployStep Deployment::stop_new() {
   return step;
 }
 
-/// Removes the 100% that stage() gave to the old version, after a failure. The 100% stays if it is keeping requests
-/// away from a wrongly tagged task. The new version stays at 0%, because a service manager may restart its tasks.
+/// After a failure, removes the rule entry with which stage() gave the old version 100% of the requests. The entry
+/// stays if it is keeping requests away from a wrongly tagged task. The new version stays at 0%, because a service
+/// manager may restart its tasks.
 DeployStep Deployment::unpin() {
   enter(Phase::kEnded);
   const bool is_pinned = staged_.shares.size() == 2 && rule_.has_whole_of(staged_) && !is_overtaken();

@@ -63,13 +63,16 @@ struct DeployEnd {
 class Deployment {
  public:
   /// The new tasks must stay ready for this long before they get requests, because many broken programs open their port
-  /// and then crash.
+  /// and then crash. A longer time would catch more crashes, but would delay every deployment.
   static constexpr Duration kStandbyTime = 2s;
   /// If the user's command is still running this long after the new tasks became ready, assume that it stays in the
-  /// foreground, and proceed without waiting for it to exit.
+  /// foreground, and proceed. With a much shorter time, requests could switch just before the command reports a
+  /// failure.
   static constexpr Duration kForegroundTime = 5s;
   /// The new tasks must serve for this long before the old tasks are stopped, so that an early failure can be undone.
   static constexpr Duration kServingTime = 3s;
+  /// The deployment gives up if the new tasks do not serve at every sidecar this long after the switch. This must be
+  /// well above kServingTime, or a slow HAProxy reload would fail a good deployment.
   static constexpr Duration kServingTimeout = 20s;
 
   /// `unix_ms` is the current wall-clock time.

@@ -17,6 +17,7 @@ namespace shoal::cli {
 
 class ExitWatch {
  public:
+  /// This is the second for which a task answers pings after leaving, plus a margin.
   static constexpr Duration kExitAfterLeave = 1500ms;
 
   /// REQUIRES: `names` are sorted.

@@ -1,6 +1,6 @@
-// Checks, for `shoal renew`, whether HAProxy uses the worker that has replaced a task's old worker. Every HAProxy that
-// used the old worker must use the new worker before the next task is renewed. A healthy worker whose version is set to
-// get 0% of the requests counts as used.
+// Checks, for `shoal renew`, whether HAProxy uses a task's new worker. Every HAProxy that used the old worker must use
+// the new worker before the next task is renewed. A healthy worker counts as used even if its version is set to get 0%
+// of the requests.
 #pragma once
 
 #include <cstdint>

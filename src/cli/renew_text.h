@@ -36,8 +36,8 @@ struct TaskRenewal {
 [[nodiscard]] bool speaks_of_taken_port(std::string_view output);
 
 /// Adjusts the advice in report.fix. When a new worker fails while the old worker is running, the task suggests that a
-/// lock or pid file is the cause. This removes that suggestion if the worker's output does not support it. The task
-/// cannot do so itself, because it cannot always read the output.
+/// lock or pid file is the cause. This function removes the suggestion if the worker's output shows no sign of such a
+/// conflict. The task cannot make that check, because it cannot always read the output.
 void fit_fix_to_output(admin::RenewReport& report);
 
 [[nodiscard]] Outcome tell_renewals(const std::vector<TaskRenewal>& tasks, Format format);

@@ -21,7 +21,7 @@ namespace shoal::app {
 namespace {
 
 constexpr int kExitNoProgram = 127;
-// HAProxy limits a socket's path to 97 characters, including the file name.
+// HAProxy limits a socket's path to 97 characters. This leaves room for a file name such as "/admin.sock".
 constexpr std::size_t kProxyDirSizeMax = 80;
 
 std::string without_final_slashes(const std::string& path) { return path.substr(0, path.find_last_not_of('/') + 1); }
@@ -84,8 +84,8 @@ Result<void> make_proxy_directories(const config::Config& config) {
 
 Result<void> prepare_certificates(const config::Config& config) {
   if (!config.proxy.https) return {};
-  // If a directory's file system hangs, the proxy must still start, using its own copies of the certificates. The
-  // sidecar reports the hang later.
+  // If a directory's file system hangs, give up after a second, so that the proxy still starts with its own copies of
+  // the certificates. The sidecar reports the hang later.
   const auto make_unless_stalled = [](const std::string& path, const auto& make) -> Result<void> {
     const auto work = [&make]() -> Result<std::string> {
       const Result<void> done = make();

@@ -10,7 +10,8 @@
 namespace shoal::app {
 namespace {
 
-// A single socket failure is not worth reporting, because an HAProxy reload sometimes breaks the connection.
+// Socket failures are reported only after this many in a row, because an HAProxy reload sometimes breaks the
+// connection.
 constexpr std::uint32_t kFailuresUntilFault = 3;
 
 }  // namespace
@@ -105,6 +106,7 @@ void Publisher::on_replies(std::size_t socket, std::size_t changes, const CliSes
 }
 
 void Publisher::fail(const std::string& why, bool is_of_disk) {
+  // Retry quickly at first, because a reload breaks the connection only briefly. Back off if the fault persists.
   retry_at_ = loop_.now() + rng_.jittered(wait_after(failures_++, 100ms, 10s));
   timer_.at(retry_at_);
   if (is_disk_fault_ && !is_of_disk) return;

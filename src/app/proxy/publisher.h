@@ -21,7 +21,7 @@ namespace shoal::app {
 class Publication {
  public:
   virtual ~Publication() = default;
-  /// Writes the files. This runs as a BackgroundJob, started in the same event loop iteration that made the snapshot.
+  /// Writes the files. This runs in a forked child process, which is started right after the snapshot is made.
   [[nodiscard]] virtual Result<void> save() const = 0;
   [[nodiscard]] virtual std::vector<std::string> queries() const = 0;
   /// Given HAProxy's replies to queries(), returns the commands that bring HAProxy up to date, or none if it already

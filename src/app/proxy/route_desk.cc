@@ -12,7 +12,8 @@
 namespace shoal::app {
 namespace {
 
-/// Undecided route requests are reviewed this often, because time alone can change the router's decision.
+/// Undecided route requests are reviewed this often, because time alone can change the router's decision. The interval
+/// adds little to the 5 s that a request may have to wait anyway (route::Router::kNewOwnerWaitMs).
 constexpr Duration kReviewInterval = 250ms;
 /// Dropping the route declarations of departed tasks only frees space, so it can run rarely.
 constexpr Duration kSweepInterval = 1min;

@@ -75,7 +75,7 @@ class RouteDesk final : public sidecar::RouteJudge {
   reactor::Timer timer_;
   std::uint64_t seen_changes_ = 0;
   std::vector<std::uint32_t> news_;  // These task records are waiting to be passed to `tell_core_`.
-  const std::int64_t started_ms_;    // This is a Unix time.
+  const std::int64_t started_ms_;    // This is the Unix time at which this object was created.
   Instant sweep_at_{};
   bool has_caught_up_ = false;
 };

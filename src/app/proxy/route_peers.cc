@@ -9,8 +9,10 @@
 namespace shoal::app {
 namespace {
 
+// Each QueryClient in the process needs a different lane number, which keeps their query IDs apart.
 constexpr std::uint8_t kRoutesLane = 2;
-/// These are the timeouts of successive attempts to fetch one page of routes from another sidecar.
+/// These are the timeouts of successive attempts to fetch one page of routes from another sidecar. They are short
+/// because a starting proxy publishes no route changes while it waits for a page.
 constexpr std::array<Duration, 3> kPageWaits = {300ms, 500ms, 1s};
 
 void send_page(GossipDriver& gossip, std::uint64_t ref, const route::Page& page) {

@@ -31,8 +31,8 @@ class Routing final : public RouteOwner {
   [[nodiscard]] RouteDesk& desk() { return *desk_; }
   [[nodiscard]] route::Router& router() { return router_; }
 
-  // The next three methods take GossipHandler's events. They must see a task's announcement before sidecar::Core does.
-  // A result of true means that the message was consumed and must not be passed to other handlers.
+  // The next three methods receive gossip events. Call them before passing the same event to sidecar::Core. A result of
+  // true means that the message was consumed and must not be passed to other handlers.
   void on_member(std::string_view name, const serf::Member* member) { peers_.on_member(name, member); }
   [[nodiscard]] bool on_query(std::uint64_t ref, const serf::QueryEvent& query);
   [[nodiscard]] bool on_response(std::uint64_t token, std::string_view from, Bytes payload);

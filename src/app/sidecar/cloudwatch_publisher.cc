@@ -9,11 +9,12 @@ namespace {
 /// This buffer size fits one interval's metric lines for the maximum number of backends. Memory is used only for lines
 /// that cannot be written to stderr at once.
 constexpr std::size_t kWaitingLinesBytesMax = std::size_t{4} << 20;
+// While stderr is full, writing is retried this often. A much longer pause would let the buffer overflow.
 constexpr Duration kFlushPause = 10ms;
 /// This limits how long an unresponsive HAProxy can delay the metrics or the sidecar's exit.
 constexpr Duration kAnswersWaitMost = 1s;
-/// If the process stalls for several intervals, the traffic is divided among them. At most this many of the most recent
-/// intervals are then published.
+/// If the process stalls for several intervals, the traffic is divided among them. Only this many of the most recent
+/// intervals are published, so that a long stall does not flood stderr.
 constexpr std::int64_t kLateIntervalsMax = 10;
 
 }  // namespace
@@ -36,6 +37,7 @@ void CloudWatchPublisher::poll() {
   if (has_finished_) return;
   sink_.flush();
   if (reading_until_ == kNever && schedule_.time_left(reactor::wall_clock_ms()) == Duration{}) {
+    // Stop waiting for HAProxy before the next interval ends.
     begin_reading(std::min(kAnswersWaitMost, settings_.cloudwatch_interval * 3 / 4));
   }
   const std::int64_t wall_ms = reactor::wall_clock_ms();

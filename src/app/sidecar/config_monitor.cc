@@ -11,9 +11,12 @@
 namespace shoal::app {
 namespace {
 
-/// This limits how long reading the configuration can delay the use of a new connection to HAProxy.
+/// A new connection to HAProxy stays unused for at most this long while the configuration is read. The limit is short
+/// because no server can be added or removed in the meantime.
 constexpr Duration kMaxConnectionHold = 500ms;
-// After connecting to an HAProxy process, the sidecar waits at most this long to get that process's configuration.
+// Servers with a health check are not added until HAProxy's configuration has been read, because adding one to a
+// backend with external checks crashes HAProxy. The wait ends after this long, so that an unreadable configuration does
+// not keep the servers out for good.
 constexpr Duration kMaxConfigWait = 3s;
 // Checking a newly read configuration is delayed, so that the sidecar can add its servers first.
 constexpr Duration kCheckAfterRead = 100ms;
@@ -21,6 +24,8 @@ constexpr Duration kCheckAfterRead = 100ms;
 // the delay grows by one second for every kBytesPerSecond bytes.
 constexpr Duration kCheckInterval = 500ms;
 constexpr std::size_t kBytesPerSecond = 200'000;
+// Failed reads are retried with exponential backoff, because the cause may be permanent. While servers are waiting for
+// the configuration, the first delay is short enough to fit several attempts into kMaxConfigWait.
 constexpr Duration kFirstRetry = 2s;
 constexpr Duration kFirstRetryWhileAwaited = 50ms;
 constexpr Duration kMaxRetry = 5min;

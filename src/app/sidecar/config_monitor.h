@@ -33,7 +33,8 @@ class ConfigMonitorHandler {
 
 class ConfigMonitor {
  public:
-  /// `settings` and `handler` must outlive this object. `core` is null until the sidecar has started.
+  /// `settings` and `handler` must outlive this object. `core` refers to a pointer that stays null until the sidecar
+  /// has started.
   ConfigMonitor(reactor::Loop& loop, const config::Haproxy& settings, Log& log, Rng rng,
                 const sidecar::Core* const& core, ConfigMonitorHandler& handler);
   ~ConfigMonitor();

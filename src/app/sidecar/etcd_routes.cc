@@ -6,6 +6,7 @@ namespace shoal::app {
 namespace {
 
 // With gossip enabled, stop waiting for etcd after this long, so that tasks found by gossip still get their routes.
+// With a much shorter wait, a slow etcd would make the sidecar publish an incomplete route table.
 constexpr Duration kRoutesWaitMax = 10s;
 
 }  // namespace

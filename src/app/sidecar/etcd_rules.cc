@@ -8,7 +8,8 @@
 namespace shoal::app {
 namespace {
 
-/// This limits how long deregistering from etcd can delay the sidecar's exit.
+/// This limits how long deregistering from etcd can delay the sidecar's exit. Giving up early is cheap, because the
+/// sidecar's key expires after 10 s anyway (etcd::Responder::kTtl).
 constexpr Duration kUnlistWithin = 300ms;
 // To avoid flooding the log, at most kBadRulesMost invalid rules are logged per kBadRulesEvery.
 constexpr std::uint32_t kBadRulesMost = 20;

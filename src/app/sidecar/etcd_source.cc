@@ -10,10 +10,11 @@
 namespace shoal::app {
 namespace {
 
-// Keys that the sidecar's registry rejected because it was full are submitted again after this delay.
+// If the sidecar's table of tasks (the registry) is full, the rejected keys are submitted again after this delay.
+// Faster retries would be wasted, because space is freed only when old records are removed.
 constexpr Duration kTellAgainEvery = 5s;
-// At startup, wait at most this long for the traffic-splitting rules before adding servers. Servers with the wrong
-// weights are better than no servers.
+// At startup, wait at most this long for the traffic-splitting rules before adding servers. Without the rules, a
+// version that should get 0% would get requests, but after this long that is better than having no servers.
 constexpr Duration kRulesWaitMost = 10s;
 // To avoid flooding the log, at most kUnreadableMost invalid values are logged per kUnreadableEvery.
 constexpr std::uint32_t kUnreadableMost = 20;
@@ -54,8 +55,8 @@ etcd::SidecarRenewals::Status renewal_status(const sidecar::Core& core, std::str
   if (index == sidecar::Registry::kNone || core.options().dry_run) return {};
   const sidecar::TaskRecord& record = core.registry()[index];
   const announce::Standing standing = core.standing(record, {});
-  // A task that moves to a new port is normally blocked by a sidecar that cannot reach that port. If this sidecar
-  // cannot reach the old port either, it loses nothing, so it reports the move as done.
+  // A task's move to a new port is normally blocked by any sidecar that cannot reach the new port. If this sidecar
+  // cannot reach the old port either, the move makes nothing worse, so report the move as done.
   const bool is_unaffected = standing.move == MoveStage::kBlocked && record.moved_from != sidecar::Registry::kNone &&
                              core.registry()[record.moved_from].reachability.failures() > 0;
   const MoveStage stage =
@@ -288,8 +289,8 @@ void EtcdSource::take(const etcd::Watcher::Change& change) {
 
 void EtcdSource::tell_value(std::string_view key, const sidecar::KeyValue& value, const sidecar::KeyTags& tags) {
   const bool is_new = facts_.find(key) == nullptr;
-  // Turn off the grace period for keys that go missing in an etcd outage. If this write changes the key's address, the
-  // old address is certainly obsolete.
+  // If this write changes the key's address, the old address is certainly obsolete. So do not give the old address the
+  // grace period that applies to keys that go missing in an etcd outage.
   facts_.doubt(Instant{});
   outage_->on_put(loop_.now(), key);
   if (!facts_.put(loop_.now(), key, value, tags)) return;

@@ -10,8 +10,9 @@
 namespace shoal::app {
 namespace {
 
-// A failing task is notified when most workers of its backend are failing too. The notice is repeated on a timer,
-// because further crashes of the worker cause no new announcement that could trigger it.
+// A failing task is notified when most workers of its backend are failing too, so that the task stops doubling its
+// restart delay. The notice is repeated on a timer, because further crashes cause no new announcement. The interval
+// must stay below the 5 s after which etcd::SidecarNotices drops a notice that is not repeated.
 constexpr Duration kNoticesEvery = 2s;
 /// A scan visits every task, so scans are rate-limited. The pause grows with the number of notices in the last scan.
 constexpr Duration kScanRestMin = 200ms;

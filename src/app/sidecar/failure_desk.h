@@ -37,7 +37,8 @@ class FailureDesk {
  private:
   void scan_soon() { scan_at_ = earlier(scan_at_, rests_until_); }
   void scan();
-  // These two methods return the number of failing tasks and of ejected tasks that they found, respectively.
+  // tell_shared_failures() returns the number of tasks affected by a shared failure. follow_ejected_keys() returns the
+  // number of tasks in etcd whose server is ejected.
   std::size_t tell_shared_failures();
   std::size_t follow_ejected_keys();
 

@@ -13,8 +13,8 @@ Tags OwnTags::all() {
   is_joining_ = !gossip_.gate().is_open();
   Tags tags = tags_of(gossip_.operator_tags(), "sidecar", is_joining_ ? gossip::kStateJoining : "ready");
   digest_ = desk_.digest_tag();
-  // The total size of the tags is limited. The digest fits into space that check_tags() reserves for other uses: the
-  // admin state tag, which only tasks have, and state names longer than "ready".
+  // Gossip limits the total size of the tags. The digest always fits, because check_tags() reserves space that a ready
+  // sidecar does not use: for the tag that `shoal drain` sets on tasks, and for state names longer than "ready".
   if (!digest_.empty() && !is_joining_) tags.emplace_back(share::kDigestTag, digest_.view());
   return tags;
 }

@@ -62,8 +62,8 @@ void SidecarShares::follow_core() {
   end_lapsed_shares();
 }
 
-/// Publishes the rule's memory, which records the task versions that existed when the rule was set. ShareDesk forwards
-/// it to etcd, to the state file, and to tasks that have not fetched the rule yet.
+/// Publishes the list of task versions that existed when the backend's traffic-splitting rule was set. ShareDesk
+/// forwards the list to etcd, to the state file, and to tasks that have not fetched the rule yet.
 void SidecarShares::publish_memory(std::string_view backend) {
   const sidecar::BackendRule* const known = core_->shares().find(backend);
   if (known == nullptr || is_from_settings(backend) || config_.haproxy.dry_run) return;
@@ -101,8 +101,8 @@ void SidecarShares::update(std::string_view backend) {
   const share::VersionedRule command =
       is_from_settings(backend) ? share::VersionedRule() : *desk_->rules().find(backend);
   const std::uint64_t version = command.version;
-  // Decide whether the rule has just been set. During startup the sidecar also receives old rules, so it compares the
-  // rule's version, a timestamp from the command's clock, with its own start time. Afterwards every rule counts as new.
+  // Decide whether the rule has just been set. During startup the sidecar also receives old rules, so a rule counts as
+  // new only if its version, which is a timestamp, is later than the sidecar's start. After startup every rule is new.
   const bool is_settled = loop_.now() >= core_->shares().all_heard_at() && !core_->shares().is_awaited();
   const bool is_new = started_ms_ != 0 && (is_settled || version == 0 || version >= started_ms_);
   tell_core_(backend, [&](sidecar::ShareRules& rules) {

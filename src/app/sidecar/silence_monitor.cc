@@ -8,11 +8,14 @@
 namespace shoal::app {
 namespace {
 
-/// To save wake-ups, tick() runs after kTickGapMin if the event loop is awake anyway. The timer waits for kTickGapMax.
+/// tick() checks for unresponsive hosts at least every kTickGapMax, which matches the once-a-second TCP keep-alive on
+/// the tasks' connections. To save wake-ups, it runs as early as kTickGapMin if the event loop is awake anyway.
 constexpr Duration kTickGapMin = 300ms;
 constexpr Duration kTickGapMax = 1s;
-// This exceeds srvtcpka-idle in the shipped haproxy.cfg, so a live host answers a TCP keep-alive within this time.
+// A connection counts as quiet after this long without a packet from the host. This exceeds srvtcpka-idle (2 s) in the
+// shipped haproxy.cfg, so a live host has answered a TCP keep-alive within this time.
 constexpr Duration kConnectionQuietFor = 2500ms;
+// The warning that requests cannot be aborted is rate-limited, because every unresponsive task would repeat it.
 constexpr Duration kWarnAgainAfter = 1min;
 constexpr std::string_view kFixWithoutAborts =
     "let HAProxy give up after 4 s: `tcp-ut 4s` on slots or in mode reload, else no connection reuse; or grant "

@@ -39,8 +39,8 @@ class EtcdKeys {
   /// Sets the operator's tags. They are written to etcd only if the values are in JSON format.
   void set_tags(std::span<const config::Tag> tags);
   void depart(EtcdRegistrar::Depart how);
-  /// Sets whether the task, when it leaves rotation temporarily, asks the sidecars to let requests wait longer than
-  /// usual for its return.
+  /// If `holds` is true and the task leaves rotation temporarily, the sidecars are asked to queue requests for longer
+  /// than usual until the task returns.
   void hold_requests(bool holds);
   void set_wish(bool is_out);
   void leave();
@@ -60,8 +60,8 @@ class EtcdKeys {
   /// Returns true if, during the current drain, a sidecar has reported that this task is a backend's only server.
   [[nodiscard]] bool is_needed() const;
 
-  // is_aside() returns true if every key's server is out of rotation. is_over() returns true if the task may exit
-  // because no key's deletion is still being waited for.
+  // is_aside() returns true if every key's server is out of rotation. is_over() returns true if the task may exit,
+  // because it has finished waiting for its keys to be deleted.
   [[nodiscard]] bool is_aside() const;
   [[nodiscard]] bool is_over() const;
   /// registered() returns the worst registration state among the keys, and trouble() returns the first key error.

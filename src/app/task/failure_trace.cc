@@ -7,7 +7,8 @@
 namespace shoal::app {
 namespace {
 
-/// A task whose worker failed at startup delays its exit by at most this long, so that others can read the reason.
+/// A task whose worker failed at startup waits at most this long to join the cluster, so that other members learn the
+/// reason. A longer wait would delay the task's exit whenever the cluster is unreachable.
 constexpr Duration kTraceWaitMost = 1s;
 constexpr Duration kTraceJoinPoll = 20ms;
 

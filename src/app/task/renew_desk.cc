@@ -10,7 +10,8 @@
 namespace shoal::app {
 namespace {
 
-/// These two limits bound memory use. A command that polls for a discarded entry gets RenewState::kForgotten.
+/// These two limits bound memory use. They must cover the renewals whose results `shoal renew` has yet to fetch,
+/// because polling for a discarded entry yields RenewState::kForgotten.
 constexpr std::size_t kRenewRequestsKept = 256;
 constexpr std::size_t kRenewReportsKept = 8;
 

@@ -3,7 +3,8 @@
 namespace shoal::app {
 namespace {
 
-/// task::LastResort has no timer, and must be polled several times a second.
+/// task::LastResort puts a draining task back into rotation if its backend has no other server. It has no timer, so it
+/// must be polled at an interval well below its smallest time margin, which is 250 ms.
 constexpr Duration kLastResortPoll = 100ms;
 
 }  // namespace
@@ -25,15 +26,14 @@ bool TaskDeparture::may_return() {
   using Phase = task::Drain::Phase;
   if (task_.supervisor.drain_phase() != (is_stop_ ? Phase::kDepart : Phase::kWithdraw)) return false;
   if (!is_stop_) return true;
-  // The task returns to rotation only if a sidecar reports that the backend has no other server. can_move() serves as a
-  // version check here: sidecars too old to support port changes do not send that report either.
+  // A stopping task returns to rotation only if a sidecar reports that the backend has no other server. can_move()
+  // serves as a version check here: sidecars too old to support port changes do not send that report either.
   const bool is_told = task_.announcements.sidecars_here() > 0 ? task_.announcements.can_move() : task_.etcd.is_on();
   return is_told && !is_held_out_ && drain_.look().has_connection;
 }
 
 bool TaskDeparture::worker_answers() const {
   // Accept a worker whose health check fails only because of the HTTP status, since it is better than no server at all.
-  // Sidecars use the same reasoning for haproxy.removal_floor.
   const std::string_view fault = task_.services.worker_fault();
   return !statements_.is_stopped(0) && (fault.empty() || fault.starts_with(to_text(task::HealthFault::kBadStatus)) ||
                                         fault.starts_with(to_text(task::HealthFault::kOtherStatus)));

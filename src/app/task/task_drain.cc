@@ -32,8 +32,8 @@ TaskDrain::TaskDrain(const TaskParts& task)
 void TaskDrain::follow(bool is_paused) {
   follow_former();
   drain_.set_phase(loop_.now(), is_paused ? Drain::Phase::kNone : supervisor_.drain_phase());
-  // Keep new connections blocked for good. A worker may continue to accept for a while after its stop signal, and a
-  // passing HAProxy health check would put it back into rotation.
+  // Once the final drain has ended, never lift a block on new connections. The worker may continue to accept for a
+  // while after its stop signal, and a passing HAProxy health check would put it back into rotation.
   if (supervisor_.is_stopping() && supervisor_.drain_phase() == Drain::Phase::kNone) block_.make_final();
   keeps_block_ = supervisor_.awaits_old_workers_end();
   update_block();

@@ -39,8 +39,8 @@ class TaskDrain {
   /// Call this when a drain is aborted. Returns the estimated number of requests in flight, and adds it to
   /// requests_cut().
   std::uint64_t on_cut_short();
-  /// Call this when the former worker is stopped before it has drained. Returns the number of requests that it still
-  /// had, and adds that number to requests_cut().
+  /// Call this when the former worker is stopped before it has drained. Returns the number of connections that it still
+  /// had open, and adds that number to requests_cut().
   std::uint64_t on_former_cut_short();
   [[nodiscard]] std::uint64_t drains_cut() const { return drains_cut_; }
   [[nodiscard]] std::uint64_t requests_cut() const { return requests_cut_; }

@@ -8,9 +8,12 @@ namespace {
 
 using Readers = etcd::RollCall::Readers;
 
+// The replacement of a worker is polled this often. Each of its stages can be delayed by one interval, so the interval
+// is kept well below task::Renewer's own waits of 1 s and more.
 constexpr Duration kRenewalPoll = 100ms;
-// An HAProxy whose sidecar is down keeps sending requests to the old worker's port. When that is possible, the port
-// counts as idle only after this long without a request.
+// An HAProxy whose sidecar is down keeps sending requests to the old worker's port. If a sidecar may be down, the port
+// counts as idle only after this long without a request. A much shorter time would mistake a gap between requests for
+// the end of the traffic.
 constexpr Duration kFormerQuietFor = 2s;
 /// Ports stay reserved for at most this many exited workers, because each reservation uses a file descriptor.
 constexpr std::size_t kKeptPortsMax = 8;
@@ -46,15 +49,15 @@ task::RenewalWay TaskRenewal::way() const {
   const task::RenewalWay allowed = task_.services.renewal_way();
   if (allowed != task::RenewalWay::kNewPort) return allowed;
   const Announcements& gossip = task_.announcements;
-  // A worker that inherits its socket from shoal can share it with the new worker. So use a new port only if every
-  // HAProxy's sidecar can confirm the switch.
+  // A worker that inherits its socket from shoal needs no new port, because it can share the socket with the new
+  // worker. So use a new port only if every HAProxy's sidecar can confirm the switch.
   if (task_.services.first().is_passed())
     return gossip.can_move() && !gossip.history().has_lost() && !task_.etcd.is_on() ? allowed
                                                                                     : task::RenewalWay::kSameSocket;
   if (task_.etcd.is_on() && roll_call_.readers() != Readers::kAllFollow && !has_only_gossip_sidecars())
     return task::RenewalWay::kStopFirst;
-  // If no sidecar is running, still use a new port. Stopping the old worker first needs a sidecar to make requests
-  // wait, whereas a port change either completes when a sidecar returns or fails harmlessly.
+  // Use a new port even if no sidecar is running. Stopping the old worker first would lose requests, because no sidecar
+  // could make HAProxy queue them. A port change either completes when a sidecar returns, or fails harmlessly.
   return gossip.can_move() || gossip.sidecars_here() == 0 ? allowed : task::RenewalWay::kStopFirst;
 }
 

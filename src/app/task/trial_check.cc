@@ -6,6 +6,7 @@
 namespace shoal::app {
 namespace {
 
+// This pause between attempts allows about three retries even within the shortest time limit, task::Renewer::kTrial.
 constexpr Duration kTrialPause = 500ms;
 
 }  // namespace

@@ -11,7 +11,8 @@
 namespace shoal::app {
 namespace {
 
-/// This limits how long a killed check command can delay shoal's exit.
+/// At exit, shoal waits at most this long for killed check commands to end. SIGKILL normally acts at once, so the limit
+/// matters only for a process that is stuck in the kernel.
 constexpr Duration kEndChecksWithin = 500ms;
 
 }  // namespace

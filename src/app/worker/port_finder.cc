@@ -16,10 +16,12 @@ namespace {
 constexpr Duration kSurveyPauseMin = 100ms;
 constexpr Duration kSurveyPauseMax = 500ms;
 constexpr int kSurveyPauseShare = 10;
+// GET /metrics tests whether a port only exports metrics. These are the waits for the response and then for its body.
+// Longer waits would delay the worker's readiness, and shorter waits could mistake a metrics port for the service.
 constexpr Duration kMetricsAnswerWithin = 2s;
 constexpr Duration kMetricsBodyWithin = 100ms;
-// Wait this long before reporting a worker that has bound $PORT only on loopback. It may be about to accept on the
-// socket that it inherited from shoal as well.
+// Wait this long before reporting a worker that has bound $PORT only on loopback, because the report can cause a
+// restart. The worker may still be about to accept on the socket that it inherited from shoal.
 constexpr Duration kOfferMisusedAfter = 5s;
 
 struct PortReach {
@@ -86,6 +88,7 @@ void PortFinder::start(const WorkerFamily& family, const GenerationPorts& ports,
   stop();
   if (!ports.offered) return;
   const Endpoint& passed = ports.given[0].bound();
+  // Choose a port within 3/4 of worker.ready_timeout, which leaves time for the readiness check.
   const task::PortChoice::Options options{.offered = ports.offered->bound().port,
                                           .patience = config_.worker.ready_timeout * 3 / 4,
                                           .previous = previous.source(),
@@ -205,8 +208,8 @@ void PortFinder::follow(Search& search, const task::PortVerdict& verdict, const 
   if (misuses_offer && loop_.now() - search.told_at >= kOfferMisusedAfter) handler_.on_offer_misused();
 }
 
-/// Tests, once per port, for signs that the port is not meant for requests, such as serving metrics. Returns false
-/// while the test is pending, and true if no test is needed or the latest survey() has taken the result into account.
+/// Tests, once per port, whether the port has another purpose than serving requests, such as exporting metrics. Returns
+/// false while the test is pending. Returns true if no test is needed, or if the latest survey() has used the result.
 bool PortFinder::is_examined(Search& search, const task::OpenPort& port) {
   if (port.at.port == search.previous_port || port.hint > task::PortHint::kNamed) return true;
   if (std::exchange(search.asked_port, port.at.port) != port.at.port) {

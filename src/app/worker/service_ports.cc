@@ -7,7 +7,8 @@
 namespace shoal::app {
 namespace {
 
-/// Ports are kept for at most this many workers, which bounds the file descriptors used for exited workers.
+/// Ports are kept for at most this many workers, which bounds the use of file descriptors. The limit covers the 6
+/// workers that can run at once, plus the 8 exited workers whose ports TaskRenewal may keep reserved.
 constexpr std::size_t kGenerationsKept = 16;
 
 }  // namespace

@@ -2,9 +2,9 @@
 // new generation. A worker either inherits a listening socket from shoal (a "passed" socket), or binds a port that
 // shoal has reserved for it.
 //
-// A new generation normally reuses its predecessor's sockets. If the predecessor is still running and the worker binds
-// its own ports, it gets new ports instead. The old ports stay reserved until release(), so that an HAProxy that still
-// uses them cannot reach an unrelated program.
+// A new generation normally reuses its predecessor's sockets. But a worker that binds its own ports gets new ports if
+// its predecessor is still running. The old ports stay reserved until release(), so that an HAProxy that still uses
+// them cannot reach an unrelated program.
 #pragma once
 
 #include <cstdint>
@@ -64,7 +64,6 @@ class ServicePorts {
   /// Records that the generation is ready. `first` is the socket on which it accepts connections for service 0.
   void on_ready(std::uint32_t generation, const ServiceSocket& first);
   void on_gone(std::uint32_t generation);
-  /// Makes `generation` the serving generation.
   void serve(std::uint32_t generation);
   /// Call this when no HAProxy uses the generation's ports any more. The ports are freed once that generation has
   /// exited and another generation is serving.

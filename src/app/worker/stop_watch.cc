@@ -15,15 +15,17 @@
 namespace shoal::app {
 namespace {
 
-// The first scan waits so that it does not delay the task's announcement, and so that a pre-fork server has time to
-// fork.
+// A scan checks whether any of the worker's processes is suspended. The first scan waits this long, so that it does not
+// delay the task's announcement and a pre-fork server has time to fork.
 constexpr Duration kFirstScanAfter = 1s;
 // When a child stops or continues, wait briefly for the signal to reach the rest of its process group.
 constexpr Duration kScanAfterSignal = 50ms;
+// A constantly busy worker is still scanned this often. A higher limit would save CPU, but delay finding a suspension.
 constexpr Duration kScanBackoffMax = 1min;
+// A possible suspension is polled this often, which adds little to the 1.5 s that task::StopDetector takes to decide.
 constexpr Duration kPollUndecided = 100ms;
-// The interval and its slack add up to more than a second, so the poll can share the wake-up for gossip's periodic
-// probe.
+// A routine poll is due after kPollIdle, but may run up to kPollIdleSlack later. The sum exceeds a second, so the poll
+// can share a wake-up with gossip's once-a-second probe.
 constexpr Duration kPollIdle = 500ms;
 constexpr Duration kPollIdleSlack = 700ms;
 

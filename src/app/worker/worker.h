@@ -48,7 +48,7 @@ class Worker {
  public:
   virtual ~Worker() = default;
 
-  /// An error's message can be logged as it is.
+  /// On failure, the error message is complete and ready to be logged.
   [[nodiscard]] virtual Result<void> open() { return {}; }
   /// Starts a generation, and probes it until it is ready. `own_port` requests a new socket instead of one shared with
   /// the previous generation (see ServicePorts::prepare).
@@ -95,7 +95,8 @@ class Worker {
   /// Signals the generation's main process, or its process group if `whole_group`. Does nothing if the generation is
   /// gone.
   virtual void signal(std::uint32_t /*generation*/, int /*signal*/, bool /*whole_group*/) {}
-  /// Selects the generation to watch for being suspended, as by SIGSTOP. Pass the one that serves or is about to serve.
+  /// Selects the generation to monitor for suspension, such as by SIGSTOP. Pass the generation that is serving or is
+  /// about to serve.
   virtual void follow(std::uint32_t /*generation*/) {}
   virtual void suspect_stop() {}
   /// Sends SIGCONT to the generation given to follow(). Call this before a drain, so that a suspended worker can finish

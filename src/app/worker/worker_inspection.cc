@@ -30,9 +30,9 @@ std::vector<ListeningSocket> other_listeners(const reactor::WorkerSockets& socke
   return out;
 }
 
-/// Returns true if a launcher seems to have inherited shoal's socket without passing it on to the real server. If no
-/// process listens anywhere else, this is only a guess, because a starting server's helper processes lack the socket
-/// too.
+/// Returns true if a launcher seems to have inherited shoal's socket without passing it on to the real server. If
+/// `elsewhere` is empty, the result is only a guess, because a child process without the socket could also be a helper
+/// of a server that is still starting.
 bool is_closed_by_launcher(const reactor::WorkerSockets& sockets, const WatchedWorker& worker,
                            const std::vector<ListeningSocket>& elsewhere) {
   const std::uint64_t ours = reactor::inode_of(worker.listener_fd);
@@ -70,6 +70,7 @@ bool file_mentions(const std::string& path, std::uint64_t bytes_max, std::initia
 }  // namespace
 
 bool has_code_for_passed_socket(pid_t pid) {
+  // The search blocks the event loop, so limit how much of the executable is read.
   constexpr std::uint64_t kProgramBytesMax = 32U << 20;
   const std::initializer_list<std::string_view> signs = {"SHOAL_LISTENER_FD", "LISTEN_FDS", "fileno=3", "fromfd(3",
                                                          "for_fd(3",          "fd: 3",      "fd:3"};

@@ -11,8 +11,8 @@
 namespace shoal::app {
 namespace {
 
-// Looking up the user IDs of the worker's processes is rate-limited, because any local process can trigger the lookup
-// by sending a message.
+// The user IDs of the worker's processes are looked up at most this often. A lookup reads all of /proc, and any local
+// process can trigger one by sending a message.
 constexpr Duration kBetweenLooks = 200ms;
 // This allows for the serving worker, its replacement, and two abandoned workers that may still send messages.
 constexpr std::size_t kSockets = 4;

@@ -20,10 +20,12 @@ namespace shoal::app {
 /// Create a new instance for each drain.
 class WorkerRequests {
  public:
-  // History is kept for at most this many connections. Any others count as busy for longer than necessary.
+  // History is kept for at most this many connections, because the list is searched linearly. Exceeding the limit is
+  // safe: the extra connections merely count as busy for longer than necessary.
   static constexpr std::size_t kFollowed = 256;
 
-  /// Returns the evidence needed to count the connection as a request, or nullopt if it belongs to another worker.
+  /// Returns how strong the evidence must be for the connection to count as carrying a request. Returns nullopt if the
+  /// connection belongs to another worker.
   using EvidenceOf = std::function<std::optional<task::Evidence>(const reactor::TcpConnection&)>;
 
   /// `listener` is shoal's file descriptor for the listening socket, or -1 if the worker bound the port itself.
@@ -35,9 +37,9 @@ class WorkerRequests {
   /// Evidence::kClear.
   void count(Instant now, task::Evidence strictest, const EvidenceOf& evidence_of, task::Drain::Traffic& traffic,
              std::vector<task::LongRequests::Connection>* open = nullptr);
-  /// Returns true if the last count() saw a seemingly idle connection and it is not yet known whether the worker speaks
-  /// HTTP/2, where such a connection may still carry a request. The first such call probes the worker for HTTP/2, and a
-  /// later count() picks up the result.
+  /// Returns true if the last count() saw a seemingly idle connection and the worker's protocol is still unknown. With
+  /// HTTP/2, such a connection may still carry a request. The first call that returns true probes the worker for
+  /// HTTP/2, and a later count() picks up the result.
   [[nodiscard]] bool is_in_doubt(Instant now, reactor::ConnectionBlock& block);
 
  private:
