@@ -25,9 +25,14 @@ namespace shoal::app {
 class HttpServer final : private reactor::StreamHandler {
  public:
   static constexpr std::uint32_t kClientsMax = 64;  // At this limit, a new connection evicts the slowest client.
+  // A client must send its request within this time. A longer limit would let idle connections pile up.
   static constexpr Duration kRequestMost = 5s;
-  static constexpr Duration kAnswerMost = 12s;  // The client gets a 504 if the handler takes longer.
-  static constexpr Duration kTakeMost = 20s;    // The client must read the response within this time.
+  // The client gets a 504 if the handler takes longer. This exceeds the 10 s that the slowest gossip query can take.
+  static constexpr Duration kAnswerMost = 12s;
+  // The client must read the response within this time. A shorter limit could cut off a response of several megabytes
+  // on a slow link.
+  static constexpr Duration kTakeMost = 20s;
+  // Responses are cached this long. A longer time would serve stale health, and a shorter time would cost more CPU.
   static constexpr Duration kShareFor = 500ms;
 
   /// Handles a request by calling `respond` with the same `ref`, either at once or later. `from` is the value of the
@@ -61,7 +66,6 @@ class HttpServer final : private reactor::StreamHandler {
     Instant asked{};
   };
 
-  // These methods implement reactor::StreamHandler.
   void on_accepted(reactor::TcpStream& stream) override;
   void on_connected(reactor::TcpStream&) override {}
   void on_failed(reactor::TcpStream&, reactor::StreamEnd) override {}

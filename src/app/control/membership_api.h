@@ -1,4 +1,5 @@
-// Implements the API endpoints that match a serf agent's commands: members, keys, force-leave and user events.
+// Implements the API endpoints for the commands that shoal has in common with HashiCorp's serf: members, keys,
+// force-leave and user events.
 #pragma once
 
 #include <string_view>
@@ -11,7 +12,7 @@ namespace shoal::app {
 
 void handle_membership(admin::ApiDispatcher& api, GossipDriver& gossip);
 
-/// The names are valid until the member list changes.
+/// The returned views are valid until the member list changes.
 [[nodiscard]] std::vector<std::string_view> member_names(const serf::Members& members);
 
 }  // namespace shoal::app

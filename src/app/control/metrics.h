@@ -1,5 +1,6 @@
 // Exports the process and gossip metrics that tasks and sidecars have in common. RoleView::measure adds the metrics of
-// each role. Metric names follow those of similar programs, with the prefix `shoal_`.
+// each role. The metrics for CPU time, memory and start time have Prometheus's standard `process_` names. All other
+// names begin with `shoal_`.
 #pragma once
 
 #include <string_view>

@@ -8,10 +8,12 @@
 namespace shoal::app {
 namespace {
 
+// Each QueryClient in a process needs its own lane, which is a range of query ids.
 constexpr std::uint8_t kNoticeLane = 4;
 constexpr std::size_t kNoticesPendingMax = 16;
 constexpr std::size_t kNoticesQueuedMax = 10'000;
-/// These are the timeouts of a notice's three attempts, so an unresponsive member is given up after about 3 s.
+/// These are the timeouts of a notice's three attempts. Longer timeouts would let unresponsive members delay the queued
+/// notices, because only kNoticesPendingMax can be in flight.
 constexpr std::array<Duration, 3> kNoticeWaits = {500ms, 500ms, 2s};
 
 }  // namespace

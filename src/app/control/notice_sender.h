@@ -17,7 +17,8 @@ namespace shoal::app {
 /// A sidecar sends this notice to a failing task when most other tasks of the same backend are failing too. The payload
 /// is the service's port in decimal.
 inline constexpr std::string_view kOutageNotice = "outage";
-/// A task sends this notice to make a sidecar put the task's ejected servers back in rotation. There is no payload.
+/// A task sends this notice to ask a sidecar to restore the task's servers, which the sidecar took out of rotation
+/// because of their responses. There is no payload.
 inline constexpr std::string_view kReadmitNotice = "readmit";
 
 /// Returns true if the query comes from the gossip address of a member with this role.
@@ -29,7 +30,8 @@ class NoticeSender {
   NoticeSender(reactor::Loop& loop, GossipDriver& gossip, std::string_view name)
       : loop_(loop), gossip_(gossip), name_(name) {}
 
-  /// Queues a notice. It is dropped if the queue is full, or if the member is not alive when its turn comes.
+  /// Queues a notice for the member `node`. The notice is dropped if the queue is full, or if the member is not alive
+  /// at the time of sending.
   void send(std::string_view node, std::string payload = {});
   [[nodiscard]] bool has_queue() const { return !queue_.empty(); }
   /// Returns false if the response does not belong to a notice from this sender.

@@ -10,9 +10,10 @@
 namespace shoal::app {
 namespace {
 
-/// These are the timeouts of a query's three attempts, so an unresponsive task causes a 504 after about 5 s.
+/// These are the timeouts of a query's three attempts. Their sum must stay below the control socket's 12 s timeout, so
+/// that the user learns that it is the task that does not respond.
 constexpr std::array<Duration, 3> kRenewWaits = {1s, 1s, 3s};
-// QueryClient limits pending queries, and other commands need the rest of its capacity.
+// The shared QueryClient allows 48 pending queries, of which SteerApi and ServersApi may need 41.
 constexpr std::size_t kRenewsPendingMax = 6;
 constexpr std::size_t kRenewReportBytesMax = 32'768;
 
@@ -51,8 +52,8 @@ void RenewApi::fetch(const admin::RenewRequest& request, const std::string& rece
     if (!part || part->text.empty() || part->size > kRenewReportBytesMax) {
       return reply.fail(503, "the task's answer is malformed");
     }
-    // The parts fit together, because only a finished renewal has a report long enough to be split, and that report
-    // does not change.
+    // Parts fetched at different times are consistent. Only the report of a finished renewal is long enough to be
+    // split, and such a report does not change.
     const std::string text = received + part->text;
     text.size() < part->size ? fetch(request, text, reply) : reply.json(text);
   };

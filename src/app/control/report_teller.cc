@@ -13,6 +13,7 @@ namespace {
 constexpr Duration kPauseBetweenReports = 50ms;
 // A report stays cached this long after the last request for it, which is longer than the client's retry intervals.
 constexpr Duration kReportKeptFor = 5s;
+// These two limits bound memory. The cache has room for the 100 reports that can be built within kReportKeptFor.
 constexpr std::size_t kReportsWaitingMax = 32;
 constexpr std::size_t kReportsKeptMax = 128;
 

@@ -1,6 +1,7 @@
-// ReportTeller responds, in a sidecar, to `shoal routes`, `explain` and `doctor` when they run outside the cluster. It
-// builds a report on the first request, and caches the report while the command fetches it in parts, by gossip or
-// through etcd. Retries are served from the cache, so a request to remove a route is executed only once.
+// ReportTeller runs in a sidecar, and responds to the commands `shoal routes`, `explain` and `doctor` when they are run
+// outside the cluster. It builds a report on the first request, and caches the report while the command fetches it in
+// parts, by gossip or through etcd. Retries are served from the cache, so a request to remove a route is executed only
+// once.
 #pragma once
 
 #include <cstddef>
@@ -70,7 +71,7 @@ class ReportTeller {
   void advance();
   void arm_timer();
   [[nodiscard]] admin::SidecarReport report_routes(std::string_view question, std::string_view from);
-  /// Completes every waiting request whose question equals `question`.
+  /// Gives `report` to every waiting request that asked `question`.
   void deliver(std::string_view question, const admin::SidecarReport& report);
   void keep(std::uint64_t report, Text text);
   [[nodiscard]] Kept* find(std::uint64_t report);

@@ -16,7 +16,8 @@ namespace shoal::app {
 
 class RolloutSightings {
  public:
-  /// `shoal rollout` polls every second, and an unresponsive sidecar can delay each poll by 3 s.
+  /// An entry must outlast the gap between two polls. `shoal rollout` polls every second, and an unresponsive sidecar
+  /// can delay each poll by 3 s.
   static constexpr Duration kForgottenAfter = 5s;
 
   void add(Instant now, std::string_view backend, admin::RolloutProgress progress) {

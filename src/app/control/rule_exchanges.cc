@@ -9,7 +9,8 @@
 namespace shoal::app {
 namespace {
 
-/// These are the timeouts of a query's three attempts, so an unresponsive member is given up after about 2 s.
+/// These are the timeouts of a query's three attempts. They are short because a newly started sidecar waits for the
+/// response before it knows how to split traffic.
 constexpr std::array<Duration, 3> kExchangeWaits = {400ms, 600ms, 1s};
 
 }  // namespace

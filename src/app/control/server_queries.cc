@@ -12,10 +12,13 @@ namespace {
 /// These are the timeouts of a query's three attempts. The first exceeds ServersTeller::kConfirmMost, the time for
 /// which a sidecar may delay its response.
 constexpr std::array<Duration, 3> kPageWaits = {400ms, 600ms, 1s};
+// This limits fetching all pages from all sidecars. `shoal drain` may afterwards wait 5 s for a task, and both waits
+// must fit within the control socket's 12 s timeout.
 constexpr Duration kSurveyTimeout = 4s;
 constexpr std::size_t kReasonCut = 200;  // Long texts are cut to this size, so that a server fits in a page.
 /// Older sidecars do not report the age of their cached list, so assume half of ServersTeller::kShareFor.
 constexpr std::uint32_t kAgeAtOlderSidecarMs = 1500;
+// The age that a sidecar reports is capped, so that adding to a bogus value cannot overflow.
 constexpr std::uint32_t kAgeMostMs = 60000;
 constexpr const char* kSidecarSilent = "it does not answer";
 

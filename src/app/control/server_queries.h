@@ -21,17 +21,21 @@ namespace shoal::app {
 /// Responds to the query `servers`. This class runs in a sidecar.
 class ServersTeller {
  public:
-  // A refresh of the list waits at most this long for HAProxy's request counts.
+  // A refresh of the list waits at most this long for HAProxy's request counts. This must stay below the 400 ms after
+  // which a client repeats its query.
   static constexpr Duration kConfirmMost = 300ms;
-  // The list is cached for up to this long, so that all clients and all pages use the same snapshot.
+  // The list is cached for up to this long, so that all its pages come from the same snapshot. A client that needs
+  // longer to fetch them has to start over.
   static constexpr Duration kShareFor = 3s;
-  // A query for the first page refreshes a list older than this, unless another client is still paging through it.
+  // A query for the first page refreshes a list older than this, so a burst of queries costs only one refresh. While
+  // another client is paging through the list, the age limit is half of kShareFor instead.
   static constexpr Duration kRenewAfter = 150ms;
 
   ServersTeller(reactor::Loop& loop, GossipDriver& gossip, RoleView& view);
 
   void on_query(std::uint64_t ref, Bytes payload);
-  /// Refreshes own_list() for a request on the control socket, and calls `done` within kConfirmMost.
+  /// Refreshes own_list() for a request on the control socket, and calls `done` within kConfirmMost. A recent list is
+  /// kept if another client is paging through it.
   void renew(std::function<void()> done);
   [[nodiscard]] admin::SidecarServers own_list() const;
 
@@ -54,7 +58,8 @@ class ServersTeller {
   std::uint32_t readers_ = 0;  // Counts the clients that have fetched the list's first page but not yet its last.
   Instant listed_at_ = kNever;
   Instant asked_at_{};
-  // These queries wait for the list to be refreshed. Any further query is dropped, and its sender retries.
+  // These queries wait for the list to be refreshed. If the vector is full, a new query is dropped and its sender
+  // retries.
   InlineVector<Waiting, 16> waiting_;
   std::vector<std::function<void()>> waiting_here_;
   reactor::Timer timer_;
@@ -68,6 +73,8 @@ class ServersSurvey {
   using Servers = std::optional<std::vector<admin::Server>>;
   using Done = std::function<void(const Servers&)>;
   using Lists = std::vector<admin::SidecarServers>;
+  // Any further sidecars are not queried. Each sidecar needs one of the 48 pending queries that QueryClient allows, and
+  // other commands need the rest.
   static constexpr std::size_t kSidecarsMax = 32;
 
   ServersSurvey(reactor::Loop& loop, QueryClient& client) : loop_(loop), client_(client) {}

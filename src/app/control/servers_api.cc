@@ -101,8 +101,8 @@ void ServersApi::survey(admin::ApiReply reply) {
     if (is_sidecar) skipped.emplace_back(gossip_.name());
     for (const serf::Member* const member : members) skipped.emplace_back(member->name.view());
     store->ask_servers(std::move(skipped), [this, add](RuleStore::Lists found) {
-      // Ignore etcd errors if gossip is enabled, because the etcd user is then not required to have permission for this
-      // query.
+      // If gossip is enabled, ignore etcd errors. In that setup, shoal's etcd account is not required to have
+      // permission for this query.
       if (!found.error.empty() && !gossip_.is_on()) found.sidecars.push_back({"*", found.error, {}, 0, {}});
       add(found.sidecars);
     });

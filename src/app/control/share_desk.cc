@@ -13,7 +13,10 @@ namespace {
 
 constexpr std::size_t kDeskQueriesMax =
     ShareDesk::kCommandsMax * SharesSurvey::kAtOnce + share::RuleSync::kExchangesMax;
+// Each QueryClient in a process needs its own lane, which is a range of query ids.
 constexpr std::uint8_t kDeskLane = 1;
+// Commands report a failed sidecar for this long, because its HAProxy may still split traffic by an old rule. A much
+// longer time would let a sidecar that is gone for good keep failing deployments.
 constexpr Duration kLostIsNewsFor = 10min;
 
 std::string check_backend(const admin::ShareRequest& request) {
@@ -164,7 +167,8 @@ void ShareDesk::on_rollout(std::string_view json) {
 
 bool ShareDesk::on_response(std::uint64_t token, std::string_view from, Bytes payload) {
   if (queries_.on_response(token, from, payload)) return true;
-  // Apart from DirectQueries, a sidecar sends only the query `solicit`, to which tasks respond with an announcement.
+  // If DirectQueries did not issue the token, this is a response to `solicit`, the only other query that a sidecar
+  // sends. Tasks respond to `solicit` by announcing their servers, and may attach traffic share rules.
   if (!announce::DirectQueries::owns(token)) on_announcement(from, payload);
   return false;
 }

@@ -52,7 +52,8 @@ class RuleStore {
 
 class ShareDesk {
  public:
-  static constexpr std::size_t kCommandsMax = 8;  // At most this many commands run concurrently.
+  // Further concurrent commands get a 503. The limit bounds the memory reserved for their gossip queries.
+  static constexpr std::size_t kCommandsMax = 8;
 
   ShareDesk(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip, RoleView& view,
             admin::ApiDispatcher& api);
@@ -83,8 +84,8 @@ class ShareDesk {
   void on_rollout(std::string_view json);
   /// `member` is null if the member has been removed from the member list.
   void on_member(std::string_view name, const serf::Member* member) { exchanges_.on_member(name, member); }
-  /// on_query and on_response return false if the caller must pass the message to another handler. For a task's
-  /// announcement, they extract any rules that it carries and still return false.
+  /// on_query and on_response return false if the caller must pass the message to another handler. That includes the
+  /// message in which a task announces its server, although they first store any rules that it carries.
   [[nodiscard]] bool on_query(std::uint64_t ref, const serf::QueryEvent& query);
   [[nodiscard]] bool on_response(std::uint64_t token, std::string_view from, Bytes payload);
   /// Returns true if the setting gossip.allow permits the sender's address.

@@ -20,7 +20,8 @@ namespace shoal::app {
 /// Responds to the query `shares`. This class runs in a sidecar.
 class SharesTeller {
  public:
-  // A report waits at most this long for HAProxy to apply a rule's weights.
+  // A report waits at most this long for HAProxy to apply a rule's weights. Switching 100 servers under load was
+  // measured at a median of 34 to 38 ms.
   static constexpr Duration kWaitMost = 300ms;
   static constexpr std::size_t kWaitingMax = 32;
   static constexpr std::size_t kKeptMax = 32;
@@ -64,6 +65,8 @@ class SharesSurvey {
  public:
   /// This deadline for the whole survey allows for a query's three attempts, which take about 2.7 s.
   static constexpr Duration kTimeout = 2800ms;
+  // At most this many sidecars are queried in parallel. With a much lower limit, a few unresponsive sidecars could use
+  // up kTimeout before the rest are queried.
   static constexpr std::size_t kAtOnce = 32;
 
   /// Receives one report per sidecar. If a sidecar timed out or its version is too old, its report holds an error.

@@ -11,6 +11,7 @@
 namespace shoal::app {
 namespace {
 
+// Stalls are checked at most this often, so that a busy event loop does not pay for a check in every iteration.
 constexpr Duration kStallPollInterval = 500ms;
 constexpr std::string_view kStallFix =
     "check its mount, and its server or disk; shoal goes on by itself when it answers";

@@ -27,7 +27,7 @@ class StallReport {
 
   reactor::Loop& loop_;
   Log& log_;
-  reactor::Timer timer_;  // This timer only wakes the loop.
+  reactor::Timer timer_;  // This timer only wakes the event loop, so that poll() runs.
   Instant poll_at_{};
   std::vector<std::string> logged_paths_;
   Instant output_full_since_ = kNever;

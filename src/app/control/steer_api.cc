@@ -12,7 +12,8 @@ namespace {
 
 /// A task supports weight changes if the version in its gossip tag `shoal` is at least this value.
 constexpr std::uint32_t kTakesWeights = 3;
-/// These are the timeouts of a query's three attempts, so an unresponsive task causes a 504 after about 5 s.
+/// These are the timeouts of a query's three attempts. Their sum, plus up to 4 s for resolving the task's name, must
+/// stay below the control socket's 12 s timeout.
 constexpr std::array<Duration, 3> kSteerWaits = {1s, 1s, 3s};
 constexpr std::size_t kSteersPendingMax = 8;
 // ServersApi uses the same QueryClient, with one query for /v1/servers and up to kSidecarsMax for /v1/survey.

@@ -26,6 +26,7 @@ namespace {
 using admin::Finding;
 using Findings = std::vector<Finding>;
 
+// This is the connect timeout for an address in gossip.join. It allows for one lost SYN, which Linux resends after 1 s.
 constexpr Duration kSeedWait = 2s;
 constexpr Duration kStopMostOnEcs = 120s;  // Fargate gives a container at most this long to stop.
 
@@ -48,7 +49,7 @@ void add_problems(const config::Loaded& loaded, const char* errors_matter, Findi
 
 void look_at_settings(const config::Loaded& loaded, Findings& out) {
   add_problems(loaded, "shoal will not start", out);
-  // A process can rarely find out how long its platform allows it for shutdown, but ECS has a known upper limit.
+  // Check task.stop_timeout only on ECS. Other platforms rarely reveal how long they allow a process for shutdown.
   const bool is_ecs = reactor::environment_variable("ECS_CONTAINER_METADATA_URI_V4").has_value();
   if (loaded.errors.empty() && is_ecs && loaded.config.task.stop_timeout > kStopMostOnEcs) {
     out.push_back({"task.stop_timeout", "exceeds Fargate's limit of 120 s", "a drain can be cut off by SIGKILL",

@@ -16,7 +16,8 @@ namespace shoal::app {
                                       const std::vector<std::string>& cluster_errors);
 
 /// Reports the findings of every proxy and sidecar in the cluster.
-/// REQUIRES: the control socket in `loaded` belongs to an observer, the helper that queries a cluster from outside.
+/// REQUIRES: the control socket in `loaded` belongs to the helper process that queries a cluster from outside (see
+/// app/observer/observer.h).
 [[nodiscard]] cli::Outcome run_doctor_in_cluster(cli::Format format, const config::Loaded& loaded);
 
 }  // namespace shoal::app

@@ -1,4 +1,5 @@
-// Implements `shoal doctor --diff`, and the check of files named on doctor's command line. Neither modifies any file.
+// Implements `shoal doctor --diff`, which prints a patch that fixes the configuration, and `shoal doctor FILE...`,
+// which checks the named files. Neither command modifies any file.
 #pragma once
 
 #include <vector>

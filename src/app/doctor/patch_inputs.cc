@@ -141,7 +141,8 @@ class InputFinder {
   void follow_sidecar(std::string& path) {
     const pid_t pid = process_at(sidecar_->socket);
     std::vector<std::string> words = haproxy::split_list(reactor::text_of(pid, "cmdline"), '\0');
-    // Drop leading arguments until the rest parses: the program's name, and any arguments added by a parent shoal.
+    // Drop leading arguments until the rest can be parsed. This removes the program's name, and any arguments added by
+    // a parent shoal process.
     while (!words.empty() &&
            !std::holds_alternative<cli::Invocation>(cli::parse_command_line(command_.commands, words)))
       words.erase(words.begin());
@@ -359,6 +360,8 @@ class InputFinder {
 
 Result<doctor::PatchInputs> gather_patch_inputs(const DoctorOptions& command, const config::Loaded& loaded,
                                                 const HaproxyProgram& program, std::vector<std::string>& notes) {
+  // A reload can end the HAProxy process that we are inspecting, so retry. The limit ends the loop if reloads never
+  // stop.
   constexpr int kAttemptsMax = 4;
   const std::size_t earlier_notes = notes.size();
   for (int attempt = 1;; ++attempt) {

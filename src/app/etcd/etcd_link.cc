@@ -17,11 +17,14 @@ namespace shoal::app {
 namespace {
 
 constexpr std::size_t kWriteBufferBytes = std::size_t{256} * 1024;
-/// If the write buffer is full, sending is retried after this delay. etcd::Client times out a peer that never reads.
+/// If the write buffer is full, sending is retried after this delay. A longer delay would limit throughput, since each
+/// retry sends at most one buffer. etcd::Client times out a peer that never reads.
 constexpr Duration kFullRetry = 20ms;
-/// The connect timeout is divided among a host's addresses, but each address gets at least this long.
+/// The 2 s connect timeout is divided among a host's addresses. Each address gets at least this long, because otherwise
+/// a host with many addresses would leave too little time for any TCP handshake.
 constexpr Duration kAddressLeast = 500ms;
-/// If addresses from an earlier lookup are available, a connection attempt waits only this long for DNS.
+/// If addresses from an earlier lookup are available, a connection attempt waits only this long for DNS. That leaves
+/// most of the 2 s connect timeout for connecting.
 constexpr Duration kLookupWait = 300ms;
 /// At most this many distinct errors are logged per outage. Each etcd member may fail with a different error.
 constexpr std::size_t kCausesMax = 16;
@@ -166,7 +169,8 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
     attempt_ends_ = loop_.now() + connect_deadline_;
     is_looking_up_ = true;
     ask_for(client_->endpoint());
-    // Resolve the other endpoints in advance, in case this lookup hangs or this member later fails while DNS is down.
+    // Resolve the other endpoints in advance, in case this lookup hangs or this etcd member later fails while DNS is
+    // down.
     for (std::size_t i = 0; i < known_.size(); ++i) {
       if (known_[i].empty()) ask_for(i);
     }
@@ -257,7 +261,6 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
     has_heard_ = false;
   }
 
-  // These methods implement reactor::ClientStreamHandler.
   void on_opened() override {
     address_timer_.stop();
     is_trying_ = false;

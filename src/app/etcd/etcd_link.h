@@ -23,7 +23,6 @@ class EtcdLink {
   /// Reads the password and the certificates. An error is fatal, and its message names the setting, the file and the
   /// fix. `more_calls` is added to the client's default limit on concurrent calls.
   [[nodiscard]] Result<void> open(std::size_t more_calls = 0);
-  /// Starts connecting to etcd.
   void start();
   /// Closes the connection. No callbacks run afterwards.
   void close();

@@ -10,6 +10,8 @@
 namespace shoal::app {
 namespace {
 
+// A sidecar that vanished without applying a traffic share rule is reported for this long after the rule was set.
+// ShareDesk reports sidecars that failed in gossip for the same time.
 constexpr Duration kAwaitedFor = 10min;
 constexpr std::size_t kAwaitedMax = 1024;
 constexpr const char* kNotAskedThroughEtcd = "the sidecars cannot be asked through etcd: ";
@@ -120,8 +122,9 @@ void EtcdRuleStore::settle() {
 }
 
 /// Adds an error entry to `sidecars` for each sidecar that stopped responding and then vanished from etcd before
-/// applying the latest rule. A frozen sidecar's lease expires after 10 s, and without the entry a command would
-/// conclude that all sidecars have the rule. A sidecar is tracked until it applies the rule or a new rule is set.
+/// applying the latest traffic share rule. A frozen sidecar's lease expires after 10 s, and without the entry a command
+/// would conclude that all sidecars have the rule. A sidecar is tracked until it applies the rule, a new rule is set,
+/// or kAwaitedFor has passed.
 void EtcdRuleStore::follow_awaited(const std::string& backend, bool sets_rule,
                                    std::vector<admin::SidecarShares>& sidecars) {
   const Instant now = loop_.now();

@@ -22,17 +22,19 @@
 
 namespace shoal::app {
 
-// A backend's name follows this prefix. The answer is an admin::SidecarShares.
+// This question asks how a sidecar splits a backend's traffic. The backend's name follows the prefix, and the answer is
+// an admin::SidecarShares.
 inline constexpr std::string_view kSharesQuestion = "shares:";
 // The answer to this question is a list with a single admin::SidecarServers.
 inline constexpr std::string_view kServersQuestion = "servers";
-/// The JSON of an admin::ShareRequest follows this prefix. The answer is empty, which is also how a sidecar answers an
-/// unknown question.
+/// This question only informs the sidecars of the progress of `shoal rollout`. The JSON of an admin::ShareRequest
+/// follows the prefix. A sidecar sends an empty answer, whether or not its version supports the question.
 inline constexpr std::string_view kRolloutQuestion = "rollout:";
 
 class EtcdRuleStore final : public RuleStore {
  public:
-  static constexpr std::size_t kCallsMax = 8;  // Each running survey uses one etcd call.
+  // At most this many surveys run at once, and each uses one etcd call. The value matches ShareDesk::kCommandsMax.
+  static constexpr std::size_t kCallsMax = 8;
 
   /// `link` must have been opened with capacity for kCallsMax extra calls. `merge` adds a rule to `book`. All
   /// references must outlive this object, which must stay alive until the event loop stops.

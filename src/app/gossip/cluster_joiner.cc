@@ -11,8 +11,8 @@ namespace shoal::app {
 namespace {
 
 /// Once a node has found its cluster, it contacts a seed (an address in gossip.join) only while fewer than this many
-/// TCP state exchanges are running. Otherwise, seeds behind a firewall that drops packets would tie up the connections
-/// needed for exchanges with live members.
+/// TCP state exchanges are running. Otherwise, seeds behind a firewall that drops packets could tie up all 8 outbound
+/// connections, which are also needed for exchanges with live members.
 constexpr std::size_t kSeedJoinsInContact = 3;
 
 gossip::JoinGate gate_of(const config::Config& config) {
@@ -184,9 +184,9 @@ void ClusterJoiner::report_join(const serf::JoinEvent& join) {
 }
 
 void ClusterJoiner::on_stranger(const serf::StrangerEvent& stranger) {
-  // A ping addressed to a different node name may come from an unrelated cluster, so a node that can rely on its seeds
-  // ignores the ping. Other nodes contact the sender, because that is the only quick way for a restarted seed to find
-  // members that run older releases.
+  // An unknown node has pinged us. If the ping is addressed to a name other than ours, it may come from an unrelated
+  // cluster, so we ignore it if we can find our cluster through the seeds. Otherwise we contact the sender, because we
+  // may be a restarted seed, which has no other quick way to find members that run older releases.
   const bool has_nobody_to_join =
       config_.gossip.join.empty() || (config_.role == config::Role::kSidecar && gate_.is_open());
   if (stranger.is_for_another && !has_nobody_to_join) return;

@@ -46,8 +46,8 @@ class ClusterJoiner {
   void on_stranger(const serf::StrangerEvent& stranger);
   void on_member_replaced();
   void on_members_changed() { is_contact_stale_ = true; }
-  /// Returns true if the caller should count the members and call on_contact, and clears that request. Counting the
-  /// members after every event would be too expensive.
+  /// Returns true if the member counts need updating, and resets that flag. The caller must then count the members and
+  /// call on_contact. Counting them after every event would be too expensive.
   [[nodiscard]] bool take_contact_request() { return std::exchange(is_contact_stale_, false); }
   void on_contact(const gossip::Contact& contact);
 

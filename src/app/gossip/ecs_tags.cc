@@ -11,11 +11,16 @@
 namespace shoal::app {
 namespace {
 
-constexpr Duration kEcsDeadline = 5s;  // This limits each metadata request, and also the total delay of startup.
+// This limits each metadata request, and also how long startup waits for the tags. A larger value would delay startup
+// further if the metadata endpoint hangs.
+constexpr Duration kEcsDeadline = 5s;
 constexpr const char* kEcsSilent = "no answer within 5 s";
+// The retry delay doubles within this range. It starts short because startup is waiting, and grows because retries may
+// continue for the life of the process.
 constexpr Duration kEcsFirstRetry = 100ms;
 constexpr Duration kEcsMaxRetry = 10s;
-/// After this many failures the node starts without the tags, and retries continue in the background.
+/// After this many failures the node starts without the tags, and retries continue in the background. An endpoint that
+/// refuses connections thus delays startup by only about 0.7 s.
 constexpr std::uint32_t kEcsTriesBeforeStart = 4;
 constexpr const char* kEcsFix = "set zone and version in node.tags, or node.ecs_tags = false";
 

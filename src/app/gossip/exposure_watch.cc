@@ -11,7 +11,8 @@ namespace shoal::app {
 namespace {
 
 /// The host's addresses are checked periodically, because a public address can be added at any time, and a gossip
-/// socket bound to the wildcard address is then exposed.
+/// socket bound to the wildcard address is then exposed. The interval is long because the check only produces a
+/// warning.
 constexpr Duration kHostCheckInterval = 5min;
 /// Rate-limits the warning, so that a flapping member with a public address cannot flood the log.
 constexpr Duration kExposureWarningPause = 1min;

@@ -12,6 +12,7 @@
 namespace shoal::app {
 namespace {
 
+// To choose our own address, we look up the routes to only this many peers, because each lookup costs system calls.
 constexpr std::size_t kTowardsMax = 8;
 
 /// Returns the host's network interfaces, or an empty list on error.
@@ -123,10 +124,12 @@ void GossipAddress::choose(std::span<const Endpoint> peers) {
   IpAddress addr = by_interface ? interface_address() : gossip::fixed_address(config_);
   Tracker::Source source = by_interface ? Tracker::Source::kInterface : Tracker::Source::kSettings;
   if (addr.empty()) {
-    // If the peers listen only on loopback, this node normally advertises loopback too. A task that uses only etcd is
-    // the exception: its local etcd may be part of a cluster that other machines read, so the task needs an external
-    // address. A sidecar that uses only etcd never publishes its address. It keeps loopback, which indicates that
-    // servers on loopback are acceptable.
+    // If the peers (gossip.join or etcd) listen only on loopback, this node normally advertises loopback too. A task
+    // that uses only etcd is the exception. Its local etcd may be part of a cluster that other machines read, so the
+    // task needs an external address.
+    //
+    // A sidecar that uses only etcd never publishes its address. It keeps loopback, because a sidecar on loopback
+    // accepts servers with loopback addresses.
     const bool may_stay_local = config_.gossip.enabled || config_.role == config::Role::kSidecar;
     const bool seeds_hide = may_stay_local && !peers.empty() && peers.front().addr.is_loopback() &&
                             gossip::listen_on_loopback_alone(peers, listeners_here());

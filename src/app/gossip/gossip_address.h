@@ -18,7 +18,8 @@ namespace shoal::app {
 
 class GossipAddress {
  public:
-  /// `find` waits at most this long for DNS. The timeout is short because the wait delays the worker's start.
+  /// The choice of the initial address waits this long for DNS. The timeout is short because the wait delays the
+  /// worker's start.
   static constexpr Duration kResolveTimeout = 1s;
   /// A host with several addresses waits longer for DNS, because without its peers' addresses it might permanently
   /// choose the wrong local address.
@@ -64,7 +65,8 @@ class GossipAddress {
   Log& log_;
   Endpoint bound_;
   std::function<void()> ready_;  // This is cleared once the initial address is chosen.
-  // With gossip off, we assume that the local address that reaches etcd is also reachable by the proxies.
+  // If gossip is off, we advertise the source address of the route to these endpoints, assuming that the proxies can
+  // reach that address too.
   std::vector<Endpoint> etcd_endpoints_;
   Tracker tracker_;
   std::string unreachable_;

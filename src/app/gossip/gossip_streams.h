@@ -31,8 +31,8 @@ class GossipStreams final : private reactor::StreamHandler {
 
   /// Gives an accepted stream the id by which the node knows it.
   void adopt(const reactor::TcpStream& stream, swim::StreamId id) { slots_[stream.index()].id = id; }
-  /// Performs the connects, writes and closes queued in `outbox`. A connection is kept open instead of closed if its
-  /// query marks it as a lifeline, which a task holds open so that a sidecar notices when the task dies.
+  /// Performs the connects, writes and closes queued in `outbox`. A lifeline is moved to inbound_lifelines() instead of
+  /// being closed. A lifeline is a connection that a task keeps open, so that the sidecar notices when the task dies.
   void carry_out(const serf::Outbox& outbox);
 
   [[nodiscard]] reactor::StreamPool& pool() { return pool_; }

@@ -22,15 +22,23 @@ namespace {
 
 using sidecar::ConfigSync;
 
+// The template and the generated file are checked for edits this often. A shorter interval would wake an idle sidecar
+// more often, and SIGHUP already applies an edit at once.
 constexpr Duration kFilePollInterval = 1s;
+// The file's servers are compared with HAProxy's this often, to detect a missed reload. The comparison visits every
+// server, so it does not run at every poll.
 constexpr Duration kCompareInterval = 5s;
+// keeps_foreign_file() is polled this often. There is no hurry, because the servers in the existing file keep serving.
 constexpr Duration kKeysPollInterval = 250ms;
-/// The first write waits for the list of HAProxy's files and for its server states. These two timeouts keep an
-/// unresponsive HAProxy from blocking that write forever.
+/// The first write waits up to kMaxWaitForConfig for the names of HAProxy's files, and up to kMaxWaitForTable for
+/// HAProxy's server states. The second wait is longer because, without those states, the file could enable a server
+/// that an operator has disabled.
 constexpr Duration kMaxWaitForConfig = 1s;
 constexpr Duration kMaxWaitForTable = 10s;
-// A command that changes traffic shares waits up to this long for the file. A write begins at most 2 s after a change.
+// A command that changes traffic shares waits up to this long for the file. A write begins at most 2 s after a change,
+// and `haproxy -c` was measured at 0.8 s for 10,000 servers.
 constexpr Duration kMaxWaitForShares = 3s;
+// awaits_table() is polled this often. The interval is short because it adds to the delay of the first write.
 constexpr Duration kTablePollInterval = 50ms;
 constexpr std::size_t kFileSizeMax = FileCheck::kFileSizeMax;
 constexpr const char* kLastGood = ".last";
@@ -299,9 +307,9 @@ std::string ConfigWriter::why_without_shares(std::string_view backend) const {
   if (core_ == nullptr) return {};
   const ConfigSync::Faults& faults = sync_->faults();
   const std::string& fault = faults.of_disk.empty() ? faults.of_last_good : faults.of_disk;
-  // A share rule that was applied through the runtime socket still counts as pending until the file reflects it,
-  // because a reload would briefly restore the old weights. Stop waiting after a write error or a timeout, so that an
-  // unwritable file cannot make a rollback fail.
+  // A traffic share rule that was applied through the runtime socket still counts as pending until the file reflects
+  // it, because a reload would briefly restore the old weights. Stop waiting after a write error or a timeout, so that
+  // an unwritable file cannot make the rollback of a release fail.
   const bool uses_socket = !core_->options().reads_only;
   const bool is_overdue = seen_shares_ == core_->shares().changes() && loop_.now() >= shares_due_at_;
   if (uses_socket && (is_overdue || !fault.empty())) return {};

@@ -31,9 +31,9 @@ class ConfigWriter {
  public:
   ConfigWriter(reactor::Loop& loop, const config::Config& config, Log& log);
 
-  /// Starts keeping the file in sync with the servers in `core`, which must stay alive while this object is in use. If
-  /// haproxy.config_file is set, also creates the event loop's reaper of child processes, since only a sidecar that
-  /// writes the file has children.
+  /// Starts keeping haproxy.config_file in sync with the servers in `core`, or does nothing if that setting is empty.
+  /// Also starts reaping child processes, which a sidecar needs only if it writes the file. `core` must stay alive
+  /// while this object is in use.
   void follow(const sidecar::Core& core);
   /// Checks whether the servers have changed. Call this after each iteration of the event loop.
   void poll();

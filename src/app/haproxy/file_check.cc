@@ -62,8 +62,9 @@ FileCheck::FileSet FileCheck::own_command_files() const {
   return file_set_of({std::move(command.paths), "", std::move(command.directory)});
 }
 
-/// Returns true if the files and their working directory have trusted owners. `haproxy -c` executes Lua scripts, so
-/// without this check a compromised HAProxy could run code as our user by reporting files that it controls.
+/// Returns true if the files and their working directory belong to root, our user or the template's owner. `haproxy -c`
+/// executes Lua scripts, so without this check a compromised HAProxy could run code as our user by claiming to load
+/// files that it controls.
 bool FileCheck::is_trusted(const FileSet& files) const {
   const std::optional<uid_t> author = reactor::owner_of(settings_.template_file);
   const auto is_ours = [&](const std::string& path) {

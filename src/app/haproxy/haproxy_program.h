@@ -23,7 +23,8 @@ struct HaproxyProgram {
   bool has_tls = true;
 };
 
-/// `haproxy -c` takes a second for 10,000 servers, and longer if it has names to resolve.
+/// `haproxy -c` was measured at 0.8 s for 10,000 servers. The rest of this timeout allows for slow DNS lookups of
+/// server names.
 inline constexpr Duration kToolTimeout = 30s;
 
 /// Returns the options for spawning a tool such as haproxy or the ACME client lego. The tool inherits the same

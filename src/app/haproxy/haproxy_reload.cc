@@ -13,13 +13,16 @@
 namespace shoal::app {
 namespace {
 
+// This timeout should end only a haproxy.reload_command that hangs. A reload with 10,000 servers was measured at a
+// median of 2.2 s on a busy machine.
 constexpr Duration kCommandTimeout = 60s;
 // The request has no timeout of its own, because haproxy::Reloader enforces the deadline.
 constexpr HaproxyRequest::Options kReloadRequest = {.line = "reload\n", .reply_bytes_max = 4096};
 
 haproxy::Reloader::Options reloader_options(const config::Haproxy& settings) {
   haproxy::Reloader::Options options{{}, !settings.reload_command.empty(), !settings.command.empty()};
-  // In runtime mode, the only reloads are those of `shoal proxy`, such as for a new backend, and they should not wait.
+  // In runtime mode, only `shoal proxy` reloads HAProxy, for example to add a backend. Skip the usual pause before a
+  // reload, because a new service may be waiting for that backend.
   options.is_prompt = settings.mode == config::Mode::kRuntime;
   for (const config::RuntimeSocket& socket : settings.sockets) options.is_master.push_back(socket.is_master);
   return options;

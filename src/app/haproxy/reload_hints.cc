@@ -7,7 +7,8 @@
 namespace shoal::app {
 namespace {
 
-// The file watches are refreshed at most this often. There is no timer, so an idle process is not woken up.
+// Changing a symlink produces no file event, so the watched paths are checked again, at most this often. The check runs
+// only when the event loop is awake anyway, so it costs an idle process no wakeups.
 constexpr Duration kRewatchInterval = 500ms;
 
 }  // namespace

@@ -1,5 +1,6 @@
-// ReloadHints gives early warning of an HAProxy reload by watching the configuration files, which a new process opens
-// first. While the files are watched, the sidecar need not poll HAProxy 20 times a second to detect a reload.
+// ReloadHints gives early warning of an HAProxy reload by watching the configuration files, because a new HAProxy
+// process begins by opening them. While the files are watched, the sidecar need not poll HAProxy 20 times a second to
+// detect a reload.
 //
 // Files are watched only if HAProxy's process is visible to us. Otherwise HAProxy may run in another container, where
 // the same path refers to a different file.

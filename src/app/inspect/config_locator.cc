@@ -90,9 +90,9 @@ std::string root_of(const VisibleProcess& process) {
 /// Returns the working directory that HAProxy had when it read its files, or an empty string if that is unknown.
 std::string directory_of(const VisibleProcess& process, const std::string& root, const haproxy::ProcessReport& report) {
   if (std::string cwd = proc_path(process.master, "cwd"); reactor::owner_of(cwd)) return cwd;
-  // `chroot` changes the working directory, so the current one is valid only if there was no chroot. `chroot /`, which
-  // HAProxy 3.4 recommends over no chroot, leaves the root unchanged. We detect that case by relative configuration
-  // paths that fail to resolve.
+  // HAProxy's `chroot` also changes its working directory, so /proc/PID/cwd is usable only if there was no chroot. The
+  // root directory does not reveal `chroot /`, which HAProxy 3.4 recommends over no chroot. We assume `chroot /` if the
+  // working directory is the root and a relative configuration path does not exist there.
   std::string cwd = proc_path(process.pid, "cwd");
   const auto is_missing = [&](const std::string& path) {
     return path[0] != '/' && !reactor::owner_of(cwd + "/" + path);

@@ -25,6 +25,7 @@ struct RunningHaproxy {
 class ReportQuery {
  public:
   using Done = std::function<void(std::optional<RunningHaproxy> haproxy)>;
+  // The timeout is short because `shoal doctor` waits this long for each HAProxy that hangs.
   static constexpr Duration kTimeout = 2s;
 
   /// `socket` must outlive this object.

@@ -10,7 +10,8 @@
 namespace shoal::app {
 namespace {
 
-constexpr Duration kReportTimeout = 5s;  // HAProxy's reply can be large, because each open WebSocket adds 2 kB.
+// This timeout is generous because HAProxy's list of sessions can be large. Each open WebSocket adds 2 kB.
+constexpr Duration kReportTimeout = 5s;
 // Up to this many unacknowledged bytes do not count as an undelivered response. This allows for HTTP/2's GOAWAY frame,
 // which stays in the send queue if an idle client has vanished.
 constexpr std::uint32_t kGoawayBytesMax = 256;

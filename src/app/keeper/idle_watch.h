@@ -37,6 +37,7 @@ class IdleWatch final : private reactor::ClientStreamHandler {
   reactor::ClientStream stream_;
   reactor::Timer timer_;
   keeper::StopReport report_;
+  // The pause between polls is short, because it adds to the time that the proxy takes to stop.
   DoublingWait pause_{50ms, 100ms};
   pid_t master_ = 0;
 };

@@ -14,6 +14,7 @@
 namespace shoal::app {
 namespace {
 
+// The lock is polled often, because no shoal manages HAProxy between the old proxy's exit and our taking the lock.
 constexpr Duration kLockPoll = 20ms;
 constexpr Duration kPlainStopTime = 200ms;  // An HAProxy with no requests in flight stops within this time.
 /// The wait for the lock is short unless its holder has been signalled to exit, so that starting a second proxy by

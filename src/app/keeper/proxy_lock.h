@@ -14,7 +14,6 @@ namespace shoal::app {
 /// releases have no handler and are killed by the signal, which has the same effect.
 inline constexpr int kMakeWaySignal = SIGALRM;
 
-/// Returns the path of HAProxy's master socket.
 [[nodiscard]] inline std::string master_socket_of(const config::Config& config) {
   return config.proxy.dir + "/master.sock";
 }

@@ -19,6 +19,8 @@ namespace {
 // The command waits this long for its helper process, the observer, to reach the cluster. This exceeds the observer's
 // own timeouts.
 constexpr Duration kReportWait = 20s;
+// The observer is not a member and receives no gossip, so it fetches the member list this often. A longer interval
+// would make commands slower to notice changes.
 constexpr Duration kPullInterval = 1s;
 
 bool is_flag(const config::Loaded& loaded, std::string_view key) {

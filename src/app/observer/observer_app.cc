@@ -19,14 +19,19 @@
 namespace shoal::app {
 namespace {
 
+// The command fails if no host in gossip.join responds within this time. It allows for two lost SYNs, without keeping
+// the user waiting for long.
 constexpr Duration kSeedsWait = 5s;
-// This shorter timeout applies once every host in gossip.join has failed. It leaves time to try a host's other
-// addresses.
+// This shorter timeout applies once every host in gossip.join, or the only etcd endpoint, has failed. It leaves time to
+// try a host's other addresses.
 constexpr Duration kSeedsWaitIfRefused = 1500ms;
-constexpr Duration kEtcdWait = 8s;  // This is long enough to skip three unresponsive endpoints.
+constexpr Duration kEtcdWait = 8s;  // This is long enough to try four endpoints, with a connect timeout of 2 s each.
+// Pings are repeated every kLookEvery for this long. That makes 12 rounds, so a few lost packets or dead members are
+// not mistaken for a firewall that blocks UDP.
 constexpr Duration kPingWait = 3s;
 constexpr Duration kLookEvery = 250ms;
-/// After the command has ended, this process stays at most this long to finish sending gossip messages.
+/// After the command has ended, this process stays to finish sending gossip messages. This limit keeps an unreachable
+/// member from delaying the exit for long.
 constexpr Duration kFlushTimeout = 2s;
 constexpr std::size_t kPingsAtOnce = 8;
 
@@ -185,7 +190,6 @@ class ObserverApp final : private GossipHandler, private GossipListener {
            "Members older than shoal 0.2 do not answer through NAT";
   }
 
-  // These methods implement GossipHandler.
   void on_member(const serf::MemberEvent& event, const serf::Member* member) override {
     control_.shares().on_member(event.name, member);
   }
@@ -195,9 +199,7 @@ class ObserverApp final : private GossipHandler, private GossipListener {
   void on_ask_failed(std::uint64_t) override {}  // The query is retried when it times out.
   void on_left() override {}
   void on_renamed() override {}
-  // This method overrides both GossipHandler and GossipListener. This process ignores incoming queries.
   void on_query(std::uint64_t, const serf::QueryEvent&) override {}
-  // These methods implement GossipListener.
   void on_member(serf::MemberEventKind, std::string_view, const serf::Member*) override {}
   void on_user_event(serf::LamportTime, std::string_view, Bytes, bool) override {}
   void on_join(const serf::JoinEvent&) override {}

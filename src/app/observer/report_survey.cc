@@ -19,10 +19,12 @@ constexpr std::array<Duration, 3> kReportWaits = {700ms, 1300ms, 4s};
 constexpr Duration kReportsTimeout = 9s;
 // Concurrent queries are limited so that all their responses fit in the socket's receive buffer.
 constexpr std::size_t kReportQueriesMax = 64;
+// This limit per sidecar keeps one long report from using all of kReportQueriesMax.
 constexpr std::size_t kReportQueriesEach = 16;
-// A request through etcd gets several attempts, because each waits only 1.5 s, and a long report can take longer on a
-// busy host.
+// A sidecar may miss this many requests through etcd before it is reported as unresponsive. Each request waits only 1.5
+// s, and a long report can take longer on a busy host.
 constexpr int kEtcdMissesMax = 3;
+// Each QueryClient in a process needs its own lane, which is a range of query ids.
 constexpr std::uint8_t kReportsLane = 3;
 
 constexpr const char* kTooOldForReports = "its version of shoal is too old to be asked from outside; upgrade it";

@@ -13,9 +13,17 @@
 namespace shoal::app {
 namespace {
 
+// The ACME client lego is killed after this time. A shorter limit could abort an order at a slow CA, and a longer limit
+// would let one stuck order delay all other hosts.
 constexpr Duration kOrderTimeout = 3min;
+// acme.dir is polled this often, because other proxies may change it without notice. Each poll starts a background job,
+// so a much shorter interval would waste CPU.
 constexpr Duration kLookInterval = 2s;
+// This is the retry delay while another proxy holds the lock or certificates are being validated. It is short because a
+// host may be waiting for its first certificate.
 constexpr Duration kLockedPause = 500ms;
+// This is the retry delay if acme.dir is unusable. It is long because the fault usually needs an operator, who can
+// force a retry with SIGHUP.
 constexpr Duration kFaultPause = 30s;
 
 }  // namespace
@@ -74,7 +82,8 @@ Result<std::string> AcmeOrders::look_in_directory(bool ends_waits, Rng rng) cons
   };
   if (!ends_waits && next_host(book).empty()) return outcome(Look::kNothingDue, "");
   reactor::AppendFile lock;
-  Result<void> done = make_directories(settings_);  // Startup skips creating the directories if acme.dir hangs.
+  // The directories may be missing, because startup skips creating them if acme.dir hangs.
+  Result<void> done = make_directories(settings_);
   if (done.ok()) done = lock.open(settings_.dir + "/lock", kPrivateFile);
   if (!done.ok() && done.error().code == EWOULDBLOCK) return outcome(Look::kLocked, "");
   if (!done.ok()) return done.error();

@@ -7,6 +7,8 @@
 namespace shoal::app {
 namespace {
 
+// A changed file is read once two consecutive scans find it the same. A much shorter interval would risk reading a
+// half-written file, and a longer interval would delay new certificates.
 constexpr Duration kScanInterval = 1s;
 // The pause between scans grows with the number of files, so that scanning a large directory uses little CPU.
 constexpr Duration kScanPausePerFile = 2ms;

@@ -19,7 +19,6 @@ namespace shoal::app {
 
 class CertificateScan {
  public:
-  /// Holds the arguments for CertificateFiles::search.
   struct Place {
     std::string directory;
     std::string skipped;

@@ -15,14 +15,17 @@
 namespace shoal::app {
 namespace {
 
+// The list is checked this often for certificates that have expired or become valid. Their validity is given in whole
+// seconds.
 constexpr Duration kSettleInterval = 1s;
-/// This bounds how long a hanging directory can delay the first list of certificates.
+/// This bounds how long a hanging directory can delay the first list of certificates. With a much shorter limit, the
+/// first list could lack the certificates of a directory that is merely slow.
 constexpr Duration kFirstScanMost = 2s;
 // HAProxy loads copies of the certificates. An unused copy is kept for at least this long, which exceeds the time that
 // a starting HAProxy needs between reading the crt-list and opening the copy.
 constexpr Duration kCopySweepInterval = 30s;
-// Rejected files are retried periodically, because a fix such as chmod or freeing disk space may not register as a
-// change of the file.
+// Rejected files are retried periodically, because a fix such as chmod or freeing disk space does not change a file's
+// size or modification time. The interval is long because each retry may run `haproxy -c`.
 constexpr Duration kRefusedRetry = 30s;
 constexpr std::size_t kHashDigits = 16;
 

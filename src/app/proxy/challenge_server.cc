@@ -11,7 +11,8 @@ namespace {
 
 constexpr std::size_t kRequestLineMax = 512;
 constexpr std::size_t kAnswerSizeMax = 1024;
-/// Once a read has taken this long, the directory is assumed to hang, and new requests get a 503 instead of waiting.
+/// Once a read has taken this long, the directory is assumed to hang, and new requests get a 503 instead of waiting. A
+/// much shorter limit would fail ACME challenges on a network file system that is merely slow.
 constexpr Duration kReadingMost = 3s;
 
 }  // namespace

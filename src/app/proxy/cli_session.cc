@@ -7,7 +7,11 @@
 namespace shoal::app {
 namespace {
 
+// This timeout restarts with each reply, so it need only cover one command on a busy HAProxy. A longer timeout would
+// delay the retry if HAProxy hangs.
 constexpr Duration kReplyTimeout = 10s;
+// Commands are pipelined, but only this many, because HAProxy stops reading while its replies are unread. In
+// measurements, writes then blocked after 37 to 54 kB.
 constexpr std::size_t kCommandsInFlightMax = 64;
 constexpr std::size_t kReplyBytesMax = std::size_t{32} << 20;
 constexpr std::size_t kWriteBufferBytes = std::size_t{1} << 20;  // The buffer must fit the largest certificate.

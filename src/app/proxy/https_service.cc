@@ -10,6 +10,7 @@
 namespace shoal::app {
 namespace {
 
+// This limit keeps the output of `shoal doctor` readable if thousands of certificates have a problem.
 constexpr std::size_t kCertificateFindingsMax = 32;
 
 }  // namespace
@@ -78,7 +79,8 @@ void HttpsService::close() {
   if (challenges_) challenges_->close();
 }
 
-/// Excludes wildcard hosts, because they require an ACME DNS challenge, which shoal does not support.
+/// Returns the hosts for which a certificate can be ordered. Wildcard hosts are excluded, because they require an ACME
+/// DNS challenge, which shoal does not support.
 std::vector<std::string> HttpsService::orderable_hosts() const {
   std::vector<std::string> hosts;
   for (const std::string& host : core_.session(0).was_up() ? served_hosts_() : std::set<std::string>()) {

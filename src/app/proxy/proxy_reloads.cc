@@ -16,16 +16,20 @@
 namespace shoal::app {
 namespace {
 
-// Reloads are rate-limited: after a burst of kReloadBurst, one reload is allowed per kReloadInterval.
+// After a burst of kReloadBurst reloads, only one reload is allowed per kReloadInterval. Each reload can leave an old
+// HAProxy process behind, which was measured at 4.6 MB with 4 servers and 10.6 MB with 1,000.
 constexpr int kReloadBurst = 10;
 constexpr Duration kReloadInterval = 1s;
+// compare() looks for a missed reload this often. Missed reloads are rare, so a shorter interval would mostly wake an
+// idle process for nothing.
 constexpr Duration kLostReloadCheck = 5s;
-/// This bounds how long the first reload waits for known tasks to reconnect, since some may be gone for good.
+/// This bounds how long the first reload waits for known tasks to reconnect, since some may be gone for good. In a
+/// benchmark, 10,000 tasks had reconnected 1.1 s after the sidecar restarted.
 constexpr Duration kRejoinWaitMax = 3s;
 // A task receives its first response from this sidecar within this time after joining.
 constexpr Duration kAnnounceWait = 250ms;
-// A reload is postponed while too many old HAProxy processes are draining, but not for a process that has drained this
-// long. Such a process probably holds WebSockets, and will not exit soon.
+// A reload is postponed while too many old HAProxy processes are draining. The wait ends once one of them has been
+// draining for this long, because that process probably holds WebSockets and will not exit soon.
 constexpr Duration kOldProcessPatience = 10s;
 
 }  // namespace
@@ -94,9 +98,9 @@ void ProxyReloads::poll() {
 /// may be outdated.
 void ProxyReloads::reload_if_adopted() {
   if (has_checked_origin_ || !core_.proxy_up(0) || !core_.instance(0).has_read()) return;
-  // Delay the reload until the known tasks have reconnected. If our first response to a task named a new HAProxy
-  // process, the task would have to assume that the old process still has requests that no sidecar counts. For the next
-  // ten minutes, any drain of that task would be slow.
+  // Delay the reload until the known tasks have reconnected. Our first response tells each task which HAProxy process
+  // is running. If that process is new to the task, the task must assume that the old process still has requests that
+  // no sidecar counts. For the next ten minutes, any drain of that task would be slow.
   for (std::uint32_t i = 0; i < core_.registry().size(); ++i) {
     if (core_.registry()[i].used && core_.registry()[i].is_remembered()) tasks_missed_at_ = loop_.now();
   }

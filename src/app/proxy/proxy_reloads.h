@@ -93,7 +93,7 @@ class ProxyReloads {
   Instant write_at_ = Instant::min();
   Instant compare_at_{};
   const Instant started_at_ = loop_.now();
-  // This is the last time at which a task listed in the state file had not yet contacted this sidecar.
+  // This is the last time at which we were still waiting for a task from the state file to reconnect.
   Instant tasks_missed_at_ = started_at_;
   bool has_checked_origin_ = false;
 };
