@@ -24,7 +24,8 @@ INPUTS = {
         test/interop/cases/*/test_pid1.py""",
     "platforms": """src/*/ecs_* docs/ecs.md .github packaging/*Dockerfile packaging/compose packaging/compose.yaml
         packaging/ecs packaging/examples packaging/haproxy.cfg packaging/hold.lua packaging/kubernetes packaging/nomad
-        test/base-images test/tools test/interop/cases/platforms test/interop/rig/platforms""",
+        docs/from-alb.md docs/reference/ecs-* test/base-images test/tools test/interop/cases/platforms
+        test/interop/rig/platforms""",
     "deb": """src/*/service_manager.* src/*/service_notify.* src/app/keeper docs/reference/systemd.md packaging/deb
         packaging/files packaging/haproxy.cfg packaging/hold.lua packaging/links packaging/man/*.in packaging/systemd
         packaging/tree test/deb test/interop/rig/platforms/machine.py test/interop/rig/platforms/guides.py

@@ -63,7 +63,8 @@ GROUPS = {
     "pairs": Group(2, f"{SIDECAR_APP} src/share/ src/config/ test/interop/*pairs"),
     "zoo": Group(6, f"{TASK_APP} src/reactor/process/ test/interop/*zoo", weekly=2),
     "platforms": Group(4, """src/*/ecs_ packaging/*Dockerfile packaging/canary/ packaging/compose packaging/ecs/
-        packaging/examples/ packaging/kubernetes/ packaging/nomad/ docs/ecs.md docs/containers.md
+        packaging/examples/ packaging/kubernetes/ packaging/nomad/ docs/ecs.md docs/from-alb.md docs/containers.md
+        docs/reference/ecs- docs/reference/compose.md docs/reference/haproxy-containers.md
         test/interop/*/platforms/""", minutes_min=10),
     "soak": Group(2, f"{TASK_APP} src/reactor/ src/*keeper/ src/app/haproxy/ src/sidecar/file/", minutes_min=8),
     "chaos": Group(2, f"{SIDECAR_APP} {TASK_APP} {GOSSIP} src/app/gossip/ src/gossip/ test/interop/*chaos",
@@ -80,7 +81,7 @@ GROUPS = {
     "laws": Group(1, "src/sidecar/policy/ src/sidecar/tasks/ test/sim/laws/", "simulators", minutes_min=PART_MINUTES),
     "rollouts": Group(1, "src/share/ src/*rollout test/interop/*/shares/", minutes_min=6),
     "deploys": Group(1, f"""{TASK_APP} src/*deploy src/*renew packaging/systemd/ packaging/compose/versions.yaml
-        test/interop/*applications""", minutes_min=10),
+        docs/reference/compose.md test/interop/*applications""", minutes_min=10),
     "sanitized-sims": Group(1, "src/base/ test/sim/ test/support/", "sanitized", minutes_min=PART_MINUTES),
     "release": Group(1, "meson src/release/ packaging/release/ test/bench/order", "", minutes_min=PART_MINUTES),
     "quick": Group(1, "test/run test/quick test/packages.sh test/parts.sh", "", minutes_min=PART_MINUTES),

@@ -11,7 +11,7 @@ import long_plan
 from long_plan import GROUPS, ROOT, Selection, all_parts, weekly_parts
 
 FILES = [str(path.relative_to(ROOT))
-         for pattern in ("*", "docs/*", "packaging/**/*", "proto/*", "src/**/*", "test/**/*")
+         for pattern in ("*", "docs/**/*", "packaging/**/*", "proto/*", "src/**/*", "test/**/*")
          for path in ROOT.glob(pattern) if path.is_file() and path.suffix != ".pyc"]
 SOURCES = [path for path in FILES if path.startswith("src/")]
 

@@ -19,7 +19,7 @@ constexpr Duration kConnectionQuietFor = 2500ms;
 constexpr Duration kWarnAgainAfter = 1min;
 constexpr std::string_view kFixWithoutAborts =
     "let HAProxy give up after 4 s: `tcp-ut 4s` on slots or in mode reload, else no connection reuse; or grant "
-    "CAP_NET_ADMIN. See \"A silent host\" in docs/haproxy.md";
+    "CAP_NET_ADMIN. See docs/reference/silent-hosts.md";
 
 }  // namespace
 
