@@ -24,7 +24,7 @@ TEST_CASE("events are told from a number on, and which one is next") {
   CHECK(ring.to_json(0) == R"({"events":[{"n":1},{"n":2},{"n":3}],"next":4,"missed":0})");
   CHECK(ring.to_json(3) == R"({"events":[{"n":3}],"next":4,"missed":0})");
   CHECK(ring.to_json(4) == R"({"events":[],"next":4,"missed":0})");
-  // A client that asks for a number beyond `next` got that number from an earlier process, so it receives all events.
+  // An event number beyond `next` must date from before shoal restarted, so the client receives all events.
   CHECK(ring.to_json(5) == ring.to_json(0));
 }
 

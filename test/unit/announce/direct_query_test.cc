@@ -43,7 +43,6 @@ struct Client {
     }
     while (const auto token = queries.poll_timeout(now)) timeouts.push_back(*token);
   }
-  /// Advances the clock to the next deadline and polls.
   void step() {
     now = queries.next_deadline();
     poll();

@@ -10,8 +10,8 @@ constexpr Instant kNow{1h};
 Endpoint at(std::uint8_t host, std::uint16_t port = 7946) { return {IpAddress::v4(10, 0, 0, host), port}; }
 
 /// Returns a history in which the task has announced itself to sidecar "a" on host 1, which responded with {11, 101}.
-/// The first number is the watch id, which changes when the sidecar restarts or misses an HAProxy reload. The second is
-/// a hash of the HAProxy processes that the sidecar monitors.
+/// The first number is the watch id, which identifies one uninterrupted period of monitoring HAProxy. It changes when
+/// the sidecar restarts or misses a reload. The second number is a hash of the monitored HAProxy processes.
 SidecarHistory with_one(std::size_t capacity = 4) {
   SidecarHistory history(capacity);
   history.on_announced_to("a", at(1));

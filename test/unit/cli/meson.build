@@ -1,5 +1,5 @@
-# Tests the commands' output, and the command-line parser with a small sample command table. app/command_table_test.cc
-# tests the real command table.
+# Tests the output of the CLI commands, and the command-line parser. The parser's tests use a small sample command
+# table; app/command_table_test.cc tests the real table.
 unit_cli_sources = files(
   'command_test.cc',
   'consent_text_test.cc',

@@ -68,8 +68,8 @@ TEST_CASE("strings and comments neither count towards a limit nor hide what foll
     std::string text = "a = [" + quote;
     for (auto left = rng.below(pieces.size()); left > 0; --left) text += pieces[rng.below(pieces.size())];
     text += quote;
-    // Skip random texts that are not valid TOML. To find out, parse a copy in which '.', '[' and '{' are replaced by
-    // 'x', so that the copy cannot exceed a limit.
+    // Skip random texts that are not valid TOML. Validity is checked on a copy in which '.', '[' and '{' are replaced
+    // by 'x', so that the copy cannot be rejected for too many key parts or too deep nesting.
     std::string twin = text;
     std::replace_if(
         twin.begin() + 5, twin.end(), [](char c) { return c == '.' || c == '[' || c == '{'; }, 'x');

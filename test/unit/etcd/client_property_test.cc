@@ -9,8 +9,7 @@
 namespace shoal::etcd::client_property_test {
 namespace {
 
-/// Chaos drives a Client with a random sequence of API calls and network events, and checks the callbacks that it
-/// makes.
+/// Chaos drives a Client with random API calls and network events, and checks the Client's callbacks.
 class Chaos final : public CallHandler {
  public:
   explicit Chaos(std::uint64_t seed)

@@ -37,7 +37,7 @@ struct Task : ClusterStage {
     registration.put(now, "1");
   }
   [[nodiscard]] bool has_kept_key() const { return grants == 1 && store.lease_of("/web/a") != 0; }
-  /// Advances the clock to `left` before the lease would expire without another renewal.
+  /// Advances the clock until only `left` remains of the lease's TTL, counted from the last renewal before this call.
   void run_until_left(Duration left) { run(std::max(renewed_at + ttl - left - now, Duration{})); }
   void change_password(const std::string& to) {
     password = to;
@@ -258,7 +258,8 @@ TEST_CASE("a certificate that is denied is replaced by the one in the file, once
 TEST_CASE("a watch goes on through new tokens, and no outage is seen") {
   Sidecar sidecar;
   sidecar.token_ttl = 1s;
-  for (int i = 0; i < 400; ++i) {  // 400 s include one of the watcher's periodic re-reads of all keys.
+  // The loop runs for 400 s, long enough for one of the watcher's periodic re-reads of all keys.
+  for (int i = 0; i < 400; ++i) {
     sidecar.end_tokens();
     sidecar.run(1s);
     REQUIRE(sidecar.follows());

@@ -69,8 +69,8 @@ TEST_CASE("what each input makes of the key, in both formats") {
   const struct {
     const char* name;
     void (*input)(ServiceKey&, Instant);
-    // These say whether a JSON key is marked as draining rather than deleted. `drains_first` applies right after the
-    // input, and `drains_on` applies once kDrainingFor has passed.
+    // Each flag is true if a key in JSON format should be marked as draining, and false if it should be deleted.
+    // `drains_first` is checked right after the input, and `drains_on` once kDrainingFor has passed.
     bool drains_first, drains_on;
   } rows[] = {
       {"unready", [](ServiceKey& k, Instant now) { k.set_unready(now); }, false, false},
@@ -126,7 +126,8 @@ TEST_CASE("an unready key is out of rotation a second after etcd confirms it, an
   t.pass(11s);
   const std::size_t calls = t.calls.started(Method::kLeaseTimeToLive);
   t.pass(1min);
-  // A few calls remain, because the task keeps checking the extra lease that tells sidecars that it is unready.
+  // A few calls remain. The task signals "unready" to the sidecars by holding an extra etcd lease, and it keeps
+  // checking that this lease exists.
   CHECK(t.calls.started(Method::kLeaseTimeToLive) - calls < 30);
 }
 

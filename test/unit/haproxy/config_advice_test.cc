@@ -109,9 +109,8 @@ const std::string new_rule = "use-server next if { var(txn.shoal_next) -m found 
 
 std::string next_server(const std::string& address) { return "server next " + address + " send-proxy-v2 weight 0\n"; }
 
-/// Returns packaging/haproxy.cfg plus a backend "api" in the style of earlier shoal releases, followed by `more`. The
-/// backend has a hand-over, which means that after a reload the old HAProxy process forwards requests to the new
-/// process at `address`.
+/// Returns packaging/haproxy.cfg plus a backend "api" in the style of earlier shoal releases, followed by `more`. After
+/// a reload, the old HAProxy process forwards this backend's requests to the new process at `address`.
 std::string with_old_api(const std::string& address, const std::string& more) {
   return with_frontend(to_api, with("backend api\nretry-on conn-failure\nhttp-reuse never\nhttp-request" + hold_rule +
                                     old_rule + next_server(address) + more));
@@ -186,8 +185,8 @@ TEST_CASE("a backend that sends a request to more than two workers is reported")
                {without + "tcp-response content accept\n", "write `retries 1`"},
                {without + "retries 1\n", ""},
                {without + "retry-on conn-failure 503\n", ""},
-               // The lua.shoal_last_try rule limits retries, but does not work in `defaults`. The rule has to wait, and
-               // HAProxy skips the rules in `defaults` when it resumes after a wait.
+               // The lua.shoal_last_try rule limits retries, but does not work in `defaults`. The Lua action has to
+               // yield, and HAProxy skips the rules in `defaults` when it resumes.
                {replaced(without, "defaults shoal-http from common\n", "defaults shoal-http from common\n" + last_try),
                 "more than two workers"}});
 }

@@ -19,8 +19,8 @@ Configuration read(const std::string& text, const ConfigEnvironment& environment
   return Configuration::read(std::array{ConfigFile{"f.cfg", text}}, environment);
 }
 
-/// Returns the lines of all sections, each ending in ";". A line ends in "?;" instead if the parser had to guess an
-/// `.if` condition or a variable for it.
+/// Returns the lines of all sections, each ending in ";". A line ends in "?;" instead if it depends on an `.if`
+/// condition or a variable whose value the parser had to guess.
 std::string lines_of(const Configuration& config) {
   std::string out;
   for (const ConfigSection& section : config.sections()) {

@@ -28,8 +28,8 @@ struct Connection {
     far = OwnedFd(::accept4(listener.get(), nullptr, nullptr, SOCK_CLOEXEC));
     peer = {IpAddress::v4(127, 0, 0, 1), ntohs(address.sin_port)};
   }
-  /// Makes the far end drop all packets, or accept them again. To drop them, it demands a higher TTL than the near end
-  /// sends. Unlike a socket filter, this needs no Linux capability.
+  /// Makes the far end drop all packets, or accept them again. Packets are dropped by setting the far end's IP_MINTTL
+  /// above the near end's TTL. Unlike a socket filter, this needs no Linux capability.
   bool set_deaf(bool is_deaf) const {
     const int sent = 64;
     const int least = is_deaf ? 255 : 0;

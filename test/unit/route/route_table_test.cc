@@ -106,7 +106,8 @@ TEST_CASE("Of too many removals the oldest is forgotten, and not learnt again") 
   CHECK(table.find(host(1)) == nullptr);
   CHECK(table.find(host(2)) != nullptr);
   CHECK(table.live() == 1);
-  // If the table accepted a removal that it had forgotten, two proxies would keep sending it to each other.
+  // The table has discarded its record of this old removal and must not accept it again. Otherwise two proxies would
+  // keep sending the record to each other.
   CHECK_FALSE(table.put(host(1), {{}, 0, 1}));
 }
 

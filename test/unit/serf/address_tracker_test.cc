@@ -14,7 +14,6 @@ using Lookup = AddressTracker::Lookup;
 constexpr AddressTracker::Check kPresent{.present = true};
 constexpr AddressTracker::Check kMissing{.present = false};
 
-/// Parses an IP address. Returns the empty address for "".
 IpAddress ip(const char* text) { return IpAddress::parse(text).value_or(IpAddress{}); }
 
 struct Host {

@@ -12,8 +12,8 @@ struct RolloutStage {
 
   void look() { rollout.on_look(now, {is_replaced, is_applied, {sidecar}}); }
 
-  /// Adds `new_side` to the new version's request counters every second, until the rollout wants to change the traffic
-  /// split, the rollout ends, or `most` has elapsed. Returns the elapsed time.
+  /// Adds `new_side` to the new version's request counters every second. Stops when the rollout wants to change the
+  /// traffic split, when it ends, or after `most`. Returns the elapsed time.
   Duration serve(const Counts& new_side, Duration most = 10min) {
     const Instant began = now;
     if (rollout.must_set_rule()) look();

@@ -191,7 +191,8 @@ TEST_CASE("A new sidecar fetches the rules that an announcement has no room for"
   fresh.exchange_with(task);
   CHECK(fresh.book.digest() == task.book.digest());
   CHECK_FALSE(fresh.sync.awaits_rules());
-  // The task's rules may be stale, so `fresh` also waits for a sidecar that advertises a different digest.
+  // The task's rules may be stale, so `fresh` also waits for the rules of any sidecar whose digest (a hash of its
+  // rules) differs.
   fresh.sync.on_sidecar(kStart, "other", "AAAAAB");
   CHECK(fresh.sync.awaits_rules());
 }

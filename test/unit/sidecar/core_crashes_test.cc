@@ -59,7 +59,7 @@ TEST_CASE("A pool whose checks HAProxy does not survive serves without them, and
   fill(h);
   int deaths = 0;
   for (int begun = 0, i = 0; i < 600; ++i) {
-    // Simulate a crash after `enable health`, which the real HAProxy suffers with `option external-check`.
+    // Simulate a crash after `enable health`. A real HAProxy crashes this way if it uses `option external-check`.
     if (h.sent("enable health other/") > begun) {
       begun = h.sent("enable health other/");
       h.run(200ms);

@@ -230,7 +230,7 @@ TEST_CASE("A task from the state file has to confirm its server, unless its goss
     s.registry().endpoints().withhold(s.registry().find("b"), s.now);
     s.act();
     s.run(20ms);
-    // The unconfirmed task b stays out of rotation while the confirmed task `a` can serve.
+    // Task b has not confirmed that it still owns its address, so it stays out of rotation while task `a` can serve.
     CHECK(!s.standing("b").in_rotation);
     s.depart("a", 1, 2);
     s.run(20ms);
@@ -253,7 +253,8 @@ TEST_CASE("A later key for another backend suspends an earlier one, unless both 
   s.key(leased_key("new", "other"));
   s.run(20ms);
   CHECK(!s.standing("etcd:old", 0).in_rotation);
-  s.run(31s);  // A key that still exists after 30 s must have renewed its lease, so its task is alive.
+  // The sidecar assumes that a dead task's etcd key expires within 30 s, so it then trusts the old key again.
+  s.run(31s);
   CHECK(s.standing("etcd:old", 0).in_rotation);
 }
 

@@ -147,7 +147,7 @@ TEST_CASE("Nor before an old process has ended that slot's requests") {
   put_slot(h, 1).sessions = 1;
   h.run(100ms);
   h.haproxy().reload();
-  // Leave slot 1 out of the new process. Otherwise the sidecar would restore it, and it would get new requests.
+  // Leave slot 1 out of the new HAProxy process. Otherwise the sidecar would put that slot back into rotation.
   put_free_slot(h, 2);
   h.run(1s);
   h.member("a", 2);

@@ -96,8 +96,8 @@ TEST_CASE("In each mode, tasks that delete their keys to leave go at once, also 
     p.put(4);
     CHECK(p.after(2s) == std::set{4});
     p.lose(4);
-    // Task 4 deleted its first key on purpose, but lost this key by accident, so it stays in rotation as the last
-    // server.
+    // Unlike its first key, task 4's second key vanished by accident. The task therefore stays in rotation, because it
+    // is the backend's last server.
     CHECK(p.after(2min) == std::set{4});
   }
 }

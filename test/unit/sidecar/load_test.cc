@@ -79,7 +79,8 @@ TEST_CASE("overload: long requests that meet by chance are seldom taken for a qu
   for (std::uint64_t seed = 1; seed <= 1000; ++seed) {
     UnevenServer server(seed);
     static_cast<void>(server.run(60s));
-    mistaken += server.run(10s) ? 1 : 0;  // The 10 s match how long a failing server is first ejected from rotation.
+    // Run for 10 s, which is how long the sidecar initially keeps a failing server out of rotation.
+    mistaken += server.run(10s) ? 1 : 0;
     server.limit_to(14);
     found += server.run(10s) ? 1 : 0;
   }

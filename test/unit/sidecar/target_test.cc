@@ -32,8 +32,7 @@ std::vector<ServerState> all_states() {
 }
 
 /// Returns every combination of the Decision fields that affect a server's target state. Backup servers need no extra
-/// case: a backup that yields to a preferred backup gets Standby::kWithoutWeight, just like a server whose version gets
-/// 0% of the requests.
+/// case, because a backup that is idle while another backup serves gets Standby::kWithoutWeight, which is covered here.
 std::vector<Decision> all_decisions() {
   std::vector<Decision> decisions;
   for (const Goal goal : {Goal::kNone, Goal::kUnverified, Goal::kInRotation, Goal::kOut, Goal::kDrain, Goal::kAbsent}) {
@@ -74,8 +73,8 @@ class ModelServer {
       if (step == Step::kNone) break;
       execute({0, decision.weight, step}, task_address);
     }
-    // Assume a backend with sticky cookies. There the real sidecar adds a missing server even in the drain state, so
-    // that clients with its cookie can still reach it.
+    // Assume that the backend has sticky cookies. In such a backend, the real sidecar adds a missing server even if the
+    // server is to be drained, so that clients with its cookie can still reach it.
     const ServerState target = target_of(decision, task_address, state_);
     if (!state_.exists && target.admin == AdminState::kDrain) restore(target);
   }
@@ -86,7 +85,7 @@ class ModelServer {
   }
 
   [[nodiscard]] const ServerState& state() const { return state_; }
-  /// Returns true if a command temporarily opened the server to clients that its final state excludes.
+  /// Returns true if an intermediate command let clients reach the server although its final state keeps them out.
   [[nodiscard]] bool was_opened_too_far() const {
     return (has_left_maintenance_ && state_.is_closed()) || (has_got_new_clients_ && !state_.takes_new_clients());
   }

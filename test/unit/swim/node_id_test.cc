@@ -1,5 +1,5 @@
-// Tests node ids, which distinguish a gossip node from an earlier node that had the same address. The tests cover
-// messages that arrive for the wrong id, and the recipient's id in outgoing messages.
+// Tests node ids, which distinguish a gossip node from an earlier node that had the same address. The tests check how a
+// node handles messages addressed to another id, and that it puts the recipient's id into its own messages.
 #include "swim/node_id.h"
 
 #include <doctest/doctest.h>

@@ -44,8 +44,8 @@ TEST_CASE("a request in the same tick as the answer before it is in flight for a
   it.packets_sent = 113;
   CHECK(has_request(it));
   it.since_received = it.since_sent = it.since_acked = 6s;
-  // Stop counting the request after 6 s, because a completed response after multi-packet uploads gives the same
-  // statistics.
+  // After 6 s the connection counts as idle. The statistics are ambiguous, because an idle connection looks the same if
+  // its earlier requests spanned several packets.
   CHECK_FALSE(has_request(it));
 }
 

@@ -20,8 +20,8 @@ OpenPort open_at(std::uint16_t port, PortHint hint = PortHint::kNone) {
   return {.at = {IpAddress::v4(0, 0, 0, 0), port}, .hint = hint, .is_ephemeral = port >= 32768};
 }
 
-/// Shows PortChoice the open ports in `look` once a second, for up to a minute. The worker uses `load` of CPU time per
-/// second. Returns "PORT at SECOND" if a port is chosen, and otherwise the reason why not.
+/// Reports the open ports in `look` to a PortChoice once a second, for up to a minute. `load` is the CPU time that the
+/// worker uses per second. Returns "PORT at SECOND" if a port is chosen, or else the reason why none was.
 std::string outcome(PortLook look, PortSource previous = PortSource::kNone, Duration load = {}) {
   PortChoice choice({.offered = kOffered, .previous = previous, .previous_port = 3000}, Instant{});
   PortVerdict verdict;
