@@ -1,6 +1,6 @@
 # Two HAProxy tasks behind a network load balancer, and workers that find them by gossip, on Fargate. tasks.tf makes the
-# task definitions from the JSON files beside it; docs/ecs.md explains both. The secret with the gossip key is made by
-# hand (docs/ecs.md), so that the key is in no state file.
+# task definitions from the JSON files beside it; docs/reference/ecs-terraform.md explains both. The secret with the
+# gossip key is made by hand (docs/ecs.md), so that the key is in no state file.
 
 terraform {
   required_version = ">= 1.5"
@@ -232,7 +232,7 @@ resource "aws_lb_target_group" "haproxy" {
   target_type = "ip"
   vpc_id      = var.vpc_id
   # ECS waits for so long between taking a task out here and its SIGTERM. A network load balancer sends new connections
-  # for some two minutes more; see "Stop times" in docs/ecs.md.
+  # for some two minutes more; see "Stop times" in docs/reference/ecs-deployments.md.
   deregistration_delay = var.deregistration_delay
   preserve_client_ip   = var.preserve_client_ip
 

@@ -55,7 +55,7 @@ variable "changed_key_arn" {
 
 variable "haproxy_image" {
   type        = string
-  description = "The image with HAProxy and shoal, your haproxy.cfg in it (docs/containers.md)."
+  description = "The image with HAProxy and shoal, your haproxy.cfg in it (docs/ecs.md)."
 }
 
 variable "haproxy_task_file" {
@@ -100,7 +100,8 @@ variable "services" {
     on_demand     = optional(number, 1) # So many tasks never run on Fargate Spot.
     spot_weight   = optional(number, 0) # Above 0, all other tasks run on Fargate Spot.
 
-    # See "Health checks" and "Scaling" in docs/ecs.md. For more CPU or memory, name a task file of your own.
+    # See docs/reference/ecs-health-checks.md and docs/reference/ecs-scaling.md.
+    # For more CPU or memory, name a task file of your own.
     health_check = optional(object({
       protocol = optional(string, "http")
       path     = optional(string, "/")

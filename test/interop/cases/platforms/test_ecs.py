@@ -111,7 +111,7 @@ def test_the_task_definitions_are_what_ecs_takes_and_their_settings_what_shoal_t
         values = in_force(container)
         check(values["worker.ready"].startswith("http:") and values["worker.health"] == values["worker.ready"] and
               values["worker.ready_status"] == values["worker.health_status"], f"{name} has no check of its worker")
-        # What docs/ecs.md tells to write for a server that does not speak HTTP.
+        # What the ECS manual tells to write for a server that does not speak HTTP.
         how = "tcp" if name in ("worker-task-attached.json", "worker-task-volume.json") else "queue"
         container["environment"][-6:] = [{"name": "SHOAL_WORKER_HEALTH", "value": how}]
         check(not of_shoal(task) and in_force(container)["worker.ready"] == "auto", f"{name}: {of_shoal(task)}")
@@ -120,7 +120,7 @@ def test_the_task_definitions_are_what_ecs_takes_and_their_settings_what_shoal_t
         shipped = f.read()
     hard_stop = seconds(re.search(r"hard-stop-after (\S+)", shipped).group(1))
     longest = seconds(re.search(r"timeout server (\S+)", shipped).group(1))
-    check(f"requests of up to {longest:g} s" in document(), f"docs/ecs.md promises other requests than of {longest} s")
+    check(f"requests of up to {longest:g} s" in document(), f"the manual promises other requests than of {longest} s")
     for name in ("haproxy-task.json", "haproxy-task-two-containers.json"):
         stop = next(c for c in definition(name)["containerDefinitions"] if c["name"] == "haproxy")["stopTimeout"]
         check(stop >= hard_stop + 10, f"{name}: stopTimeout {stop} s, hard-stop-after {hard_stop:g} s")

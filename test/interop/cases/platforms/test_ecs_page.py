@@ -1,5 +1,5 @@
-"""The commands of docs/ecs.md and the task definitions, as they are written, with two services under load. The AWS CLI,
-HAProxy, shoal and the servers are real; ECS is simulated by rig/platforms/ecs_cloud.py."""
+"""The commands of the ECS manual and the task definitions, as they are written, with two services under load. The
+AWS CLI, HAProxy, shoal and the servers are real; ECS is simulated by rig/platforms/ecs_cloud.py."""
 import json
 import os
 import pathlib

@@ -151,7 +151,7 @@ def test_terraform_upgrades_a_released_deployment_in_place_and_moves_its_workers
     outputs = state_of(tofu)["outputs"]
     restore_what_moto_forgets(tofu)
     shutil.copytree(ECS, tofu.dir, dirs_exist_ok=True)
-    # The two steps of docs/ecs.md: the running tasks have no port for the new check.
+    # The two steps of docs/reference/ecs-deployments.md: the running tasks have no port for the new check.
     tofu.variables["haproxy_check"] = "tcp"
     plan = tofu.plan()
     check(replaced(plan) == {f'aws_ecs_task_definition.task["{name}"]' for name in ("haproxy", "worker")},

@@ -1,10 +1,11 @@
 """The task definitions of packaging/ecs, and what ECS gives a container."""
 import copy
+import glob
 import json
 import os
 import re
 
-from rig import POOL, ROOT
+from rig import POOL, ROOT, documents
 
 ECS = os.path.join(ROOT, "packaging", "ecs")
 FILES = sorted(name for name in os.listdir(ECS) if name.endswith(".json"))
@@ -73,5 +74,6 @@ def metadata_file(scene, **more):
 
 
 def document():
-    with open(os.path.join(ROOT, "docs", "ecs.md"), encoding="utf-8") as f:
-        return f.read()
+    """Returns the ECS manual as one text: the guide docs/ecs.md, followed by its reference pages."""
+    pages = ["docs/ecs.md", *sorted(glob.glob("docs/reference/ecs-*.md", root_dir=ROOT))]
+    return "\n".join(documents.text_of(page) for page in pages)

@@ -1,4 +1,4 @@
-"""A simulated AWS account for the commands of docs/ecs.md. The real AWS CLI talks to its API on loopback, and one
+"""A simulated AWS account for the commands of the ECS manual. The real AWS CLI talks to its API on loopback, and one
 thread runs its services and tasks. Its clock is `speed` times as fast as ours."""
 import copy
 import http.server

@@ -1,4 +1,4 @@
-"""The images that docs/ecs.md tells its reader to build. Each is a folder that is laid over this machine's root."""
+"""The images that the ECS manual tells its reader to build. Each is a folder that is laid over this machine's root."""
 import dataclasses
 import pathlib
 import re
@@ -42,7 +42,7 @@ def base(name, has_shoal=True, **fields):
 
 
 def haproxy_cfg():
-    """Returns the shipped file, edited as step 1 of the page says."""
+    """Returns the shipped file, edited as docs/reference/ecs-routing.md says."""
     text = (PACKAGING / "haproxy.cfg").read_text(encoding="utf-8")
     lines, = (block.text for block in documents.read(document())[0] if block.language == "cfg")
     text, count = re.subn(r"(?m)^ +default_backend .*\n", lines, text)

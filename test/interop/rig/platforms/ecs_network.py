@@ -1,5 +1,5 @@
 """The VPC of the simulated ECS: a bridge in the test's own network, and a network namespace for each task or instance.
-Their firewalls let in only what the table of security groups in docs/ecs.md allows."""
+Their firewalls let in only what the table of security groups in docs/reference/ecs-network.md allows."""
 import itertools
 import re
 
@@ -21,7 +21,7 @@ def security_groups():
     for source, target, ports in re.findall(r"(?m)^\| ([^|]+) \| ([^|]+) \| ([^|]+) \|", table):
         numbers = "-".join(re.findall(r"\d+", ports))
         rules += [(source, target, protocol.lower(), numbers) for protocol in re.findall("TCP|UDP", ports)]
-    check(rules, "docs/ecs.md has no table of security groups")
+    check(rules, "docs/reference/ecs-network.md has no table of security groups")
     return rules
 
 

@@ -1,4 +1,4 @@
-"""A reader of docs/ecs.md, who types its commands into one shell, and the clients of that reader's two services."""
+"""A reader of the ECS manual, who types its commands into one shell, and the clients of that reader's two services."""
 import collections
 import http.client
 import os
@@ -23,7 +23,7 @@ Answer = collections.namedtuple("Answer", "service status version task")
 
 
 class Site:
-    """The account, with the images of step 1 and the key of step 2. Use it in a `with`."""
+    """The account, with its images and its gossip key. Use it in a `with`."""
 
     def __init__(self, scene, speed=4, worker_file="worker-task.json", admin_server=PLAIN_SERVER):
         aws = tools.folder_of("aws")
@@ -78,9 +78,9 @@ class Site:
     def follow(self, words):
         """Types the page's one block that has these words."""
         found = [one.text for one in documents.read(document())[0] if one.language == "sh" and words in one.text]
-        check(len(found) == 1, f"docs/ecs.md has {len(found)} blocks with {words}")
+        check(len(found) == 1, f"the ECS manual has {len(found)} blocks with {words}")
         for old, new in self._edits.items():
-            check(new in document(), f"docs/ecs.md does not mention {new}")
+            check(new in document(), f"the ECS manual does not mention {new}")
             found[0] = found[0].replace(old, new)
         self.type(found[0])
 
