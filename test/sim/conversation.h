@@ -35,8 +35,8 @@ class Conversation final : private HostClient, private HaproxyWatcher {
   /// Stops dropping, delaying and duplicating messages.
   void calm_down() { options_.lost_ppm = options_.repeated_ppm = options_.late_ppm = 0; }
 
-  /// Adds a task to the cluster and returns its index. If `counts` is true, the task sends a different start id after
-  /// each restart, as shoal does. Otherwise its start id is always 0.
+  /// Adds a task to the cluster and returns its index. If `counts` is true, the task's messages carry a start id that
+  /// differs after each restart, as in shoal. Otherwise the start id is always 0.
   std::size_t join(bool counts);
   /// Restarts the task under the same member name, whether or not its previous run has announced a departure.
   void begin(std::size_t task);
@@ -78,7 +78,6 @@ class Conversation final : private HostClient, private HaproxyWatcher {
     std::set<std::uint64_t> answered;
   };
 
-  // These methods implement HostClient and HaproxyWatcher.
   void on_connected(std::uint64_t connection) override;
   void on_connect_failed(std::uint64_t connection) override;
   void on_bytes(std::uint64_t connection, std::string_view bytes) override;
@@ -99,15 +98,14 @@ class Conversation final : private HostClient, private HaproxyWatcher {
   void answer_task(std::uint64_t ref, std::string payload);
   void solicit(const sidecar::Solicit& solicit);
   /// Simulates sending a message, and calls `what` on delivery. `in_order` exempts the message from long delays. Tasks
-  /// without start ids need this, because their stale messages cannot be distinguished from new ones.
+  /// whose start id is always 0 need this, because the sidecar cannot tell their stale messages from new ones.
   void send(bool by_datagram, bool in_order, const std::function<void()>& what);
   void meet(std::size_t task, MemberStatus status);
   void start_sidecar();
   void check_drained(const Task& task);
   [[nodiscard]] bool is_in_rotation(const Task& task) const;
 
-  // Asked records which task is waiting for the response to a query. A query's reference number is its index in
-  // `asked_`.
+  // Asked records which task is waiting for the response to a query. sidecar::Query::ref is an index into `asked_`.
   struct Asked {
     std::size_t task = 0;
     std::uint64_t life = 0;

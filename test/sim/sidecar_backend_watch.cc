@@ -13,7 +13,7 @@ constexpr Duration kShortestRound = 250ms;
 // The sidecar retries a command that HAProxy refused within 30 s. The rest is a margin.
 constexpr Duration kLongestRefusalBackoff = 40s;
 // A new sidecar waits 3 s after discovering its first task before it falls back on versions with a 0% traffic share
-// (docs/releases.md).
+// (docs/reference/shares.md).
 constexpr Duration kNewSidecarWaits = 3s;
 
 bool is_new_sidecar(const World& world) { return world.now() < world.sidecar_started() + kNewSidecarWaits; }
@@ -38,7 +38,7 @@ bool is_known_to_be_out(const World& world, std::size_t which) {
 }
 
 /// Returns true if a new server has the temporary weight 1 that works around a `leastconn` bug in HAProxy before 3.2.
-/// The server may get a request meanwhile, even if its version has a 0% traffic share (docs/releases.md).
+/// The server may get a request meanwhile, even if its version has a 0% traffic share (docs/reference/shares.md).
 bool has_temporary_weight(const HaproxyProcess& process, const ModelPool& pool, const ModelServer& server) {
   return pool.algorithm == "leastconn" && process.version() < HaproxyVersion::k32 && server.weight == 1 &&
          server.served_until == Instant{};
@@ -147,7 +147,8 @@ void BackendWatch::look_at(World& world, std::size_t host, const ModelPool& pool
     const std::size_t which = world.start_of(server.who());
     if (which == Node::kNoStart) continue;
     if (server.is_spare()) {
-      // A task whose address has changed does not serve until the requests at its old address finish (docs/haproxy.md).
+      // With a `server-template`, a task whose address has changed does not serve until the requests at its old address
+      // finish (docs/reference/slots.md).
       if (!server.is_at(world.starts()[which].place)) listed[which].elsewhere = &server;
       continue;
     }
@@ -197,8 +198,9 @@ TaskView BackendWatch::view_task(const World& world, HostState& host, std::size_
 
   task.is_unready = is_known && told.state == announce::TaskState::kUnready && is_there(told.status) &&
                     !told.needs_word && !told.is_asked && start.has_passed_probe;
-  // The sidecar keeps a minimum fraction of a backend's servers in rotation (the removal floor). A server that was
-  // removed because its host stopped responding still counts in the denominator (docs/operations.md).
+  // The sidecar keeps a minimum percentage of a backend's servers in rotation. The total to which that percentage
+  // applies still includes servers that were removed because their host stopped responding
+  // (docs/reference/removal-floor.md).
   state.was_silent = state.was_silent || !start.host_lives;
   const bool is_gone = state.gone.update(!start.task_lives && server == nullptr && listed.elsewhere == nullptr &&
                                              world.options().verify_is_sure && !state.was_silent &&

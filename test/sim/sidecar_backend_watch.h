@@ -44,10 +44,11 @@ struct TaskView {
   bool is_known = false;    // The sidecar knows that the server belongs to this task.
   bool is_healthy = false;  // For several rounds, the task has been able to take requests and the sidecar has known it.
   bool is_unready = false;  // The task has told the sidecar that it is unready, and nothing else is wrong with it.
-  // The sidecar keeps a minimum fraction of a backend's servers in rotation (the removal floor). This is true if the
-  // task may count towards the denominator of that fraction.
+  // The sidecar keeps a minimum percentage of a backend's servers in rotation (the removal floor). This is true if the
+  // task may be part of the total to which that percentage applies.
   bool counts_for_floor = false;
-  // The server may be in rotation through no decision of the sidecar, which has not yet had time to correct that.
+  // The checkers must tolerate this server being in rotation. For example, an operator may have enabled it, and the
+  // sidecar has not yet had time to react.
   bool is_excused = false;
 
   [[nodiscard]] bool is_backup() const { return start->kind.is_backup; }

@@ -5,8 +5,8 @@
 namespace shoal::test {
 namespace {
 
-// When a rule splits traffic between versions, a version with a 0% share may be the first to recover from an outage.
-// The sidecar then waits 5 s for the versions that should get the traffic (docs/concepts.md).
+// When traffic is split between versions, a version with a 0% share may be the first to recover from an outage. The
+// sidecar then waits 5 s for the versions that should get the traffic (docs/reference/precedence.md).
 constexpr Duration kWaitForChosenTasks = 5s;
 
 bool is_eligible_task(const TaskView& task) { return task.is_healthy && !task.role->may_be_rolled_back(); }

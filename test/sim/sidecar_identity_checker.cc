@@ -6,7 +6,8 @@
 namespace shoal::test {
 namespace {
 
-// The sidecar waits 1 s for a task to confirm its address. Two of this checker's 1 s polling intervals are added.
+// The sidecar waits 1 s for a task to confirm its address. The other 2 s allow for this checker polling only once a
+// second.
 constexpr Duration kActsWithin = 3s;
 
 bool has_task_at(const World& world, const ModelPool& pool, const Endpoint& place) {
@@ -26,9 +27,9 @@ void IdentityChecker::on_told(World& world, std::size_t node) {
 
 /// Returns true if the sidecar knows of a running task that has taken over the server's address, `place`.
 ///
-/// Only in the simulator can two tasks listen on one address at once. If the task that the sidecar discovered last then
-/// dies, connections still succeed, and only gossip can reveal the death. So while gossip considers the server's own
-/// task alive, tasks that were discovered earlier are ignored.
+/// While gossip considers the server's own task alive, only tasks that the sidecar discovered after it count. The
+/// reason is that the simulator lets two tasks listen on one address at once. If the newer task dies, connections still
+/// reach the older one, so the sidecar can learn of the death only through gossip.
 bool IdentityChecker::has_heard_of_a_member_at(const World& world, const ModelServer& server, const Endpoint& place) {
   const std::size_t own = world.start_of(server.who());
   const bool counts_as_alive = own != Node::kNoStart && is_there(world.told(world.starts()[own].node).status);
@@ -38,7 +39,8 @@ bool IdentityChecker::has_heard_of_a_member_at(const World& world, const ModelSe
     if (counts_as_alive) {
       const auto& owner = heard_[world.starts()[own].node];
       if (heard_[start.node].since < owner.since) continue;
-      // An old task that responds keeps its server until the new task at its address is ready (docs/concepts.md).
+      // An old task that responds keeps its server until the new task at its address is ready
+      // (docs/reference/address-reuse.md).
       if (heard_[start.node].since < owner.responded && told.state != announce::TaskState::kReady) continue;
     }
     const bool is_known = told.start == which && is_there(told.status) && !told.needs_word && !told.is_mixed;

@@ -9,7 +9,7 @@
 namespace shoal::test {
 namespace {
 
-// A new sidecar assumes that it knows all tasks this long after it discovers the first one (docs/releases.md).
+// A new sidecar assumes that it knows all tasks this long after it discovers the first one (docs/reference/shares.md).
 constexpr Duration kTasksHeardWithin = 3s;
 
 void note_period(std::optional<Instant>& until, bool lasts, Instant now) {
@@ -62,7 +62,8 @@ void WorldRules::command(const std::string& backend, const share::Rule& change) 
 void WorldRules::set(const std::string& backend, const share::Rule& rule) {
   Entry& entry = entries_[backend];
   entry.commanded = rule;
-  // Rule versions and task start ids are both timestamps. Make the rule newer than every task started so far.
+  // The sidecar compares a rule's `version` with each task's start id, as both are timestamps. Make the rule newer than
+  // every task started so far.
   for (const Start& start : world_.starts()) entry.version = std::max(entry.version, start.id);
   ++entry.version;
   entry.starts_before = world_.starts().size();

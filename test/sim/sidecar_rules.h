@@ -1,9 +1,9 @@
 // WorldRules stores the simulated operator's rules and delivers them to the sidecar. A rule gives each version of a
 // backend a share of the traffic. Versions with a share above 0% are *chosen*, and the others are on *standby*.
 //
-// WorldRules also computes the expected role of each version for the checkers, following docs/releases.md. It uses only
-// the operator's commands and the simulated tasks for this. The sidecar's own record of a rule's history (RuleMemory)
-// is merely saved and passed on when the sidecar restarts.
+// For the simulation's checkers, WorldRules also computes the expected role of each version, following
+// docs/reference/shares.md. It uses only the operator's commands and the simulated tasks for this. The sidecar's own
+// record of a rule's history (RuleMemory) is merely saved and passed on when the sidecar restarts.
 #pragma once
 
 #include <array>
@@ -48,7 +48,7 @@ struct VersionRole {
   [[nodiscard]] bool may_be_rolled_back() const { return rollback_until == kNever; }
   [[nodiscard]] bool is_chosen() const { return standby_until != kNever; }
   [[nodiscard]] bool moves_clients() const { return moves_clients_until == kNever; }
-  /// Returns true if this version's tasks may replace tasks of a chosen version as those stop.
+  /// Returns true if this version may be new, so that its tasks may enter rotation when tasks of a chosen version stop.
   [[nodiscard]] bool may_succeed() const { return !is_chosen() && side == share::kOthers && !has_existed; }
 };
 
@@ -90,7 +90,7 @@ class WorldRules final : public sidecar::TagSource {
     RuleInForce in_force;
     std::uint64_t version_in_force = 0;
     bool awaits_census = false;
-    // The latest change left the same version at 100%, so a rolling deployment in progress continues.
+    // The same version has 100% before and after the latest change, so a rolling deployment in progress continues.
     bool keeps_successors = false;
   };
 

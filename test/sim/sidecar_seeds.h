@@ -20,15 +20,16 @@ inline constexpr std::uint64_t kPlainSeeds[] = {
 
     // A restarted task stayed out of rotation because of an override on the slot at its previous address.
     9546, 34982,
-    // A task changed its address while no sidecar ran. It was later reported as drained before its old slot had
-    // drained.
+    // A task changed its address before a restarted sidecar discovered it. The sidecar later reported the task as
+    // drained while the slot at the old address still had requests.
     2452, 26320, 61435,
     // The removal floor kept a failed task's server in rotation at the address of another task that was stopping.
     65953,
-    // The sidecar undid a new override that was set before it had read back the servers that it restored after a
-    // reload.
+    // An operator set an override on a server that had just been restored after a reload. The sidecar assumed that
+    // restoring had failed, and enabled the server again.
     22521,
-    // After a reload, the sidecar restored the slot of a drained task although that task had since restarted.
+    // A task was drained and then restarted. After a reload, the sidecar put the slot of the drained run back into
+    // rotation.
     56827,
     // The removal floor kept a failed task's slot in rotation although another, unready task listened at its address.
     11268, 18741,
@@ -37,7 +38,7 @@ inline constexpr std::uint64_t kPlainSeeds[] = {
     // A slot that had just been restored was taken out without a connection probe when its task's lifeline closed.
     38492,
 
-    // ---- bugs in the simulator
+    // ---- bugs in the simulator, except where noted
 
     // The checker expected the sidecar to notice a task's death although another task still listened at the same
     // address.
@@ -60,7 +61,8 @@ inline constexpr std::uint64_t kPlainSeeds[] = {
     47141,
     // The checker attributed a failed task's slot to the next task at the same address.
     32604,
-    // The checker mishandled an old HAProxy process whose servers the sidecar had never read.
+    // Sidecar bug: a task was reported as drained while it still had requests in an old HAProxy process. The sidecar
+    // had never read that process's servers.
     3759,
     // The checker did not attribute a slot to the task at the slot's address.
     31802, 69459,
@@ -97,7 +99,7 @@ inline constexpr std::uint64_t kPlainSeeds[] = {
     31325,
     // The checker expected a server that accepted connections to be deleted while the sidecar still tracked its task.
     50102, 71940, 82980,
-    // The checker objected to a server that stayed in rotation because an operator had disabled its replacement.
+    // Probably a sidecar bug: an old server stayed in rotation although an operator had disabled its replacement.
     36935,
     // The checker expected a manually drained server to stay enabled although its task had not confirmed its address.
     18290, 40100, 40637,
@@ -109,9 +111,10 @@ inline constexpr std::uint64_t kPlainSeeds[] = {
     47460,
     // The simulated HAProxy denied the first of the two commands that take a server out, but accepted the second.
     52941,
-    // The checker objected when the removal floor kept an unready task's server in rotation at the task's old address.
+    // Sidecar bug: the removal floor kept an unready task's server in rotation at the task's old address.
     66749,
-    // The check of a task's drain overlooked requests that arrived through the previous task's slot.
+    // Sidecar bug: a task was reported as drained while the previous task's slot at the same address still had
+    // requests.
     67370,
     // The checker forgot an earlier sidecar that had responded to a task without putting the task in rotation.
     9571,
@@ -121,7 +124,8 @@ inline constexpr std::uint64_t kPlainSeeds[] = {
     94212,
     // The sidecar ended a drain that it had restored after a reload, and the checker mistook that for a removal.
     70146,
-    // HAProxy refused to end a server's drain. The checker objected when a closed lifeline then disabled that server.
+    // Sidecar bug: a server still had weight 0 because HAProxy had refused to end its drain. When its lifeline closed,
+    // the sidecar put the server into maintenance without a connection probe.
     80824,
 };
 // clang-format on

@@ -8,17 +8,17 @@
 namespace shoal::test {
 namespace {
 
-// The sidecar holds back a new or restored backup for up to 3 s, so that the active servers are added first
-// (docs/haproxy.md).
+// The sidecar delays a new or restored backup for up to 3 s, so that the active servers are added first
+// (docs/reference/backups.md).
 constexpr Duration kBackupsWaitForActive = 3s;
 
 struct ChosenTasks {
   std::size_t healthy = 0;
-  // The sidecar keeps a minimum fraction of the servers in rotation (the removal floor). This is an upper bound on the
-  // denominator of that fraction.
+  // The sidecar keeps a minimum percentage of the servers in rotation (the removal floor). That percentage applies to a
+  // total of at most this many servers.
   std::size_t floor_total = 0;
-  // Counts the unhealthy or ended tasks of the versions that should get traffic. One task of a new version may replace
-  // each.
+  // Counts the unhealthy or ended tasks of the versions that should get traffic. At most this many tasks of a newly
+  // deployed version may enter rotation in their place.
   std::size_t vacated = 0;
   std::size_t serving_successors = 0;
   // A version that should get traffic has no healthy task, so any number of a new version's tasks may take over.

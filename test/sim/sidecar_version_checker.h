@@ -1,4 +1,5 @@
-// VersionChecker checks that requests go to the right versions (law 6 in docs/concepts.md, and docs/releases.md).
+// VersionChecker checks that requests go to the right versions (docs/reference/precedence.md and
+// docs/reference/shares.md).
 //
 // A rule gives each version of a backend a share of the traffic. Versions with a share above 0% are *chosen*, and the
 // others are on *standby*. A version is *new* if its tasks first appeared after the rule was set. The checks are:
@@ -47,8 +48,8 @@ class VersionChecker final : public BackendChecker, public WorldObserver {
   std::map<BackendKey, Conditions> conditions_;
 };
 
-/// Describes a server whose weight is wrong for its version's share. Returns an empty string if all weights are right.
-/// Also returns an empty string, without checking, unless only healthy servers of chosen versions share the traffic.
+/// Describes a server whose weight is wrong for its version's share, or returns an empty string if there is none. The
+/// weights are checked only if all active servers in rotation are healthy and belong to chosen versions.
 [[nodiscard]] std::string find_wrong_share(const World& world, const ModelPool& pool);
 
 }  // namespace shoal::test

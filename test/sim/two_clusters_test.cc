@@ -12,7 +12,7 @@
 namespace shoal::test::two_clusters_test {
 namespace {
 
-constexpr std::uint32_t kClusters = 2;  // Members join cluster N through node N, which always has address N.
+constexpr std::uint32_t kClusters = 2;  // Node N is the seed node through which members join cluster N.
 constexpr std::uint32_t kPool = 10;
 
 struct Remembered {

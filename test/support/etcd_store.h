@@ -120,7 +120,7 @@ class EtcdCalls final : public etcd::Calls {
  public:
   explicit EtcdCalls(EtcdStore& store) : store_(&store) {}
 
-  /// Delivers responses until none is pending. Asserts if the handlers keep starting new calls forever.
+  /// Delivers responses until none is pending. An assertion fails if the handlers keep starting new calls forever.
   void run(Instant now);
   [[nodiscard]] Instant next_deadline() const;
 

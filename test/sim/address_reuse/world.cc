@@ -301,7 +301,7 @@ class World {
   Instant etcd_answers_at_;
   Instant leases_answer_at_;
 
-  // At this time the current sidecar first read the key `living_` while etcd had a leader.
+  // The current sidecar first read the key `living_` at this time. Reads while etcd has no leader do not count.
   Instant known_since_ = kNever;
   Instant disturbed_at_;
 };

@@ -471,8 +471,8 @@ class World {
 
   // ---- Checks
 
-  /// Checks that a reload request respects the backoff. If HAProxy is responding, the request counts as failed until a
-  /// new process starts. Otherwise the expected backoff is reset.
+  /// Checks that a reload request respects the backoff. The request counts as a failure until a new HAProxy process
+  /// starts. A request to an unresponsive HAProxy resets the expected backoff instead.
   void note_request(Haproxy& h) {
     require(now_ < rest_at_, "reloads without end");
     require(h.failures.allow(now_), "a reload is retried before its back-off is over");

@@ -10,7 +10,8 @@ constexpr Duration kLeaveHeadStart = 1s;
 constexpr Duration kAsideDelayMax = 200ms;
 // Confirming a drain takes one polling interval with jitter, plus a round trip to the sidecar.
 constexpr Duration kDrainedDelayMax = 700ms;
-// The sidecar of shoal's Go prototype ignores `depart` queries. The task gives up after three, which take this long.
+// The sidecar of shoal's Go prototype ignores the `depart` query, with which a task asks to be drained. The task gives
+// up after three attempts, which take this long in total.
 constexpr Duration kPrototypeTries = 1900ms;
 constexpr Duration kPortsIdleMax = 2500ms;
 constexpr Duration kLongRequest = 500ms;
@@ -119,8 +120,8 @@ bool Checker::may_still_send(const Proxy& proxy) const {
   return proxy.source == Source::kEtcd && world_.key().removal_timed_out(timeline_.now());
 }
 
-/// Returns the time until which gossip or etcd can justify delaying an operation that started at `began`. Returns
-/// kNever if any delay is justified.
+/// Returns the time until which the task may legitimately wait for sidecars or etcd, in an operation that started at
+/// `began`. Returns kNever if a sidecar has died, because the task may then wait indefinitely.
 Instant Checker::witnesses_settled(Instant began) const {
   if (world_.has_lost_sidecar()) return kNever;
   const Instant gossip = std::max(began, world_.gossip_disturbed_until());

@@ -18,8 +18,8 @@ namespace shoal::test::drain {
 /// A Source is the kind of program that puts the task into an HAProxy's rotation and takes it out.
 enum class Source : std::uint8_t {
   kSidecar,
-  // The sidecar of shoal's Go prototype accepts every announcement and ignores `depart` queries. It removes a task only
-  // when the task leaves the gossip cluster.
+  // The sidecar of shoal's Go prototype accepts every announcement and ignores requests to drain. It removes a task
+  // only when the task leaves the gossip cluster.
   kPrototype,
   kEtcd,  // A controller reads the task's key from etcd.
 };
@@ -49,8 +49,8 @@ struct Scenario {
 struct Proxy {
   Source source = Source::kSidecar;
   std::size_t backend = 0;  // If the task is in two backends, an HAProxy has one Proxy for each. This is 0 or 1.
-  // This is the index of the same HAProxy's first Proxy. The fields from `frozen_until` onwards apply to the whole
-  // HAProxy, and are valid only in that first Proxy.
+  // This is the index in World::proxies() of the first Proxy that belongs to the same HAProxy. The fields from
+  // `frozen_until` onwards apply to the whole HAProxy, and are valid only in that first Proxy.
   std::size_t host = 0;
   bool in_rotation = false;
   std::uint64_t version = 0;  // This is the sequence number of the last announcement or etcd change that was applied.

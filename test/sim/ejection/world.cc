@@ -288,8 +288,8 @@ class World {
     const bool is_one = fault > Fault::kAllAlike && fault != Fault::kSeveral;
     const bool has_room = useful() > std::max(2U, least(static_cast<std::uint32_t>(workers_.size())));
     if (!is_one || !has_room || !serves(chosen) || !chosen.is_member()) return;
-    // If ejecting a server did not help, the sidecar puts it back and does not eject it again for a while. 150 s covers
-    // this cooldown even when it occurs for the second time.
+    // If taking a failing server out of rotation did not help, the sidecar puts it back and leaves it in for a cooldown
+    // period. The cooldown grows each time, and 150 s covers the second one.
     if (stage_.now - chosen.undone_at < 150s) return;
     const Instant end = stage_.now + (fault == Fault::kOneFailsSome ? 20s : 5s);
     while (serves(chosen) && stage_.now < end) pass(kTick);

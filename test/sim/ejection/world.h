@@ -26,8 +26,7 @@ enum class Plant : std::uint8_t {
   kNeverEnables,     // A server that was ejected cannot be enabled.
 };
 
-/// Runs one simulation. Returns the first failure, or an empty string on success. `plant` injects a bug that the
-/// simulation should detect.
+/// Runs one simulation. Returns the first failure, or an empty string on success.
 [[nodiscard]] std::string run(std::uint64_t seed, Plant plant = Plant::kNone);
 
 /// Simulates five outages that each affect all four servers. The first server to fail is the last to recover. Returns

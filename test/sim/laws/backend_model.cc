@@ -31,8 +31,8 @@ bool BackendModel::follow(std::size_t i) {
   const bool is_enabled =
       decision.weight > 0 || decision.goal == Goal::kInRotation || (listings_[i].is_up && !is_leaving(decision.goal));
   const bool is_up = policy_.backups.count > 0 && is_enabled && server.health != Health::kDown;
-  // Let the connection probe of a slightly suspect backup succeed, as it eventually would. Until then, `decide` does
-  // not let this backup replace the one that is serving.
+  // With Suspicion::kSlight, there is a weak sign that the task has died. `decide` lets such a backup replace the
+  // serving one only after a successful connection probe, so simulate that probe.
   const bool is_probed = is_backup(i) && server.suspicion == Suspicion::kSlight && server.probe != Probe::kAccepts;
   if (is_probed) server.probe = Probe::kAccepts;
   const bool has_changed = is_probed || next != server.position || is_up != listings_[i].is_up;

@@ -1,9 +1,9 @@
 // Tests `decide`, which chooses the state and weight of each server in a backend, against the invariants ("laws") in
-// docs/concepts.md. The tests try every input for a single server, and every combination of reachable states for two
-// and three servers.
+// docs/reference/precedence.md. The tests try every input for a single server, and every combination of reachable
+// states for two and three servers.
 //
-// Traffic splitting between versions and backup servers add too many combinations, so most of those tests use only
-// typical server states. Set SHOAL_LAWS=all to try far more.
+// Backup servers and traffic splitting between versions multiply the combinations, so most tests of these features use
+// only typical server states. Set SHOAL_LAWS=all to try far more.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -18,8 +18,8 @@
 namespace shoal::sidecar::decide_laws_test {
 namespace {
 
-// A Side identifies a version by its position in a traffic-splitting rule. kNamed is v=2, which gets most or all of the
-// traffic in kRules and kVersionRules.
+// A Side identifies a version by its position in a traffic-splitting rule such as "v=2 100% v=3 0% v=4 0%". kNamed is
+// the first version, v=2, which gets most or all of the traffic in these tests.
 constexpr share::Side kNamed = 0;
 // kStaged is v=3 and kRolledBack is v=4. kVersionRules gives both 0% of the traffic.
 constexpr share::Side kStaged = 1;

@@ -107,9 +107,10 @@ const char* Judge::breach_of(const Servers& servers) {
     const char* const breach = breach_of_start(is, by_socket);
     return breach != nullptr ? breach : breach_of_start(is, by_file);
   }
-  // Layouts other than kAdded rely on weights to enforce the priority of backup servers. That cannot work if a server
-  // has no task, because the sidecar leaves its weight alone. The priority is also not final while a suspect server
-  // awaits its first connection probe. In both cases, check only that the decisions converge.
+  // Except with Layout::kAdded, the sidecar enforces the priority of backup servers through their weights. In two cases
+  // the priority cannot be checked, so check only that the decisions converge:
+  //   - A server has no task, so the sidecar leaves its weight alone.
+  //   - A server's task is unready or lost, and the sidecar's first connection probe has not finished.
   const auto is_unprobed = [](const Candidate& s) {
     return s.suspicion > Suspicion::kUnproven && s.probe == Probe::kUnknown;
   };

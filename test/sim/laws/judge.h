@@ -1,5 +1,5 @@
 // Judge checks the output of `decide`, the sidecar's function that chooses each server's state and weight. The output
-// must satisfy the invariants ("laws") in docs/concepts.md and the guarantees for backup servers in docs/haproxy.md.
+// must satisfy the invariants ("laws") in docs/reference/precedence.md and the guarantees in docs/reference/backups.md.
 #pragma once
 
 #include <cstdint>
@@ -9,8 +9,8 @@
 
 namespace shoal::sidecar::decide_laws_test {
 
-/// Returns true if nothing forces the server out of rotation. That is, its address is not disputed or dead, and neither
-/// its task nor an operator has taken it out.
+/// Returns true if nothing forces the server out of rotation. That is, the address is believed to belong to the
+/// server's task, no probe has found the server dead, and neither the task nor an operator has taken it out.
 [[nodiscard]] bool is_unlimited(const Candidate& s);
 
 class Judge {

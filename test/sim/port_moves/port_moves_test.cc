@@ -155,8 +155,9 @@ class Run {
     word.has_moved = task.port != kFirstPort && plant_ != Plant::kKeepsItsName;
     if (source_ == Source::kGossip) return h_.announce(task.name, word);
     if (source_ == Source::kKeys) return put_key(task);
-    // If the etcd key arrives before the gossip announcement, the sidecar briefly treats it as a separate task. That
-    // would fail the checks for manual maintenance and 0% versions, so this order is not combined with them.
+    // If the etcd key arrives before the gossip announcement, the sidecar briefly treats the key as a separate task. So
+    // send the key first only if the task is not in manual maintenance and no version has a 0% share. The checks of
+    // both would fail otherwise.
     const bool is_key_first = !task.is_marked && !tasks_.back().stands_by && rng_.one_in(3);
     if (is_key_first) note("key first");
     is_key_first ? put_key(task) : h_.announce(task.name, word);

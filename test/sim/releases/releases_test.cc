@@ -117,7 +117,7 @@ class Service {
     const std::uint64_t failed = cluster_.served().failed;
     roll(version);
     // Failures are expected if the sidecar restarted during the deployment, because it then does not know how many
-    // tasks the old version had (see "Limits" in docs/releases.md).
+    // tasks the old version had (see "Limits" in docs/reference/shares.md).
     if (restarts_ != restarts) excused_ += cluster_.served().failed - failed;
     cluster_.share(version, share::kWhole);
   }
@@ -205,7 +205,8 @@ TEST_CASE("at any load, no more requests fail with ejection than without") {
   for (std::uint64_t seed = seeds.first; seed <= seeds.last; ++seed) {
     Rng rng(seed);
     Setup setup = random_setup(rng);
-    // Four servers can handle 48 requests/s, and three can handle 36. The rate is drawn from both sides of 36.
+    // Four servers can handle 48 requests/s, and three can handle 36. The rate is between 24 and 44, so taking out the
+    // broken server overloads the others in some runs.
     const auto rate = static_cast<std::uint32_t>(24 + rng.below(21));
     setup.ejects = false;
     const std::uint64_t without = failed_with_one_broken(setup, rate, seed);

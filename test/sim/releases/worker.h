@@ -17,7 +17,7 @@ enum class Overload : std::uint8_t { kQueues, kAnswers503, kAnswers429 };
 class Worker {
  public:
   static constexpr Duration kRequestTime = 83ms;  // This gives a capacity of 12 requests per second.
-  // A slower response counts as a failure for the client, but not in HAProxy's counters.
+  // A response that takes longer than this counts as a failure for the client, but not in HAProxy's counters.
   static constexpr Duration kClientTimeout = 2s;
   static constexpr const char* kStatHead =
       "# pxname,svname,iid,qcur,scur,stot,hrsp_2xx,hrsp_4xx,hrsp_5xx,rtime,cookie,algo,\n";

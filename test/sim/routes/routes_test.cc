@@ -11,8 +11,8 @@
 namespace shoal::test::routes {
 namespace {
 
-// The backend "owner" must keep this route although other backends request it. Its task can always reach the first
-// proxy, which never restarts.
+// The backend "owner" must keep this route although other backends request it. The task of "owner" can always reach the
+// first proxy, which never restarts.
 const std::string kept_route = "kept.example.com";
 // The task that declared these two routes stops before the faults begin. An operator may later remove `removed_route`,
 // while `idle_route` must survive.

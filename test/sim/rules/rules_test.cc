@@ -89,9 +89,9 @@ std::string converge(std::uint64_t seed, Plant plant) {
   return {};
 }
 
-/// Checks that a rule survives when the sidecar is replaced repeatedly. A new sidecar normally learns the rule from the
-/// tasks. If the tasks run an older shoal without support for rules, it learns the rule from the previous sidecar.
-/// Returns an error message, or an empty string on success.
+/// Checks that a traffic-splitting rule survives when the sidecar is replaced repeatedly. A new sidecar normally learns
+/// the rule from the tasks. If the tasks run an older shoal without support for rules, the rule must come from the
+/// previous sidecar. Returns an error message, or an empty string on success.
 std::string replace_sidecars(std::uint64_t seed, Plant plant) {
   World world(seed, plant);
   Rng& rng = world.rng;

@@ -38,7 +38,7 @@ class Member final : private share::RuleSync::Host {
   std::int64_t clock_ms = 0;
   share::RuleBook book;
   share::RuleSync sync;
-  // Maps the name of each member that this member considers alive to whether it is a sidecar.
+  // Holds the names of the peers that this member considers alive. The value is true if the peer is a sidecar.
   std::map<std::string, bool> sees;
   share::DigestText tag;
   Instant timer = kNever;

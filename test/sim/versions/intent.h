@@ -1,5 +1,6 @@
-// Intent tracks which versions of a service the operator wants to receive traffic, and checks HAProxy's servers against
-// that. It implements docs/releases.md independently, without reading the sidecar's state.
+// Intent tracks which versions of a service should get traffic according to the operator's commands, and checks
+// HAProxy's servers against that. It implements docs/reference/shares.md independently, without reading the sidecar's
+// state.
 #pragma once
 
 #include <array>
