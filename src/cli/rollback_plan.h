@@ -9,7 +9,7 @@
 
 namespace shoal::cli {
 
-/// Returns the shares to change. The last entry sets the version that is rolled back to 0%. That version is the canary
+/// Returns the shares to change. The last entry gives 0% to the version being rolled back. That version is the canary
 /// if there is one, and otherwise the version with 100%. A rollback never switches to a version that the rule has set
 /// to 0%, so a second rollback does not undo the first.
 [[nodiscard]] Result<share::Rule> plan_rollback(const DeployLook& look, const std::string& backend);

@@ -105,7 +105,8 @@ share::RolloutLook rollout_look(const RolloutOptions& command, const admin::Shar
   look.is_replaced = answer.version >= version && answer.rule != rule;
   for (const admin::SidecarShares& sidecar : answer.sidecars) {
     const admin::BackendShares* const shares = backend_at(sidecar, command.backend);
-    // We also skip a sidecar that cannot read HAProxy's counters, because its tasks would wrongly appear unhealthy.
+    // `is_counted` is false if the sidecar cannot read HAProxy's counters. We skip such a sidecar, because its tasks
+    // would wrongly appear unhealthy.
     if (shares == nullptr || shares->rule != rule || !shares->is_counted) continue;
     look.sidecars.push_back(sidecar_look(sidecar.name, *shares, tag));
   }

@@ -17,15 +17,15 @@ namespace shoal::cli {
 /// Returns the sidecars that cannot apply a traffic-splitting rule to the backend, or cannot count its requests.
 [[nodiscard]] std::vector<PendingSidecar> unfit_sidecars(const admin::ShareAnswer& answer, const std::string& backend);
 
-/// Counts the healthy tasks of the new and the old version. This needs `servers` because `answer` reports a version
-/// separately only after a traffic-splitting rule has named its tag.
+/// Counts the healthy tasks of the new and the old version. `answer` groups the tasks by version only once a
+/// traffic-splitting rule mentions that version, so we also need the tags in `servers`.
 [[nodiscard]] share::Fleet fleet_of(const RolloutOptions& command, const admin::ShareAnswer& answer,
                                     const std::vector<admin::Server>& servers);
 
 [[nodiscard]] share::RolloutPlan wanted_plan(const RolloutOptions& command, const admin::ShareAnswer& answer);
 
 /// Summarizes one poll of the sidecars. `rule` is the traffic-splitting rule that the rollout set last, and `version`
-/// is that rule's version number.
+/// is that rule's revision number.
 [[nodiscard]] share::RolloutLook rollout_look(const RolloutOptions& command, const admin::ShareAnswer& answer,
                                               const std::string& rule, std::uint64_t version);
 

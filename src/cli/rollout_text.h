@@ -11,7 +11,7 @@
 namespace shoal::cli {
 
 struct RolloutNews {
-  std::string_view event;  // This is "step", "progress", "note", "passed", "rollback" or "end".
+  std::string_view event;  // The event is "step", "progress", "note", "passed", "rollback" or "end".
   std::size_t step = 0;
   share::SideCounts counts;
   std::string message;
@@ -21,8 +21,9 @@ struct RolloutNews {
   std::vector<std::string> serving{};
 };
 
-/// Explains why the current step has not finished, or why the rollout failed. Two explanations include `detail`, which
-/// either lists the sidecars that have not applied the new traffic split, or says how the --check command failed.
+/// Explains why the current step has not finished, or why the rollout failed. If some sidecars have not applied the new
+/// traffic split, `detail` must list them. If the --check command failed, `detail` must say how. Otherwise `detail` is
+/// unused.
 [[nodiscard]] std::string rollout_reason(const share::Rollout& rollout, const std::string& detail);
 
 /// Returns the output line for an event, including the newline.

@@ -7,8 +7,8 @@
 namespace shoal::cli {
 namespace {
 
-/// Returns true if the sidecars report that no task has the share's tag. A sidecar counts those tasks only once it
-/// knows the share, so the result is false if no sidecar knows it yet.
+/// Returns true if the sidecars report that no task has the tag in `share`, such as version=v2. A sidecar counts only
+/// the tags that its traffic-splitting rule mentions, so the result is false if no sidecar's rule has this tag yet.
 bool has_no_tasks(const share::Share& share, const admin::ShareAnswer& answer, std::string_view backend) {
   const std::string tag = share::tag_text(share);
   bool is_known = false;

@@ -29,8 +29,8 @@ struct PendingSidecar {
 [[nodiscard]] std::vector<PendingSidecar> pending_sidecars(const admin::ShareAnswer& answer, std::string_view backend,
                                                            std::uint64_t version);
 /// Adds to `pending` each sidecar in `earlier_pending` that gossip has since declared failed, and returns how many were
-/// added. A frozen or unreachable sidecar is declared failed within seconds, and without this the command would then
-/// report success.
+/// added. A frozen or unreachable sidecar drops out of the responses within seconds. If we stopped counting it as
+/// pending, the command would wrongly report success.
 std::size_t add_lost(std::vector<PendingSidecar>& pending, const std::vector<PendingSidecar>& earlier_pending,
                      const admin::ShareAnswer& answer);
 /// Returns "NAME: REASON".

@@ -80,8 +80,8 @@ void note_sides(const BackendSum& sum, std::vector<std::string>& notes) {
   const bool keeps_clients = sum.has_cookie && !sum.newest->rule.ends_with(share::kMoveClients);
   for (const SideSum& each : sum.sides) {
     const admin::ShareSide& side = each.side;
-    // The note says "ready" because the tasks may either be starting or have exited. We cover only sides at 0%, because
-    // the sidecars send their own note when any other side has no tasks.
+    // Only a side at 0% needs this note, because the sidecars themselves report any other side that has no tasks. The
+    // note says that no task "is ready", which is true whether the tasks are still starting or have exited.
     if (!side.tag.empty() && side.tasks == 0 && side.wanted == 0)
       add_note(notes,
                "backend " + backend + ": no task with " + side.tag + " is ready; its 0% applies to any that join");

@@ -26,8 +26,8 @@ StartWatch::StartWatch(const DeployOptions& options, std::uint32_t count, const 
   for (const DeployTask& task : before) {
     if (!task.has_new_tag || !task.is_in_backend) continue;
     const bool has_just_failed = failed_at_ms(task.failure) > unix_ms - kLeftoverReturnsWithinMs;
-    // A running task also counts as a leftover of an earlier deployment, because the user's start command may replace
-    // it.
+    // A task that already runs the new version also counts as a leftover of an earlier deployment. The user's start
+    // command may replace that task, and its exit alone must not fail this deployment.
     expects_leftovers_ = expects_leftovers_ || has_just_failed || task.runs;
     // If the user gave no start command, no other tasks will appear. Clearing `last_` makes the first check() report
     // the worker that is already failing.
@@ -75,8 +75,9 @@ bool StartWatch::is_overdue(const DeployLook& look, const DeployTasks& tasks) co
 bool StartWatch::has_failed_anew(const DeployTask& task) const {
   const DeployTask* const last = find_task(last_, task.name);
   if (task.failure.empty() || (last != nullptr && last->failure == task.failure)) return false;
-  // With --join, `shoal deploy` may learn late of a task that left before the deployment began. So for a stopped task
-  // that we have not seen before, we check the failure's timestamp. No other case relies on the task's clock.
+  // When `shoal deploy` joins the cluster itself (--join), it may learn late of a task that left before the deployment
+  // began. So for a stopped task that we have not seen before, we check the failure's timestamp. We otherwise avoid the
+  // timestamp here, because the task's clock may be wrong.
   return task.runs || last != nullptr || failed_at_ms(task.failure) >= began_ms_;
 }
 
@@ -105,9 +106,9 @@ void StartWatch::note_failure(const std::string& name, const std::string& what) 
 
 bool StartWatch::is_outlived(Instant now, const DeployTasks& tasks, bool command_runs) {
   if (!survivors_) {
-    // While the user's start command runs, it may still start more tasks, so we postpone the decision. The exception is
-    // a newly joined task whose worker has crashed. That task restarts its own worker, so it cannot be a leftover that
-    // a service manager keeps restarting. It must come from the start command.
+    // Postpone the decision while the user's start command runs, because the command may not have started its tasks
+    // yet. Stop postponing once a newly joined task has restarted a crashed worker. Leftovers of an earlier deployment
+    // rejoin only if they exit on a crash, so this task must come from the start command.
     bool may_start_more = command_runs;
     for (const DeployTask& task : tasks) {
       if (task.is_new() && !task.crashes.empty() && is_newcomer(task)) may_start_more = false;

@@ -261,10 +261,11 @@ std::map<std::string, std::set<std::string>> emptied_backends(const std::vector<
   std::map<std::string, std::set<std::string>> leaving;
   std::set<std::string> served;
   for (const admin::Server& server : servers) {
-    // A standby server counts too, because it gets the requests when no other server is left.
+    // A standby server (healthy, but currently given no requests) counts too, because it takes over when no other
+    // server is left.
     if (server.proxies_in_rotation + server.proxies_standby == 0) continue;
-    // If the list came from a task, `told_by` is kUnknown. Such a list has only that task's own servers, so it cannot
-    // show that a backend would become empty.
+    // `told_by` says how a sidecar learned of the server. It is kUnknown if `servers` was reported by a task instead. A
+    // task lists only its own servers, so we cannot tell whether the backend would become empty.
     const bool is_known = server.told_by != admin::ServerSource::kUnknown &&
                           (server.told_by != admin::ServerSource::kEtcd || !server.node.empty());
     if (!is_named(server.node) && !is_named(server.server) && !is_named(server.pool + "/" + server.server)) {

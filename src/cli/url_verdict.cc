@@ -19,8 +19,8 @@ class UrlJudge {
            const std::vector<admin::Member>& members)
       : url_(url), lookup_(lookup), servers_(servers), members_(members) {}
 
-  /// Checks each stage of a request's path in reverse, from the backend to the client's connection. A later check
-  /// overrides earlier results, because a real request would reach its stage first.
+  /// Checks the stages that a request passes through, in reverse order: from the backend to the client's connection.
+  /// Each check may overwrite the result so far, so we end up with the first problem that a real request would hit.
   UrlVerdict judge() && {
     out_.route = lookup_.route;
     out_.nearest = lookup_.nearest;
@@ -198,7 +198,8 @@ class UrlJudge {
     }
   }
 
-  /// As in curl, a URL without a scheme means HTTP, unless it has an HTTPS port or the proxy does not serve HTTP.
+  /// Returns true if the request would use HTTPS. A URL without a scheme normally means HTTP, as it does in curl. We
+  /// assume HTTPS if such a URL has an HTTPS port, or if the proxy does not serve HTTP.
   [[nodiscard]] bool uses_https() const {
     if (!url_.scheme.empty()) return url_.scheme == "https";
     if (url_.port != 0 && url_.port == lookup_.http_port) return false;

@@ -117,16 +117,17 @@ class WaitJudge {
       for (const std::string& backend : backends) {
         if (!sidecar.error.empty()) continue;
         const admin::Server* const server = best_row(rows, sidecar, backend);
-        // With health.any_of, a server that fails its check is "excused" if its task serves in another backend. That is
-        // not enough when the user has asked for this particular backend.
+        // `proxies_excused` counts the HAProxies where the server fails its check but is tolerated, because its task
+        // passes in another backend (health.any_of). Such a server does not count as serving if the user asked for this
+        // particular backend.
         if (server != nullptr && serves_everywhere(*server) &&
             (goal_.backend.empty() || server->proxies_excused == 0)) {
           serves_somewhere = true;
           continue;
         }
         out_.backends.insert(backend);
-        // We skip a sidecar that lacks the backend, unless a waiting server shows that the backend is about to be
-        // created.
+        // We skip a sidecar that lacks the backend, unless it lists the server as "waiting", which means that the
+        // backend is about to be created.
         const bool is_coming = server != nullptr && server->state == admin::ServerState::kWaiting;
         if (!has_backend(sidecar, backend) && !is_coming) continue;
         miss(name + " at " + sidecar.name,

@@ -14,7 +14,7 @@ namespace shoal::cli {
 
 struct WaitGoal {
   enum class Kind : std::uint8_t {
-    kServing,  // At least `count` tasks are serving or on standby at every sidecar.
+    kServing,  // At every sidecar, at least `count` tasks are serving or on standby (healthy, but given no requests).
     kGone,     // No task is in rotation, about to enter it, on standby, or handling a request.
     kEnded,    // The condition of kGone is met, and the tasks have also left the cluster.
   };
@@ -24,8 +24,8 @@ struct WaitGoal {
   std::string backend;
   std::vector<std::string> tags;
   std::vector<std::string> names;  // The names must be sorted.
-  // This is true if we wait for the exit of the very task that we poll, as is always the case without gossip. No other
-  // process may be left to report that exit, so losing the connection counts as success.
+  // This is true if the process that we poll is itself the task whose exit we await, as is always the case without
+  // gossip. There may be no other process to report that exit, so losing the connection counts as success.
   bool ends_with_asked_task = false;
 };
 

@@ -14,7 +14,7 @@ namespace shoal::config {
 [[nodiscard]] std::string read_attach(std::string_view text, std::optional<Endpoint>& out);
 
 /// Points the task's services at the attached server. Returns the problems found, such as settings that apply only to a
-/// worker that shoal starts. The caller must report a problem only if the user gave the setting concerned.
+/// worker that shoal starts. The caller must ignore problems with settings that the user has not set.
 /// REQUIRES: task.attach is set, and task.services has been filled in.
 [[nodiscard]] std::vector<CheckProblem> settle_attach(Config& config);
 

@@ -145,8 +145,8 @@ Audience::Audience(const Loaded& loaded) : is_proxy_(loaded.config.proxy.is_on) 
   lacks_file_ = usual != Origin::Kind::kFile;
   for (const Setting& setting : settings()) {
     if (setting.key == "role" || !concerns_role(setting, *role) || variable_of(setting).empty()) continue;
-    // If the user has already given this setting, refer to it in the same form. A new value given in another form might
-    // be overridden by the old value.
+    // If the user has already set this setting, name the same flag, variable or key. For example, advice to edit the
+    // file would have no effect while a flag overrides the file.
     const Given* const given = loaded.is_given(setting.key) ? loaded.value_of(setting.key) : nullptr;
     Origin::Kind kind = given != nullptr ? given->origin.kind : usual;
     std::string name(setting.key);
@@ -214,8 +214,8 @@ bool Audience::take_setting(std::string_view& rest, Writer& out) const {
     const std::string_view quote = spelling->kind == Origin::Kind::kFile && !is_switch ? "\"" : "";
     for (const std::string_view piece : {quote, *value, quote}) out.put(piece);
   }
-  // Drop the parentheses in a text like "--local (node.local = true)", because both spellings would be rewritten to the
-  // same words.
+  // In a text like "--local (node.local = true)", drop the part in parentheses. After rewriting, it would only repeat
+  // the part before it.
   if (after.starts_with(" (") && find(leading_word(after.substr(2))) == spelling)
     after.remove_prefix(after.find(')') + 1);
   rest = after;

@@ -22,7 +22,8 @@ namespace shoal::config {
 
 class Audience {
  public:
-  /// Both kinds of text are reworded. A kFix text is advice, so we also remove the steps that this user cannot take.
+  /// Text says whether a message states a fact (kStatement) or gives advice (kFix). adapt() rewords both kinds, and
+  /// also removes from advice the steps that this user cannot take.
   enum class Text : std::uint8_t { kStatement, kFix };
 
   /// A default-constructed Audience leaves every text unchanged.

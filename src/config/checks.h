@@ -11,7 +11,7 @@
 
 namespace shoal::config {
 
-/// This is the placeholder in the help for a list of HTTP statuses. In TOML, such a list may hold numbers as well as
+/// The help text shows this placeholder for a list of HTTP statuses. In TOML, such a list may hold numbers as well as
 /// strings.
 inline constexpr std::string_view kStatusesUnit = "STATUS[-STATUS]";
 
@@ -25,8 +25,8 @@ struct CheckProblem {
   // If this is false, the problem is a warning, which is shown only if the user gave the setting.
   bool is_error = true;
 };
-/// Returns the conflicts among a task's check settings. Also changes a service's `tcp` health check to `queue`, which
-/// watches the accept queue, if shoal passes the listening socket to the worker.
+/// Returns the conflicts among a task's check settings. If shoal passes the listening socket to the worker, this also
+/// changes a service's `tcp` health check to a `queue` check, which watches the socket's accept queue.
 [[nodiscard]] std::vector<CheckProblem> settle_checks(Config& config);
 
 }  // namespace shoal::config

@@ -1,5 +1,5 @@
-// Defines limits on the size of the settings (docs/settings.md, "Limits"). They bound the stack, memory and time needed
-// for parsing, which matters because each reload parses the settings on the event loop.
+// Defines limits on the size of the settings (see docs/reference/settings.md). They bound the stack, memory and time
+// needed for parsing, which matters because each reload parses the settings on the event loop.
 #pragma once
 
 #include <cstddef>
@@ -16,13 +16,14 @@ inline constexpr std::size_t kKeyPartsMax = 16;
 inline constexpr std::size_t kNestingMax = 16;        // This limits the depth of arrays and inline tables.
 inline constexpr std::size_t kFileItemsMax = 50'000;  // Each part of a key and each array element counts as an item.
 inline constexpr std::size_t kBackendTablesMax = 4096;
-// This is more tags than fit into the 512 bytes that gossip allows for them.
+// Gossip allows 512 bytes for all of a node's tags, so no valid configuration reaches this limit.
 inline constexpr std::size_t kNodeTagsMax = 256;
 // This applies to any list or command that has no stricter limit.
 inline constexpr std::size_t kListEntriesMax = 10'000;
 // We report at most this many problems for the file, and as many for the environment.
 inline constexpr std::size_t kProblemsMax = 100;
-// If the settings file is a pipe, we wait this long at startup for its end, so that a stuck writer cannot hang shoal.
+// If the settings file is a pipe, we wait this long at startup for EOF. The timeout gives the writing program time to
+// run, but keeps a stuck writer from hanging shoal.
 inline constexpr Duration kPipeWaitMax = 10s;
 
 /// Returns an error message if the TOML text is nested too deeply or has too many items, and sets `position` to the

@@ -94,8 +94,8 @@ void keep_services_local(Loaded& loaded) {
 }
 
 /// Reports an error for an environment variable that looks like a misspelling of task.route or task.backend. The task
-/// would otherwise join the default backend and get another service's requests. This applies only with node.local.
-/// Other tasks just get a warning, for compatibility with released versions.
+/// would otherwise join the default backend and get another service's requests. Without node.local, the misspelling is
+/// only a warning, because earlier releases accept it and an upgrade must not stop such tasks from starting.
 void refuse_misspelt_route(Loaded& loaded) {
   for (const char* key : {"task.route", "task.backend", "task.service"}) {
     if (loaded.is_given(key)) return;

@@ -13,7 +13,8 @@ namespace shoal::config {
 /// REQUIRES: task.services has been filled in.
 void settle_local(Loaded& loaded);
 
-/// Limits the members to private addresses, if gossip.public_needs_key applies and gossip.allow is not set.
+/// Restricts gossip to private addresses if gossip.public_needs_key is true, but neither an encryption key nor
+/// gossip.allow is set.
 void settle_public_needs_key(Loaded& loaded);
 
 /// Adds this host's addresses to gossip.allow, if that list was filled by settle_local() or settle_public_needs_key()

@@ -14,7 +14,6 @@ namespace shoal::config {
 /// Returns true if the address is outside private_ranges(). Returns false for the wildcards 0.0.0.0 and [::].
 [[nodiscard]] bool is_public(const IpAddress& address);
 
-/// Returns true if one of the ranges contains the address.
 [[nodiscard]] bool is_in(std::span<const Cidr> ranges, const IpAddress& address);
 
 }  // namespace shoal::config

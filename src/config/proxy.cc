@@ -175,7 +175,8 @@ std::string check_map_path(std::string_view text) {
 }
 
 std::string check_email(std::string_view text) {
-  constexpr std::size_t kSizeMax = 200;  // The ACME client lego uses the address as a directory name.
+  // The ACME client lego uses the address as a directory name, so it must stay below Linux's limit of 255 bytes.
+  constexpr std::size_t kSizeMax = 200;
   const std::size_t at = text.find('@');
   std::string domain;
   const bool is_valid = at != 0 && at != std::string_view::npos && text.size() <= kSizeMax &&

@@ -31,7 +31,8 @@ inline constexpr std::string_view kFixedRouteUnit = "ROUTE BACKEND [strip]";
 
 // The set_ functions below are the settings table's callbacks (Setting::apply). Each parses `words` into `to`.
 [[nodiscard]] std::string set_routes(const Setting& setting, const Words& words, const Destination& to);
-/// Sets the route option that is named by the last part of the setting's key, such as "protocol" for task.protocol.
+/// Sets the route option that is named by the last part of the setting's key, such as "strip_prefix" for
+/// task.strip_prefix.
 [[nodiscard]] std::string set_route_option(const Setting& setting, const Words& words, const Destination& to);
 [[nodiscard]] std::string set_fixed_routes(const Setting& setting, const Words& words, const Destination& to);
 [[nodiscard]] std::string set_lines(const Setting& setting, const Words& words, const Destination& to);

@@ -140,8 +140,8 @@ std::string split_service(std::string_view word, std::vector<std::pair<std::stri
       return "is not a service; " + std::string(kForm);
     } else if (has_key && key.find('/') == std::string_view::npos &&
                (out.empty() || (out.back().first != "health" && out.back().first != "ready"))) {
-      // The key is unknown. We do not get here after `health` or `ready`, because their URL path may contain "," and
-      // "=".
+      // The key is unknown. The condition exempts text that follows `health` or `ready`, because their value may be a
+      // URL path that contains "," and "=".
       return "has no key " + in_quotes(key) + did_you_mean(nearest_service_key(key));
     } else {
       out.back().second += "," + std::string(trimmed(part));

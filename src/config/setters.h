@@ -14,8 +14,8 @@
 
 namespace shoal::config {
 
-// These overloads choose the object from the class of the member pointer: the Config itself, the task's default
-// service, or the settings of the backend `to.backend`.
+// member_at() returns the field that `member` points to. The pointer's class selects the object that holds the field:
+// the Config itself, the task's default service, or the settings of the backend `to.backend`.
 template <typename Value>
 Value& member_at(const Destination& to, Value Config::*member) {
   return to.config.*member;

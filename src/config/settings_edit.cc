@@ -38,8 +38,8 @@ class TomlLayout {
   /// A Table records where a new key can be inserted into a TOML table.
   struct Table {
     Span last_entry;  // If the table has no entries, this is the span of its header.
-    // A key inserted here omits this many leading bytes of its KeyPath, because the enclosing [header] or braces imply
-    // them.
+    // This is the length of the KeyPath prefix that the enclosing [header] or braces already imply. A key that we
+    // insert into this table is written without that prefix.
     std::size_t scope = 0;
     bool is_inline = false;
   };

@@ -85,8 +85,9 @@ void FileBlockers::add_to(admin::Blockers& out) const {
       add_blocker(out, admin::kCauseReload, socket, "HAProxy is not reloaded: " + std::string(failure), kServersStay,
                   haproxy::Reloader::kFix, load.in_haproxy() != in_file_);
     } else if (load.is_stuck() && core_.proxy_up(i)) {
-      // The reload may just be slow, or be left to another program. So the last argument fails the readiness check only
-      // if a reload has had no effect, or if HAProxy has no servers at all.
+      // The last argument says whether this fault makes the sidecar unready. It does so only if a reload has had no
+      // effect, or if HAProxy has no servers at all. Otherwise the reload may just be slow, or be another program's
+      // job.
       add_blocker(out, admin::kCauseNotLoaded, socket, "HAProxy has not loaded the servers in " + settings_.config_file,
                   kServersStay,
                   "make sure that HAProxy is reloaded after each change, and loads this file; in a container, mount "

@@ -41,10 +41,9 @@ bool command_wants_port(const config::Worker& settings) {
          });
 }
 
-/// A NotReadyCause explains why a worker is not ready.
 struct NotReadyCause {
-  // This is appended to kWorkerNotReady to form the log event's name. Do not reword these texts, because users may
-  // match on released event names.
+  // This text is appended to kWorkerNotReady to form the log event's name. Do not reword the existing texts, because
+  // users may filter their logs by event name.
   std::string event;
   std::string reason;  // This appears in the log's `reason` field and in `shoal doctor`.
   std::string fix;
@@ -209,7 +208,8 @@ WorkerTrouble say_no_port_chosen(Log& log, const config::Worker& settings, const
   for (const task::OpenPort& port : look.ports) listeners.emplace_back(to_text(port.at).view());
   const std::string places = places_of(listeners);
   NotReadyCause cause{"", "", "make the server listen on the port in PORT, or set task.listen to its port"};
-  // Jupyter and Vite try the next port if the given port is in use, as it is while shoal listens on it.
+  // If the worker was told which port to bind, it probably found shoal listening there and took the next port, as
+  // Jupyter and Vite do. worker.socket = "reserve" lets it bind the intended port.
   if (config::tells_port_to_bind(settings)) cause.fix = kReserve;
   if (verdict.kind == Kind::kSeveral) {
     cause.reason = "it listens on several ports (" + places + "), and shoal does not guess which one is for requests";

@@ -49,8 +49,8 @@ struct ReadyCheck {
   }
 };
 
-/// A WorkerTrouble says why a worker is not ready, and what to change. `fix` is empty if we have no advice beyond
-/// reading the worker's output.
+/// A WorkerTrouble says why a worker is not ready (`seen`), and what to change (`fix`). `fix` is empty if we have no
+/// advice beyond reading the worker's output.
 struct WorkerTrouble {
   std::string seen;
   std::string fix;

@@ -12,7 +12,8 @@
 
 namespace shoal::doctor {
 
-/// Extracts the sidecar settings that affect the review. The result counts no tasks until count_task() adds them.
+/// Extracts the sidecar settings that affect the review. The task counts in the result are zero. Use count_task() to
+/// fill them in.
 [[nodiscard]] admin::SidecarSetup setup_of(const config::Haproxy& settings, const std::string& socket);
 /// Returns the entry for the backend `name`, inserting it if necessary. `setup.backends` stays sorted by name.
 admin::BackendSetup& backend_in(admin::SidecarSetup& setup, const config::Haproxy& settings, std::string_view name);

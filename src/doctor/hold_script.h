@@ -7,7 +7,7 @@
 
 namespace shoal::doctor {
 
-/// ScriptFiles reads files by the paths under which HAProxy sees them.
+/// ScriptFiles gives access to files. Its paths are those that HAProxy would use.
 class ScriptFiles {
  public:
   /// Returns an empty text if the file cannot be read.

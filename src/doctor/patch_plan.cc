@@ -18,7 +18,8 @@ namespace {
 
 using haproxy::ConfigAdvice;
 
-// These limits ensure that planning terminates even if fixes keep undoing each other.
+// These limits ensure that planning terminates even if fixes keep undoing each other. They must not be much lower,
+// because a fix that builds on another needs one more round, and a fix that fails needs one more attempt.
 constexpr int kPatchRoundsMax = 16;
 constexpr int kPatchAttemptsMax = 16;
 
@@ -99,8 +100,8 @@ class PatchAttempt {
         (advice.is_hint ? patch_.hints : patch_.left).push_back(std::move(advice));
         continue;
       }
-      // A fix may be needed twice, because another fix can insert a rule above the rule that it added. If the finding
-      // appears a third time, its fix does not work.
+      // A fix that adds a HAProxy rule may be needed twice, because a later fix can insert another rule ahead of that
+      // rule. If the finding appears a third time, its fix does not work.
       if (times_applied_[identity] == 2) ineffective_.insert(identity);
       if (!reserve(advice.settings, identity)) continue;
       applied.insert(identity);

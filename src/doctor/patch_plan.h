@@ -1,7 +1,7 @@
-// Computes the patch for `shoal doctor --diff`, without doing any I/O. It reviews copies of the configuration files,
-// applies the suggested edits, and repeats until the review suggests no more. An edit may therefore leave work for a
-// later round, and patching the result again changes nothing. An edit that fails to fix its problem is undone, and that
-// problem is left to the user.
+// Computes the patch for `shoal doctor --diff`, without doing any I/O. The planner reviews copies of the configuration
+// files, applies the suggested edits, and repeats until the review suggests no more. So a problem that one edit
+// introduces is fixed in a later round, and patching the result again changes nothing. An edit that fails to fix its
+// problem is undone, and that problem is left to the user.
 #pragma once
 
 #include <cstddef>
@@ -68,7 +68,7 @@ struct Patch {
   std::vector<haproxy::ConfigAdvice> hints;  // These suggestions for the patched files are optional.
 };
 
-/// `hold_script` is the text of hold.lua, for a patch that has to create that file.
+/// `hold_script` is the text of hold.lua, shoal's Lua script for HAProxy, in case the patch has to create that file.
 [[nodiscard]] Result<Patch> plan_patch(const PatchInputs& inputs, std::string_view hold_script);
 
 }  // namespace shoal::doctor

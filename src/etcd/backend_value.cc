@@ -109,7 +109,8 @@ std::string read_texts(JsonReader json) {
     std::string text;
     if (!json.text(text)) return;
     // An element that is empty or contains whitespace is invalid, but joining would drop it or split it in two. We
-    // substitute "/" or "^" so that it remains a single invalid element, which the proxy then rejects.
+    // write "/" for an empty element and "^" for whitespace, so that the proxy still sees one invalid element and
+    // rejects it.
     std::replace_if(
         text.begin(), text.end(), [](char c) { return kWhiteSpace.find(c) != std::string_view::npos; }, '^');
     out.append(out.empty() ? "" : " ").append(text.empty() ? "/" : text);

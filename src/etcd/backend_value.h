@@ -26,7 +26,8 @@ namespace shoal::etcd {
 
 /// Tags holds name-value pairs with unique names.
 using Tags = std::vector<std::pair<std::string, std::string>>;
-// Tags beyond this number are ignored. It is more than fit into the 512 bytes that gossip allows for a task's tags.
+// Tags beyond this number are ignored. The limit is generous compared with gossip, where all of a task's tags must fit
+// into 512 bytes.
 inline constexpr std::size_t kTagsMax = 128;
 
 struct BackendValue {
@@ -36,8 +37,8 @@ struct BackendValue {
   bool draining = false;
   Tags tags;
   bool is_backup = false;
-  // This is true if the backend is in the task's health.any_of, a list of backends of which only one has to pass
-  // HAProxy's check.
+  // This is true if the task lists the backend in its setting health.any_of. The task has to pass HAProxy's check in
+  // only one of the backends in that list.
   bool is_alternative = false;
   // In JSON this is written as "routes": ["app.example.com/api"], "strip_prefix": true, "route_options": "a=1 b=2".
   route::Declaration routes{};

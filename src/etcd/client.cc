@@ -19,9 +19,11 @@ namespace {
 
 using StreamId = GrpcConnection::StreamId;
 
-// After a server sends GOAWAY, we wait at most this long for its responses to the calls in flight.
+// After a server sends GOAWAY, we wait at most this long for its responses to the calls in flight. New calls are
+// delayed meanwhile. In tests, a stopping etcd closed the connection within milliseconds of its GOAWAY.
 constexpr Duration kGoawayGrace = 1s;
-// The ping interval doubles, up to this limit, each time a server disconnects us for pinging too often.
+// The ping interval doubles each time a server disconnects us for pinging too often. We cap it here, because a frozen
+// server can go unnoticed for a whole interval.
 constexpr Duration kPingIntervalMost = 5min;
 // This limits the total bytes of all open requests. etcd accepts up to 1.5 MiB per request.
 constexpr std::size_t kRequestsMost = std::size_t{4} << 20;
@@ -276,7 +278,8 @@ void Client::Impl::be_ready() {
 void Client::Impl::on_authenticated(const CallEnd& end) {
   authenticate_stream = 0;
   // Double the login timeout each time it expires. When a server fails, all its clients log in to the remaining
-  // servers, at about 0.1 s of CPU per login. A client that gives up and retries too early only adds to that load.
+  // servers, at about 0.1 s of CPU per login. A client that gives up and retries too early only adds to that load. The
+  // cap, 24 s by default, is enough for one core to process about 240 logins.
   authenticate_patience = end.code == Code::kDeadlineExceeded
                               ? std::min(2 * authenticate_patience, options.call_deadline * 8)
                               : options.call_deadline;
@@ -370,7 +373,7 @@ void Client::Impl::on_call_end(Call& call, const CallEnd& end) {
   // that we need to log in.
   const bool wants_token = end.code == Code::kUnauthenticated || (is_denied && !call.has_token);
   if (wants_token && !options.user.empty() && !call.is_answered) {
-    // We have logged in again since, so settle() will resend the call with the new token.
+    // If we have logged in again since the call was sent, settle() will resend it with the new token.
     if (call.login != login.number()) return;
     login.on_token_refused(now, rng);
     call.refusal = end;

@@ -49,15 +49,24 @@ class Client final : public Calls {
     std::string password;
     // This must outlive the client. It may be null if the credentials never change.
     Credentials* credentials = nullptr;
-    Duration connect_deadline = 2s;  // This timeout lasts until the server's HTTP/2 SETTINGS frame arrives.
+    // This timeout covers TCP, TLS and the wait for the server's HTTP/2 SETTINGS frame. A longer timeout would delay
+    // the switch from an unreachable server to the next endpoint.
+    Duration connect_deadline = 2s;
     // This timeout applies to every call but a watch, and includes the wait for a connection. It is well below the 7 s
     // for which a server without quorum blocks a call.
     Duration call_deadline = 3s;
+    // The longest delay before a reconnect doubles from `backoff_first` to `backoff_most`. The low cap gets the client
+    // back within about 3 s after the cluster recovers.
     Duration backoff_first = 250ms;
     Duration backoff_most = 3s;
-    Duration steady_after = 10s;   // A connection that lasts this long resets the backoff.
-    Duration ping_interval = 10s;  // etcd rejects pings that are less than 5 s apart.
+    // A connection that lasts this long resets the backoff. If any connection did, we would keep reconnecting rapidly
+    // to a server that drops each connection at once.
+    Duration steady_after = 10s;
+    // Only pings detect a frozen server during a watch, which takes up to the sum of these two times. etcd disconnects
+    // a client whose pings are less than 5 s apart.
+    Duration ping_interval = 10s;
     Duration ping_deadline = 5s;
+    // This bounds the memory for responses, with ample room: reading the keys of 20,000 servers returned 796 KB.
     std::size_t message_bytes_max = 64u << 20;
     std::size_t calls_max = 16;
   };

@@ -38,8 +38,8 @@ void Departures::on_answers(Instant now, const Servers& servers) {
       servers.on_reason(it.node, said);
     }
     Rotation rotation = servers.rotation_of(it.node);
-    // kHeld means that the sidecar keeps the server in rotation because too few others are left. It does not do that
-    // for a task that is stopping, so its next update will take the server out.
+    // kHeld means that the sidecar keeps the server in rotation because too few others are left. The sidecar never
+    // keeps a stopping task that way, so its next update will take the server out.
     if (rotation == Rotation::kHeld && it.reason == Reason::kLeaving) rotation = Rotation::kLeaving;
     const Duration age = now - it.since;
     const bool is_serving = it.reason != Reason::kUnknown && ((rotation == Rotation::kLeaving && age < kWaitMax) ||

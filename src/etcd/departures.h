@@ -20,10 +20,13 @@ namespace shoal::etcd {
 
 class Departures {
  public:
+  // Departures has at most this many etcd calls in flight. When many tasks stop at once, further calls are queued.
   static constexpr std::size_t kCallsMax = 4;
-  // We wait at most this long for the task to set a flag, and as long again for its server to leave rotation.
+  // We wait at most this long for the task to set a flag, and as long again for its server to leave rotation. A longer
+  // wait would be useless, because the task waits at most 8 s for the sidecars (ServiceKey::kSidecarsWaitMax).
   static constexpr Duration kWaitMax = 10s;
-  // If we cannot query HAProxy, we assume that it loads the updated configuration within this time.
+  // If we cannot query HAProxy, we assume that it loads the updated configuration within this time. With 10,000
+  // servers, checking haproxy.cfg and reloading took about 3 s on a busy machine.
   static constexpr Duration kUnseenFor = 3s;
 
   enum class Reason : std::uint8_t { kUnknown, kUnready, kLeaving };

@@ -73,7 +73,7 @@ struct GrpcConnection::Impl {
     if (Stream* const stream = find(id)) spare.give_back(std::move(stream->unsent));
     std::erase_if(streams, [id](const Stream& s) { return s.id == id; });
   }
-  // Tell says whether end() sends RST_STREAM to the server: never, only if our side is still open, or always.
+  // This enum selects when end() sends RST_STREAM to the server: never, only if our side is still open, or always.
   enum class Tell : std::uint8_t { kNothing, kIfOpen, kCancel };
   void end(StreamId id, const CallEnd& how, Tell tell, bool untouched = false);
   void fail(std::string_view why) {
