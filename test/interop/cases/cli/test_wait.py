@@ -1,4 +1,5 @@
-"""What a deploy script uses: `shoal wait`, tags in `servers`, drains of several tasks, and `shoal weight`."""
+"""Tests the commands that deploy scripts use: `shoal wait`, `shoal servers --tag`, `shoal drain` with several tasks,
+and `shoal weight`."""
 import json
 import signal
 
@@ -40,7 +41,7 @@ def test_wait_returns_when_every_haproxy_agrees_and_says_what_is_missing(scene):
         ["timed out after 300ms", "2 tasks with version=v2", "late: its worker is not ready yet"])
     late.kill()
 
-    # One HAProxy of two is not enough.
+    # A task does not count as serving if only one of the two HAProxies has it in rotation.
     server = haproxies[1].server_of("new-1").name
     haproxies[1].tell(f"set server {POOL}/{server} state maint")
     wait_until(lambda: '"by_hand":true' in run(second, "servers new-1 -o json"), 15, "b sees it")
@@ -101,7 +102,8 @@ def test_several_tasks_are_drained_waited_for_and_stopped_and_a_weight_outlives_
     run(tasks[0], f"maint --tag version=v1 --backend {POOL} --wait --timeout 30s", says=["w1: maint", "w2: maint"])
     check_rotation([*haproxies, third], nodes, ["w3"])
     run(first, "drain --tag version=v1 --stop --wait --timeout 30s")
-    # Not "left": as in serf, a member shows as failed until its intent to leave has arrived.
+    # The stopped tasks may not have the status "left" yet. As in serf, they show as "failed" until their leave messages
+    # arrive.
     check([first.status_of(name) == "alive" for name in nodes] == [False, False, True], f"{first.members()}")
     check([task.wait(20) for task in tasks[:2]] == [0, 0], "they have not stopped well")
     result = load.result()

@@ -1,4 +1,4 @@
-"""`--wait` and `shoal wait` count the requests in HAProxy's old processes."""
+"""Tests that `--wait` and `shoal wait` count the requests that old HAProxy processes still serve after a reload."""
 import signal
 
 from rig import POOL, check, etcd, freeze, merged, test, wait_until
@@ -13,7 +13,8 @@ GONE = "wait --tag name=go --gone"
 
 
 class Deployment:
-    """The tasks `go` and `stay`, each with a request. That of `stay` keeps the old process alive throughout."""
+    """Runs two tasks, `go` and `stay`, each with a request in flight. The request to `stay` keeps the old HAProxy
+    process alive until the test ends."""
 
     def __init__(self, scene, haproxy, sidecar, of_etcd=None):
         self.scene, self.haproxy, self.sidecar = scene, haproxy, sidecar
@@ -37,7 +38,8 @@ class Deployment:
         return old
 
     def check_waits(self, line, reason=None):
-        """The command times out every time, and soon gives the reason: by default, the number of requests."""
+        """Repeats the shoal command `line` until its output contains `reason`, and checks that each run times out. The
+        default reason is the number of requests in flight to the task `go`."""
         reason = reason or f"with {sum(request.worker == 'go' for request in self.requests)} request"
 
         def gives_reason():

@@ -1,4 +1,4 @@
-"""Credentials that change while shoal runs: no key is lost, and a sidecar follows without a break."""
+"""Tests that tasks keep their etcd keys, and sidecars keep watching, when credentials change while shoal runs."""
 import signal
 
 from rig import check, etcd, test, wait_until
@@ -9,7 +9,7 @@ from rig.etcd_members import row_of, task_of
 
 @test(seconds=90)
 def test_keys_and_watches_outlive_signed_tokens(scene):
-    """Tokens last no longer than two keep-alives, and each change of a user ends them."""
+    """The JWT tokens expire after 3 s, or about two lease keep-alives. Any change to a user also invalidates them."""
     cluster = etcd.Cluster(scene, options=etcd.jwt_options(scene, 3))
     settings = cluster.user_settings("shoal", "first")
     haproxy = scene.haproxy(bare=True)
@@ -30,7 +30,8 @@ def test_keys_and_watches_outlive_signed_tokens(scene):
 
     cluster.ctl("role", "add", "unrelated")
     tasks[0].signal(signal.SIGTERM)
-    etcd.wait_served(haproxy, *ports[1:], timeout=2)  # Its lease would last longer.
+    # The timeout is shorter than the lease, so this passes only if the task deletes its key.
+    etcd.wait_served(haproxy, *ports[1:], timeout=2)
     check(sidecar.log.count(AWAY) == 0, f"the sidecar saw an outage:\n{sidecar.log.tail()}")
     for program in (sidecar, *tasks):
         check(program.log.count(WARNING) == program.log.count("rejects the new password") == 1,
@@ -54,7 +55,7 @@ def test_keys_outlive_simple_tokens_passwords_and_permissions(scene):
     wait_until(lambda: not row_of(task)["reason"], 10, "the new password is taken")
 
     cluster.ctl("user", "revoke-role", "shoal", "shoal")
-    if etcd.version() >= (3, 5, 28):  # Older ones renew anybody's lease.
+    if etcd.version() >= (3, 5, 28):  # Older versions renew a lease without checking permissions.
         wait_until(lambda: "grant-permission" in row_of(task)["reason"], 10, "the task names the permission")
     cluster.ctl("user", "grant-role", "shoal", "shoal")
     keys.outlive("a new password and a role that was missing")
@@ -74,7 +75,8 @@ def test_keys_outlive_simple_tokens_passwords_and_permissions(scene):
 
 @test(seconds=60)
 def test_a_new_certificate_is_shown_when_the_old_name_is_denied(scene):
-    """And one task has a password beside a certificate that names nobody, while authentication is switched on."""
+    """Also tests that a task with a password keeps its key when authentication is enabled, even though its certificate
+    names no etcd user."""
     certificates = etcd.Certificates(scene)
     cluster = etcd.Cluster(scene, tls=certificates, client_certificates=True)
     files = scene.path("client.crt"), scene.path("client.key")

@@ -1,4 +1,4 @@
-"""What keeps a sidecar or a task from etcd is shown everywhere and clears by itself."""
+"""Tests that sidecars and tasks report why they cannot use etcd, and recover by themselves once the cause is fixed."""
 import re
 import shutil
 
@@ -9,7 +9,7 @@ READ, REGISTERED = "etcd read; its keys are followed", "registered in etcd"
 
 
 def pair_of(scene, cluster, name, **settings):
-    """A sidecar with its HAProxy, and a task."""
+    """Starts and returns a HAProxy, its sidecar and a task."""
     haproxy = scene.haproxy(name=f"{name}-haproxy")
     sidecar = scene.sidecar(haproxy, name=f"{name}-sidecar", more=merged(cluster.settings(**settings), with_http()))
     return haproxy, sidecar, scene.task((), name, more=merged(cluster.settings(**settings), with_http()))

@@ -1,5 +1,5 @@
-"""etcd in trouble while requests run: no server leaves HAProxy that serves and has not been taken back, and what is new
-is served once etcd can tell."""
+"""Tests failures of etcd under load. A working server must stay in HAProxy unless it deregisters, and a new server must
+get requests once etcd recovers."""
 import os
 import socket
 import threading
@@ -7,14 +7,14 @@ import threading
 from rig import check, etcd, hold_true, own_network, test, wait_until
 from rig.clients import Load
 
-# Of ten thousand servers; more often they would cost a core.
+# These options are for the test with 10,000 servers, where frequent health checks would use a whole CPU core.
 RARE_CHECKS = "check inter 60s fall 3 rise 1 pool-max-conn -1 pool-purge-delay 5s"
 GENTLE = {"clients": 4, "pause_ms": 20, "kind": "keep"}
 
 
 class EtcdUnderLoad:
-    """Backends that know nothing of shoal, a HAProxy with a sidecar that knows them from etcd alone, and a load.
-    HAProxy neither repeats nor redispatches requests."""
+    """Runs servers that register in etcd without shoal, a HAProxy whose sidecar finds them there, and a client load.
+    HAProxy neither retries nor redispatches requests."""
 
     def __init__(self, scene, nodes=1, backends=3, endpoints=None, ttl=10, **settings):
         self.scene, self.cluster = scene, etcd.Cluster(scene, nodes)
@@ -32,7 +32,7 @@ class EtcdUnderLoad:
         hold_true(self.serves_all, seconds, f"all are served {what}")
 
     def one_more(self, timeout=30):
-        """Comes into rotation, which shows that the sidecar follows etcd."""
+        """Starts another server and waits until it is in rotation, which proves that the sidecar is watching etcd."""
         fresh = etcd.Backend(self.cluster, f"web-{len(self.backends) + 1}")
         self.backends.append(fresh)
         etcd.wait_served(self.haproxy, *self.backends, timeout=timeout)
@@ -61,7 +61,8 @@ def test_etcds_leader_is_killed(scene):
 
 @test(seconds=90)
 def test_the_history_is_compacted_while_the_watchers_node_is_away(scene):
-    """It knows one node only, so that nobody else tells it what happens meanwhile: a backend comes, one goes."""
+    """The sidecar knows only one etcd node. While that node is down, the sidecar misses one server's start and another
+    server's stop."""
     stage = EtcdUnderLoad(scene, nodes=3, endpoints=lambda cluster: cluster.endpoints[:1])
     cluster = stage.cluster
     cluster.nodes[0].kill()
@@ -77,7 +78,7 @@ def test_the_history_is_compacted_while_the_watchers_node_is_away(scene):
     cluster.nodes[0].start()
     etcd.wait_served(stage.haproxy, *stage.backends, timeout=30)
     stage.one_more()
-    stage.load.result()  # A backend went while nobody could tell: its requests are another matter.
+    stage.load.result()  # Failed requests are allowed, because a server stopped while the sidecar could not reach etcd.
 
 
 @test(seconds=120)
@@ -94,7 +95,7 @@ def test_the_watchers_node_is_frozen(scene):
 
 @test(seconds=120)
 def test_etcd_loses_its_quorum(scene):
-    """For longer than the leases last."""
+    """The outage lasts longer than the leases' TTL."""
     stage = EtcdUnderLoad(scene, nodes=3)
     frozen = stage.cluster.lose_quorum()
     stage.hold(13, "without a quorum")
@@ -110,7 +111,7 @@ def test_etcd_is_away_as_a_whole(scene):
     stage = EtcdUnderLoad(scene, nodes=1, ttl=4)
     stage.cluster.nodes[0].kill()
     stage.hold(8, "without etcd")
-    stage.proxy.kill()  # And comes back into that.
+    stage.proxy.kill()  # The sidecar restarts while etcd is still down.
     stage.proxy.start()
     stage.hold(5, "after a new sidecar's start without etcd")
     stage.cluster.nodes[0].start()
@@ -121,8 +122,8 @@ def test_etcd_is_away_as_a_whole(scene):
 
 @test(seconds=120)
 def test_etcd_is_restored_from_a_snapshot(scene):
-    """The store's revision goes back, and with it the watchers' place in it. Each time one backend is not in the
-    snapshot, and registers itself anew."""
+    """The restore sets etcd's revision back to before the position of the sidecar's watch. One server is missing from
+    the snapshot and has to register again."""
     stage = EtcdUnderLoad(scene, nodes=3)
     snapshot = stage.cluster.snapshot()
     stage.one_more()
@@ -137,8 +138,8 @@ def test_etcd_is_restored_from_a_snapshot(scene):
 
 @test(seconds=90)
 def test_a_lease_expires(scene):
-    """Of one that is dead, that one alone leaves. Of all at once, while they all serve, no more do than the floor
-    allows, until they have registered anew."""
+    """When a dead server's lease expires, only that server leaves rotation. When the leases of all working servers end
+    at once, the sidecar keeps at least half of the servers in rotation until they register again."""
     stage = EtcdUnderLoad(scene, backends=4, ttl=3)
     dead = stage.backends.pop()
     dead.kill()
@@ -156,7 +157,8 @@ def test_a_lease_expires(scene):
 
 @test(seconds=90)
 def test_etcd_refuses_the_password(scene):
-    """What HAProxy has stays, also when a new sidecar has a wrong one; the right one, once in the file, is taken."""
+    """HAProxy keeps its servers when the sidecar restarts with a wrong password. The sidecar recovers once the password
+    file is corrected."""
     cluster = etcd.Cluster(scene)
     *backends, later = [etcd.Backend(cluster, f"web-{number}") for number in (1, 2, 3)]
     wait_until(lambda: len(cluster.get()) == 3, 10, "all are in etcd")
@@ -184,7 +186,7 @@ GARBAGE = ["", "web", "127.0.0.9", "127.0.0.9:", "127.0.0.9:0", "127.0.0.9:65536
 
 @test(seconds=90)
 def test_garbage_stands_in_etcd(scene):
-    """In a network of its own, with nothing but a loopback: whatever is made of garbage reaches nobody."""
+    """Runs in a network namespace with only loopback, so that an address parsed from garbage reaches no other host."""
     own_network()
     stage = EtcdUnderLoad(scene)
     before = {backend.port for backend in stage.backends}
@@ -203,7 +205,7 @@ def test_garbage_stands_in_etcd(scene):
 
 
 def serve_everywhere():
-    """One listener for all of 127.0.0.0/8, which takes connections and drops them; its port."""
+    """Starts a listener that accepts and closes connections to any address in 127.0.0.0/8, and returns its port."""
     listener = socket.create_server(("0.0.0.0", 0), backlog=1024)
 
     def accept():

@@ -1,6 +1,8 @@
-"""With etcd alone, a server whose address was silent returns only when its key's lease is renewed.
+"""Tests that a dead task's etcd key does not send requests to another program that reuses its address. Without gossip,
+a server that stopped responding returns to rotation only when its key's lease is renewed.
 
-Host 1 has etcd, HAProxy and the sidecar, host 2 the address that is reused, host 3 the task that stays."""
+In the tests with several hosts, host 1 runs etcd, HAProxy and the sidecar. Host 2 has the reused address, and host 3
+runs a task that stays healthy."""
 import contextlib
 import json
 import os
@@ -25,7 +27,7 @@ class ReusedAddressInEtcd(ReusedAddress):
         return super().task(host, name, *args, **merged(self._settings, more))
 
     def wait_down(self):
-        """For long enough that the sidecar sees it."""
+        """Waits until the server on host 2 has been out of rotation long enough for the sidecar to notice."""
         wait_until(lambda: not self.serves(2), 20, "the silent server out of rotation")
         hold_true(lambda: not self.serves(2), 2, "the silent server out of rotation")
 
@@ -60,7 +62,8 @@ def test_etcd_lease_brings_a_server_back_when_it_is_renewed_or_cannot_be_asked(s
 
 
 def check_only_the_living_key_serves(scene, has_dead_successor):
-    """The address goes to a task of another backend while no sidecar runs."""
+    """Gives a dead task's address to a live task of another backend while the sidecar is down. Checks that only the
+    live task is in rotation after the sidecar restarts."""
     cluster, haproxy = etcd.Cluster(scene), scene.haproxy(pools=(POOL, "api"))
     sidecar = scene.sidecar(haproxy, more=cluster.settings())
     with socket.create_server(("127.0.0.1", 0), backlog=1000) as listener:
@@ -84,7 +87,7 @@ def check_only_the_living_key_serves(scene, has_dead_successor):
 def test_a_sidecar_keeps_a_dead_tasks_key_out_beside_a_drained_key_of_another_backend(scene):
     cluster, haproxy = etcd.Cluster(scene), scene.haproxy(pools=(POOL, "api"))
     with contextlib.ExitStack() as stack:
-        # A sidecar reads keys in the order of their names, and both orders have to work.
+        # A sidecar reads keys in name order, so one dead key sorts before its drained key and one sorts after.
         ports = [stack.enter_context(socket.create_server(("127.0.0.1", 0), backlog=1000)).getsockname()[1]
                  for _ in range(3)]
         for port, dead, drained in zip(ports, ("a-dead", "z-dead"), ("z-drained", "a-drained")):
@@ -120,5 +123,5 @@ def test_a_dead_tasks_key_stays_out_if_another_is_put_as_the_sidecar_starts_and_
         etcd.wait_served(haproxy, port, pool="api")
         etcd.wait_served(haproxy, timeout=5)
         cluster.nodes[0].kill()
-        # Longer than the 30 s after which a key returns while etcd is watched.
+        # If etcd were reachable, the sidecar could put the server back after 30 s, so wait longer than that.
         hold_true(lambda: not etcd.served_ports(haproxy), 33, "the dead task's server out of rotation")

@@ -1,5 +1,5 @@
-"""The same scenarios in every haproxy.mode, with both kinds of value: all remove the same servers, and a stop costs no
-request. A sidecar of each mode follows the same etcd."""
+"""Tests that every haproxy.mode removes the same servers, and that stopping a task fails no request. One sidecar for
+each mode watches the same etcd. The keys hold either plain addresses or JSON."""
 import contextlib
 import json
 import re
@@ -12,11 +12,14 @@ from rig.clients import Load
 from rig.haproxy.reloads import signal_reload
 from rig.haproxy.written_file import Written
 
-SLOW_SECONDS = 1.5  # From the file to the reload: longer than a task waits by itself.
+# This is the delay between writing haproxy.cfg and reloading. It exceeds the 1 s that a stopping task waits in any
+# case, so the task has to wait for the sidecars.
+SLOW_SECONDS = 1.5
 
 
 class Proxy(Written):
-    """A HAProxy and its sidecar. Mode "blind" is render mode without a runtime socket."""
+    """Runs a HAProxy and its sidecar. `mode` is a value of haproxy.mode, or "blind" for render mode without a runtime
+    socket."""
 
     def __init__(self, scene, of_etcd, mode):
         super().__init__(scene, name=f"haproxy-{mode}")
@@ -31,7 +34,8 @@ class Proxy(Written):
         self.loaded = self.text()
 
     def reload_for_each_change(self, ended):
-        """What somebody does beside a sidecar in render mode. Without a socket it has to be quick."""
+        """Reloads HAProxy whenever haproxy.cfg changes, because a sidecar in render mode only writes the file. In
+        "blind" mode the reload is immediate, since the sidecar cannot see it and assumes that it is done after 3 s."""
         while not ended.wait(0.2):
             if self.text() == self.loaded or ended.wait(SLOW_SECONDS if self.mode == "render" else 0):
                 continue
@@ -41,10 +45,10 @@ class Proxy(Written):
                 if ended.wait(0.1) or self.haproxy.info().get("Pid") not in (None, before):
                     break
             else:
-                self.loaded = None  # A signal is lost while the master is busy.
+                self.loaded = None  # Retry, because HAProxy's master ignores signals while it is busy.
 
     def ports(self):
-        """Of the servers in the file, if HAProxy has no other and all of them; else None."""
+        """Returns the ports of the servers in haproxy.cfg, or None if the running HAProxy has different servers."""
         in_file = set(map(int, re.findall(r"(?m)^ *server shoal-\S+ \S+:(\d+) id \d+ weight [1-9]", self.text())))
         listed = {s.port for s in self.haproxy.servers() or [] if s.in_rotation or self.mode != "runtime"}
         return in_file if in_file == listed else None
@@ -53,7 +57,8 @@ class Proxy(Written):
 @contextlib.contextmanager
 def all_modes(scene, cluster):
     cluster.add_user("task", "writes")
-    cluster.user_settings("task", "writes")  # Once: running tasks read the file again.
+    # Write the tasks' password file only once, because running tasks reread it.
+    cluster.user_settings("task", "writes")
     cluster.add_user("sidecar", "reads", permission="read")
     of_etcd = cluster.settings(**cluster.user_settings("sidecar", "reads"))
     proxies = [Proxy(scene, of_etcd, mode) for mode in ("runtime", "reload", "render", "blind")]
@@ -90,7 +95,7 @@ def start_tasks(scene, cluster, value, *names):
 
 
 def stop_most_under_load(proxies, tasks):
-    # So few requests that a task cannot tell by them whether it is still in rotation.
+    # The load is so light that a task cannot infer from its traffic whether it is still in rotation.
     loads = [Load(proxy.haproxy.http_port, seconds=90, clients=1, pause_ms=150, kind="close") for proxy in proxies]
     for task in tasks[1:]:
         task.signal(signal.SIGTERM)
@@ -112,12 +117,12 @@ def tasks_come_and_go(scene, value):
         wait_only(proxies, tasks)
         stop_most_under_load(proxies, tasks)
         wait_until(lambda: len(cluster.leases()) == 1, 15, "no lease but that of the last task", every=0.3)
-        # Killed tasks say nothing: most of the backend dies, and the rest is replaced.
+        # Kill the backend's tasks, so that they cannot announce their stop, and replace them with one new task.
         killed = [tasks[0], *start_tasks(scene, cluster, value, *"gh")]
         wait_only(proxies, killed)
         for task in killed:
             task.kill()
-        cluster.delete(etcd.PREFIX, prefix=True)  # As when their leases end in the same moment.
+        cluster.delete(etcd.PREFIX, prefix=True)  # This simulates all leases expiring at once.
         wait_only(proxies, start_tasks(scene, cluster, value, "i"))
 
 

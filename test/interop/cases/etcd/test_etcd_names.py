@@ -1,4 +1,5 @@
-"""etcd and seeds by name, with name servers that are silent, slow or gone. Each test has its own /etc/resolv.conf."""
+"""Tests resolving the host names of etcd and of gossip seeds when name servers are unresponsive, slow or gone. Each
+test has its own /etc/resolv.conf."""
 import os
 import pathlib
 import socket
@@ -20,7 +21,7 @@ def names_with(scene, servers, rest="", addresses=()):
     conf = pathlib.Path(scene.path("etc/resolv.conf"))
     conf.write_text("".join(f"nameserver {server}\n" for server in servers) + rest, encoding="ascii")
     subprocess.run(["mount", "--bind", conf, "/etc/resolv.conf"], check=True)
-    subprocess.run(["umount", scene.path("etc")], check=True)  # The scene removes its folder.
+    subprocess.run(["umount", scene.path("etc")], check=True)  # The test's cleanup could not remove a mount point.
     return Names(scene)
 
 
@@ -32,7 +33,8 @@ def test_etcd_and_seeds_are_found_behind_silent_name_servers_and_with_a_dot_at_t
     certificates.server = certificates.issue("server", "serverAuth", "subjectAltName=IP:127.0.0.1,DNS:etcd.test")
     secure, plain = etcd.Cluster(scene, name="secure", tls=certificates), etcd.Cluster(scene)
     seed = scene.member("seed")
-    elsewhere = {"A": ["127.0.0.9"]}  # Where the search leads if the dot is lost.
+    # The search domains lead to this wrong address if shoal drops a name's trailing dot.
+    elsewhere = {"A": ["127.0.0.9"]}
     names.set({FIRST: SILENT, SECOND: SILENT, THIRD: {"drops": ["AAAA"]}, "etcd.test": HERE, "seed.test": HERE,
                "etcd.test.svc.test": elsewhere, "seed.test.svc.test": elsewhere,
                "_gossip.test": {"SRV": [["seed.test", seed.port]]}})
@@ -55,7 +57,7 @@ def test_a_task_registers_through_slow_dns_and_keeps_its_key_when_dns_and_its_et
     names = names_with(scene, [FIRST])
     cluster = etcd.Cluster(scene, 3)
     zone = {"hangs.test": {"silent": True}, **{f"{node.name}.test": HERE for node in cluster.nodes}}
-    names.set({FIRST: {"delay": 2.5}, **zone})  # Longer than an attempt to connect.
+    names.set({FIRST: {"delay": 2.5}, **zone})  # The delay exceeds the timeout of a connection attempt.
     endpoints = [f"hangs.test:{free_port()}", *[f"{node.name}.test:{node.port}" for node in cluster.nodes]]
     task = task_of(scene, cluster, "web", ttl="8s", endpoints=endpoints)
     leases = cluster.leases()

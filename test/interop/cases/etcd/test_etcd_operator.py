@@ -1,4 +1,5 @@
-"""Tests the commands that shoal's messages suggest with etcd alone, and the manual's steps to replace a controller."""
+"""Tests the commands that shoal's messages suggest when it uses etcd without gossip. Also tests the manual's steps for
+replacing a controller, which is a program that writes haproxy.cfg from the keys in etcd."""
 import os
 import pathlib
 import re
@@ -12,7 +13,7 @@ from rig.etcd_members import wait_all_serve, wait_there
 
 
 def typed(command):
-    """(exit code, what it prints) of a command that has to find its shoal by itself."""
+    """Runs a shoal command line, which has to find the control socket by itself. Returns (exit code, output)."""
     done = subprocess.run([SHOAL, *shlex.split(command)[1:]], capture_output=True, text=True, check=False, timeout=20)
     return done.returncode, done.stdout + done.stderr
 
@@ -34,7 +35,8 @@ def test_with_etcd_alone_the_command_that_a_sidecar_names_drains_a_task_everywhe
     proxy, _ = [scene.sidecar(h, name=f"proxy-of-{h.name}", more=cluster.settings()) for h in haproxies]
     foreign, tasks = etcd.Backend(cluster, "foreign"), []
     os.mkdir("/run/shoal")
-    for number, value in enumerate(("address", "json"), 1):  # On one host, where a command looks for them.
+    # Both tasks put their control sockets in /run/shoal, where commands search by default.
+    for number, value in enumerate(("address", "json"), 1):
         more = {**cluster.settings(value=value), "control": {"socket": f"/run/shoal/task-{number}.sock"}}
         tasks.append(scene.task((), f"web-{value}", more=more))
     for task in tasks:
@@ -148,7 +150,8 @@ def exchange_as_the_manual_says(scene, heading, keeps_servers=True):
     _, task_blocks = manual_section("Replace a server's own registration")
     start("task", task_blocks["sh"], PYTHON, WORKER, "--name", "new", "--log", scene.path("new"))
     wait_until(lambda: served_by("new"), 20, "the task is served", every=0.1)
-    result = load.result()  # A reload as the controller does it can reset a connection.
+    # Only 503s count as failures here, because a reload with `haproxy -sf` can reset a connection.
+    result = load.result()
     check(result["ok"] and "status 503" not in str(result["errors"]), f"it had no server: {result['errors']}")
 
 

@@ -1,4 +1,4 @@
-"""etcd behind its own `grpc-proxy` and `gateway`, with several sidecars and tasks."""
+"""Tests sidecars and tasks that reach etcd through `etcd grpc-proxy` or `etcd gateway`."""
 import json
 import signal
 
@@ -14,7 +14,8 @@ def followed_keys(sidecars):
 
 @test(seconds=90)
 def test_sidecars_share_a_watch_behind_the_grpc_proxy(scene):
-    """The proxy puts /services before each key, answers keep-alives at its own pace, and hides a restored store."""
+    """The gRPC proxy prefixes each key with /services, responds to lease keep-alives on its own schedule, and hides
+    from its clients that etcd was restored from a snapshot."""
     cluster = etcd.Cluster(scene)
     front = Front(cluster, "grpc-proxy", "--namespace", "/services")
     settings = front.settings(prefix="/backend/")

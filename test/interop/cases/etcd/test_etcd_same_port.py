@@ -1,4 +1,4 @@
-"""Tasks of one host that have the same port at different addresses."""
+"""Tests stopping a task while a neighbouring task on the same host uses the same port at another address."""
 import concurrent.futures
 import signal
 import time
@@ -6,7 +6,7 @@ import time
 from rig import PYTHON, WORKER, check, etcd, free_port, hold_true, merged, test, wait_until
 from rig.clients import HeldRequest, Load
 
-# A task that takes its neighbour's requests for its own waits for about 20 s, or for its whole budget.
+# A task that mistook its neighbour's requests for its own would wait about 20 s, or until its drain timeout.
 STOP_SECONDS = 12
 
 
@@ -15,7 +15,8 @@ def bracketed(address, port):
 
 
 def start(scene, join, name, settings, way, listen, binds, port):
-    """`listen` is what the task is told, and `binds` is what a server binds if it does so itself."""
+    """Starts a task that is configured with the address `listen`. `way` is "attach" or a value of worker.socket. Unless
+    the task passes its socket to the server, the server binds the address `binds`."""
     where, own = bracketed(listen, port), ["--bind", "reuse", "--bind-address", binds]
     if way == "attach":
         scene.run(f"{name}-server", [PYTHON, WORKER, "--name", name, *own], env={"SHOAL_PORT": str(port)})
@@ -26,7 +27,7 @@ def start(scene, join, name, settings, way, listen, binds, port):
 
 
 def check_stop(scene, name, settings, way, listen, binds, announced, neighbour):
-    """The task waits for its own request, and not for those that keep coming for its neighbour."""
+    """Checks that a stopping task waits for its own request, but not for its neighbour's requests."""
     haproxy, port = scene.haproxy(name=f"haproxy-{name}"), free_port()
     sidecar = scene.sidecar(haproxy, f"sidecar-{name}", more=settings)
     join = sidecar if sidecar.gossips else []
@@ -59,7 +60,8 @@ def check_stop(scene, name, settings, way, listen, binds, announced, neighbour):
 @test(seconds=150)
 def test_a_stop_does_not_wait_for_the_requests_of_a_neighbour_with_the_same_port(scene):
     cluster = etcd.Cluster(scene)
-    # The way, what the task is told, what the server binds, where HAProxy connects, and the neighbour's address.
+    # Each case lists how the server gets its socket, the task's configured address, the address that the server binds,
+    # the address that HAProxy connects to, and the neighbour's address.
     cases = {
         "passed": ("pass", "127.0.0.2", "127.0.0.2", "127.0.0.2", "127.0.0.3"),
         "ipv6": ("pass", "::1", "::1", "::1", "127.0.0.3"),

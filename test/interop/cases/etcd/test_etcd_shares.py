@@ -1,4 +1,5 @@
-"""Shares with etcd as the source: tags in values, rules as keys, and commands that wait for all sidecars."""
+"""Tests `shoal share`, which splits requests between tagged versions, with etcd. A task's tags are in the value of its
+key, each rule for a split has its own key, and commands wait for all sidecars."""
 import json
 import os
 import pathlib
@@ -13,7 +14,7 @@ from rig.shares.by_etcd import BASE, RULE, answers, check_share, proxy, tagged_t
 
 
 def run(shoal, *words):
-    """(exit code, all that it prints)"""
+    """Runs a command against the control socket of `shoal`, and returns (exit code, stdout and stderr together)."""
     done = subprocess.run([shoal.binary, *words, "--control-socket", shoal.settings["control"]["socket"]],
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False, timeout=40)
     return done.returncode, done.stdout
@@ -61,7 +62,7 @@ def test_commands_with_etcd_alone_reach_all_sidecars(scene):
         check_fails(first, (*wait_for_v2, "1s"), "sidecar second: it does not answer")
         said = check_fails(old, ("share", POOL, "version=v2", "0%", "--timeout", "1s"), "second", "does not answer")
         wait_listed(cluster, "first")
-        # What a command with a longer timeout is told by now.
+        # The frozen sidecar's lease has expired. The command above would have reported this with a longer timeout.
         check("its lease in etcd has expired" in run(old, "share", POOL)[1], "the frozen sidecar is forgotten")
         old.command("share", POOL, "version=v2", "0%")
     finally:
@@ -172,7 +173,7 @@ def test_rules_in_etcd_need_a_permission_of_their_own(scene):
         words = said[said.index("role grant-permission"):].split()[:6]
         cluster.ctl(*({"ROLE": role, "readwrite": permission}.get(word, word) for word in words))
 
-    def restart():  # A running one tries again only every 30 s.
+    def restart():  # A running sidecar would take up to 30 s to notice a new permission.
         sidecar.kill()
         sidecar.start()
     grant("task", "readwrite")
@@ -197,7 +198,7 @@ def test_rules_in_etcd_need_a_permission_of_their_own(scene):
 
 @test()
 def test_rules_pass_between_gossip_and_etcd_behind_a_namespace(scene):
-    """One sidecar has gossip alone, one etcd alone, and one both."""
+    """The first sidecar uses both gossip and etcd, the second only etcd, and the third only gossip."""
     cluster = etcd.Cluster(scene)
     front = Front(cluster, "grpc-proxy", "--namespace", "/services")
     both = proxy(scene, front.settings(gossip=True, prefix="/backend/"), "both")

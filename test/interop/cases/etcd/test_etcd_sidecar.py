@@ -1,5 +1,5 @@
-"""What a sidecar makes of etcd's keys: backends that come, change, move and go, values that name none, etcd away at any
-moment, and gossip beside it."""
+"""Tests how a sidecar turns etcd's keys into servers. Covers added, changed and deleted keys, invalid values, etcd
+outages, and the use of etcd together with gossip."""
 import json
 import re
 import signal
@@ -27,17 +27,19 @@ def test_etcd_backends_come_change_move_and_go(scene):
     stage.put("web-2", second)
     stage.serves(first, second)
 
-    stage.put("web-2", third)  # Moves, and its old place still answers.
+    stage.put("web-2", third)  # The server moves while its old address still accepts connections.
     stage.serves(first, third)
     stage.delete("web-2")
     stage.serves(first)
     stage.says("backend gone from etcd")
-    third.close()  # While it answered it would count as missing, and the next one be held for it.
+    # If the deleted server still accepted connections, the sidecar would count it as missing from the backend, and
+    # would keep the next server in rotation after its key expires.
+    third.close()
 
     lease = stage.cluster.grant(2)
     stage.put("short", second, lease)
     stage.serves(first, second)
-    stage.serves(first, timeout=15)  # Nobody kept it alive.
+    stage.serves(first, timeout=15)  # The lease of "short" expires, because nothing renews it.
 
 
 @test(seconds=120)
@@ -46,7 +48,7 @@ def test_a_value_that_names_no_backend_is_told_and_touches_nothing(scene):
     good = Place()
     stage.put("good", good)
     stage.serves(good)
-    # Whatever might be made of them by mistake stays on this machine: port 1 of loopback, where nobody listens.
+    # The values use an unused loopback port, so no connection leaves this machine if one is accepted by mistake.
     nobody = f"{PLACE}:1"
     bad = {"good": PLACE, "text": "hello", "url": f"http://{nobody}/", "name": "localhost:1", "empty": "",
            "break": f"{nobody}\n    server evil {nobody}", "words": f"{nobody} weight 200; shutdown sessions",
@@ -59,7 +61,7 @@ def test_a_value_that_names_no_backend_is_told_and_touches_nothing(scene):
     check(stage.proxy.log.count(says) == len(bad), f"{stage.proxy.log.count(says)} lines for {len(bad)} values")
     line = stage.proxy.log.find(says + '.*"key":"good"')
     check("has no port" in line and "is unchanged" in line, f"the log says {line}")
-    for key, value in bad.items():  # The same again is no news.
+    for key, value in bad.items():  # Writing the same values again must not repeat the warnings.
         stage.put(key, value)
     stage.holds(1, good)
     check(stage.proxy.log.count(says) == len(bad), "a value was told twice")
@@ -103,7 +105,7 @@ def test_nothing_changes_while_etcd_is_away_and_only_what_differs_after(scene):
         status = stage.status()["etcd"]
         check(not status["followed"] and status["away_ms"] > 0 and status["reason"], f"the status says {status}")
         check("UNAVAILABLE" in stage.proxy.command("status"), "`shoal status` does not say that etcd is away")
-        stage.proxy.command("health", "--ready")  # HAProxy serves: that is not etcd's affair.
+        stage.proxy.command("health", "--ready")  # The sidecar stays ready, because HAProxy still serves.
         back()
         stage.says("etcd is followed again", mark, 30)
         stage.holds(1, *places)
@@ -122,9 +124,12 @@ def test_an_emptied_prefix_leaves_the_floor_and_an_older_snapshot_takes_nobody_w
     for i, place in enumerate(more):
         stage.put(f"more-{i}", place)
     stage.serves(*places, *more)
-    stage.cluster.restore(snapshot)  # Two of four are not in it. They answer, and might register again.
+    # The snapshot lacks the two new keys. Their servers stay for a while, because they still accept connections and
+    # might register again.
+    stage.cluster.restore(snapshot)
     stage.holds(5, *places, *more)
-    stage.serves(*places, timeout=60)  # They do not, and half of the pool may go.
+    # The two new servers never register again. The sidecar removes them, since half of the backend remains.
+    stage.serves(*places, timeout=60)
     stage.cluster.delete(etcd.PREFIX, prefix=True)
     wait_until(lambda: len(etcd.served_ports(stage.haproxy)) < 2 or stage.status()["held"], 10, "the floor at work")
     hold_true(lambda: etcd.served_ports(stage.haproxy), 3, "somebody serves")
@@ -136,7 +141,7 @@ def test_an_emptied_prefix_leaves_the_floor_and_an_older_snapshot_takes_nobody_w
 
 @test(seconds=90)
 def test_a_key_that_an_outage_took_is_waited_for_through_the_next_outage(scene):
-    """Its owner cannot put it again while etcd is away."""
+    """A server whose key was lost must stay in rotation, because it cannot register again while etcd is down."""
     stage = EtcdSidecar(scene)
     places = stage.fill(2)
     snapshot = stage.cluster.snapshot()
@@ -153,7 +158,8 @@ def test_a_key_that_an_outage_took_is_waited_for_through_the_next_outage(scene):
 def test_a_sidecar_that_starts_while_etcd_is_away_serves_what_was(scene):
     stage = EtcdSidecar(scene, more={"haproxy": {"state_file": scene.path("pool.json")}})
     places = stage.fill(3)
-    stage.put("web-1", moved := Place())  # Its server has another name than a new sidecar would give it.
+    # After this move, the server's name differs from the name that a new sidecar would choose.
+    stage.put("web-1", moved := Place())
     places[0] = moved
     stage.serves(*places)
     names = {name for name, s in stage.servers().items() if s.in_rotation}
@@ -205,7 +211,8 @@ def test_of_a_task_that_gossip_and_etcd_tell_one_server_stands_whoever_is_lost(s
         return stage.haproxy.in_rotation("both") and len(stage.servers()) == 2
 
     mark = stage.proxy.log.mark()
-    task.signal(signal.SIGSTOP)  # Gossip loses it; its worker serves on, and its key lives.
+    # Gossip declares the frozen task failed, but its worker keeps serving and its key stays in etcd.
+    task.signal(signal.SIGSTOP)
     stage.proxy.log.wait_for('"event":"member failed"', 60, mark)
     hold_true(stands, 5, "the server stands")
     task.signal(signal.SIGCONT)
@@ -234,5 +241,5 @@ def test_a_sidecar_without_gossip_answers_its_operators(scene):
     with open(f"/proc/{stage.proxy.pid}/net/udp", encoding="ascii") as f:
         port = f"{stage.proxy.port:04X}"
         check(not any(line.split()[1].endswith(f":{port}") for line in f.readlines()[1:]), "it has a port for gossip")
-    stage.haproxy.kill()  # While it serves, it needs its sidecar.
+    stage.haproxy.kill()  # A sidecar delays its exit while its HAProxy is still serving.
     check(stage.proxy.stop(30) == 0, "it did not stop well")

@@ -1,4 +1,5 @@
-"""A task's own key in etcd: there only while the worker accepts, gone before the worker is stopped."""
+"""Tests a task's key in etcd. The key must exist only while the worker accepts connections, and must be deleted before
+the worker is stopped."""
 import json
 import os
 import pathlib
@@ -21,7 +22,7 @@ def wait_gone(cluster, task, timeout=15):
 
 
 def ports_of(pid):
-    """("tcp" or "udp", port) of all sockets on which the process takes what others send."""
+    """Returns the process's listening TCP sockets and unconnected UDP sockets, as a set of (protocol, port)."""
     links = descriptors_of(pid)
     found = set()
     for kind, state in (("tcp", "0A"), ("udp", "07")):
@@ -32,7 +33,7 @@ def ports_of(pid):
 
 
 def health_of(task, *words):
-    """(green, its words)"""
+    """Runs `shoal health`, and returns (whether it succeeded, its output)."""
     try:
         return True, task.command("health", *words).strip()
     except Failure as failure:
@@ -79,20 +80,21 @@ def test_a_stop_ends_soon_although_connections_are_kept_and_not_before_a_long_re
     haproxy = etcd.ControlledHAProxy(cluster)
     idle, busy = (task_of(scene, cluster, name) for name in ("idle", "busy"))
     etcd.wait_served(haproxy, idle.service, busy.service)
-    # Connections to both, which HAProxy keeps.
+    # These requests leave HAProxy with idle keep-alive connections to both workers.
     for _ in range(4):
         http_get(haproxy.http_port)
     held = HeldRequest(scene, busy.service)
     busy.signal(signal.SIGTERM)
     idle.signal(signal.SIGTERM)
-    # An answer within one tick of the kernel's clock may count as a request for six seconds (task/in_flight.cc).
+    # Wait 7 s, because a task may count a finished request as in flight for 6 s. That happens if the request and its
+    # response fall within one tick of the kernel's clock (see task/in_flight.cc).
     hold_true(lambda: not busy.worker.first("sigterm"), 7, "no stop in the middle of a request")
     check(idle.wait(20) == 0 and not busy.worker.first("sigterm"), "kept connections delayed the stop")
     check(held.release() == 200 and busy.wait(20) == 0, "the long request or its task has failed")
 
 
 def upload(port, pause):
-    """Says its length at once, and the rest after a pause."""
+    """Sends a POST that pauses for `pause` seconds halfway through its body, and returns the response."""
     with socket.create_connection(("127.0.0.1", port), 20) as s:
         s.sendall(b"POST / HTTP/1.1\r\nHost: test\r\nConnection: close\r\nContent-Length: 20\r\n\r\n0123456789")
         time.sleep(pause)
@@ -101,7 +103,7 @@ def upload(port, pause):
 
 
 def talk(port, rounds, pause):
-    """A websocket that says something now and then."""
+    """Sends `rounds` WebSocket messages, `pause` seconds apart, and returns all bytes received."""
     with socket.create_connection(("127.0.0.1", port), 20) as s:
         s.sendall(b"GET / HTTP/1.1\r\nHost: test\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
                   b"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: " + new_key().encode() + b"\r\n\r\n")
@@ -161,7 +163,7 @@ def test_a_lost_lease_a_frozen_and_a_dead_etcd_bring_the_task_back_by_itself(sce
     for lease in cluster.leases():
         cluster.revoke(lease)
     wait_there(cluster, task)
-    cluster.delete(task.key)  # By somebody, under a living lease.
+    cluster.delete(task.key)  # Another client deletes the key while its lease is still valid.
     wait_until(lambda: value_of(cluster, task) == value, 30, "has been restored", every=0.1)
 
     cluster.nodes[0].freeze()
@@ -305,7 +307,7 @@ def test_scaling_loses_no_request_with_a_controller_that_reloads_nor_with_a_side
         for haproxy in served:
             etcd.wait_served(haproxy, stays.service, *(task.service for task in more))
         time.sleep(0.5)
-        if round_ % 2:  # One after the other, or both at once: two thirds of the pool.
+        if round_ % 2:  # Stop two of the three tasks: together in the first round, in turn in the second.
             for task in more:
                 stops.append(seconds_of(task.stop))
         else:
@@ -353,7 +355,7 @@ def test_with_gossip_beside_it_a_stop_waits_for_the_sidecar_and_for_who_reads_et
     stays, goes = (task_of(scene, cluster, name, gossip=True, join=proxy) for name in ("stays", "goes"))
     by_gossip.wait_in_rotation("stays", "goes")
     etcd.wait_served(by_etcd, stays.service, goes.service)
-    goes.log.wait_for(Say.ACCEPTED, 15)  # HAProxy knows it before the task does.
+    goes.log.wait_for(Say.ACCEPTED, 15)  # The task learns with a delay that it is in rotation.
     green, words = health_of(goes, "--ready")
     check(green and "HAProxy" in words and "etcd" in words, f"ready says: {words}")
     loads = [Load(haproxy.http_port, seconds=60, clients=6, pause_ms=5) for haproxy in (by_gossip, by_etcd)]
@@ -365,7 +367,7 @@ def test_with_gossip_beside_it_a_stop_waits_for_the_sidecar_and_for_who_reads_et
         result = load.result(more_than=100)
         check(result["failed"] == 0, f"{result['failed']} of {result['ok']} failed: {result['errors']}")
         check(result["ok"] > 100, f"only {result['ok']} requests: the load was no load")
-    # etcd away: the gossip side goes on, and a stop does not wait for ever.
+    # While etcd is down, a task can still drain by gossip, and its stop must not hang.
     cluster.stop()
     scene.say(f"a stop without etcd took {seconds_of(stays.stop):.1f} s")
     check(stays.worker.first("end")["why"] == "sigterm", "the worker was not stopped properly")
@@ -383,7 +385,7 @@ def test_a_worker_that_dies_is_out_of_etcd_at_once_and_back_with_the_next(scene)
     check(watch.events() == [("DELETE", again.key, ""), ("PUT", again.key, value)], f"seen: {watch.events()}")
     check(again.stop() == 0, "not 0")
 
-    # Without a restart its end is the task's, and the key does not wait for its lease.
+    # Without worker.restart, the task exits with its worker. It deletes its key instead of letting the lease expire.
     once = task_of(scene, cluster, "once", worker=["--exit-after", "3", "--status", "7"], ttl="60s")
     check(once.wait(20) == 7, "not the worker's status")
     check(cluster.get() == {}, f"left behind: {cluster.get()}")
@@ -431,7 +433,7 @@ def test_each_service_keeps_its_own_address_in_etcd_when_the_host_gets_another(s
     ip("address add 10.1.0.6/32 dev eth0\naddress del 10.1.0.5/32 dev eth0")
     wait_addresses(cluster, fixed | dict.fromkeys(following, "10.1.0.6"))
 
-    # With IPv6 alone, a socket on 0.0.0.0 has no address.
+    # Once the interface has only IPv6, a service that listens on 0.0.0.0 has no address to register.
     ip("address add fd01::6/128 dev eth0 nodad\naddress del 10.1.0.6/32 dev eth0")
     wait_until(lambda: addresses_in(cluster).get("named") == "[fd01::6]", 15, "the key has the IPv6 address", every=0.1)
     wait_until(lambda: "named.any" not in addresses_in(cluster), 15, "the IPv4 service has no key", every=0.1)
@@ -440,7 +442,7 @@ def test_each_service_keeps_its_own_address_in_etcd_when_the_host_gets_another(s
 
 @test(seconds=60)
 def test_a_task_with_sixteen_backends_keeps_all_its_keys(scene):
-    """As many as the settings allow. Each key needs calls of its own on the one connection."""
+    """Sixteen is the most that the settings allow. Each key needs its own gRPC calls, which share one connection."""
     cluster = etcd.Cluster(scene)
     services = [{"name": "http", "backend": [f"b{number}" for number in range(16)]}]
     task = task_of(scene, cluster, "many", wait=False, value="json", ttl="10s",

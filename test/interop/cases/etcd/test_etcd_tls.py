@@ -1,6 +1,5 @@
-"""TLS to a real etcd: what shoal believes, what it shows, and its words when the two do not agree.
-
-Where both etcd and the program have TLS 1.3, etcd allows nothing older."""
+"""Tests TLS to a real etcd: which server certificates shoal trusts, which client certificate it presents, and what it
+logs when the handshake fails. If both etcd and shoal support TLS 1.3, most tests make etcd require it."""
 import json
 import os
 import shutil
@@ -10,7 +9,7 @@ from rig import SHOAL, accepts_tcp, check, etcd, free_port, http_get, test, wait
 from rig.certificates import AUTHORITY, ED25519, FOR_CLIENTS, FOR_HERE, P384, P521, RSA, Certificate, put_in_place
 
 UP, DOWN = "etcd answers", "no connection to etcd"
-PREFACE = r"PRI \* HTTP/2.0"  # A client's first words after the handshake.
+PREFACE = r"PRI \* HTTP/2.0"  # An HTTP/2 client sends this first after the TLS handshake.
 
 
 def built_in_tls():
@@ -22,12 +21,13 @@ def has_tls13():
 
 
 def newest_tls():
-    """Options for etcd. Debian 12's 3.4 has no such option."""
+    """Returns the options that make etcd require TLS 1.3, if possible. etcd 3.4, as in Debian 12, has no such
+    option."""
     return ["--tls-min-version", "TLS1.3"] if etcd.version() >= (3, 5) and has_tls13() else []
 
 
 def expired(certificates, name):
-    """A server's certificate for 127.0.0.1 whose last day was in 2021."""
+    """Issues a server certificate for 127.0.0.1 that expired in 2021. Returns the paths of the certificate and key."""
     folder = os.path.dirname(certificates.ca_file)
 
     def path(file):
@@ -49,13 +49,14 @@ def expired(certificates, name):
 
 
 def lone_sidecar(scene, name, endpoints, **more):
-    """It has no HAProxy, and looks for etcd all the same."""
+    """Starts a sidecar without a HAProxy. Such a sidecar still connects to etcd."""
     return scene.sidecar(name=name, socket_path=scene.path("no-haproxy.sock"),
                          more={"gossip": {"enabled": False}, "etcd": {"endpoints": endpoints, **more}})
 
 
 def openssl_server(scene, pair, *options):
-    """(the program, its port, its pipe for commands). It prints what clients say, and answers nothing."""
+    """Starts `openssl s_server`, which logs what clients send and never responds. Returns the process, its port, and
+    the path of the FIFO from which it reads commands."""
     port, keyboard = free_port(), scene.path("keyboard")
     os.mkfifo(keyboard)
     server = scene.run("openssl", ["sh", "-c", 'exec "$@" <>"$0"', keyboard, "openssl", "s_server", "-accept",
@@ -69,7 +70,7 @@ def test_a_task_and_a_sidecar_meet_over_tls_by_their_certificates(scene):
     certificates = etcd.Certificates(scene)
     cluster = etcd.Cluster(scene, tls=certificates, client_certificates=True, options=newest_tls())
     names = dict(zip(("cert_file", "key_file"), certificates.client("shoal")))
-    # Users by the name in their certificate: this one may do what shoal does, and nothing else.
+    # etcd takes the user name from the client certificate. The user "shoal" gets only the permissions that it needs.
     for words in (("user", "add", "--no-password", "root"), ("user", "grant-role", "root", "root"),
                   ("role", "add", "backends"),
                   ("role", "grant-permission", "backends", "--prefix=true", "readwrite", etcd.PREFIX),
@@ -112,7 +113,7 @@ def test_what_does_not_fit_is_told_with_what_to_do(scene):
         check(shoals[name].log.count(DOWN) < 4, f"{name} goes on about it:\n{shoals[name].log.tail()}")
         check(shoals[name].running(), f"{name} has ended")
 
-    # etcd reads its certificate anew for each connection, too.
+    # etcd rereads its certificate for each connection, so it needs no restart.
     good = [shutil.copy(path, path + ".good") for path in certificates.server]
     elsewhere = certificates.issue("elsewhere", "serverAuth", "subjectAltName=DNS:etcd1.example,IP:10.1.2.3")
     for pair, words in ((elsewhere, "is not for 127.0.0.1 but for etcd1.example, 10.1.2.3"),
@@ -142,13 +143,13 @@ def test_changed_files_count_from_the_next_connection_on(scene):
         node.start()
         return shoal.log.wait_for(pattern, 20, mark)
 
-    # Half of a new pair: the old one goes on, and that is said.
+    # If the certificate is replaced but the key is not, shoal logs the mismatch and keeps using the old pair.
     put_in_place(second[:1], files[:1])
     check("client.key is not the key" in after_a_loss("the last good ones are"), shoal.log.tail())
     wait_until(lambda: shoal.log.count(UP) == 2, 20, "the old pair serves")
     put_in_place(second, files)
     after_a_loss(UP)
-    # That new ones are shown is seen best where they are not liked.
+    # To prove that shoal presents the new files, install a certificate that etcd rejects.
     put_in_place(others.client("stranger"), files)
     after_a_loss(f"{DOWN}.*refuses our client certificate")
     mark = shoal.log.mark()
@@ -178,7 +179,7 @@ def test_each_kind_of_certificate_connects_or_is_named(scene):
     edwards = root.issue("edwards-ca", AUTHORITY, ED25519)
     inside = limited.issue("inside", FOR_HERE)
     outside = limited.issue("outside", f"{FOR_HERE},DNS:elsewhere.example")
-    # etcd reads its certificate anew for each connection.
+    # etcd rereads its certificate for each connection, so it needs no restart.
     for server, file, ca, words in (
             (rsa, rsa.file, root, UP),
             (pss, pss.chain, root, UP),
@@ -194,7 +195,7 @@ def test_each_kind_of_certificate_connects_or_is_named(scene):
         put_in_place((file, server.key), usual.server)
         expect(f"to-{os.path.basename(file)}", words, ca)
 
-    # What the files alone show is said before the start.
+    # `shoal config check` reports the problems that can be found in the files without connecting.
     bundle = scene.path("bundle.crt")
     with open(bundle, "w", encoding="ascii") as f:
         f.write(root.text() + edwards.text())
@@ -211,7 +212,8 @@ def test_a_server_with_tls_1_3_alone_is_reached_or_the_build_says_what_it_lacks(
         cluster = etcd.Cluster(scene, tls=certificates, options=["--tls-min-version", "TLS1.3"])
         shoal = lone_sidecar(scene, "to-etcd", cluster.endpoints, ca_file=certificates.ca_file)
         shoal.log.wait_for(UP if has_tls13() else f"{DOWN}.*lacks TLS 1.3", 20)
-    # What etcd never does and a proxy in front of it may: it asks for another curve, and later changes the keys.
+    # Unlike etcd, a proxy in front of it may request another elliptic curve and later send a TLS KeyUpdate. The OpenSSL
+    # server does both.
     server, port, keyboard = openssl_server(scene, certificates.server, "-tls1_3", "-groups", "P-384")
     shoal = lone_sidecar(scene, "to-openssl", [f"https://127.0.0.1:{port}"], ca_file=certificates.ca_file)
     if not has_tls13():
@@ -219,7 +221,9 @@ def test_a_server_with_tls_1_3_alone_is_reached_or_the_build_says_what_it_lacks(
         shoal.log.wait_for(f"{DOWN}.*lacks TLS 1.3; take a release", 20)
         return
 
-    def is_told():  # Again for each connection: shoal gives up on one that does not answer.
+    # The command "K" makes OpenSSL send a KeyUpdate. It is repeated because shoal drops an unresponsive connection and
+    # opens a new one.
+    def is_told():
         if server.log.count(PREFACE) > 0:
             with open(keyboard, "w", encoding="ascii") as f:
                 f.write("K\n")
@@ -230,7 +234,8 @@ def test_a_server_with_tls_1_3_alone_is_reached_or_the_build_says_what_it_lacks(
 
 @test(seconds=60)
 def test_a_server_with_tls_1_2_alone_and_an_rsa_key_is_reached(scene):
-    """Mbed TLS 3.6.6 offers it RSA-PSS, and refuses that if it is taken."""
+    """Guards against a bug in Mbed TLS 3.6.6, which offers RSA-PSS signatures to a TLS 1.2 server and then rejects them
+    if the server uses them."""
     certificates = etcd.Certificates(scene)
     rsa = Certificate.existing(certificates.ca_file).issue("rsa", FOR_HERE, RSA)
     certificates.server = rsa.file, rsa.key
@@ -239,7 +244,7 @@ def test_a_server_with_tls_1_2_alone_and_an_rsa_key_is_reached(scene):
     shoal = lone_sidecar(scene, "to-etcd", cluster.endpoints, ca_file=certificates.ca_file, cert_file=rsa.file,
                          key_file=rsa.key)
     check(UP in shoal.log.wait_for(f"{UP}|{DOWN}", 20), f"not at the first try:\n{shoal.log.tail()}")
-    # A proxy in front of etcd may go by its own order of signatures.
+    # A proxy in front of etcd may choose the signature algorithm by its own preference instead of the client's.
     server, port, _ = openssl_server(scene, certificates.server, "-tls1_2", "-serverpref")
     lone_sidecar(scene, "to-openssl", [f"https://127.0.0.1:{port}"], ca_file=certificates.ca_file)
     server.log.wait_for(PREFACE, 20)

@@ -1,5 +1,5 @@
-"""etcd between tasks and HAProxies, from the first key to the last; and each part exchanged for one that knows nothing
-of shoal, as people come to it."""
+"""Tests tasks, etcd, sidecars and HAProxy end to end. Also tests the mixed setups of a migration to shoal, with servers
+that register themselves in etcd, or a third-party controller that configures HAProxy from etcd."""
 import signal
 import subprocess
 
@@ -11,8 +11,8 @@ GENTLE = {"clients": 6, "pause_ms": 10}
 
 
 def proxies_of(scene, cluster, count, gossip=False, bare=True):
-    """HAProxies, each with a sidecar of its own. `bare`: no redispatch and no retry, so nothing hides what shoal does.
-    """
+    """Starts and returns `count` HAProxies, each with its own sidecar. `bare` turns off retries and redispatch, which
+    could hide shoal's mistakes."""
     haproxies = [scene.haproxy(name=f"haproxy{i + 1}", bare=bare) for i in range(count)]
     for i, haproxy in enumerate(haproxies):
         scene.sidecar(haproxy, name=f"proxy{i + 1}", more=cluster.settings(gossip))
@@ -20,7 +20,7 @@ def proxies_of(scene, cluster, count, gossip=False, bare=True):
 
 
 def task_of(scene, cluster, name, **more):
-    """Its worker's port is known once it is registered: that of the key."""
+    """Starts a task, waits for its key in etcd, and sets task.port to the port in the key's value."""
     task = scene.task((), name, more={**cluster.settings(), **more})
     task.key = etcd.PREFIX + name
     place = wait_until(lambda: cluster.get(task.key).get(task.key), 15, f"{name} stands in etcd", every=0.05)
@@ -68,8 +68,9 @@ def test_the_walk_through_three_etcds_two_haproxies_and_tasks(scene):
 
     last = task_of(scene, cluster, "web-4")
     wait_all_serve(haproxies, first, last)
-    last.kill()  # And its worker with it: the kernel's doing.
-    wait_all_serve(haproxies, first, timeout=10)  # Those look themselves; the key takes its lease's time.
+    last.kill()  # The kernel kills the worker together with its task.
+    # The server leaves rotation because it refuses connections. Its key stays until the lease expires.
+    wait_all_serve(haproxies, first, timeout=10)
     watch.wait_for("DELETE", last.key, timeout=30)
     events = [event[:2] for event in watch.events()]
     check(events == [("PUT", etcd.PREFIX + "web-1"), ("PUT", etcd.PREFIX + "web-2"), ("PUT", etcd.PREFIX + "web-3"),
@@ -80,8 +81,9 @@ def test_the_walk_through_three_etcds_two_haproxies_and_tasks(scene):
 
 @test(seconds=90)
 def test_a_sidecar_serves_backends_that_know_nothing_of_shoal(scene):
-    """Two of three keys gone within seconds may be a fault of etcd, so the last server is held until its place refuses
-    connections; HAProxy sends its requests elsewhere then, as packaging/haproxy.cfg tells it to."""
+    """When two of three keys vanish within seconds, the sidecar suspects a fault in etcd. It keeps the second stopped
+    server in rotation until that server refuses connections. This test therefore needs the retries and redispatch of
+    packaging/haproxy.cfg."""
     cluster = etcd.Cluster(scene)
     theirs = etcd.ControlledHAProxy(cluster)
     ours = proxies_of(scene, cluster, 1, bare=False)
@@ -112,8 +114,9 @@ def test_tasks_are_served_by_a_controller_that_knows_nothing_of_shoal(scene):
 
 @test(seconds=120)
 def test_every_part_is_exchanged_in_turn_and_no_request_fails(scene):
-    """Two HAProxies in front of foreign backends, both with foreign controllers. First one HAProxy gets a sidecar, then
-    the backends become tasks, one by one; the other HAProxy never notices."""
+    """Begins with servers that register themselves and a HAProxy with a third-party controller. Adds a second HAProxy
+    with a sidecar, and then replaces the servers with tasks, one at a time. The first HAProxy keeps working
+    unchanged."""
     cluster = etcd.Cluster(scene, 3)
     theirs, backends = etcd.ControlledHAProxy(cluster), [etcd.Backend(cluster, f"old-{n}", linger=120) for n in (1, 2)]
     etcd.wait_served(theirs, *backends)
@@ -135,7 +138,8 @@ def test_every_part_is_exchanged_in_turn_and_no_request_fails(scene):
 
 @test(seconds=90)
 def test_gossip_and_etcd_tell_of_one_server_together(scene):
-    """A task that is in both is one server; who is in etcd alone is served besides; and either may go away."""
+    """A task that uses both gossip and etcd appears once in HAProxy, next to a server that uses only etcd. Both stay in
+    rotation when etcd goes down, and gossip keeps working."""
     cluster = etcd.Cluster(scene)
     haproxy = scene.haproxy()
     proxy = scene.sidecar(haproxy, more=cluster.settings(gossip=True))

@@ -1,4 +1,4 @@
-"""Hosts that have IPv6 alone, with default settings."""
+"""Tests shoal's default settings on hosts that have only IPv6."""
 import json
 import os
 import subprocess
@@ -15,7 +15,7 @@ def server_on(address, port):
 
 
 def resolve_by_ipv6(scene, hosts):
-    """Host 1 is the name server of all, and has the name proxy.shoal.test."""
+    """Runs the name server for all hosts on host 1, and makes proxy.shoal.test resolve to that host."""
     zone, conf = scene.path("zone.json"), scene.path("resolv.conf")
     with open(zone, "w", encoding="ascii") as f:
         json.dump({"proxy.shoal.test": {"AAAA": ["fd77::1"]}}, f)
@@ -29,7 +29,7 @@ def resolve_by_ipv6(scene, hosts):
 @test(seconds=60)
 def test_hosts_with_ipv6_alone_serve_with_default_settings(scene):
     os.makedirs("/run/netns", exist_ok=True)
-    own_tmpfs("/run/netns")  # For its mount namespace, in which resolv.conf is replaced.
+    own_tmpfs("/run/netns")  # This also creates the mount namespace in which resolv.conf is replaced.
     with Hosts(3) as hosts:
         for host in (1, 2, 3):
             run(*hosts.on(host, "ip", "-4", "addr", "flush", "dev", "eth0"))
@@ -38,7 +38,7 @@ def test_hosts_with_ipv6_alone_serve_with_default_settings(scene):
         resolve_by_ipv6(scene, hosts)
         haproxy = HAProxy(scene)
         with open(haproxy.config, encoding="ascii") as f:
-            text = f.read().replace(f"127.0.0.1:{haproxy.http_port}", ":8080")  # As it is shipped.
+            text = f.read().replace(f"127.0.0.1:{haproxy.http_port}", ":8080")  # Use the shipped file's bind address.
         with open(haproxy.config, "w", encoding="ascii") as f:
             f.write(text)
         shoal_on(scene, hosts, 1, "proxy", {

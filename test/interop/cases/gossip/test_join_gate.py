@@ -1,4 +1,4 @@
-"""A new sidecar is not ready while a seed is there that it cannot join."""
+"""Tests that a new sidecar stays unready while it can reach a gossip seed but cannot join that seed's cluster."""
 import base64
 import signal
 
@@ -10,7 +10,7 @@ WRONG_KEY = base64.b64encode(bytes(32)).decode()
 
 
 def proxy(scene, number, timing=None, **gossip):
-    """A sidecar at 127.0.0.NUMBER with a HAProxy of its own."""
+    """Starts a sidecar that gossips on 127.0.0.<number>, together with its own HAProxy."""
     haproxy = scene.haproxy(name=f"haproxy{number}")
     own = {"bind": f"127.0.0.{number}:7946", "join": ["proxies.shoal.test"], "key": KEY_TEXT, **gossip}
     more = merged(with_http(), {"gossip": own, "gossip.timing": timing})
@@ -35,12 +35,12 @@ def list_proxies(names, *numbers):
 @test(seconds=60)
 def test_new_proxies_with_a_wrong_key_stay_unready_beside_good_ones_which_stay_ready(scene):
     names = network_with_names(scene)
-    first = proxy(scene, 1)  # The name does not exist yet.
+    first = proxy(scene, 1)  # The seeds' DNS name does not resolve yet.
     wait_ready(first)
     list_proxies(names, 1, 2, 3, 4)
     wrong = [proxy(scene, number, key=WRONG_KEY) for number in (2, 3)]
     wrong[0].wait_status("proxy3", "alive", 10)
-    later = proxy(scene, 4)  # Two seeds refuse it, but it has found the cluster.
+    later = proxy(scene, 4)  # The two seeds with the wrong key reject this sidecar, but it joins through the first.
     wait_ready(later)
     wait_shown(wrong[0], "join", r"the seed 127\.0\.0\.1:7946 is reachable but cannot be joined: .*key", is_ready=False)
     check_lives(wrong[0])
@@ -54,7 +54,7 @@ def test_new_proxies_with_a_wrong_key_stay_unready_beside_good_ones_which_stay_r
 @test(seconds=60)
 def test_the_first_proxy_is_ready_once_its_stale_seeds_were_tried_and_joinedz_follows_haproxy(scene):
     names = network_with_names(scene)
-    list_proxies(names, 1, 2, 3)  # Itself, a host that hangs, and nobody.
+    list_proxies(names, 1, 2, 3)  # The seeds are the proxy itself, a frozen member, and an unused address.
     hangs = scene.member("hangs", more={"gossip": {"bind": "127.0.0.2:7946"}})
     hangs.signal(signal.SIGSTOP)
     first = proxy(scene, 1, timing={"tcp_timeout": "3s"})
@@ -67,7 +67,8 @@ def test_the_first_proxy_is_ready_once_its_stale_seeds_were_tried_and_joinedz_fo
 
 @test(seconds=90)
 def test_a_new_proxy_that_dns_moves_to_has_the_tasks_before_it_is_ready(scene):
-    """The old proxy lives on, so no task has a reason to hurry, and the new one's only seed is itself."""
+    """The new proxy's only seed is itself, so the tasks have to find it through DNS. They must do so even though the
+    old proxy is still alive."""
     names = network_with_names(scene)
     list_proxies(names, 1)
     old = proxy(scene, 1, profile="lan")

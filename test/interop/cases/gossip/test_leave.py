@@ -1,4 +1,4 @@
-"""What a task says of its leave is what the others have seen."""
+"""Tests that a task logs "left the cluster" if other members saw it join and leave, but not if it reached no member."""
 from rig import Say, check, free_port, test
 
 ENDS = {"worker": {"command": ["sh", "-c", "exit 3"]}}
@@ -14,7 +14,7 @@ def test_a_task_that_has_met_nobody_does_not_say_that_it_has_left_the_cluster(sc
 
 @test(seconds=60)
 def test_a_worker_that_ends_at_once_leaves_no_member_that_fails_later(scene):
-    """Some of them end in the middle of their first exchange with the seed."""
+    """Some of these tasks exit while they are still joining the seed."""
     seed = scene.member("seed", profile="local")
     names = [f"short-{i}" for i in range(6)]
     for name in names:

@@ -1,4 +1,5 @@
-"""The Go prototype beside shoal: its tasks and sidecars in one cluster with ours, its servers in one HAProxy."""
+"""Tests migration from shoal's Go prototype. Simulated tasks and sidecars of the prototype share a cluster and a
+HAProxy with the current shoal."""
 import json
 import socket
 import threading
@@ -10,7 +11,7 @@ from rig.gossip.peer import Peer
 from rig.gossip.wire import announce, field
 from rig.limits import ENDLESS_STOP
 
-# Dies of SIGTERM at once, as most do. Answers /N after N seconds.
+# This worker exits immediately on SIGTERM, as most servers do. It responds to GET /N after N seconds.
 ABRUPT = """
 import http.server, socket, time
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -25,7 +26,7 @@ server.serve_forever()
 
 
 class Service:
-    """Something that listens; HAProxy's and the sidecar's connections are enough for it."""
+    """Listens without ever accepting, which is enough to pass the TCP checks of HAProxy and the sidecar."""
 
     def __init__(self):
         self._socket = socket.socket()
@@ -35,7 +36,7 @@ class Service:
 
 
 def until_accepted(peer, sidecar, payload, what):
-    """Asks as a task does, each time anew; the last answer."""
+    """Repeats an announcement, as a task does, until the sidecar accepts it. Returns the sidecar's last response."""
     last = {}
 
     def accepted():
@@ -56,11 +57,12 @@ def test_a_peer_that_numbers_nothing_departs_and_comes_back_as_often_as_it_likes
     service = Service()
     peer = Peer("go", free_port())
     peer.join(sidecar.port)
-    # No start_id and no seq, as the prototype's tasks; and what those say that were given no pool.
+    # The prototype's announcements have no start_id or seq, and name "<none_backend>" if no backend is configured.
     word = announce(service.port, "<none_backend>")
     until_accepted(peer, sidecar, word, "the first announce accepted")
     for turn in (1, 2):
-        # A worker of ours would be out by now; this one goes on to answer solicits with what it was.
+        # Unlike a current task, this peer still responds with its old announcement if the sidecar queries it after
+        # "depart".
         wait_until(lambda: peer.query(sidecar.port, "depart", field(2, service.port)) is not None
                    and not haproxy.in_rotation("go"), 10, f"departed, {turn}")
         until_accepted(peer, sidecar, word, f"announced again after depart {turn}")
@@ -92,7 +94,8 @@ def row_of(haproxy, name):
 
 @test(seconds=90)
 def test_what_a_go_sidecar_left_in_haproxy_is_said_and_taken_over_where_that_is_allowed(scene):
-    """HAProxy outlives its Go sidecar, and its tasks go on under ours. Not one request fails, to the last step."""
+    """Replaces the Go sidecar with the current sidecar while HAProxy and the tasks keep running. No request may
+    fail."""
     haproxy = scene.haproxy(bare=True)
     go = GoSidecar(haproxy)
     tasks = [scene.task([go.gossip], name) for name in ("node-a", "node-b")]
@@ -100,7 +103,8 @@ def test_what_a_go_sidecar_left_in_haproxy_is_said_and_taken_over_where_that_is_
         wait_served_by_go(haproxy, task)
     go.close()
     load = Load(haproxy.http_port, seconds=60, clients=6)
-    seeds = {"gossip": {"join": [task.gossip for task in tasks]}}  # The hand-made member tells nobody of others.
+    # The simulated Go sidecar did not introduce the tasks to each other, so both must be seeds.
+    seeds = {"gossip": {"join": [task.gossip for task in tasks]}}
     first = scene.sidecar(haproxy, more=seeds)
     haproxy.wait_in_rotation("node-a", "node-b")
     wait_until(lambda: first.log.count("server that is not shoal's") == 2, 10, "both said")

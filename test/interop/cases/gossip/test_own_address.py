@@ -1,5 +1,5 @@
-"""The address that a node tells the others: on a machine where everything runs together, and on one that gets another
-address while it runs."""
+"""Tests which address a member advertises by gossip, both when everything runs on one host and when a host's address
+changes at run time."""
 import json
 
 from rig import POOL, PYTHON, WORKER, Say, check, hold_true, own_tmpfs, serves_at, test, wait_until
@@ -8,7 +8,7 @@ from rig.hosts import Hosts, agent_on, answers, haproxy_on, member_on, run, shoa
 
 
 def told(shoal, since=0):
-    """What the node says that it tells the others."""
+    """Returns the advertised IP address from the member's log."""
     return json.loads(shoal.log.wait_for('"event":"gossip address"', 5, since=since))["advertise"].rsplit(":", 1)[0]
 
 
@@ -17,13 +17,14 @@ def addresses(haproxy, *tasks):
 
 
 def member_at(shoal, place):
-    """Name and status of whoever is said to be there."""
+    """Returns (name, status) of the member that `shoal` lists at the address `place`, or (None, None)."""
     return next(((name, m["status"]) for name, m in shoal.members().items() if m["addr"] == place), (None, None))
 
 
 @test(seconds=90)
 def test_a_task_whose_seed_is_localhost_is_served_by_that_sidecar_and_by_others(scene):
-    """Nothing is set but the seed, in words that people use for this machine; the first comes before its sidecar."""
+    """No task is configured with its own address, and the seeds are common ways to write localhost. The first task
+    starts before the sidecar."""
     with Hosts(2) as hosts:
         haproxy = haproxy_on(scene, hosts, 1)
         early = task_on(scene, hosts, 1, "early", join="localhost")
@@ -35,7 +36,7 @@ def test_a_task_whose_seed_is_localhost_is_served_by_that_sidecar_and_by_others(
         haproxy.wait_in_rotation("early", *seeds)
         check(addresses(haproxy, "early", *seeds) == {"10.77.0.1"}, f"the servers are {haproxy.servers()}")
         check(answers(hosts, 1, 8) == {"early", *seeds}, "not all answered")
-        # A member on another machine reaches all of them.
+        # A member on another host can reach all the tasks.
         other = member_on(scene, hosts, 2, "other", join="10.77.0.1")
         for name in ("early", *seeds):
             other.log.wait_for(Say.of(Say.MEMBER_JOINED, name), 10)
@@ -55,7 +56,8 @@ def test_a_cluster_on_loopback_stays_there(scene):
 
 @test(seconds=60)
 def test_a_task_takes_the_address_by_which_its_own_sidecar_is_known(scene):
-    """Of a host with two: other sidecars may reach that one alone."""
+    """The host has two addresses, and remote sidecars might reach only the address that the local sidecar
+    advertises."""
     with Hosts(1) as hosts:
         hosts.second_interface(1)
         haproxy = haproxy_on(scene, hosts, 1)
@@ -67,7 +69,8 @@ def test_a_task_takes_the_address_by_which_its_own_sidecar_is_known(scene):
 
 @test(seconds=60)
 def test_a_task_that_listens_on_one_address_tells_that_one(scene):
-    """A proxy connects to the address that gossip tells, and nobody listens on the others."""
+    """HAProxy connects to the advertised address, so the task must advertise the address on which its worker
+    listens."""
     with Hosts(1) as hosts:
         hosts.second_interface(1)
         haproxy = haproxy_on(scene, hosts, 1)
@@ -108,9 +111,12 @@ def test_a_task_whose_host_gets_another_address_is_served_there(scene):
         wait_until(lambda: serves_at(haproxy, "10.77.0.22"), 10, "the task in rotation at its new address")
         check(answers(hosts, 1, 2) == {"task"}, "nobody answered there")
         wait_until(lambda: member_at(agent, "10.77.0.22:7947")[1] == "alive", 10, "the agent to know")
-        agent.wait_status("task", "left", 5)  # The old name: not failed, so nobody waits for it.
+        # The task rejoins under a new name. Its old name must be "left", not "failed", so that no member waits for it
+        # to return.
+        agent.wait_status("task", "left", 5)
         wait_until(lambda: complaint_of(task, "--ready") is None, 5, "health --ready")
-        # Without any it says so, and what it was; and takes the next one, however late.
+        # While the host has no address, `shoal health` fails and names the lost address. The task adopts the next
+        # address even after gossip has declared the task failed.
         run(*hosts.on(2, "ip", "-4", "addr", "flush", "dev", "eth0"))
         for words in ((), ("--ready",)):
             wait_until(lambda w=words: "10.77.0.22" in (complaint_of(task, *w) or ""), 5,
@@ -143,7 +149,7 @@ def test_a_sidecar_whose_host_gets_another_address_keeps_its_tasks(scene):
 
 @test(seconds=60)
 def test_a_sidecar_that_may_tell_one_address_alone_says_that_its_host_has_lost_it(scene):
-    """And goes on: whoever ended it would end its HAProxy too."""
+    """The sidecar becomes unready but stays healthy, because an orchestrator that killed it would also kill HAProxy."""
     with Hosts(1) as hosts:
         haproxy = haproxy_on(scene, hosts, 1)
         proxy = sidecar_on(scene, hosts, 1, haproxy, bind="10.77.0.1:7946")

@@ -1,4 +1,5 @@
-"""A second IPv4 address in the subnet of the first. Linux prefers the first as the source, even towards the second."""
+"""Tests advertising a secondary IPv4 address in the same subnet as the primary address. Linux prefers the primary
+address as the source, even for packets to the secondary address."""
 from rig import check, hold_true, serves_at, test, wait_until
 from rig.cli.health import complaint_of
 from rig.hosts import Hosts, haproxy_on, run, sidecar_on, task_on

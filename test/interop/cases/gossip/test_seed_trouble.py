@@ -1,4 +1,4 @@
-"""A seed that cannot be joined: the true reason, and the next one when it changes."""
+"""Tests that a member logs the correct reason why it cannot join a seed, and logs again when the reason changes."""
 import json
 
 from rig import check, test
@@ -8,7 +8,7 @@ SEED, NOBODY = "10.77.0.1:7946", "10.77.0.99:7946"
 
 
 def trouble(shoal, seed, since=0):
-    """(what it says next of that seed, where the log went on)."""
+    """Waits for a log line about a failure to reach `seed`. Returns the reason and the current position in the log."""
     line = shoal.log.wait_for(f'"event":"cannot reach a seed yet[^"]*","seed":"{seed}"', 20, since=since)
     return json.loads(line)["reason"], shoal.log.mark()
 

@@ -1,5 +1,5 @@
-"""Who can join a cluster without a key, and what shoal says about that. The public addresses are from the range for
-documentation, and exist only in the test's own network namespaces."""
+"""Tests who can join a cluster that has no gossip key, and how shoal warns about it. The public addresses come from a
+range reserved for documentation, and exist only in the tests' network namespaces."""
 import os
 import pathlib
 import signal
@@ -99,7 +99,8 @@ def test_public_needs_key_refuses_only_public_members_and_only_without_a_key(sce
         guarded.wait_status("own", "alive", 20)
         member(scene, hosts, 2, "neighbour", role="task", join=["10.77.0.1"])
         guarded.wait_status("neighbour", "alive", 20)
-        # A member without the setting lets the stranger in, and gossips about it.
+        # The task "own" lacks gossip.public_needs_key, so it admits a member with a public address and gossips about
+        # it.
         stranger = member(scene, hosts, 2, "relayed", bind="203.0.113.2:8001", join=["203.0.113.1:7947"])
         stranger.wait_status("guarded", "alive", 20)
         hold_true(lambda: guarded.status_of("relayed") is None, 2, "the stranger stays out")

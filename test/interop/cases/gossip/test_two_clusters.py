@@ -1,5 +1,6 @@
-"""Production and staging in one network, with the same key or none and default timing. Addresses pass from one to the
-other, and the clusters stay apart. Only an explicit join or a seed brings them together."""
+"""Tests that a production cluster and a staging cluster in one network stay separate when one reuses the other's
+addresses. Only an explicit join or a configured seed may merge them. Both use the default gossip timing, and either the
+same key or no key."""
 import shutil
 
 from rig import check, hold_true, http_get, merged, own_network, released, test, wait_until
@@ -8,12 +9,12 @@ from rig.cli.http_port import sample
 from rig.clients import Load
 from rig.gossip.snapshot import alive_in, snapshot_of
 
-# Longer than it takes to call a member failed, plus one of serf's rounds of reconnecting, which come every 30 s.
+# This covers the time to declare a member failed, plus serf's 30 s interval between attempts to reconnect to it.
 REMEMBERED_SECONDS = 45
 
 
 class Environment:
-    """A HAProxy with its sidecar, which is the only seed of its members."""
+    """Runs one cluster's HAProxy and sidecar. The sidecar is the only seed for the cluster's other members."""
 
     def __init__(self, scene, name, host):
         self.scene, self.name = scene, name
@@ -42,7 +43,7 @@ class Environment:
 
 
 def are_apart(scene):
-    """No shoal that runs knows a member of another environment."""
+    """Returns true if no running shoal knows a member of another environment."""
     return all({m["tags"].get("env") for m in shoal.get("/v1/members")["members"]} ==
                {shoal.settings["node"]["tags"]["env"]} for shoal in scene.shoals if shoal.running())
 
@@ -65,14 +66,15 @@ def test_staging_members_at_the_addresses_of_killed_production_members_stay_in_s
     production.wait_serves(10, 11, 12)
     for member in doomed:
         production.proxy.wait_status(member.node, "alive", 20)
-    # Without one, a kill goes unnoticed for a moment, and HAProxy's check can pass at the address's next owner.
+    # A lifeline is a TCP connection whose closing shows the sidecar that a task has died. Without it, the kill would go
+    # unnoticed for a moment, and HAProxy's health check could pass against the address's next owner.
     wait_until(lambda: lifelines(production.proxy) == 3, 20, "the lifelines", every=0.1)
     for member in doomed:
         member.kill()
     production.wait_serves(10)
     load = Load(production.haproxy.http_port, REMEMBERED_SECONDS + 60, rate=40)
     staging.task(11)
-    staging.task(12, node="host-12")  # Named after its host, like the one before.
+    staging.task(12, node="host-12")  # This task also reuses the killed production task's node name.
     staging.sidecar("staging-13", 13)
     staging.wait_serves(11, 12, 20)
     hold_true(lambda: are_apart(scene), REMEMBERED_SECONDS, "the clusters are apart", every=0.5)
@@ -122,7 +124,7 @@ def test_a_stock_agent_at_a_remembered_address_is_not_joined_until_somebody_says
 
 @test(seconds=90, home="extra", needs_released=True)
 def test_two_clusters_of_50a9a1b_do_merge_by_a_reused_address(scene):
-    """What the tests above would see of a merge."""
+    """Proves that are_apart() detects a merge, by running an old release that has the bug."""
     own_network()
     old = released.program_of("50a9a1b")
     production, staging = Environment(scene, "production", 1), Environment(scene, "staging", 2)

@@ -1,4 +1,5 @@
-"""What keeps the servers from HAProxy's file, or the file from HAProxy, is shown everywhere and clears by itself."""
+"""Tests faults that keep the sidecar from writing haproxy.cfg, or HAProxy from loading it. The sidecar must report each
+fault, and recover by itself once the fault is repaired."""
 import dataclasses
 import os
 import pathlib
@@ -15,7 +16,7 @@ from rig.haproxy.written_file import MARKER, Reloading
 
 
 class Proxy(Reloading):
-    """A HAProxy and its sidecar, with the written file on a small file system of its own."""
+    """Runs a HAProxy and its sidecar. The sidecar writes haproxy.cfg to a small tmpfs of its own."""
 
     def __init__(self, scene, name):
         super().__init__(scene, name=name)
@@ -42,7 +43,7 @@ class Proxy(Reloading):
 @dataclasses.dataclass
 class Case:
     name: str
-    make: typing.Callable  # Before the sidecar's start, with HAProxy running.
+    make: typing.Callable  # Creates the fault. It is called after HAProxy starts and before the sidecar starts.
     repair: typing.Callable
     cause: str
     reason: str
@@ -78,7 +79,7 @@ def misspell_after_a_good_one(proxy):
 
 
 def play(scene, cases):
-    """All cases side by side, with one task."""
+    """Runs all cases concurrently. Each has its own HAProxy and sidecar, and they share one task."""
     proxies = [Proxy(scene, case.name) for case in cases]
     for case, proxy in zip(cases, proxies):
         proxy.start_haproxy()
@@ -93,7 +94,7 @@ def play(scene, cases):
         proxy.shoal.start()
     scene.task(proxies[0].shoal, "one")
     for case, proxy in zip(cases, proxies):
-        if not case.is_ready:  # At once, although the cause may take long to be certain.
+        if not case.is_ready:  # The sidecar must become unready quickly, even if it needs longer to diagnose the cause.
             proxy.shoal.log.wait_for('"event":"task announced"', 30)
             wait_until(lambda p=proxy: ask(p.shoal, "health", "--ready")[0] == 1, 8, f"{case.name} unready", every=0.2)
     for case, proxy in zip(cases, proxies):
@@ -147,7 +148,8 @@ def reload_by_pid_file(proxy):
 
 
 def write_elsewhere(proxy):
-    """As a HAProxy has it whose container mounts the file alone: it goes on seeing the first one."""
+    """Makes the sidecar write a file that HAProxy does not read. This simulates a container that bind-mounts only
+    haproxy.cfg, and so keeps seeing the original file."""
     proxy.file = os.path.join(proxy.folder, "other.cfg")
     shutil.copy(proxy.template, proxy.file)
 

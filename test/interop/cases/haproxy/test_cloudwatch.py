@@ -1,4 +1,4 @@
-"""The metrics for CloudWatch, against requests that the tests count themselves."""
+"""Tests the CloudWatch metrics by comparing them with the requests that each test sends."""
 import concurrent.futures
 import contextlib
 import http.client
@@ -18,7 +18,7 @@ from rig.workers import write_status
 
 
 def send(port, count, path="/", host=POOL, status=200):
-    """Sends the requests over one connection, as far as HAProxy keeps it open."""
+    """Sends `count` requests, and reuses the connection for as long as HAProxy keeps it open."""
     with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=30)) as client:
         for _ in range(count):
             client.request("GET", path, headers={"Host": host})
@@ -28,7 +28,7 @@ def send(port, count, path="/", host=POOL, status=200):
 
 
 def wait_tasks(shoal, count, backend=POOL):
-    """Returns the lines from the time on when that many tasks serve."""
+    """Waits until the published TaskCount equals `count`. Returns a reader for the metrics published after that."""
     published = Published(shoal)
     wait_until(lambda: [line["TaskCount"] for line in published.lines(backend)[-2:]] == [count] * 2, 30,
                f"TaskCount {count} for {backend}", every=0.1)
@@ -65,7 +65,7 @@ def test_cloudwatch_gets_requests_errors_and_times_of_the_tasks_that_serve(scene
     check(not any("ResponseTime" in line for line in published.lines("empty")), "a 503 of HAProxy's has a time")
     published.check_sums("db", RequestCount=5, RequestCountPerTask=5, ErrorCount=0)
 
-    standby.stop()  # It would take the place of the task that leaves.
+    standby.stop()  # Otherwise this task, which has 0% of the traffic, would replace the task that stops below.
     held = HeldRequest(scene, haproxy.http_port)
     leaving = next(task for task in tasks if task.name == held.worker)
     leaving.signal(signal.SIGTERM)
@@ -130,10 +130,11 @@ def test_cloudwatch_gets_the_last_requests_of_a_proxy_that_stops(scene):
     published = Published(proxy)
     serving_task(scene, proxy, "shop-1", "shop.test", backend="shop")
     send(proxy.http_port, 20, host="shop.test")
-    serving_task(scene, proxy, "admin-1", "admin.test", backend="admin")  # This reloads HAProxy.
+    serving_task(scene, proxy, "admin-1", "admin.test", backend="admin")  # Adding a backend reloads HAProxy.
     send(proxy.http_port, 3, host="other.test", status=404)
     send(proxy.http_port, 10, host="admin.test")
-    with socket.create_connection(("127.0.0.1", proxy.http_port)):  # With an idle client, shoal ends HAProxy.
+    # This idle connection keeps HAProxy from exiting by itself, so shoal has to terminate it.
+    with socket.create_connection(("127.0.0.1", proxy.http_port)):
         check(proxy.stop() == 0, "the proxy has failed")
     published.check_sums("shop", RequestCount=20, RequestCountPerTask=20)
     published.check_sums("admin", RequestCount=10, RequestCountPerTask=10)

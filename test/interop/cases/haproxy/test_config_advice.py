@@ -1,4 +1,7 @@
-"""What `shoal doctor` says about haproxy.cfg is true of the real HAProxy, and its advice cures it."""
+"""Tests with a real HAProxy that the problems that `shoal doctor` finds in haproxy.cfg exist, and that its fixes work.
+
+The hold is a Lua rule that makes requests wait while a backend has no servers. The hand-over forwards requests from the
+old HAProxy process to the new process after a reload."""
 import collections
 import os
 import pathlib
@@ -24,14 +27,14 @@ def append(haproxy, *lines):
 
 
 def static_worker(name):
-    """A frontend that answers with its name: its port and its section."""
+    """Returns the port and the configuration of a frontend that responds with `name` in the X-Worker header."""
     port = free_port()
     return port, (f"frontend {name}\n    bind 127.0.0.1:{port}\n"
                   f"    http-request return status 200 hdr X-Worker {name}\n")
 
 
 def quoted(finding, start):
-    """The lines that the finding says to write."""
+    """Returns the snippets in the finding's suggested fix that are in backticks and begin with `start`."""
     return re.findall(rf"`({start}[^`]*)`", finding["fix"])
 
 
@@ -47,7 +50,7 @@ def expect_nothing(sidecar):
 
 
 def finding_of(scene, haproxy, pattern, severity):
-    """Of a sidecar that runs only for this, and adds no server."""
+    """Starts a temporary sidecar without tasks, and returns doctor's finding that matches `pattern`."""
     sidecar = scene.sidecar(haproxy)
     finding = expect(sidecar, pattern, severity)
     sidecar.kill()
@@ -63,7 +66,8 @@ def patch(scene, haproxy):
 
 
 def hand_over(haproxy, backends=(POOL,)):
-    """The answers to requests that wait during a reload. Afterwards HAProxy runs with the file as it was."""
+    """Reloads HAProxy while one request waits for each backend, and returns the responses. Restores HAProxy's
+    configuration afterwards."""
     config = pathlib.Path(haproxy.config)
     text = config.read_text()
     answers = answers_across_a_reload(haproxy, backends, with_servers(text, backends))
@@ -110,7 +114,8 @@ def test_doctor_finds_a_hand_over_that_user_and_chroot_keep_from_its_socket(scen
     finding = finding_of(scene, haproxy, "may not connect", "warning")
     check(hand_over(haproxy) == [503], "the request got through")
     edit(haproxy, f"bind unix@{socket}", f"bind unix@{socket} {quoted(finding, 'user')[0]}")
-    wait_for_master(haproxy.pid)  # Else it dies at once, and its worker may outlive it.
+    # A master that is still starting dies immediately on SIGTERM, and may leave its child process running.
+    wait_for_master(haproxy.pid)
     haproxy.program.signal(signal.SIGTERM)
     haproxy.program.wait(20)
     haproxy.start()
@@ -186,18 +191,20 @@ def test_doctor_finds_a_backup_server(scene):
 
 
 def status_when_a_server_comes(haproxy, port, path, backend):
-    """Of a request to a HAProxy that has just started, whose server `late` is enabled when it waits or has failed."""
+    """Starts HAProxy, sends a request, and enables the server `late` up to 1 s later. Returns the response's status, or
+    None if the connection fails."""
     status = []
 
     def request():
         try:
-            status.append(http_get(port, path, timeout=15)[0])  # Longer than any `inspect-delay` here.
+            # The timeout exceeds every `inspect-delay` in these tests.
+            status.append(http_get(port, path, timeout=15)[0])
         except OSError:
             status.append(None)
     haproxy.start()
     client = threading.Thread(target=request)
     client.start()
-    client.join(1)  # Time itself has to pass: a request that is not held has failed by then.
+    client.join(1)  # If HAProxy does not make the request wait, the request fails within this second.
     haproxy.tell(f"enable server {backend}/late")
     client.join()
     return status[0]
