@@ -1,13 +1,15 @@
 #!/usr/bin/python3
-"""A worker that dies at once on SIGTERM, so that whatever is in flight then fails.
+"""Runs a test worker that exits immediately on SIGTERM, so that any request in flight fails.
 
     abrupt_worker.py NAME LOG [h2] [late]
 
-Serves HTTP/1.1, or HTTP/2 without TLS, on each descriptor that it is given, else on SHOAL_PORT. `?ms=N` is answered
-after N milliseconds; with `&early` the head of the answer comes at once (HTTP/1.1). `/status` fails while the file
-LOG.PID.sick exists. LOG gets a line for the start and for each request. With `late` it takes no notice of
-SIGTERM for two seconds, as a worker that is busy with something else.
-"""
+The worker serves on every socket passed through LISTEN_FDS, or on SHOAL_PORT if there is none. It speaks HTTP/1.1, or
+cleartext HTTP/2 with `h2`. With `late`, it keeps serving for two seconds after SIGTERM, like a busy worker.
+
+The query `?ms=N` delays the response by N milliseconds. Adding `&early` sends the headers at once and delays only the
+body (HTTP/1.1 only). `/status` returns 503 while the file LOG.PID.sick exists.
+
+The worker appends a JSON line to LOG at startup and for each request with `ms`."""
 import contextlib
 import json
 import os
@@ -55,7 +57,7 @@ def serve_http2(connection, reader):
         connection.sendall(len(payload).to_bytes(3, "big") + struct.pack(">BBI", kind, flags, stream) + payload)
 
     def answer(stream, block):
-        work(block)  # HAProxy sends the path as it is, without Huffman's code.
+        work(block)  # HAProxy does not Huffman-encode the path, so the raw header block can be searched.
         with contextlib.suppress(OSError):
             send(HEADERS, END_HEADERS | END_STREAM, stream, b"\x88\x00\x08x-worker%c%s" % (len(NAME), NAME.encode()))
 

@@ -1,10 +1,10 @@
-"""The chaos test's clients: a steady, seeded stream of requests for each backend through each proxy, with a ledger.
+"""Generates the chaos test's load: a steady pseudo-random stream of requests for each backend through each proxy.
 
     chaos_client.py LEDGER SEED SECONDS_AT_MOST BACKEND,... PROXY,... LONG_REQUESTS_A_SECOND
 
-A request is sent when it is due, whether or not earlier ones have been answered. After SIGTERM no more are sent, and
-the program ends with the last answer. If a backend sets cookies, a few further requests return with one of them.
-"""
+The result of each request is written to the file LEDGER as a JSON line. Requests are sent on schedule, whether or not
+earlier ones have completed. If a backend sets persistence cookies, a few extra requests carry one of those cookies. On
+SIGTERM, the program stops sending, waits for the outstanding responses and exits."""
 import asyncio
 import itertools
 import json
@@ -14,13 +14,13 @@ import sys
 import time
 
 PORT = 8080
-TIMEOUT = 45  # Above HAProxy's own.
-# (method, requests a second, the longest time that the worker takes)
+TIMEOUT = 45  # A request times out after this many seconds, which is longer than HAProxy's timeouts.
+# Each kind of request is (method, requests per second, the worker's maximum delay in seconds).
 KINDS = (("GET", 14, 0), ("GET", 3, 1), ("POST", 3, 0))
-LONGEST = 9  # A long request is a POST that takes up to so many seconds.
-BOUND_RATE = 2  # So many requests a second carry a cookie.
-IDLE = 1  # A connection is not used again after so long.
-STALL = 0.25  # A timer that is so late says that the machine has stalled.
+LONGEST = 9  # A long request is a POST that takes up to this many seconds.
+BOUND_RATE = 2  # This many requests per second carry a cookie, for each proxy and backend.
+IDLE = 1  # A connection that has been idle for this many seconds is not reused.
+STALL = 0.25  # A timer that fires this many seconds late is recorded as a stall of the machine.
 
 
 class Clients:
@@ -28,8 +28,8 @@ class Clients:
         self._ledger = ledger
         self._ids = itertools.count()
         self._pending = set()
-        self._idle = {}  # By proxy: (since when, reader, writer).
-        self._cookies = {}  # For each backend, this has the cookie of every address that has served it.
+        self._idle = {}  # Maps each proxy to its idle connections, as (idle since, reader, writer).
+        self._cookies = {}  # Maps each backend to {server address: persistence cookie}.
 
     def _write(self, **entry):
         print(json.dumps(entry), file=self._ledger, flush=True)
@@ -63,7 +63,9 @@ class Clients:
             status, headers = await asyncio.wait_for(self._exchange(proxy, text, keeps_alive), TIMEOUT)
         except (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError):
             status, headers = 0, {}
-        if "set-cookie" in headers and headers.get("x-stopping") == "0":  # An old process may name the hand-over.
+        # Ignore cookies from an HAProxy process that is stopping after a reload. It may have forwarded the request to
+        # the new process, in which case x-address is not a worker's address.
+        if "set-cookie" in headers and headers.get("x-stopping") == "0":
             self._cookies.setdefault(backend, {})[headers["x-address"]] = headers["set-cookie"].partition(";")[0]
         self._write(event="request", id=number, proxy=proxy, backend=backend, method=method, seconds=seconds, sent=sent,
                     ended=time.monotonic(), status=status, task=headers.get("x-task"),
@@ -79,7 +81,8 @@ class Clients:
         method, rate, longest = kind
         while True:
             await asyncio.sleep(rng.uniform(0.5, 1.5) / rate)
-            # HAProxy reuses its connections to workers only for clients that reuse theirs.
+            # Half of the requests use keep-alive, because HAProxy reuses its connections to workers only for clients
+            # that reuse their own connections.
             seconds, keeps_alive = round(rng.uniform(0, longest), 2), rng.random() < 0.5
             self._send(proxy, backend, method, seconds, keeps_alive)
 

@@ -1,4 +1,4 @@
-"""Which service gets a request, and what becomes of a route when its tasks change."""
+"""Tests which service `shoal proxy` sends a request to, and what happens to a route when its tasks change."""
 import json
 
 from rig import check, hold_true, test, wait_until
@@ -89,7 +89,7 @@ def test_a_backend_has_the_union_of_its_tasks_routes_without_a_reload(scene):
 
 @test()
 def test_a_rival_is_refused_until_the_owner_has_no_tasks(scene):
-    """As when a service is renamed."""
+    """Two backends ask for the same route, as happens when a service is renamed."""
     proxy = Proxy(scene)
     owner = serving_task(scene, proxy, "owner", APP, backend="old")
     rival = routed_task(scene, proxy, "rival", APP, backend="new")

@@ -1,4 +1,4 @@
-"""`shoal routes` and `shoal doctor` where no shoal runs, as in a one-off task on Fargate."""
+"""Tests `shoal routes` and `shoal doctor` on a host where no shoal runs, such as a one-off Fargate container."""
 import base64
 import json
 import os
@@ -15,7 +15,8 @@ APP, OLD, PINNED = "app.example.com", "old.example.com", "pinned.example.com"
 
 
 class Outside:
-    """Runs commands that know only the key and the way to the cluster: a member for `--join`, or etcd's settings."""
+    """Runs commands that have no control socket. They get only the gossip encryption key, and either a member's address
+    for `--join` or etcd's endpoints."""
 
     def __init__(self, scene, seed=None, source=None):
         self.pipeline = Pipeline()
@@ -33,7 +34,7 @@ class Outside:
 
 
 def retire(scene, proxies, more=None):
-    """Leaves the route OLD without a task at all proxies."""
+    """Starts and stops a task for the route `OLD`, so that every proxy has the route but no task for it."""
     task = routed_task(scene, [] if more else proxies, "old", OLD, more=more)
     for proxy in proxies:
         proxy.wait_serving(task)
@@ -108,7 +109,8 @@ def test_ten_thousand_long_routes_are_listed_from_outside(scene):
     own_run_directory()
     cluster = etcd.Cluster(scene)
     source = cluster.settings(gossip=True, value="json")
-    # Random paths compress badly, so the list also needs several parts in etcd.
+    # Random paths compress badly, so the proxy must split its route list into several parts even when it responds
+    # through etcd.
     rng = random.Random(64)
     routes = [f"h{n}.example.com/{rng.randbytes(40).hex()}" for n in range(10_000)]
     cluster.put_many((f"{BASE}map/{route}", "retired 1767000000000 1767000000000") for route in routes)

@@ -1,6 +1,7 @@
-"""A task ends without a word, and another service gets its address and port. The backend's clients must not reach it.
+"""Tests that a backend's clients never reach another service that takes the address and port of a dead task.
 
-Host 1 has HAProxy and the sidecar, host 2 the address that is reused, host 3 the tasks that stay."""
+Host 1 runs HAProxy and the sidecar (`stage.proxy`). Host 2 has the address that is reused. Host 3 runs the tasks that
+stay alive."""
 import time
 
 from rig import POOL, Log, accepts_tcp, check, etcd, free_port, hold_true, merged, test, wait_until
@@ -38,7 +39,7 @@ def test_reused_address_a_new_sidecar_ends_the_slot_where_a_task_is_starting(sce
 
 @test(seconds=120)
 def test_reused_address_a_task_that_is_starting_ends_the_last_server_of_the_backend(scene):
-    """So soon that no check notices a gap."""
+    """The new task takes the address between two of HAProxy's health checks, so no check fails."""
     with Hosts(2) as hosts:
         stage = ReusedAddress(scene, hosts, server_options="check inter 60s")
         stage.vanish(stage.serving_task(2, "old"))
@@ -56,10 +57,11 @@ def after_a_silence(scene, **settings):
         stage.proxy.wait_status("old", "failed", 60)
         stage.foreign_task()
         wait_until(lambda: not stage.serves(2), 20, "the silent server out of rotation")
-        hold_true(lambda: not stage.serves(2), 2, "the silent server out of rotation")  # The sidecar sees that.
+        # Give the sidecar time to notice that the server is down.
+        hold_true(lambda: not stage.serves(2), 2, "the silent server out of rotation")
         hosts.heal(2)
         stage.check_not_reached()
-        stage.proxy.kill()  # Neither HAProxy alone nor the next sidecar brings it back.
+        stage.proxy.kill()  # The server must stay out while no sidecar runs, and after a new sidecar starts.
         stage.check_not_reached(1)
         stage.proxy.start()
         stage.check_not_reached(2)
@@ -105,14 +107,19 @@ def revived_by_haproxy_alone(scene, reloads):
         old.kill()
         wait_until(lambda: not stage.serves(2), 20, "HAProxy's check to fail")
         stage.foreign_task()
-        wait_until(lambda: stage.serves(2), 20, "HAProxy's check to pass")  # The window that remains.
+        # This is a known limit: while no sidecar runs, HAProxy sends requests to the address's new owner.
+        wait_until(lambda: stage.serves(2), 20, "HAProxy's check to pass")
         mark = stage.proxy.log.mark()
         stage.proxy.start()
         if reloads:
             stage.proxy.log.wait_for("HAProxy connected", 10, mark)
-            time.sleep(1.5)  # It has read HAProxy by then, and still waits for the tasks to speak.
+            # After this delay, the sidecar has read HAProxy's servers but is still waiting for tasks to announce
+            # themselves.
+            time.sleep(1.5)
             stage.start_haproxy("-sf", str(stage.haproxy.program.pid))
-            stage.proxy.log.wait_for("server out of rotation", 20, mark)  # The new process lacks it for a moment.
+            # The new HAProxy process starts without the server, so the check below could pass before the sidecar has
+            # decided anything. Wait for the sidecar's log first.
+            stage.proxy.log.wait_for("server out of rotation", 20, mark)
         wait_until(lambda: not stage.serves(2), 20, "the end of the old server")
         stage.check_not_reached(1)
 
@@ -138,7 +145,7 @@ def test_reused_address_the_state_file_restores_no_server_where_another_clusters
         stage.haproxy.kill()
         old.kill()
         stage.foreign_task()
-        hosts.drop(3, GOSSIP_ALONE)  # That alone keeps no server out.
+        hosts.drop(3, GOSSIP_ALONE)  # Blocked gossip alone must not prevent a server from being restored.
         stage.start_haproxy()
         stage.proxy.start()
         wait_until(lambda: "stays" in stage.check_not_reached(0.5), 20, "the server whose gossip is cut")

@@ -1,4 +1,5 @@
-"""task.backup: one server at a time gets the requests, the same one in every HAProxy and mode."""
+"""Tests task.backup. One server at a time gets the requests, and every HAProxy picks the same server, whichever way its
+sidecar manages the server list."""
 import pathlib
 import re
 import signal
@@ -16,7 +17,10 @@ LONG = "long-variations"
 
 
 class Database:
-    """`main` and the backups `b1` and `b2`, which come in the wrong order, behind a HAProxy in each mode."""
+    """Runs the task `main` and the backup tasks `b1` and `b2` behind one HAProxy for each of `modes`.
+
+    A mode is a way for the sidecar to manage servers. `b2` starts before `b1`, to show that backups are ranked by name
+    and not by start time."""
 
     def __init__(self, scene, modes, more=None, lines="", **options):
         self.proxies, self.sidecars = {}, []

@@ -1,4 +1,4 @@
-"""Servers that fail requests: what shoal says of them, and haproxy.eject."""
+"""Tests how shoal reports servers that fail requests, and how haproxy.eject takes them out of rotation."""
 import concurrent.futures
 import json
 import re
@@ -15,7 +15,7 @@ from rig.workers import EJECT, NAMES, FailingBackend
 
 
 def check_ejects(cluster, mode=100):
-    """t2 alone leaves, and no request fails after that."""
+    """Makes task t2 fail, and checks that only t2 is ejected and that no request fails afterwards."""
     with cluster.traffic() as traffic:
         traffic.wait(40)
         cluster.set(mode, "t2")
@@ -40,7 +40,7 @@ def test_eject_lets_few_errors_through_and_brings_the_server_back(scene):
         cluster.set(0, "t2")
         cluster.wait_serving(4)
         check("t2" in {worker for _, _, worker in traffic.wait(20)}, "t2 gets no requests")
-        # Not the 10 of a quiet machine: this one may keep the sidecar waiting.
+        # An idle machine sees at most about 10 errors. The limit is higher because load can delay the sidecar.
         check(len(traffic.failed()) <= 30, f"{len(traffic.failed())} errors")
         scene.say(f"one of four answers 500 at 40 requests a second: {len(traffic.failed())} errors")
 
@@ -176,7 +176,7 @@ def test_eject_off_still_reports_a_server_that_fails_and_one_that_hangs(scene):
     with cluster.traffic() as traffic:
         traffic.wait(120)
         for asked in (cluster.sidecar, cluster.tasks["t1"]):
-            # If HAProxy is slow to count, the list has the reading of a second ago.
+            # If HAProxy is slow to report its counters, the server list shows values that are a second old.
             wait_until(lambda a=asked: cluster.rows(a)["t2"]["traffic"]["requests"] > 20, 10, "the counts", every=0.2)
             of = {name: row["traffic"] for name, row in cluster.rows(asked).items()}
             check(of["t2"]["errors"] == of["t2"]["requests"] > 20 and of["t1"]["errors"] == 0, f"{of}")
@@ -212,13 +212,13 @@ def test_eject_is_said_in_servers_explain_doctor_and_metrics(scene):
 
 @test(seconds=120)
 def test_an_ejected_server_from_etcd_returns_only_when_its_lease_is_renewed(scene):
-    """Its task may have died, and another service have its address."""
+    """While the server was ejected, its task may have died and another service may have taken its address."""
     store = etcd.Cluster(scene)
     cluster = FailingBackend(scene, more=merged(EJECT, store.settings()), task=store.settings(ttl="60s"))
     with Traffic(cluster.haproxy.http_port, rate=20):
         cluster.set(100, "t2")
         cluster.sidecar.log.wait_for('"event":"server ejected"', 20)
-    cluster.tasks["t2"].signal(signal.SIGSTOP)  # Its worker goes on.
+    cluster.tasks["t2"].signal(signal.SIGSTOP)  # The task stops renewing its lease, but its worker keeps serving.
     cluster.set(0, "t2")
     cluster.sidecar.log.wait_for('"event":"server no longer ejected"', 20)
     hold_true(lambda: cluster.serving() == 3, 2, "out until its lease is renewed")

@@ -1,4 +1,4 @@
-"""A server that is only slow, and failures that an ejection would make worse."""
+"""Tests haproxy.eject with a server that is merely slow, and with failures that an ejection would make worse."""
 import json
 
 from rig import check, test, wait_until
@@ -9,7 +9,7 @@ from rig.workers import EJECT
 
 
 def one_turns_slow(service):
-    """(the slow task, the visitors)"""
+    """Starts four tasks under load and slows one of them down. Returns the slow task and the load generator."""
     slow = service.start("v1", 4)[1]
     visitors = service.visitors(20)
     visitors.next(40)
@@ -66,7 +66,9 @@ def test_eject_tells_a_cookie_client_with_a_broken_url_from_a_broken_server(scen
 
 
 def near_full_load(mode, seconds):
-    """Four servers manage 32 requests a second and get 30. One fails a third, which costs less than its absence."""
+    """Returns a test case in which four servers can handle 32 requests a second in total, and receive 30.
+
+    One server fails a third of its requests. Ejecting it would overload the other three and cause more failures."""
     def case(service):
         tasks = service.start("v1", 4, mode)
         visitors = service.visitors(30, patience=2)
@@ -81,7 +83,7 @@ def check_no_worse(scene, mode, seconds):
     failures = side_by_side(scene, dict.fromkeys(("with", "without"), near_full_load(mode, seconds)),
                             more={"haproxy.backend.with": EJECT["haproxy"]})
     scene.say(f"near full load {failures['with']} requests failed with ejection, {failures['without']} without")
-    # Finding out that the others cannot take over costs a few.
+    # Allow 20% more failures, because the sidecar must try an ejection to learn that it overloads the other servers.
     check(failures["with"] <= 1.2 * failures["without"], failures)
 
 

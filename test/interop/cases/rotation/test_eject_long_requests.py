@@ -1,4 +1,4 @@
-"""Requests that are long by design, on one server of a backend whose other server answers at once."""
+"""Tests that haproxy.eject distinguishes a server with long polls, streams or WebSockets from a server that hangs."""
 import contextlib
 import socket
 import time
@@ -18,7 +18,7 @@ def begin(port, path, cookie, more=""):
 
 
 def cookies_of(port):
-    """worker -> the cookie that binds a client to it."""
+    """Returns a dict from each worker's name to the cookie that binds a client to that worker."""
     return dict(ask(port) for _ in range(40))
 
 
@@ -38,7 +38,8 @@ def test_eject_leaves_a_server_with_long_polls_streams_and_websockets_in(scene):
 
     with contextlib.ExitStack() as polls:
         for count, seconds in ((4, 4), (30, 3)):
-            hold_true(nobody_is_ejected, 1, "both stay", every=0.05)  # HAProxy's counters are read meanwhile.
+            # Give the sidecar time to read HAProxy's counters before more long polls begin.
+            hold_true(nobody_is_ejected, 1, "both stay", every=0.05)
             for _ in range(count):
                 polls.enter_context(begin(port, "/slow?ms=25000", cookies["busy"]))
             hold_true(nobody_is_ejected, seconds, f"it stays with {count} long polls", every=0.05)

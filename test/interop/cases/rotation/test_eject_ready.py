@@ -1,4 +1,4 @@
-"""`shoal ready` ends an ejection at every sidecar, and says so."""
+"""Tests that `shoal ready` returns an ejected server to rotation at every sidecar, and reports that it did so."""
 import subprocess
 
 from rig import SHOAL, check, test, wait_until

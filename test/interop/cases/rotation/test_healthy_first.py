@@ -1,4 +1,6 @@
-"""No request goes to a failing server while enough healthy ones could take it, standby and remote ones included."""
+"""Tests that no request goes to a failing server while enough healthy servers could take it.
+
+Healthy servers count even if they are in another zone or on standby (their version gets 0% of the requests)."""
 import re
 import time
 
@@ -65,7 +67,8 @@ def kill_beside_a_standby(scene, slots):
         traffic.wait(50)
     scene.say(f"{len(traffic.failed())} of {len(traffic.answers)} GETs failed")
     check(re.search(opens, sent()[:closed.start()]), f"the backend was empty between these commands: {sent()}")
-    # Earlier ones can use up their retries on the dead server before any sidecar acts (docs/releases.md, Limits).
+    # Requests sent before the standby server entered rotation may use up their retries on the dead server, so they are
+    # not checked. This is a known limit (docs/reference/shares.md).
     check(not traffic.failed(opened_at), f"GETs failed although the standby was open: {traffic.failed(opened_at)}")
 
 
@@ -109,7 +112,10 @@ def test_healthy_first_the_floor_holds_no_frozen_task_that_completes_nothing(sce
 
 @test(seconds=180)
 def test_healthy_first_tasks_that_answer_the_sidecar_stay_although_they_declare_each_other_failed(scene):
-    """A firewall lets tasks talk to the proxies only. With this timing six tasks do what takes a dozen by default."""
+    """A firewall blocks gossip between tasks, but not between a task and a sidecar.
+
+    With the aggressive timing below, six tasks are enough for false failure reports. The default timing needs about a
+    dozen tasks."""
     hasty = {"gossip.timing": {"indirect_checks": 0, "suspicion_mult": 1, "probe_interval": "500ms",
                                "probe_timeout": "400ms", "gossip_nodes": 1}}
     names = [f"t{number}" for number in range(6)]

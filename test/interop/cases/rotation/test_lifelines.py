@@ -1,4 +1,6 @@
-"""The connection that a task holds to its sidecar: its end tells that the task was killed, long before gossip does."""
+"""Tests lifelines, the TCP connections that tasks keep open to their sidecar.
+
+A killed task's lifeline closes, so the sidecar learns of the failure long before gossip reports it."""
 import json
 import re
 import signal
@@ -10,7 +12,7 @@ from rig.cli.http_port import http, sample, with_http
 from rig.clients import COOKIES, Load, ask
 from rig.gossip.swarm import Swarm
 
-LAN = {"gossip": {"profile": "lan"}}  # Gossip needs seconds there.
+LAN = {"gossip": {"profile": "lan"}}  # With this profile, gossip takes seconds to detect a failure.
 
 
 def held(port):
@@ -18,7 +20,9 @@ def held(port):
 
 
 def cluster(scene, count, extra_backends=""):
-    """A sidecar, its port for HTTP, and so many tasks, each with its connection."""
+    """Starts HAProxy, a sidecar and `count` tasks, and waits until every task has opened its lifeline.
+
+    Returns (HAProxy, the sidecar, the sidecar's HTTP port, the tasks)."""
     haproxy, port = scene.haproxy(extra_backends=extra_backends), free_port()
     proxy = scene.sidecar(haproxy, more={**LAN, **with_http(port), "log": {"level": "debug"}})
     tasks = [scene.task(proxy, f"t{i}", more={**LAN, "node": {"tags": {"version": f"v{i}"}}}) for i in range(count)]
@@ -30,7 +34,7 @@ def cluster(scene, count, extra_backends=""):
 def break_lifelines(proxy):
     broken = subprocess.run(["ss", "-K", "-n", "dst", "127.0.0.1", "dport", "=", str(proxy.port)],
                             capture_output=True, text=True, timeout=10, check=False)
-    if f":{proxy.port}" not in broken.stdout:  # It lists the connections that it has closed.
+    if f":{proxy.port}" not in broken.stdout:  # `ss -K` lists the connections that it has closed.
         raise Skip(f"this kernel does not support `ss --kill`: {broken.stderr.strip()}")
     proxy.log.wait_for("a task's connection has ended", 10)
 
@@ -72,7 +76,7 @@ def test_a_connection_that_breaks_moves_no_client_off_a_standby_server(scene):
     haproxy, proxy, _, (active, standby) = cluster(scene, 2, COOKIES)
     cookie = dict(ask(haproxy.http_port) for _ in range(4))[standby.name]
     proxy.command("share", POOL, "version=v1", "0%")
-    freeze(standby.pid)  # It cannot tell the sidecar that it lives. Its worker goes on.
+    freeze(standby.pid)  # The frozen task cannot tell the sidecar that it is alive, but its worker keeps serving.
     break_lifelines(proxy)
     hold_true(lambda: ask(haproxy.http_port, cookie)[0] == standby.name and ask(haproxy.http_port)[0] == active.name,
               0.5, "the standby has its own clients, and no new ones")

@@ -1,5 +1,6 @@
-"""Who may join which backend (haproxy.backend.NAME.members): by address and by tag, as gossip has them, and while they
-change. Loopback has enough addresses for that: 127.0.0.2 is as much this machine as 127.0.0.1."""
+"""Tests haproxy.backend.NAME.members, which restricts a backend to tasks with certain addresses or tags.
+
+The tests give tasks different addresses by using several loopback addresses, such as 127.0.0.2."""
 import json
 
 from rig import POOL, Say, check, etcd, free_port, hold_true, serf, test, wait_until
@@ -11,12 +12,12 @@ REFUSED = "may not join the backend `web`"
 
 
 def at(address, **more):
-    """A task whose gossip and service are at this address."""
+    """Returns settings that bind a task's gossip port and service port to `address`."""
     return {"gossip": {"bind": f"{address}:{free_port()}"}, "task": {"listen": f"{address}:0"}, **more}
 
 
 def of_team(team):
-    """A task with this tag, which `serf tags` can change while it runs."""
+    """Returns settings for a task with the tag `team`, and with an RPC port through which `serf tags` can change it."""
     return {"node.tags": {"team": team}, "rpc": {"bind": f"127.0.0.1:{free_port()}"}}
 
 
@@ -26,7 +27,7 @@ def set_team(task, team):
 
 
 def told(task):
-    """What the task's one sidecar says of it."""
+    """Returns (state, reason, needs_a_fix), as the task's only sidecar has reported them to the task."""
     row = json.loads(task.command("status", "-o", "json"))["task"]["sidecars"][0]
     return row["state"], row["reason"], row["needs_a_fix"]
 
@@ -43,7 +44,8 @@ def test_a_task_outside_of_its_backends_addresses_is_refused_and_told_why(scene)
     for word in ("127.0.0.2", REFUSED, "127.0.0.1, 10.1.0.0/16", "task.backend"):
         check(word in line["reason"], f"`{word}` is not in {line['reason']}")
 
-    # Both sides show it; asked again and again it is neither counted nor logged anew.
+    # Both the task and the sidecar show the refusal. Repeated status queries must not make the sidecar count or log the
+    # refusal again.
     for _ in range(3):
         state, reason, needs_a_fix = told(outside)
         check((state, needs_a_fix) == ("refused", True) and REFUSED in reason, f"the task's status: {state}, {reason}")
@@ -57,7 +59,7 @@ def test_a_task_outside_of_its_backends_addresses_is_refused_and_told_why(scene)
     check(proxy.log.count(f'"event":"task not in rotation".*{REFUSED}') == 1, "the sidecar's log has it more than once")
     check(haproxy.server_of("outside") is None and told(inside)[0] == "accepted", f"HAProxy has {haproxy.servers()}")
 
-    # The same address in a backend without rules.
+    # A backend without a `members` setting accepts a task at the refused address.
     scene.task(proxy, "elsewhere", more=at("127.0.0.2", task={"listen": "127.0.0.2:0", "backend": "open"}))
     haproxy.wait_in_rotation("elsewhere", pool="open")
 
@@ -65,7 +67,8 @@ def test_a_task_outside_of_its_backends_addresses_is_refused_and_told_why(scene)
 @test(seconds=120, also_encrypted=True)
 def test_a_tag_that_changes_takes_a_task_out_without_a_failed_request_and_brings_it_back(scene):
     haproxy = scene.haproxy(bare=True)
-    # Four members tell a change twice each, to whomever: the sidecar may hear of it with the next whole exchange only.
+    # With four members, each gossips a tag change only twice, to random peers. The sidecar may therefore miss the
+    # change until the next full state exchange (push/pull), so make those exchanges frequent.
     proxy = scene.sidecar(haproxy, more={**members("tag team=web"), "gossip.timing": {"push_pull_interval": "1s"}})
     one, two = (scene.task(proxy, name, worker=["--slow", "20"], more=of_team("web")) for name in ("one", "two"))
     other = scene.task(proxy, "other", more=of_team("web2"))
@@ -91,7 +94,7 @@ def test_a_tag_that_changes_takes_a_task_out_without_a_failed_request_and_brings
 
 @test(seconds=60)
 def test_a_sidecar_with_new_rules_takes_out_whom_they_leave_out(scene):
-    """It is restarted; HAProxy has the servers from before."""
+    """The sidecar is replaced by one with a `members` setting, while HAProxy still has both servers."""
     haproxy = scene.haproxy()
     proxy = scene.sidecar(haproxy)
     scene.task(proxy, "web-1", more=of_team("web"))

@@ -1,7 +1,9 @@
-"""A backend's only server stays while it serves: through a cut of gossip or etcd alone, and while shoal is away from an
-attached server. Each of these looks much like an address that another program has taken.
+"""Tests that a backend's only server stays in rotation as long as it can serve requests.
 
-Cases that wait for the same timeouts share a test, each with a backend of its own."""
+The tests block gossip or etcd, or kill a task that watches a server that it did not start (task.attach). In each case
+the sidecar could wrongly conclude that another program has taken the server's address.
+
+To save time, cases that wait for the same timeouts run in one test, each in its own backend."""
 import collections
 import concurrent.futures
 import contextlib
@@ -15,22 +17,26 @@ from rig.clients import Traffic
 from rig.modes import MODES, site_of
 from rig.plain_server import PlainServer
 
-# Without the hold, an empty backend shows as a 503.
+# `hold` stands for the HAProxy rules that make requests wait for a server. It is off so that an empty backend causes a
+# 503 at once.
 SITE = {"hold": False, "more": {"haproxy": {"grace": f"{GRACE_SECONDS}s"}}}
 RELEASE, PORT = "50a9a1b", 9000
 PAST_THE_GRACE = GRACE_SECONDS + 2
-PAST_THE_WAIT_FOR_TASKS = 60 + PAST_THE_GRACE  # After a minute, tasks that a new sidecar has not found count as failed.
+# A new sidecar waits 60 s for the tasks of existing servers before it treats them as failed.
+PAST_THE_WAIT_FOR_TASKS = 60 + PAST_THE_GRACE
 
 
 def times_empty(haproxy):
-    """By backend. It shows a gap between two requests, too."""
+    """Returns how often each backend has had no server. This reveals even outages that no request ran into."""
     rows = csv.DictReader(haproxy.tell("show stat -1 2 -1").lstrip("# ").splitlines())
     return collections.Counter({row["pxname"]: int(row["chkdown"]) for row in rows})
 
 
 @contextlib.contextmanager
 def always_served(site, servers, when):
-    """Every request in the meantime is answered by its backend's server. `servers` has their names by backend."""
+    """Sends requests during the `with` block, and checks that the expected server responds to every request.
+
+    `servers` maps each backend to the name of its server."""
     ended = threading.Event()
     before = {proxy: times_empty(proxy.haproxy) for proxy in site.proxies}
 
@@ -122,7 +128,8 @@ def test_a_new_task_serves_before_the_etcd_key_of_a_dead_one_at_its_address_expi
 
 
 def attach(site, host, name, backend, program):
-    """It is slow to get ready, so the sidecars see it starting."""
+    """Starts a task for the running server on PORT. The task takes 1 s to become ready, so that the sidecars see it in
+    the state `starting`."""
     settings = {"role": "task", "task": {"backend": backend, "attach": PORT}, "worker": {"ready": "delay:1s"}}
     return released.start(site.shoal(host, name, settings), program)
 
@@ -156,7 +163,8 @@ def test_never_empty_while_this_or_a_released_shoal_is_killed_beside_an_attached
             kill(site, *tasks)
             site.wait_failed("a1", "b1")
             time.sleep(PAST_THE_GRACE)
-        with always_served(site, {POOL: "current"}, "around a late restart"):  # The next test has the released one.
+        # Only the current build is checked here. The next test covers this restart for the older release.
+        with always_served(site, {POOL: "current"}, "around a late restart"):
             tasks = start(2, old_program)
         with always_served(site, servers, "around a restart or an upgrade at once"):
             kill(site, *tasks)
@@ -166,12 +174,14 @@ def test_never_empty_while_this_or_a_released_shoal_is_killed_beside_an_attached
 
 @test(seconds=120, home="extra", needs_released=True)
 def test_the_hold_covers_the_restart_of_a_released_shoal_beside_an_attached_server(scene):
-    """A limit: the backend is empty from that shoal's start until it is ready."""
+    """With a task of the older release, the backend is empty from the task's restart until the task is ready.
+
+    No request fails, because HAProxy makes requests wait for a server."""
     program = released.program_of(RELEASE)
     with site_of(scene, 2, modes=("runtime",)) as site:
         haproxy = site.proxies[0].haproxy
         PlainServer(site.hosts, 2, PORT, "only")
-        task = attach(site, 2, "first", OTHER, program)  # The frontend's default backend.
+        task = attach(site, 2, "first", OTHER, program)  # OTHER is the frontend's default backend.
         haproxy.wait_in_rotation("first", pool=OTHER)
         with Traffic(haproxy.http_port, rate=10) as traffic:
             for name in ("soon", "late"):

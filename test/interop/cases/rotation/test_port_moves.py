@@ -1,4 +1,7 @@
-"""A backend's only task renews a worker that binds its own port: it moves to a new port, or its requests wait."""
+"""Tests `shoal renew`, which replaces a task's worker, when the worker binds its own port and its backend has no other
+task.
+
+Either the new worker starts on a new port and the server moves there, or requests wait while the worker restarts."""
 import pathlib
 import subprocess
 import time
@@ -13,14 +16,14 @@ from rig.proxy.client import Client, Websocket
 
 
 def install(scene, name, before="true"):
-    """Puts a version of the application on the disk, and returns the settings of a task that runs it."""
+    """Writes the script that starts version `name` of the application. Returns the settings of a task that runs it."""
     script = pathlib.Path(scene.path("application.sh"))
     script.write_text(f"{before}; exec {PYTHON} {WORKER} --bind reuse --bind-address 0.0.0.0 --name {name}\n", "utf-8")
     return {"worker": {"command": ["sh", str(script)], "socket": "reserve"}}
 
 
 def renew(task):
-    """Returns why the renewal has failed, or an empty text."""
+    """Runs `shoal renew`. Returns the error message, or "" on success."""
     try:
         task.command("renew", "web", timeout=90)
     except Failure as failure:
@@ -43,7 +46,7 @@ def open_ports(haproxy, backend=POOL):
 
 
 def move_in_each_mode(scene, **options):
-    """The HAProxies neither retry nor hold a request, so that they hide no gap."""
+    """The HAProxies neither retry requests nor make them wait for a server, so even a brief outage fails a request."""
     with site_of(scene, 2, bare=True, **options) as site:
         task = site.task(2, "web", install(scene, "v1"), backend=OTHER)
         site.wait_serving("v1", backend=OTHER)
@@ -119,14 +122,16 @@ def test_a_task_moves_to_no_other_port_beside_a_released_sidecar(scene):
 
 
 def reload(task):
-    """Renews as `systemctl reload` does, which looks for no sidecar. Returns why that has failed, or an empty text."""
+    """Renews the worker as `systemctl reload` does. Returns the error message, or "" on success.
+
+    This form of the command does not need a running sidecar."""
     done = subprocess.run([*task.inside, task.binary, "renew", "--reload", str(task.pid)], timeout=90, check=False,
                           capture_output=True, text=True)
     return f"{done.returncode}: {done.stdout}{done.stderr}" if done.returncode else ""
 
 
 def etcd_task(scene, store, haproxy):
-    """Returns a task that uses etcd alone, and its open ports in HAProxy."""
+    """Starts a task that uses etcd without gossip. Returns the task and the ports of the servers in rotation."""
     own = merged(install(scene, "v1"), {"worker": {"on_hup": "renew"}})
     task = scene.task([], "web", more={**own, **store.settings()})
     return task, wait_until(lambda: open_ports(haproxy), 30, "the server")
@@ -145,7 +150,8 @@ def test_a_task_keeps_its_port_when_the_sidecar_of_etcd_has_stopped(scene):
     sidecar = scene.sidecar(haproxy, more=store.settings())
     task, ports = etcd_task(scene, store, haproxy)
     load = light_load(haproxy)
-    install(scene, "v2", before=f"kill -KILL {sidecar.pid}")  # The sidecar has said by then that it can follow.
+    # The new worker kills the sidecar, which has already told the task that it supports a change of port.
+    install(scene, "v2", before=f"kill -KILL {sidecar.pid}")
     check("no sidecar has confirmed" in (failure := reload(task)), f"the renewal says: {failure!r}")
     sidecar.kill()
     check_served([load], "v1")
@@ -162,7 +168,7 @@ def test_a_task_keeps_its_port_when_one_sidecar_of_etcd_is_a_released_one(scene)
 
 
 def move_two_services(scene, of_sidecar, of_task):
-    """Each service has a process of its own, whose name shows whether a request has reached the wrong one."""
+    """Each service runs in its own process. Responses carry the process's name, which reveals misrouted requests."""
     script = pathlib.Path(scene.path("services.sh"))
     services = {"http": POOL, "api": OTHER}
 
@@ -212,7 +218,7 @@ def status_of_a_request(haproxy):
 
 
 def renew_slowly(scene, discovery):
-    backend = "slow-app.v1"  # HAProxy's variables cannot have this name.
+    backend = "slow-app.v1"  # This name has characters that are not allowed in the names of HAProxy's variables.
     haproxy = HAProxy(scene, pools=(backend,)).start()
     common = merged(discovery, {"haproxy": {"backend": backend}})
     sidecar = scene.sidecar(haproxy, more=common)

@@ -1,4 +1,4 @@
-"""Requests that wait in HAProxy's queue when the last tasks of their backend leave."""
+"""Tests that requests in HAProxy's queue are still served when the last tasks of their backend stop."""
 import csv
 import pathlib
 import signal
@@ -12,7 +12,9 @@ ONE_AT_A_TIME = {"haproxy": {"server_options": "check maxconn 1"}}
 
 
 def patient(text):
-    """Each request needs a new connection, which a stopping task must not drop."""
+    """Returns the configuration `text` with a longer queue timeout, `maxconn 1`, and no keep-alive to servers.
+
+    Without keep-alive, each queued request needs a new connection, which the stopping task must still accept."""
     return text.replace("timeout queue 5s", "timeout queue 15s\n    option http-server-close").replace(
         "check inter 500ms", "check maxconn 1")
 
@@ -39,7 +41,8 @@ def stop_with_a_queue(scene, haproxy, tasks, meanwhile=lambda: None):
         for task in tasks:
             task.signal(signal.SIGTERM)
         meanwhile()
-        # After 2 s a task whose sidecar has not acted drops new connections.
+        # Wait longer than 2 s, which is when a stopping task begins to drop new connections if its sidecar has not
+        # reacted.
         hold_true(lambda: not any(task.worker.first("sigterm") for task in tasks), 2.5, "the workers run on")
         statuses = [one.release() for one in held] + list(answers)
     check(set(statuses) == {200}, f"statuses: {statuses}")

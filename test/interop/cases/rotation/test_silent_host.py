@@ -1,7 +1,8 @@
-"""A host that stops answering costs seconds; one that loses packets, pauses or is slow costs nothing.
+"""Tests that an unresponsive host delays requests by only a few seconds, and that packet loss, short pauses and slow
+responses take no server out of rotation.
 
-The test itself is on host 1, with HAProxy and the sidecar. Gossip has its default timing, and needs longer than all of
-this."""
+The test process runs on host 1, with HAProxy and the sidecar. Gossip keeps its default timing, so the sidecar must
+detect an unresponsive host before gossip does."""
 import collections
 import contextlib
 import ctypes
@@ -25,11 +26,13 @@ from rig.hosts import Hosts, inside, run, shoal_on
 
 REASON = "its host does not answer"
 PORT = 8000
-ANSWERED_WITHIN = 7.5  # The goal is 5 s, on a machine that has time. HAProxy's keep-alive alone needs 8 to 10 s.
+# A request to an unresponsive host must succeed on another host within this many seconds. The goal is 5 s on an idle
+# machine. Without shoal's help, HAProxy's TCP keep-alive takes 8 to 10 s.
+ANSWERED_WITHIN = 7.5
 
 
 class RemoteBackend:
-    """One task on each of the hosts 2, 3 and so on, named after it: t2, t3."""
+    """Runs HAProxy and a sidecar on host 1, and one task on every other host: t2 on host 2, t3 on host 3, and so on."""
 
     def __init__(self, scene, hosts, privileged=False, by_etcd=False, net="10.77.0.", way="-sf with -x",
                  reloads=False, connect_timeout="1s", **options):
@@ -86,7 +89,7 @@ class RemoteBackend:
         return self.hosts_where(lambda row: row.in_rotation)
 
     def enabled(self):
-        """Not taken out by shoal, whatever HAProxy's check says."""
+        """Returns the hosts whose servers shoal has left enabled, even if they fail HAProxy's health check."""
         return self.hosts_where(lambda row: not row.admin & 0x09 and row.weight > 0)
 
     def wait_whole(self):
@@ -96,7 +99,8 @@ class RemoteBackend:
         run(*inside(self.hosts._switch), "ip", "link", "set", f"p{host}", state)
 
     def pause_link(self, host):
-        """For one second, which the kernel measures."""
+        """Drops the host's packets for one second. An nftables timeout ends the pause, so a slow test cannot prolong
+        it."""
         run(*self.hosts.on(host, "nft", "add table inet pause; add set inet pause off { type ifname; flags timeout; }; "
                                         "add chain inet pause in { type filter hook input priority 0; }; "
                                         "add chain inet pause out { type filter hook output priority 0; }; "
@@ -110,11 +114,11 @@ class RemoteBackend:
 
 
 class Clients:
-    """Each request in a thread of its own, on a kept connection if one is idle. None is repeated by the client."""
+    """Sends each request from its own thread, reusing an idle keep-alive connection if possible. It never retries."""
 
     def __init__(self, port):
         self._port, self._idle, self._threads, self._ends = port, queue.LifoQueue(), [], threading.Event()
-        self.answers = []  # (seconds, status or error, worker)
+        self.answers = []  # Each entry is (duration in seconds, HTTP status or error, worker's name).
 
     def send(self, path="/", method="GET", kept=True):
         def ask():
@@ -133,7 +137,7 @@ class Clients:
         self._threads[-1].start()
 
     def steadily(self, path):
-        """40 a second, for a minute at most."""
+        """Starts sending 40 requests a second, for at most a minute."""
         def load():
             for _ in range(2400):
                 if self._ends.wait(0.025):
@@ -153,7 +157,7 @@ class Clients:
             thread.join()
 
     def slowest(self):
-        """Ends the load. All have to succeed."""
+        """Stops the load, checks that every request succeeded, and returns the longest duration in seconds."""
         self.finish()
         failed = [answer for answer in self.answers if answer[1] != 200]
         check(not failed, f"{len(failed)} of {len(self.answers)} requests failed: {failed[:5]}")
@@ -166,14 +170,16 @@ def sessions_at(cluster):
 
 
 def occupy_all(cluster, clients, path, method="GET"):
-    """Returns when each server has such a request."""
+    """Sends requests for `path`, and returns when every server is handling at least one of them."""
     for count in range(1, 2 * len(cluster.tasks) + 1):
         clients.send(path, method, kept=False)
         wait_until(lambda: sum(sessions_at(cluster)) + len(clients.answers) >= count, 10, "a request at a server")
 
 
 def silence_under_load(scene, cluster, cut, heal):
-    """Requests take 200 ms, so that the host has some when it falls silent, and HAProxy has idle connections to it."""
+    """Cuts off host 2 under load, and checks that no request fails.
+
+    Requests take 200 ms, so that HAProxy has both busy and idle connections to the host when it is cut off."""
     clients = Clients(cluster.haproxy.http_port).steadily("/slow?ms=200")
     cut(2)
     began = time.monotonic()
@@ -212,7 +218,8 @@ def test_a_sidecar_without_capabilities_frees_them_where_haproxy_retries_and_fai
 
 @test(seconds=400, home="long-variations")
 def test_two_hosts_that_fail_at_once_cost_only_the_requests_that_reached_both(scene):
-    """It prints what the limit of two deliveries costs, beside HAProxy's own ways to count retries."""
+    """The shipped haproxy.cfg lets a request reach at most two workers. This test prints how many requests fail with
+    that limit, and how many fail with only `retries 3` or `retries 1`."""
     with Hosts(5) as hosts:
         cluster = RemoteBackend(scene, hosts, privileged=True)
         if not cluster.frees_requests:
@@ -237,7 +244,7 @@ def test_two_hosts_that_fail_at_once_cost_only_the_requests_that_reached_both(sc
                 for host in (2, 3):
                     cluster.link(host, "up")
             scene.say(f"{name}: {dict(statuses)}")
-        # 503 would mean that a request has run out of retries without reaching a worker.
+        # A 503 means that a request used up its retries without reaching a worker, which must be rare.
         check(statuses[503] <= statuses.total() / 50 and set(statuses) <= {200, 502, 503}, f"{statuses}")
 
 
@@ -249,7 +256,8 @@ def test_a_silent_host_that_only_etcd_knows_is_out_while_its_key_stays(scene):
 
 
 def silence_while_requests_connect(scene, reloads_after_it):
-    """With this usual timeout they are still connecting when the others are aborted."""
+    """With the common `timeout connect 5s`, some requests are still connecting to the unresponsive host when the
+    sidecar aborts the established connections to it."""
     with Hosts(4) as hosts:
         cluster = RemoteBackend(scene, hosts, connect_timeout="5s")
         clients = Clients(cluster.haproxy.http_port).steadily("/slow?ms=200")
@@ -264,7 +272,7 @@ def silence_while_requests_connect(scene, reloads_after_it):
             cluster.proxy.log.wait_for("requests may wait for a silent host", 20)
             hosts.heal(2)
         slowest = clients.slowest()
-        check(slowest < 20, f"a request took {slowest:.1f} s")  # Not `timeout server`.
+        check(slowest < 20, f"a request took {slowest:.1f} s")  # No request may wait until `timeout server` expires.
 
 
 @test(seconds=120)

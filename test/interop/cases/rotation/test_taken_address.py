@@ -1,5 +1,7 @@
-"""An address that another program has taken gets no request, whatever else would keep its server: an operator's mark, a
-saved file, the floor or a new sidecar's patience. The address is that of host 2."""
+"""Tests that no request goes to a dead task's address (on host 2) after another program has taken it.
+
+Each test adds a reason why the server might otherwise stay: an operator has drained it by hand, a saved file lists it,
+the backend would have too few servers without it, or a new sidecar is still waiting to hear from its task."""
 import os
 import signal
 import time
@@ -12,7 +14,7 @@ from rig.modes import MODES, site_of
 from rig.plain_server import PlainServer
 
 PORT = 9000
-RARE_CHECKS = "check inter 10m"  # HAProxy sees no gap, however slow the machine is.
+RARE_CHECKS = "check inter 10m"  # No health check runs while the port is closed, even on a slow machine.
 
 
 def wait_saved(scene):
@@ -95,7 +97,7 @@ def test_taken_address_stays_closed_when_a_rollback_is_undone_before_the_dead_ta
         site.set_share("version=v2", "0%", "--move-clients")
         site.wait_serving("stays")
         kill_and_free_port(old)
-        time.sleep(4)  # The address is free for several of the sidecars' probes.
+        time.sleep(4)  # Leave the port closed long enough for the sidecars to probe it several times.
         stranger = PlainServer(site.hosts, 2, PORT, "stranger")
         site.set_share("--clear")
         site.wait_answers("stays", "returns")
@@ -106,7 +108,7 @@ def test_taken_address_stays_closed_when_a_rollback_is_undone_before_the_dead_ta
 def test_taken_address_is_not_held_by_the_floor_when_a_host_without_shoal_replaces_the_only_one(scene):
     with site_of(scene, 3, checks=RARE_CHECKS, hold=False) as site:
         set_link(site, 3, "down")
-        for host in (2, 3):  # No wait for ARP.
+        for host in (2, 3):  # Both hosts get the same MAC address, so that the takeover need not wait for ARP.
             set_link(site, host, "address", "02:00:00:00:00:02")
         run(*site.hosts.on(3, "ip", "address", "add", "10.77.0.2/24", "dev", "eth0"))
         PlainServer(site.hosts, 3, PORT, "stranger")
@@ -135,7 +137,9 @@ def test_taken_address_leaves_soon_when_its_task_has_ended_during_the_sidecars_r
 
 @test(seconds=150)
 def test_taken_address_does_not_return_with_its_link_when_its_task_has_died_meanwhile(scene):
-    """The link is back before gossip declares anybody failed. In the other backend the floor holds the server."""
+    """The link comes back before gossip declares any task failed.
+
+    The task `only` is the last one in its backend, so the sidecar would normally keep its server in rotation."""
     patient = {"gossip.timing": {"suspicion_mult": 100}}
     with site_of(scene, 3, more=patient, checks=RARE_CHECKS, hold=False) as site:
         dying = [site.task(2, "old", patient, PORT), site.task(2, "only", patient, PORT + 1, OTHER)]

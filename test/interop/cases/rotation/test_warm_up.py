@@ -1,4 +1,4 @@
-"""`task.warm_up`: a new worker gets only as many requests as it keeps up with."""
+"""Tests `task.warm_up`, which gives a new worker only as many requests as it can keep up with."""
 import os
 import signal
 
@@ -19,14 +19,14 @@ def weights(haproxy):
 
 
 def wait_weights(haproxy, *wanted):
-    """Waits until the weights of the servers in rotation, the lowest first, are in these ranges."""
+    """Waits until the sorted weights of the servers in rotation are in the ranges `wanted`, one range per server."""
     def are_wanted():
         found = weights(haproxy)
         return len(found) == len(wanted) and all(weight in bounds for weight, bounds in zip(found, wanted))
     wait_until(are_wanted, 30, f"the weights {wanted}", every=0.05)
 
 
-# A server starts at 10, and only its traffic can bring it lower.
+# A warm-up begins at weight 10, so a lower weight proves that the sidecar has reacted to slow or refused requests.
 LOWEST, LOW, FULL = range(1, 10), range(1, 100), [100]
 
 

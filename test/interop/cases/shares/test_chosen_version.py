@@ -1,4 +1,5 @@
-"""Requests stay with the version that the operator chose, through drains and through outages that all tasks share."""
+"""Tests that requests stay with the version that the operator chose with `shoal share`, even during drains and during
+outages that affect all tasks."""
 import collections
 import concurrent.futures
 import contextlib
@@ -18,7 +19,9 @@ FIRST_PORT = 8000
 
 
 def start_tasks(site, names, more=lambda name: {}):
-    """Starts tasks whose names begin with their versions, and returns them by name once all of them serve."""
+    """Starts a task for each name, and returns the tasks by name once all of them serve.
+
+    A name's first two characters, such as "v1", are the task's version."""
     values = {"etcd": {"value": "json"}} if site.etcd else {}
     tasks = {name: site.task(2, name, {"node.tags": {"version": name[:2]}, **values, **more(name)}, port=port)
              for port, name in enumerate(names, FIRST_PORT)}
@@ -28,7 +31,9 @@ def start_tasks(site, names, more=lambda name: {}):
 
 @contextlib.contextmanager
 def no_request_for(site, names, cookies=None):
-    """Sends requests through every proxy, and fails if one of these workers answers. `cookies` has a list by mode."""
+    """Sends requests through every proxy during the `with` block, and fails if a worker in `names` responds.
+
+    `cookies`, if given, maps `proxy.mode` to the list of cookies to send through that proxy."""
     done = threading.Event()
 
     def send(proxy):
@@ -56,7 +61,9 @@ def cookie_of(proxy, name):
 
 def drain_on_socket(site, port):
     for proxy in site.proxies:
-        if proxy.mode != "reload":  # There the sidecar sends no commands, and so cannot close a drain.
+        # Skip mode `reload`. In that mode the sidecar sends no runtime commands, so it cannot move clients off a server
+        # that was drained through HAProxy's socket.
+        if proxy.mode != "reload":
             name = next(server.name for server in proxy.haproxy.servers() if server.port == port)
             proxy.haproxy.tell(f"set server {POOL}/{name} state drain")
 
@@ -75,7 +82,7 @@ def test_clients_that_a_rollback_has_moved_do_not_return_to_a_drained_server(sce
         def move_clients():
             site.set_share(*ROLLED_BACK, "--move-clients")
             wait_bound_to("v1-a")
-            # After a reload, the old process accepts connections for a moment longer.
+            # After a reload, the old HAProxy process accepts connections for a moment longer.
             site.in_each_mode(lambda proxy: proxy.wait_answers("v1-a", streak=10, cookie=cookies[proxy.mode][0]))
 
         def steer(*words):
@@ -93,7 +100,8 @@ def test_clients_that_a_rollback_has_moved_do_not_return_to_a_drained_server(sce
             tasks["v2-c"].stop()
         site.set_share(*ROLLED_BACK)
         wait_bound_to("v1-a", *OTHERS)
-        # This comes last, because a new sidecar may free the slots of drained servers in maintenance.
+        # Restart the sidecars last. A new sidecar may free the `server-template` slot of a server that is both drained
+        # and in maintenance, and that server's clients could then never return to it.
         move_clients()
         with no_request_for(site, bad, cookies):
             with site.without_sidecars():
@@ -118,10 +126,10 @@ def suspend_everything(scene, rule):
                  *(worker for task in tasks.values() for worker in children_of(task.pid))]
         for pid in early + late:
             freeze(pid)
-        time.sleep(6)  # Every lease expires.
+        time.sleep(6)  # Wait until every etcd lease has expired.
         resume(reversed(early))
         with no_request_for(site, OTHERS):
-            time.sleep(2)  # The other version registers again first.
+            time.sleep(2)  # Let the v2 tasks register in etcd again before the chosen v1 tasks do.
             resume(late)
             site.wait_answers(*CHOSEN)
         for name in CHOSEN:
@@ -140,7 +148,9 @@ def test_a_standby_version_gets_no_request_after_etcd_and_all_members_were_suspe
 
 
 def fail_health_checks_together(scene, with_etcd):
-    """The workers answer throughout. The standby version is the last to fail its check, and the first to pass it."""
+    """Makes the health checks of both versions fail while the workers keep responding to requests.
+
+    The standby version (v2, which has 0% of the requests) is the last to fail its check and the first to recover."""
     def health(name):
         command = ["test", "!", "-e", scene.path(f"{name[:2]}.fails")]
         return {"worker": {"health": "command", "health_command": command, "health_interval": "300ms",

@@ -1,4 +1,4 @@
-"""`shoal deploy` with real tasks, judged by what the clients see."""
+"""Tests `shoal deploy` with real tasks, by checking the responses that clients get."""
 import json
 import os
 import pathlib
@@ -16,14 +16,14 @@ LOOPS = merged(EXITS, {"worker": {"restart": "always"}})
 
 
 class Service:
-    """The tasks of one backend. Each answers with its own name."""
+    """Creates and deploys the tasks of one backend. Each worker puts its task's name in its responses."""
 
     def __init__(self, scene, sidecar, port, settings=None):
         self.scene, self.sidecar, self.port, self.settings = scene, sidecar, port, settings or {}
         self.way = ["--control-socket", sidecar.control_socket]
 
     def task(self, name, version, mode="", more=None):
-        """Returns a task that is not started yet. `mode` is for release_worker.py."""
+        """Returns a task that has not been started. `mode` sets how release_worker.py responds, as in "status=500"."""
         path = pathlib.Path(self.scene.path(f"{name}.mode"))
         path.write_text(mode, encoding="ascii")
         own = {"worker": {"command": [PYTHON, os.path.join(PROGRAMS, "release_worker.py"), name, str(path)]},
@@ -52,7 +52,7 @@ def background(*tasks):
 
 
 def findable(task):
-    """Moves the task's control socket to the default place."""
+    """Moves the task's control socket to the default directory, where `shoal deploy` looks for local tasks."""
     del task.settings["control"]
     pathlib.Path(task.config).write_text(toml_text(task.settings), encoding="utf-8")
     return task

@@ -1,4 +1,7 @@
-"""Rules under an orchestrator that knows nothing of them. Four tasks manage 12 requests a second each, and get 30."""
+"""Tests `shoal share` rules while an orchestrator that is unaware of them replaces or stops tasks.
+
+A rule gives each version a percentage of the requests. In the replacement tests, four tasks can each handle 12 requests
+a second and together receive 30, so the last old tasks would be overloaded if the new tasks got no requests."""
 import threading
 
 from rig import check, test, wait_until
@@ -10,7 +13,7 @@ RATE, PATIENCE = 30, 2
 
 
 def roll(service, old, new_version, mode, percent_max, halfway=None):
-    """Replaces one task after the other, the new one first."""
+    """Replaces the `old` tasks one at a time under load, starting each new task before it stops an old task."""
     visitors = service.visitors(RATE, patience=PATIENCE)
     visitors.next(3 * RATE)
     for number, task in enumerate(old, 1):
@@ -47,7 +50,7 @@ def onto_standby(mode, halfway=None):
 
 
 def both_deployments(halfway=lambda site: None):
-    """`halfway` is called once, when both have replaced half of their tasks."""
+    """Returns two cases that run concurrently. `halfway` is called once, when both have replaced half their tasks."""
     both = threading.Barrier(2, timeout=60)
 
     def meet(service):
@@ -67,7 +70,7 @@ def reload_haproxy(site):
 
 
 def scale_down(service):
-    """The rest can carry the load."""
+    """Stops two of three v1 tasks. The remaining task can carry the load, so v2, which has 0%, must get no requests."""
     old = service.start("v1", 3)
     service.stage("v2")
     visitors = service.visitors(10)
@@ -79,7 +82,10 @@ def scale_down(service):
 
 
 def rolled_back(service):
-    """v2 was rolled back and stays out; v3 helps, although it starts long after the overload began."""
+    """Overloads v1 while v2 and v3 both have 0% of the requests.
+
+    v2 was rolled back, so it must get no requests. v3 must take some, even though it starts long after the overload
+    began."""
     mode = "capacity=6 refuse=503"
     old = service.start("v1", 2, mode)
     service.stage("v2")
@@ -105,7 +111,7 @@ def test_an_orchestrator_replaces_all_tasks_under_a_rule_without_overloading_the
 
 @test(seconds=180, home=LONG)
 def test_an_orchestrator_replaces_tasks_that_refuse_what_they_cannot_carry(scene):
-    """They also refuse the burst after a pause of the machine, so this needs a quiet one."""
+    """This test needs an idle machine: after any stall, requests arrive in a burst, and the workers refuse some."""
     side_by_side(scene, {"refuses": onto_standby(REFUSES)})
 
 

@@ -1,11 +1,11 @@
-"""What serves after `shoal rollout` or `shoal share` has ended, and whether they say so."""
+"""Tests which version serves after `shoal rollout` or `shoal share` ends, and that the command reports it correctly."""
 import json
 
 from rig import check, test, wait_until
 from rig.shares.services import LONG, side_by_side
 from rig.shares.visitors import versions_of
 
-ENDLESS = 100_000  # Requests: such a step ends only by a rollback.
+ENDLESS = 100_000  # A rollout step with this --min-requests never completes within a test.
 
 
 def first_release(service):
@@ -15,7 +15,7 @@ def first_release(service):
 
 
 def second_release(service):
-    """v2 serves. v1 still runs, and must not come back."""
+    """Prepares the release of v3 while v2 gets all requests. v1 is still running, but a rollback must not choose it."""
     visitors = first_release(service)
     service.share("v2", "100%")
     service.stage("v3")
@@ -100,7 +100,9 @@ def breaks_at_100(service):
 
 
 def outage_at_100(service):
-    """It is longer than a rollout waits where it cannot compare."""
+    """Both versions fail for 25 s during the last step, and the rollout must still succeed.
+
+    The outage lasts longer than a rollout would tolerate errors if it could not compare v2 with v1."""
     visitors = first_release(service)
     rollout = service.rollout("v2", steps="100", requests=150).wait_watching(100)
     tasks = service.tasks["v1"] + service.tasks["v2"]

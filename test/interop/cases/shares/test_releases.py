@@ -1,4 +1,4 @@
-"""`shoal share` and `shoal rollout` as an operator uses them, with two sidecars and their HAProxies."""
+"""Tests `shoal share` and `shoal rollout` as an operator uses them, with two sidecars and their HAProxies."""
 import signal
 import threading
 
@@ -18,7 +18,7 @@ def check_ends(program, code, *words):
     check(status == code and all(word in said for word in words), f"{status}: {said}")
 
 
-REFUSED = (  # Words, exit code, what is said.
+REFUSED = (  # Each entry is (arguments, exit code, text expected on stderr).
     (("share", POOL + "x", "version=v2", "5%"), 1, f"did you mean {POOL}?"),
     (("share", "nowhere"), 1, "no sidecar has the backend"),
     (("share", POOL, "version=v2", "120%"), 64, "0% to 100%"),
@@ -48,7 +48,7 @@ def test_share_refuses_bad_input_and_names_the_sidecars_that_lack_its_rule(scene
     check(release.look()["version"] == version, "a refused command has changed the rule")
     release.check_served_by("v1")
 
-    # Shares of 0% without tasks make room; others do not.
+    # A rule holds at most six percentages. To make room, shoal drops only versions that have 0% and no tasks.
     release.sidecar.command("share", POOL, "version=v1", "0%")
     for number in range(3, 9):
         release.sidecar.command("share", POOL, f"version=v{number}", "0%")
@@ -90,7 +90,7 @@ def test_rollout_waits_for_a_sidecar_that_is_behind_but_not_for_ever(scene):
     threading.Timer(1, frozen.signal, [signal.SIGCONT]).start()
     release.begin("v2").kill()
 
-    # That gossip gives up on a sidecar meanwhile does not make it fit.
+    # The rollout must refuse to start even if gossip declares the frozen sidecar failed while the command waits.
     release.second.signal(signal.SIGSTOP)
     done = release.run("rollout", POOL, "version=v2", "--hold", "1s", "--timeout", "1s")
     check(done.returncode == 1 and "needs all sidecars" in done.stderr and "proxy-b: " in done.stderr, done)
@@ -147,7 +147,7 @@ def test_rollout_leaves_the_last_share_without_requests_or_when_it_is_interrupte
     stays = "the last share stays (version=v2 25%)"
     check(stays in said, said)
 
-    # Each goes on from 25%.
+    # Each of these rollouts resumes at the 25% that the first rollout left.
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         program = release.begin("v2", before=("env", "--default-signal"))
         program.send_signal(number)

@@ -1,4 +1,4 @@
-"""`shoal rollout --check`."""
+"""Tests `shoal rollout --check`, which runs a user's command at each step and rolls back if the command fails."""
 import os
 import shlex
 
@@ -10,7 +10,9 @@ from rig.shares.services import Service, Site, side_by_side
 
 
 def checked(service, command, *flags):
-    """A rollout of a good version, and the file $OUT of its check."""
+    """Starts the rollout of a healthy version with `--check command`.
+
+    Returns the rollout, and the file whose path `command` gets in $OUT."""
     service.start("v1")
     service.stage("v2")
     service.visitors()
@@ -55,7 +57,7 @@ def interrupted(service):
 
 
 def overtaken(service):
-    """The requests are still watched while the check runs."""
+    """Failing requests must cause a rollback even while the check command is still running."""
     rollout, pids = checked(service, HANGS)
     wait_until(pids.text, 40, "the check")
     service.set("status=500", service.tasks["v2"])
@@ -71,7 +73,7 @@ def test_rollout_check_runs_in_each_step_has_a_deadline_and_leaves_no_process(sc
 
 @test(seconds=120, home="release")
 def test_rollout_check_without_a_shell_runs_plain_words_and_refuses_the_rest_before_any_change(scene):
-    """As in shoal's own image. The scene's folder is the root."""
+    """Runs the rollout in a chroot of the test's directory, which has no /bin/sh, just like shoal's container image."""
     if not is_static(SHOAL):
         raise Skip("needs the static program")
     service = Service(Site(scene, ["web"]), "web")

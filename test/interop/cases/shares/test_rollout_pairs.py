@@ -1,4 +1,6 @@
-"""Rollouts and spill-over together with other features."""
+"""Tests `shoal rollout` and spill-over in combination with other features, such as ejection and cookies.
+
+Spill-over means that a version with 0% of the requests gets some anyway, because the active version is overloaded."""
 from rig import check, test, wait_until
 from rig.clients import COOKIES
 from rig.released import program_of, start
@@ -26,7 +28,7 @@ def test_rollout_beside_ejection_still_rolls_back(scene):
 
 
 def streams(service):
-    """Responses of both versions stay open."""
+    """Both versions keep their responses open, as streams do, so the rollout must not treat v2 as hanging."""
     service.start("v1", 1, "stall=1")
     service.stage("v2", 1, "stall=1")
     service.visitors(10, patience=25)
@@ -39,7 +41,9 @@ def test_rollout_beside_streams_passes(scene):
 
 
 def fails_for_bound_clients(service):
-    """The trial at 75% sends none of them to the old version."""
+    """Checks that v2 is rolled back even if its errors cannot be compared with v1.
+
+    When errors appear at 100%, the rollout lowers v2 to 75% to try v1. Here cookies keep every client on v2."""
     service.start("v1")
     tasks = service.stage("v2")
     service.share("v2", "100%")

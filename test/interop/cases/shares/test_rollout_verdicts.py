@@ -1,5 +1,6 @@
-"""Which versions `shoal rollout` rolls back, and which it lets pass. The holds are short: a step must not pass merely
-because its time is up."""
+"""Tests which versions `shoal rollout` rolls back and which it accepts.
+
+The steps' minimum duration (--hold) is short, to show that a step does not pass merely because that time is up."""
 from rig import check, test, wait_until
 from rig.shares.services import LONG, side_by_side
 from rig.workers import EJECT
@@ -47,7 +48,8 @@ def test_rollout_rolls_back_in_the_first_step_a_version_without_successes(scene)
     rollouts = side_by_side(scene, {
         "not-found": bad("status=404", "status_4xx"),
         "stalls": bad("stall=1", "errors", "aborts", "no_answer", patience=2),
-        "slow": bad("delay=3", "slow", "aborts", "no_answer", patience=2),  # The last since HAProxy 3.3.
+        # The reason "no_answer" occurs with HAProxy 3.3 and later.
+        "slow": bad("delay=3", "slow", "aborts", "no_answer", patience=2),
         "outage": fails_a_tenth_after_an_outage,
         "closes": bad("close=1", "errors", "aborts", "no_answer"),
     }, tcp=("closes",))
@@ -77,7 +79,7 @@ def test_rollout_rolls_back_other_versions_without_successes_by_etcd(scene):
 
 
 def crashes(more=None, flags=(), passes=False):
-    """Two of three workers exit between requests, so that clients hardly notice."""
+    """Returns a case in which two of the three new workers crash between requests, so that hardly any request fails."""
     def case(service):
         canary(service, "")
         service.start("v2", 2, "crash=4", more)
@@ -156,7 +158,7 @@ def test_rollout_flags_turn_each_limit_off(scene):
 
 
 def tightened(mode, reason, *flags, requests=20, **traffic):
-    """The same version passes without the flags."""
+    """Returns a case in which a version is rolled back with `flags`, and then accepted without them."""
     def case(service):
         bad(mode, reason, flags=flags, requests=requests, **traffic)(service)
         service.rollout("v2", steps="50", requests=requests).check_ends(0, "done")

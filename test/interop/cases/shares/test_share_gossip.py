@@ -1,5 +1,7 @@
-"""Rules for shares between members: a command reaches every sidecar, and the newest rule outlives partitions, restarts
-and the replacement of all sidecars."""
+"""Tests how gossip spreads the rules of `shoal share`, which split a backend's requests between versions.
+
+A rule must reach every sidecar. The newest rule must survive partitions, restarts and the replacement of all
+sidecars."""
 import concurrent.futures
 import signal
 
@@ -10,7 +12,7 @@ from rig.shares.by_gossip import (STANDBY, SWITCHED, check_fails, check_never_in
 
 
 def ask(member, **request):
-    """The answer, with its sidecars by name."""
+    """Reads or sets a rule through the member's control socket. Returns the response, with `sidecars` keyed by name."""
     status, answer = post(member, **request)
     check(status == 200, f"{request}: {status} {answer}")
     names = [sidecar["name"] for sidecar in answer["sidecars"]]
@@ -49,7 +51,7 @@ def test_a_command_at_a_task_reaches_two_sidecars_and_bad_ones_change_nothing(sc
         check(status == 400 and words in refusal["error"], f"{request}: {status} {refusal}")
     check(ask(second)["version"] == answer["version"], "a refused command has changed the rule")
 
-    # As from a member whose clock is an hour ahead.
+    # A rule's `version` field is a timestamp in milliseconds. Simulate a member whose clock is an hour ahead.
     ahead = ask(second, rule=SWITCHED, after=answer["version"] + 3_600_000)["version"]
     wait_heard(new, SWITCHED)
     new.command("share", POOL, "--clear")
@@ -59,7 +61,8 @@ def test_a_command_at_a_task_reaches_two_sidecars_and_bad_ones_change_nothing(sc
     tags = first.members()["new"]["tags"]
     check(tags == tags_before, f"a task has changed its tags from {tags_before} to {tags}")
 
-    wait_heard(old, "")  # Until then, the cleared rule takes one of its 64 entries.
+    # A member stores at most 64 rules. The loop below needs all 64, so wait until `old` has cleared the earlier rule.
+    wait_heard(old, "")
     for number in range(64):
         ask(old, backend=f"other-{number}", rule=f"version=v{number} 5%")
     check_fails(share(old, POOL, *STANDBY.split()), "at most 64 backends", "--clear")
@@ -104,14 +107,17 @@ def test_after_a_partition_the_newest_rule_wins(scene):
     for haproxy in haproxies:
         haproxy.wait_in_rotation("old", "new", timeout=30)
     scene.settle(*sidecars, *tasks)
-    cut(only="th dport 7946")  # A sidecar that cannot reach the worker either takes its server out.
+    # Cut only gossip. If a sidecar could not reach the workers either, it would take their servers out of rotation.
+    cut(only="th dport 7946")
     with concurrent.futures.ThreadPoolExecutor() as pool:
         earlier = pool.submit(share, tasks[0], POOL, *SWITCHED.split(), "--timeout", "1ms")
         wait_heard(sidecars[0], SWITCHED)
-        wait_for_only(haproxies[0], "new", "old")  # Now: soon gossip calls the other side failed.
+        # Check this early, before gossip declares the members across the partition failed.
+        wait_for_only(haproxies[0], "new", "old")
         later = share(tasks[1], POOL, *STANDBY.split(), "--timeout", "1ms")
         check_fails(earlier.result(), "proxy-1: it does not answer")
-    check("proxy-0" in later.stderr, f"the other side's sidecar is not named: {later}")  # Silent, or failed by now.
+    # Depending on timing, proxy-0 is reported as unresponsive or as failed, so check only for its name.
+    check("proxy-0" in later.stderr, f"the other side's sidecar is not named: {later}")
     check(not sidecars[0].log.find(STANDBY), "the partition lets rules through")
     heal()
     for member in sidecars + tasks:
@@ -132,7 +138,7 @@ def test_a_frozen_sidecar_fails_the_command_and_its_stale_rule_does_not_come_bac
     old.command("share", POOL, *STANDBY.split())
     wait_for_only(of_frozen, "old", "new")
     frozen.signal(signal.SIGSTOP)
-    # Gossip declares it failed while the command waits.
+    # Gossip declares the frozen sidecar failed while the command is waiting for it.
     check_fails(share(old, POOL, "--clear", "--timeout", "30s"), "1 of 2 sidecars", "frozen: it does not answer")
     haproxy.wait_in_rotation("old", "new")
     again = share(old, POOL, "--clear")

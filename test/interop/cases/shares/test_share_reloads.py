@@ -1,4 +1,4 @@
-"""No file that HAProxy loads gives a rolled-back version its requests back."""
+"""Tests that a rolled-back version gets no requests after HAProxy loads a generated haproxy.cfg or a state file."""
 import contextlib
 import pathlib
 import re
@@ -11,11 +11,13 @@ from rig.haproxy.reloads import ReloadedHAProxy
 from rig.haproxy.written_file import Reloading, Written
 
 WAY = "SIGUSR2 to the master"
-WAIT_FOR_FILE = 3  # `shoal share` waits for so many seconds at most, if the socket has applied the rule.
+# Once a change is in effect through HAProxy's runtime socket, `shoal share` waits at most this many seconds for
+# haproxy.cfg to be rewritten.
+WAIT_FOR_FILE = 3
 
 
 def start_versions(scene, sidecar, written):
-    """Starts the tasks v1 and v2, and returns them when the file has both."""
+    """Starts the tasks v1 and v2, and returns them once the generated haproxy.cfg lists both."""
     tasks = [scene.task(sidecar, name, more={"node": {"tags": {"version": name}}}) for name in ("v1", "v2")]
     written.wait_nodes("v1", "v2", timeout=40)
     return tasks
@@ -26,7 +28,7 @@ def share(sidecar, *words):
 
 
 def is_rolled_back(text):
-    """Returns whether this haproxy.cfg has v1 with a weight, and v2 in shoal's own maintenance."""
+    """Returns whether the haproxy.cfg in `text` gives v1 a positive weight, and disables v2 with weight 0."""
     return re.search(r"server shoal-v1-.* weight [1-9]", text) and re.search(r"shoal-v2-.* weight 0 disabled", text)
 
 
@@ -45,7 +47,7 @@ def test_a_reload_right_after_a_rollback_keeps_it(scene):
     share(sidecar, "0%", "--move-clients")
     if time.monotonic() - began >= WAIT_FOR_FILE:
         wait_until(lambda: is_rolled_back(written.text()), 20, "the rollback in the file")
-    freeze(sidecar.pid)  # This prolongs the moment before the sidecar corrects the new process.
+    freeze(sidecar.pid)  # Keep the sidecar from correcting the new HAProxy process, so that only the file counts.
     haproxy.reload()
     check_only(haproxy, "v1")
     sidecar.signal(signal.SIGCONT)
@@ -64,7 +66,7 @@ def test_a_rollback_in_mode_reload_returns_when_the_clients_have_moved(scene):
     share(sidecar, "0%")
     share(sidecar, "0%", "--move-clients")
     check(is_rolled_back(loaded.read_text("utf-8")), "the command has returned before the reload")
-    # The old process shares the socket for a moment.
+    # For a moment after the reload, the old HAProxy process may still respond on the runtime socket.
     wait_until(lambda: (server := haproxy.server_of("v2")) and server.admin, 10, "the maintenance of v2")
 
 
@@ -94,12 +96,14 @@ def test_a_new_sidecar_keeps_a_rollback_that_haproxy_has_yet_to_load(scene):
     sidecar = scene.sidecar(haproxy, more=written.settings("render"))
     tasks = start_versions(scene, sidecar, written)
     haproxy.reload()
-    with contextlib.suppress(Failure):  # The command waits in vain for a reload, and leaves the rule set.
+    # In mode `render`, shoal does not reload HAProxy, so the command times out. The rollback stays set anyway.
+    with contextlib.suppress(Failure):
         sidecar.command("share", POOL, "version=v2", "0%", "--move-clients", "--timeout", "1s")
     wait_until(lambda: is_rolled_back(written.text()), 20, "the rollback in the file")
     sidecar.kill()
     for task in tasks:
-        freeze(task.pid)  # Their workers go on, but the new sidecar hears neither of them nor of the rule.
+        # The workers keep serving, but frozen tasks cannot announce themselves or the rollback to the new sidecar.
+        freeze(task.pid)
     written.write_template("# The new sidecar has written this.\n" + written.original)
     sidecar.start()
     wait_until(lambda: written.text().startswith("# The new"), 20, "a file by the new sidecar")

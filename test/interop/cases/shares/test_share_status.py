@@ -1,4 +1,6 @@
-"""What people see of shares: metrics, status, doctor and explain, and the settings that give rules."""
+"""Tests how share rules appear in metrics, `shoal status`, `doctor` and `explain`, and how settings define them.
+
+A share rule splits a backend's requests between versions."""
 import json
 import re
 import signal
@@ -14,7 +16,7 @@ from rig.shares.releases import BadCanary
 
 
 def findings_of(shoal):
-    """Those that are not about haproxy.cfg."""
+    """Returns the findings of `shoal doctor`, except those about haproxy.cfg."""
     found = json.loads(ask(shoal, "doctor", "-o", "json")[1])["findings"]
     return [f for f in found if ".cfg" not in f["about"]]
 

@@ -1,4 +1,4 @@
-"""A member may be stopped at any moment of a command that goes through it."""
+"""Tests that a task or sidecar stops cleanly at any point while it is handling `shoal share` or `shoal wait`."""
 import os
 import random
 import signal
@@ -12,7 +12,8 @@ ROUNDS = int(os.environ.get("SHOAL_TEST_STOP_ROUNDS", "4"))
 
 
 def stop_during_commands(scene, settings, frozen_peer):
-    """`frozen_peer` keeps the commands waiting."""
+    """Stops members while they handle commands. The sidecar `frozen_peer` is suspended, so the commands stay
+    pending."""
     chance = random.Random(1)
     join = [frozen_peer.gossip] if settings.get("gossip", {}).get("enabled", True) else []
     settings = merged(settings, {"gossip": {"join": join}})
@@ -23,7 +24,7 @@ def stop_during_commands(scene, settings, frozen_peer):
         else:
             more = merged(settings, {"haproxy": {"state_file": scene.path(f"pool-{number}.json")}})
             member = scene.sidecar(scene.haproxy(name=f"haproxy-{number}"), f"sidecar-{number}", more=more)
-        time.sleep(chance.random() / 2)  # The moments under test.
+        time.sleep(chance.random() / 2)  # The random delays vary when the commands and the stop signal arrive.
         frozen_peer.signal(signal.SIGSTOP)
         commands = [subprocess.Popen([SHOAL, *words.split(), "--timeout", "2s", "--control-socket",
                                       member.settings["control"]["socket"]],

@@ -1,4 +1,7 @@
-"""A failure that all tasks share counts against none of them, neither in a rollout nor as a relapse."""
+"""Tests that no task is blamed for an outage that affects all tasks.
+
+Such an outage must not roll back a canary. Nor may it count as a repeated failure (a relapse), which would raise the
+number of health checks that a task must pass to return to rotation."""
 import re
 import time
 
@@ -13,7 +16,7 @@ FELL, ROSE, SHARED = "the worker is unhealthy", "the worker is healthy again", "
 
 
 def outage_in_rollout(more, percent=50, stays_bad=False):
-    """The canary is the first to fail and the last to recover."""
+    """Returns a case in which all tasks fail during a rollout. The canary fails first and recovers last, if at all."""
     def case(service):
         old = service.start("v1", 3, more=more)
         new = service.stage("v2", 1, more=more)
@@ -54,7 +57,9 @@ def wait_logged(tasks, event, count):
 
 
 def relapses(failing, wanted):
-    """So many of three tasks fail three times, and need the wanted numbers of successes to return."""
+    """Returns a case that starts three tasks and makes the first `failing` of them fail three times.
+
+    `wanted` lists, for each failure, how many health checks a task should have to pass to return to rotation."""
     def case(service):
         tasks = service.start("v1", 3, more=HEALTH)[:failing]
         for count in (1, 2, 3):

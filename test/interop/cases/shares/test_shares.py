@@ -1,4 +1,6 @@
-"""What clients see of a rule for shares and of zones, whatever happens to tasks, HAProxy and the sidecars."""
+"""Tests how requests are split between versions (`shoal share`) and zones (haproxy.prefer), as clients see it.
+
+The split must hold while tasks come and go, HAProxy reloads and sidecars restart."""
 import contextlib
 import http.client
 import json
@@ -17,17 +19,17 @@ from rig.gossip.wire import pack
 from rig.haproxy.reloads import ReloadedHAProxy
 from rig.haproxy.written_file import Written
 
-SWITCHES = int(os.environ.get("SHOAL_TEST_SWITCHES", "6"))  # 50 for docs/benchmarks.md.
+SWITCHES = int(os.environ.get("SHOAL_TEST_SWITCHES", "6"))  # The figures in docs/benchmarks.md use 50.
 
 
 def start(scene, sidecar, name, worker=(), more=None):
-    """Its tags are in its name: v2-a1 has version=v2 and zone=a."""
+    """Starts a task with tags taken from its name. For example, "v2-a1" has version=v2 and zone=a."""
     return scene.task(sidecar, name, worker, merged({"node": {"tags": {"version": name[:2], "zone": name[3]}}}, more))
 
 
 def measure(haproxy, part, requests):
-    """The percentage of so many requests that workers with `part` in their name answer."""
-    sys.audit("shoal.request")  # verdict.py
+    """Sends `requests` requests, and returns the percentage served by workers whose name contains `part`."""
+    sys.audit("shoal.request")  # Tell the test runner (runner/verdict.py) that this test sends requests.
     count = 0
     with contextlib.closing(http.client.HTTPConnection("127.0.0.1", haproxy.http_port, timeout=10)) as client:
         for _ in range(requests):
@@ -41,7 +43,7 @@ def measure(haproxy, part, requests):
 
 def by_weights(haproxy, part):
     serving = [s for s in haproxy.servers() or [] if s.in_rotation]
-    # Without the name's end, which comes from the clock and may hold any two characters.
+    # Ignore the suffix of the server's name. It encodes the start time, and could contain `part` by chance.
     chosen = [s for s in serving if part in s.name.rpartition("-")[0]]
     return 100 * sum(s.weight for s in chosen) / max(1, sum(s.weight for s in serving))
 
@@ -97,7 +99,8 @@ def test_five_percent_hold_through_scaling_a_reload_and_new_sidecars(scene):
         task.signal(signal.SIGTERM)
     holds(3)
     for haproxy, load in zip(proxies, loads):
-        # Each change of weights starts HAProxy's round anew, which costs the light servers a request or so.
+        # Each change of weights restarts HAProxy's round-robin cycle, and servers with a low weight lose about one
+        # request. Wait for enough requests to make that error negligible.
         wait_until(lambda: int(haproxy.info()["CumReq"]) > 6000, 90, "enough requests", every=0.2)
         counts = check_no_failure(load)["by_worker"]
         share = 100 * sum(count for name, count in counts.items() if name.startswith("v2")) / sum(counts.values())
@@ -106,7 +109,10 @@ def test_five_percent_hold_through_scaling_a_reload_and_new_sidecars(scene):
 
 
 class Versions(Swarm):
-    """Every other task has version=v2. Their service answers with the version of the address that was called."""
+    """Simulates many tasks, half of them with version=v1 and half with version=v2.
+
+    One listener serves all of them, and derives the version in its response from the connection's destination
+    address."""
 
     def _entry(self, m):
         return {**super()._entry(m), "Meta": b"\xff" + pack({"role": "task", "version": f"v{1 + m.address[3] % 2}"})}
@@ -234,7 +240,9 @@ def test_shares_reach_a_haproxy_that_is_driven_by_its_file_however_often_they_ch
     new = start(scene, sidecar, "v2-a1")
     start(scene, sidecar, "v1-a1")
     wait_serving(haproxy, 2)
-    for share in (5, 10, 20, 30, 40, 60, 75, 0):  # More than are written in a minute for tasks' own weights.
+    # The sidecar limits how often per minute it rewrites haproxy.cfg for a task's own weight. These eight changes
+    # exceed that limit, which must not apply to `shoal share`.
+    for share in (5, 10, 20, 30, 40, 60, 75, 0):
         sidecar.command("share", POOL, "version=v2", f"{share}%", "--timeout", "20s", timeout=30)
         got = measure(haproxy, "v2", 100)
         check(abs(got - share) <= 3, f"v2 got {got}%, not {share}%: {haproxy.servers()}")

@@ -1,4 +1,5 @@
-"""Requests go to the version that the operator chose, whatever restarts. shoal warns when they cannot."""
+"""Tests that requests keep going to the version chosen with `shoal share` when tasks or sidecars restart, and that
+shoal warns if a rolled-back version must serve or a rollback leaves too few tasks."""
 import collections
 import functools
 import pathlib
@@ -82,7 +83,7 @@ def warnings_in(*texts):
 
 
 def who_warns(service, subject):
-    """Returns the commands that warn of this subject in the service's backend."""
+    """Returns which of the commands "share" and "doctor" print a warning for `service` that matches `subject`."""
     done = service.site.shoal("share", service.name)
     findings = [f"{each['about']} {each['seen']}" for each in doctor.of(service.site.sidecar)
                 if each["severity"] != "info"]

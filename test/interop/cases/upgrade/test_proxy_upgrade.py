@@ -1,4 +1,4 @@
-"""A released `shoal proxy` is replaced by today's: while it runs, and after it has stopped."""
+"""Tests upgrading `shoal proxy` from an earlier release to the current build, while it runs and after it stopped."""
 import signal
 
 import offer
@@ -32,7 +32,8 @@ def test_a_running_proxy_is_upgraded_without_a_failed_request_or_a_closed_websoc
     check_serves_all(full)
     proxy.wait_serving(*full.tasks)
     serving_task(scene, proxy, "late", "late.example.com")
-    # This connection is still the released HAProxy process's, which has to pass the request on to today's.
+    # This keep-alive connection still belongs to the HAProxy process from before the upgrade, which must forward the
+    # request to the new process.
     check(proxy.client.get("late.example.com", connection=idle).worker == "late", "a kept connection has old routes")
     check(held.release() == 200, "the long request has failed")
     for websocket in websockets:
@@ -51,7 +52,8 @@ def test_a_released_proxy_dir_opens_whole_and_the_release_opens_it_again(scene, 
     proxy = full.proxy
     owners = proxy.owners()
     check(proxy.stop() == 0, "the released proxy did not stop with 0")
-    # Now only proxy.dir has the routes, the servers, the certificate and lines that work.
+    # Freeze the tasks, and break the certificate and the custom HAProxy lines (proxy.lines). The proxy can then get its
+    # routes, servers, certificate and custom lines only from the copies saved in proxy.dir.
     for task in full.tasks:
         task.signal(signal.SIGSTOP)
     full.certificate.write_text("damaged", encoding="ascii")

@@ -1,4 +1,6 @@
-"""All that each released shoal offered is there: test/vectors/released has it, offer.py asks the program of today."""
+"""Tests that the current build keeps the settings, commands, output fields and file formats of every release.
+
+test/vectors/released records each release's interface. offer.py collects the same data from the current build."""
 import json
 import os
 import time
@@ -6,9 +8,11 @@ import time
 import offer
 from rig import ROOT, check, documents, offer_cluster, offer_proxy, offer_shares, test
 
-# Their default says now what held then, too: a stop ended 2 s before task.stop_timeout, whatever this one said.
+# The first release described the defaults of these settings differently, but behaved the same: it too ended a drain 2 s
+# before task.stop_timeout, regardless of task.drain_timeout.
 SAID_OTHERWISE = {"task.drain_timeout"}
-# Each of these defaults has a successor that includes it: `auto` passes the socket as `pass` does, and prefers it.
+# Maps each setting whose default has changed compatibly to {old default: new default}. For example, `auto` still passes
+# the listening socket to the worker as `pass` does, and prefers that socket.
 WIDENED = {"worker.socket": {"pass": "auto"}}
 
 
@@ -17,13 +21,13 @@ def default_today(key, released_default):
 
 
 def differences(then, now):
-    """What `then` has and `now` has not, or has otherwise; `now` may have more."""
+    """Describes each entry of `then` that is missing or different in `now`. Extra entries in `now` are allowed."""
     return [f"{name}: {value!r}, now {now.get(name, 'missing')!r}" for name, value in then.items()
             if now.get(name) != value]
 
 
 def is_named_when_retired(key, setting, folder):
-    """A setting that is no more is refused in words that name it and say what to do instead."""
+    """Returns whether shoal rejects the removed setting `key` with an error that names it and gives advice."""
     path = os.path.join(folder, "retired.toml")
     with open(path, "w", encoding="utf-8") as f:
         f.write(offer.as_file(key, offer.values_worth_trying(setting)[0]))
@@ -70,7 +74,8 @@ def test_each_released_command_has_its_flags_and_ends_with_its_status(scene, com
         check(command in now and not gone, f"shoal {command} is gone, or its flags {sorted(gone)}")
     for end in then["ends"]:
         if "--http" in end["words"]:
-            continue  # The release refused it by name, as a setting that a later version was to have.
+            # The first release rejected --http as reserved for a later version. The current build supports it.
+            continue
         wrong = differences(end["answer"], offer.end_of(end["words"], scene.dir))
         check(not wrong, f"shoal {' '.join(end['words'])}: {wrong}")
 
@@ -116,7 +121,7 @@ def test_released_routes_metrics_etcd_values_and_stored_files_keep_their_form(sc
     wrong = differences(then["metrics"], offer_cluster.documented_metrics(os.path.join(ROOT, "docs", "reference", "metrics.md")))
     check(not wrong, f"docs/reference/metrics.md: {wrong}")
     cluster = offer_cluster.FullCluster(scene)
-    until = time.monotonic() + 40  # Files and some fields come late.
+    until = time.monotonic() + 40  # The files and some fields take a while to appear.
     while wrong := differences(then["cluster"], cluster.offer()):
         check(time.monotonic() < until, "\n".join(wrong))
         time.sleep(1)

@@ -1,4 +1,6 @@
-"""Shares, `wait`, `weight` and `--join` in a cluster with released programs; the first two know none of them."""
+"""Tests `shoal share`, `wait`, `weight` and `--join` in clusters that mix the current build with earlier releases.
+
+The two oldest releases, de8c104 and a81b911, support none of these features."""
 import signal
 import time
 
@@ -39,22 +41,24 @@ def test_released_tasks_get_shares_and_a_released_sidecar_is_named(scene):
     check_fails(share(proxy, POOL, *STANDBY.split()), "1 of 2 sidecars", "released: its version of shoal is too old")
     wait_for_only(haproxy, "old", "new")
 
-    # No task can tell it the rule, and the sidecar that can is slower than the tasks.
+    # A new sidecar must wait for the `shoal share` rule before it puts servers in rotation. The tasks are too old to
+    # send it the rule, and `proxy`, the only member that can, is frozen for a moment.
     watch = RotationWatch(fresh)
     wait_until(lambda: "rules=" in released.members()["proxy"]["tags"], 20, "the digest at a released member")
     proxy.signal(signal.SIGSTOP)
     begun = time.monotonic()
     late = scene.sidecar(fresh, "late", more={"gossip": {"join": [released.gossip]}})
     late.log.wait_for('member joined.*"node":"new"', 20)
-    time.sleep(0.5)  # The delay under test.
+    time.sleep(0.5)  # Let the tasks' announcements arrive before the rule does.
     proxy.signal(signal.SIGCONT)
     wait_heard(late, STANDBY)
-    is_in_time = time.monotonic() - begun < 2  # On a very slow machine it has rightly stopped waiting.
+    # The new sidecar waits only briefly for the rule. On a very slow machine it may correctly have given up.
+    is_in_time = time.monotonic() - begun < 2
     wait_for_only(fresh, "old", "new")
     if is_in_time:
         check_never_in_rotation(watch, "new")
 
-    # A released sidecar takes an announcement that carries a rule.
+    # A current task includes the rule in its announcement, which an older sidecar must still accept.
     today = tagged_task(scene, proxy, "today", "v1", worker=["--accept-after", "1"])
     wait_heard(today, STANDBY)
     of_released.wait_in_rotation("old", "new", "today")
@@ -138,14 +142,17 @@ def test_a_rule_in_the_state_file_survives_an_upgrade_and_the_way_back(scene, co
         sidecar.kill()
         haproxy.kill()
         watch = RotationWatch(haproxy.start())
-        # With another port and no seed: only the file can tell it of rule and tags.
+        # The new sidecar has a different gossip port and no address to join, so it can get the rule and the tasks' tags
+        # only from the state file.
         sidecar = start(scene.sidecar(haproxy, f"for-{serving}", more=kept, start=False), program)
         wait_for_only(haproxy, serving, standby)
         check_never_in_rotation(watch, standby)
 
 
 def share_between_programs(scene, commit, settings):
-    """A sidecar and a task of each program. Each program sets a rule, and a new sidecar of the other one finds it."""
+    """Runs a sidecar and a task from both the release `commit` and the current build.
+
+    Each build in turn sets a rule with `shoal share`, and a new sidecar of the other build must pick up that rule."""
     programs, sidecars, seeds = {"v1": program_of(commit), "v2": SHOAL}, [], []
 
     def add_sidecar(name, program):

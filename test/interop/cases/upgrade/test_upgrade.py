@@ -1,8 +1,7 @@
-"""A rolling upgrade: the released sidecar and tasks are replaced by today's, one by one, and HAProxy serves on.
+"""Tests rolling upgrades from each earlier release to the current build while HAProxy keeps serving.
 
-SHOAL_TEST_RELEASED names a folder with COMMIT/shoal for each test/vectors/released/COMMIT.json; test/released builds
-them out of the repository's history. Without it these tests are skipped.
-"""
+SHOAL_TEST_RELEASED must name a directory with a binary COMMIT/shoal for each test/vectors/released/COMMIT.json. The
+script test/released builds these binaries from the git history. If the variable is unset, the tests are skipped."""
 import json
 import os
 import signal
@@ -20,7 +19,8 @@ TASKS = 4
 
 
 def released_sidecar(scene, commit, haproxy, **haproxy_settings):
-    """With a snapshot, a file of the last pool and a keyring file, as its documents advise."""
+    """Starts a sidecar of release `commit` with a gossip snapshot, a state file and a keyring file, as that release's
+    manual recommends."""
     keyring = scene.path("keyring.json")
     with open(keyring, "w", encoding="ascii") as f:
         json.dump([KEY_TEXT], f)
@@ -33,7 +33,7 @@ def released_sidecar(scene, commit, haproxy, **haproxy_settings):
 
 
 def task_of(scene, sidecar, name, program):
-    """On a port of its own, by which its server is known: a task's name is another one at each start."""
+    """Starts a task on a fixed port. The tests identify its server by port, because its name changes at each start."""
     port = free_port()
     task = scene.task(sidecar, name, worker=["--slow", "3"], start=False, more={
         "node": {"name": None}, "gossip": {"key": KEY_TEXT}, "task": {"listen": f"127.0.0.1:{port}"}})
@@ -42,14 +42,14 @@ def task_of(scene, sidecar, name, program):
 
 
 def wait_for_pool(haproxy, tasks):
-    """Exactly these are in rotation."""
+    """Waits until the servers of `tasks`, and no others, are in rotation."""
     wanted = sorted(task.service_port for task in tasks)
     wait_until(lambda: sorted(s.port for s in haproxy.servers() if s.in_rotation) == wanted, 20,
                f"{wanted} in rotation, and nobody else")
 
 
 def wait_for_files(scene, tasks):
-    """Both of the sidecar's files have every task."""
+    """Waits until the sidecar's state file and its gossip snapshot both list every task."""
     def have_all():
         pool = Log(scene.path("pool.json")).text()
         snapshot = Log(scene.path("sidecar.snapshots/sidecar.snapshot")).text()
@@ -58,7 +58,7 @@ def wait_for_files(scene, tasks):
 
 
 def upgrade_sidecar(scene, haproxy, sidecar, tasks):
-    """Stopped and started with the same files. HAProxy's servers stay as they are."""
+    """Restarts the sidecar as the current build with the same files, and checks that the rotation never changes."""
     wait_for_files(scene, tasks)
     watch, mark = RotationWatch(haproxy), sidecar.log.mark()
     check(sidecar.stop() == 0, "the released sidecar did not stop with 0")
@@ -91,7 +91,7 @@ def test_no_request_fails_while_the_sidecar_and_then_each_task_is_upgraded_in_it
     wait_for_pool(haproxy, tasks)
     load = Load(haproxy.http_port, seconds=170)
     upgrade_sidecar(scene, haproxy, sidecar, tasks)
-    for task in tasks:  # As `systemctl restart` does: with the same file, and on the same port.
+    for task in tasks:  # Like `systemctl restart`, keep each task's configuration file and port.
         check(task.stop() == 0, f"{task.name} did not stop with 0")
         wait_for_pool(haproxy, [other for other in tasks if other is not task])
         start(task, SHOAL)
@@ -103,13 +103,14 @@ def test_no_request_fails_while_the_sidecar_and_then_each_task_is_upgraded_in_it
 @test(seconds=180)
 def test_no_request_fails_while_each_task_is_replaced_by_one_of_today_and_then_the_sidecar_upgraded(scene, commit):
     released = program_of(commit)
-    # No retry and no hold: nothing hides a wrong order. The first release misses a request that another thread has.
+    # With `bare`, HAProxy neither retries requests nor makes them wait for a server, so a worker that stops too early
+    # fails requests. HAProxy gets one thread because the first release's drain overlooks requests on other threads.
     haproxy = HAProxy(scene, bare=True).add_global("nbthread 1").start()
     sidecar = released_sidecar(scene, commit, haproxy)
     tasks = [task_of(scene, sidecar, f"t{i}", released) for i in range(TASKS)]
     wait_for_pool(haproxy, tasks)
     load = Load(haproxy.http_port, seconds=170)
-    for number in range(TASKS):  # As a platform does: the new one comes before the old one goes.
+    for number in range(TASKS):  # Like an orchestrator, start each new task before stopping an old task.
         tasks.append(task_of(scene, sidecar, f"t{TASKS + number}", SHOAL))
         wait_for_pool(haproxy, tasks)
         oldest = tasks.pop(0)
@@ -130,7 +131,7 @@ def test_a_sidecar_of_today_serves_from_the_released_ones_last_pool_and_finds_it
     tasks = [task_of(scene, sidecar, f"t{i}", released) for i in range(TASKS)]
     wait_for_pool(haproxy, tasks)
     wait_for_files(scene, tasks)
-    sidecar.kill()  # Sidecar and HAProxy go down together, and nobody is a seed of the new one.
+    sidecar.kill()  # Kill both the sidecar and HAProxy. The restarted sidecar has no join address configured.
     haproxy.kill()
     haproxy.start()
     mark = sidecar.log.mark()
@@ -141,7 +142,7 @@ def test_a_sidecar_of_today_serves_from_the_released_ones_last_pool_and_finds_it
 
 
 def all_answer(shoal):
-    """A query may be lost; then the command fails and says to run it again."""
+    """Returns whether all three members respond to `shoal keys list`. Callers retry, since a query can be lost."""
     try:
         return json.loads(shoal.command("keys", "list", "-o", "json"))["answered"] == 3
     except Failure:
@@ -159,9 +160,10 @@ def test_the_commands_of_the_release_and_of_today_ask_both_programs(scene, commi
     names = [json.loads(task.command("status", "-o", "json"))["name"] for task in tasks]
     for task in tasks:
         wait_until(lambda one=task: is_green(one), 15, f"{task.name} to know that it is in rotation", every=0.1)
-        for name in names:  # One that has missed the other's join hears of it by the next push/pull.
+        # A task that missed the other task's join learns of it only at gossip's next full state exchange (push/pull).
+        for name in names:
             task.wait_status(name, "alive", 35)
-    # After a package's upgrade the commands are new and the processes old.
+    # Run each build's commands against every process. After a package upgrade, new commands talk to old processes.
     for program in (SHOAL, released):
         for shoal in (sidecar, *tasks):
             shoal.binary = program
@@ -198,7 +200,7 @@ def test_a_task_with_several_backends_beside_released_sidecars_and_tasks(scene, 
         return
     check(haproxies["old"].server_of("several", "api") is None, "a released sidecar was told of a further backend")
     wait_until(lambda: is_green(task, "--ready"), 5, "ready, since some HAProxy has each backend")
-    new.signal(signal.SIGQUIT)  # At once, though its HAProxy lives.
+    new.signal(signal.SIGQUIT)  # SIGQUIT stops the sidecar at once, even though its HAProxy is still running.
     check(new.wait(10) == 0, "not 0")
     wait_until(lambda: task.status_of("new-sidecar") in ("leaving", "left", "failed"), 30, "the task to miss it", 0.1)
     try:
@@ -215,7 +217,7 @@ def test_the_written_haproxy_file_and_the_keyring_survive_an_upgrade_and_the_way
     released = program_of(commit)
     cluster = offer_cluster.FullCluster(scene, released)
     sidecar, haproxy = cluster.sidecar, cluster.haproxy
-    # The file is written even if another member's answer is lost.
+    # Ignore the exit code. The sidecar writes its keyring file even if another member's response is lost.
     offer.run(["keys", "install", offer.NEW_KEY, "--control-socket", sidecar.settings["control"]["socket"]])
     haproxy.wait_in_rotation("plain", "several")
     watch = RotationWatch(haproxy)
@@ -224,7 +226,7 @@ def test_the_written_haproxy_file_and_the_keyring_survive_an_upgrade_and_the_way
         sidecar.signal(signal.SIGQUIT)
         check(sidecar.wait(20) == 0, "the sidecar did not stop with 0")
         start(sidecar, program)
-        # A task that encrypts with the new key is understood only if the keyring file was.
+        # This task encrypts with the new key, so it can join only if the restarted sidecar has read its keyring file.
         keyring = scene.path(f"{name}.keys")
         with open(os.open(keyring, os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="ascii") as f:
             json.dump([offer.NEW_KEY, KEY_TEXT], f)

@@ -1,4 +1,7 @@
-"""A rule remembers versions, and those of 6494ee9 do not. Each program must follow the rules of the other."""
+"""Tests that the current build and release 6494ee9 follow each other's `shoal share` rules.
+
+A rule of the current build also records which application versions were running when it was set. A rule of 6494ee9 has
+no such record."""
 from rig import SHOAL, test
 from rig.released import program_of
 from rig.shares.services import Service, Site, side_by_side
@@ -64,7 +67,7 @@ def test_versions_keep_their_roles_by_the_state_file_of_the_other_program(scene)
     site = Site(scene, ["web"], program=released, more={"haproxy": {"state_file": file}})
     service = Service(site, "web")
     tasks = start(service, "v1") + start(service, "v2")
-    # The release ignores an old file, so the way back has no pause.
+    # `minutes` is the simulated age of the state file. It is 0 for the downgrade, because 6494ee9 ignores old files.
     for percent, chosen, next_program, minutes in (("0%", "v1", SHOAL, 11), ("100%", "v2", released, 0)):
         service.share("v2", percent)
         service.stop(tasks)
@@ -80,7 +83,9 @@ def test_versions_keep_their_roles_by_the_state_file_of_the_other_program(scene)
 
 @test(seconds=180, needs_released=True)
 def test_versions_keep_their_roles_beside_a_released_sidecar_and_released_tasks(scene):
-    """The released members pass the rule on without its memory, and their copy must not replace the one that has it."""
+    """Members that run 6494ee9 forward a rule without its record of running versions.
+
+    Their incomplete copy must not replace the complete rule."""
     released = program_of(RELEASE)
 
     def add_released_members(site):
@@ -94,6 +99,7 @@ def test_versions_keep_their_roles_beside_a_released_sidecar_and_released_tasks(
         replace_sidecar(site)
         site.program = released
 
-    # A released sidecar ends the share for all when the chosen tasks are gone, so the case `restart` cannot hold here.
+    # Skip the case `restart`, which stops all tasks of the chosen version. When that happens, a 6494ee9 sidecar cancels
+    # that version's percentage for the whole cluster.
     cases = {name: case for name, case in CASES.items() if name != "restart"}
     side_by_side(scene, interrupted_by(add_released_members, cases))

@@ -1,4 +1,6 @@
-"""Without worker.socket, shoal announces the port on which the worker serves, and never one of its side ports."""
+"""Tests that a task finds and announces the port on which its worker serves when worker.socket is not set.
+
+The task must never announce an auxiliary port, such as that of a debugger or a metrics exporter."""
 import contextlib
 import os
 import pathlib
@@ -23,14 +25,14 @@ class Site:
         return next((row.port for row in self.haproxy.servers() if row.belongs_to(name) and row.in_rotation), None)
 
     def answer(self, name):
-        """Returns what is answered at the port that HAProxy has for the task."""
+        """Sends a GET to the port that HAProxy has for task `name`. Returns the response body, or None on failure."""
         port = self.port(name)
         with contextlib.suppress(OSError, ValueError, IndexError):
             return port and http_get(port)[2]
         return None
 
     def expect(self, name, word="app", after=None):
-        """Checks the task's first answer that differs from `after`."""
+        """Waits for a response body that differs from `after`, checks that it begins with `word`, and returns it."""
         answer = wait_until(lambda: (got := self.answer(name)) != after and got, 40, f"an answer of {name}", every=0.1)
         check(answer.split()[0] == word, f"{name} answers {answer!r}")
         return answer

@@ -1,5 +1,7 @@
-"""Real Node, Python, Ruby and Java applications are started by the README's command, and then renewed and deployed
-under load with websockets open. No request may fail, and a broken version may not serve."""
+"""Tests `shoal renew` and `shoal deploy` with real Node, Python, Ruby and Java applications.
+
+Each application is started with the README's command, and then updated under load with WebSockets open. No request may
+fail, and a broken version must never serve."""
 import signal
 
 from rig import check, test

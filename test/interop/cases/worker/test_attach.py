@@ -1,4 +1,4 @@
-"""`shoal task --attach`: a server that something else starts and stops."""
+"""Tests `shoal task --attach`, which announces a server that something other than shoal starts and stops."""
 import json
 import pathlib
 import signal
@@ -10,7 +10,7 @@ from rig import (POOL, PYTHON, SHOAL, WORKER, Failure, Worker, check, etcd, free
 from rig.clients import HeldRequest, Load
 from rig.workers import write_status
 
-# Without HAProxy's own check, only shoal can take a server out.
+# With HAProxy's health check off, only shoal can take a server out of rotation.
 NO_CHECK = {"haproxy": {"server_options": "no-check"}}
 
 
@@ -31,7 +31,7 @@ def attached(scene, join, name, where, more=None):
 
 
 def refusal(task, *words):
-    """What a command says that fails; None when it does not."""
+    """Runs a shoal command against `task`. Returns its error message, or None if it succeeds."""
     try:
         task.command(*words)
     except Failure as failure:
@@ -64,7 +64,8 @@ def test_an_attached_server_may_start_late_leaves_when_it_stops_listening_and_re
         check(proxy.members()["beside"]["tags"]["v"] == "2", "its tags")
         program.kill()
         killed = time.monotonic()
-        haproxy.wait_out_of_rotation("beside")  # The last of its backend, which the floor would keep if unhealthy.
+        # A backend's last server would stay in rotation if it were merely unhealthy, but not when its port is closed.
+        haproxy.wait_out_of_rotation("beside")
         scene.say(f"out of rotation {(time.monotonic() - killed) * 1000:.0f} ms after the server's end")
         wait_refusal(task, "start the server in the same network", "doctor")
     check(task.stop(15) == 0, "its exit code")
@@ -101,7 +102,8 @@ def test_an_attached_server_passes_its_checks_after_each_start_and_for_each_serv
     status.write_text("503", encoding="ascii")
     program = server(scene, "main", port, "--status-file", status)
     other = server(scene, "other", other_port)
-    server(scene, "spare", spare_port)  # So that the floor lets an unhealthy one go.
+    # The backend needs a second server, because shoal keeps the last one in rotation even if it is unhealthy.
+    server(scene, "spare", spare_port)
     attached(scene, proxy, "spare-task", spare_port)
     services = [{"name": "main", "backend": POOL},
                 {"name": "other", "backend": "other", "listen": f"0.0.0.0:{other_port}"}]
@@ -122,7 +124,7 @@ def test_an_attached_server_passes_its_checks_after_each_start_and_for_each_serv
     wait_until(lambda: not serving_at(haproxy, port), 20, "unhealthy")
     sick.unlink()
     expect(True, True, "healthy")
-    # Replaced between two looks by one that is not ready.
+    # While the task is frozen, replace the server with one that is not ready. The task never sees the port closed.
     task.signal(signal.SIGSTOP)
     program.kill()
     status.write_text("503", encoding="ascii")
@@ -138,7 +140,9 @@ def test_an_attached_server_passes_its_checks_after_each_start_and_for_each_serv
 
 
 def restart_shoal_alone(scene, haproxy, join, more=None):
-    """The server is the only one of its backend, and each start of shoal has a name of its own."""
+    """Restarts the task three times under load, each time with a new node name, while its server keeps running.
+
+    The server is the only one in its backend."""
     port = free_port()
     server(scene, "lasting", port)
     task = attached(scene, join, "start-0", port, more)
@@ -183,7 +187,7 @@ def test_an_attached_server_that_haproxy_would_not_reach_is_not_announced(scene)
     server(scene, "loopback", 9000).worker.wait_for("start")
     lonely = attached(scene, proxy, "lonely", 9000, {"gossip": {"bind": "10.9.0.1:7947"}})
     wait_refusal(lonely, "it listens on 127.0.0.1:9000 only, but HAProxy connects to 10.9.0.1", "health")
-    # One port at two addresses, of two services.
+    # Two separate servers listen on the same port number at different addresses.
     for address in ("10.9.0.1", "10.9.0.2"):
         scene.run(address, [PYTHON, "-m", "http.server", "--bind", address, "9001"])
     misled = attached(scene, proxy, "misled", "10.9.0.2:9001", {"gossip": {"bind": "10.9.0.1:7948"}})

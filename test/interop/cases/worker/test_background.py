@@ -1,10 +1,10 @@
-"""A worker that goes into the background leaves shoal with a process that has ended."""
+"""Tests workers that daemonize, so that the process that shoal started exits while the server keeps running."""
 import os
 import signal
 
 from rig import PYTHON, check, children_of, free_port, is_running, test, wait_until
 
-# As daemons do it: the process that was started ends at once, and the server is in a session of its own.
+# This script daemonizes in the usual way: the first process exits at once, and the server runs in a new session.
 DAEMON = """
 import os, socket, sys
 if os.fork():
@@ -31,13 +31,14 @@ def test_a_worker_that_goes_into_the_background_ends_the_task_and_is_told_how_to
     script, pid_file = scene.path("daemon.py"), scene.path("daemon.pid")
     with open(script, "w", encoding="ascii") as f:
         f.write(DAEMON)
-    in_shell, its_child = ["/bin/sh", "-c", "sleep 600 & exit 0"], "(sleep|sh)"  # Perhaps before its exec.
+    # The child is still named `sh` if shoal sees it before it has executed `sleep`.
+    in_shell, its_child = ["/bin/sh", "-c", "sleep 600 & exit 0"], "(sleep|sh)"
     for name, command, policy, left in (("shell", in_shell, "never", its_child),
                                         ("daemon", [PYTHON, script, pid_file], "on-failure", "python3")):
         task = scene.task(nobody(), name, more={"worker": {"command": command, "restart": policy}})
         check(task.wait(15) == 0, f"{name}: not 0")
         check(task.log.find(SAID + left), f"{name}: not said")
-    if os.path.exists(pid_file):  # It may have been ended before it could write.
+    if os.path.exists(pid_file):  # shoal may have killed the daemon before it wrote its PID file.
         with open(pid_file, encoding="ascii") as f:
             check(not is_running(int(f.read())), "the daemon lives on")
 
@@ -64,7 +65,7 @@ def test_gunicorn_and_nginx_as_daemons_are_told_how_to_stay(scene):
 def test_a_renewal_into_the_background_is_given_up_and_leaves_nobody_at_the_listener(scene):
     script, pid_file, flag = scene.path("daemon.py"), scene.path("daemon.pid"), scene.path("now")
     with open(script, "w", encoding="ascii") as f:
-        # The launcher waits until its server is there, as some do.
+        # Make the first process wait until the daemon is running before it exits, as some launchers do.
         f.write(DAEMON.replace("if os.fork():\n    os._exit(0)\nos.setsid()",
                                "import time\n"
                                "if os.fork():\n"

@@ -1,4 +1,4 @@
-"""A task with a second service at which the worker never accepts."""
+"""Tests a task that declares a second service port, on which its worker never accepts connections."""
 import signal
 
 from rig import POOL, check, test, wait_until
@@ -12,7 +12,8 @@ def test_a_closed_service_neither_skips_nor_stalls_the_drain_of_a_second_renewal
     haproxy = scene.haproxy(pools=POOLS)
     proxy = scene.sidecar(haproxy)
     task = task_of(scene, proxy, "t", worker=())
-    task_of(scene, proxy, "other", worker=())  # The last server of a backend would not be drained.
+    # A second task is needed, because replacing a worker (a renewal) does not drain a backend's only server.
+    task_of(scene, proxy, "other", worker=())
     for count in (1, 2):
         for pool in (POOL, "mobile"):
             haproxy.wait_in_rotation("t", "other", pool=pool)

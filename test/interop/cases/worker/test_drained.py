@@ -1,5 +1,7 @@
-"""However a worker is stopped, no request is in flight then; or the log says how many were. The workers die at once
-on SIGTERM, and the requests are POSTs, which HAProxy does not repeat."""
+"""Tests that shoal stops a worker only when it has no request in flight, or else logs how many requests it aborted.
+
+To expose any mistake, the workers exit on SIGTERM without finishing their requests, and the requests are POSTs, which
+HAProxy does not retry."""
 import contextlib
 import http.client
 import json
@@ -25,14 +27,14 @@ def abrupt_task(scene, join, name, *words, more=None):
 
 
 class Client(threading.Thread):
-    """POSTs on one connection: a request for each number of milliseconds in `times`."""
+    """Sends one POST per entry of `times`, on a single connection. Each entry is the worker's delay in milliseconds."""
 
     def __init__(self, port, times, query="", pause=0.0):
         super().__init__(daemon=True)
         self.connection = http.client.HTTPConnection("127.0.0.1", port, timeout=40)
         self.times, self.query, self.pause = times, query, pause
         self.failures, self.workers, self.stopped = [], [], False
-        sys.audit("shoal.request")  # verdict.py
+        sys.audit("shoal.request")  # Tell the test runner (runner/verdict.py) that this test sends requests.
         self.start()
 
     def run(self):
@@ -57,7 +59,7 @@ def requests_at(task, ms):
 
 
 def long_requests(haproxy, tasks, ms, query=""):
-    """Sends one request after the other until the first of the backend's tasks has one."""
+    """Starts requests that take `ms` milliseconds until one of them reaches tasks[0]. Returns their clients."""
     clients = []
     while not requests_at(tasks[0], ms):
         check(len(clients) < 20, f"{tasks[0].name} gets no requests")
@@ -99,7 +101,7 @@ def make_sick(task):
         pass
 
 
-# --- an old HAProxy process that no sidecar can ask
+# --- The next tests have a request in an HAProxy process from before a reload, which a restarted sidecar cannot query.
 
 
 def stop_after_reload_and_restart(scene, way, *words, more=None, query="", name="proxy"):
@@ -131,11 +133,14 @@ def test_an_http2_request_in_an_old_process_is_waited_for_after_a_restart_of_the
     stop_after_reload_and_restart(scene, BY_MASTER[0], "h2", more=H2)
 
 
-# --- a HAProxy whose sidecar is gone
+# --- The next tests use an HAProxy whose sidecar has exited.
 
 
 def stop_with_a_lost_sidecar(scene, lose, *words, more=None, stop=stop_without_loss):
-    """Requests keep coming through the HAProxy that nobody steers, on connections that it keeps."""
+    """Ends one of two sidecars by calling `lose`, and then stops a task's worker by calling `stop`.
+
+    The HAProxy without a sidecar never learns of the drain, and keeps sending requests over its keep-alive
+    connections."""
     haproxies = [scene.haproxy(name=name) for name in ("one", "two")]
     live = scene.sidecar(haproxies[0], name="live")
     lost = scene.sidecar(haproxies[1], name="lost", more={"gossip": {"join": [live.gossip]}})
@@ -155,11 +160,12 @@ def kill(sidecar, task):
 
 
 def let_leave(sidecar, task):
-    for _ in range(2):  # The second one: although HAProxy lives.
+    for _ in range(2):  # The second SIGTERM makes the sidecar stop even though its HAProxy is still running.
         sidecar.signal(signal.SIGTERM)
         sidecar.log.wait_for('"event":"stop', 10)
     wait_until(lambda: task.status_of(sidecar.name) in ("left", "failed"), 30, "the sidecar's leave", every=0.1)
-    wait_until(lambda: not sidecar.running(), 30, "the sidecar's end")  # Until then it obeys a drain.
+    # The sidecar would still carry out a drain until its process has exited.
+    wait_until(lambda: not sidecar.running(), 30, "the sidecar's end")
 
 
 @test(seconds=90)
@@ -207,7 +213,8 @@ def test_a_sidecar_that_returns_during_a_drain_is_asked_for_its_requests(scene):
     for haproxy in haproxies:
         haproxy.wait_in_rotation("go")
     let_leave(lost, go)
-    # Right behind an answer, so that the connection alone does not clearly show a request.
+    # The long request follows a response immediately, so the task cannot tell from the TCP connection alone that a
+    # request is in flight. It must ask a sidecar.
     client = Client(haproxies[1].http_port, [5, 5, 5, 8000])
     wait_until(lambda: requests_at(go, 8000), 10, "the long request at the worker")
     go.signal(signal.SIGTERM)
@@ -216,14 +223,14 @@ def test_a_sidecar_that_returns_during_a_drain_is_asked_for_its_requests(scene):
     check_all_answered([client], go)
 
 
-# --- etcd, whose readers confirm nothing
+# --- The next tests use etcd without gossip, so a task cannot rely on sidecars to confirm its drain.
 
 
 @test(seconds=60)
 def test_a_long_http2_request_behind_short_ones_is_waited_for_with_etcd_alone(scene):
     cluster = etcd.Cluster(scene)
     haproxy = HAProxy(scene)
-    with open(haproxy.config, "r+", encoding="utf-8") as f:  # So that all requests share one connection.
+    with open(haproxy.config, "r+", encoding="utf-8") as f:  # Make all requests share one connection to the worker.
         text = f.read().replace("http-reuse safe  ", "http-reuse always")
         f.seek(0)
         f.write(text)
@@ -272,7 +279,7 @@ def test_a_task_with_a_key_leaves_at_once_although_the_one_before_it_still_drain
     check_all_answered(clients, second)
 
 
-# --- restart and renewal
+# --- The next tests restart the worker, or replace it on SIGHUP (a renewal).
 
 
 def with_long_request(scene, names, more=None, ms=7000):
@@ -301,7 +308,7 @@ def test_a_renewal_of_the_only_task_waits_for_a_long_request_in_rotation(scene):
     task, clients, haproxy = with_long_request(scene, ["alone"], ms=5000)
     task.signal(signal.SIGHUP)
     wait_until(lambda: len(task.worker.lines("start")) == 2, 15, "the new generation")
-    time.sleep(1.5)  # It has tried to step aside.
+    time.sleep(1.5)  # Give the task time to try leaving rotation to drain its old worker.
     check(haproxy.in_rotation("alone"), "the backend is empty")
     wait_replaced(task)
     check_all_answered(clients, task)
@@ -343,7 +350,7 @@ def test_a_renewal_whose_time_runs_out_warns_and_counts_what_it_cuts(scene):
         check(f"{name} 1" in metrics, f"{name} is not 1")
 
 
-# --- the task's own view
+# --- The next tests cover the task's own count of requests, which it derives from the worker's TCP connections.
 
 
 @test(seconds=60)
@@ -364,7 +371,8 @@ def stop_with_idle_connections(scene, *words, more=None, reloads=False):
     _, go = (abrupt_task(scene, sidecar, name, *words) for name in ("stay", "go"))
     haproxy.wait_in_rotation("stay", "go")
     go.log.wait_for('"event":"accepted"', 15)
-    if reloads:  # Neither this nor a restart of the sidecar leaves any doubt by itself.
+    # Neither a reload alone nor a sidecar restart alone makes the task distrust the sidecar's count of requests.
+    if reloads:
         haproxy.wait_gone(haproxy.reload(), 15)
     else:
         sidecar.kill()
@@ -372,7 +380,8 @@ def stop_with_idle_connections(scene, *words, more=None, reloads=False):
     clients = [Client(haproxy.http_port, [5] * 5000, pause=0.005) for _ in range(4)]
     wait_until(lambda: len(go.worker.lines("request")) > 50, 20, "requests at the task")
     wait_until(lambda: "serving" in sidecar.command("servers") and sidecar.status_of("go") == "alive", 20, "the task")
-    with socket.create_connection(("127.0.0.1", go.worker.first("start")["ports"][0]), 10):  # As a check does.
+    # Open a connection that sends nothing, as a TCP health check does.
+    with socket.create_connection(("127.0.0.1", go.worker.first("start")["ports"][0]), 10):
         stop_without_loss(go, clients)
     scene.say(f"drained after {drained_after_ms(go)} ms")
 

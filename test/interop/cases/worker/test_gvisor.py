@@ -1,4 +1,4 @@
-"""A task under gVisor, whose kernel reports neither accept queues nor single connections."""
+"""Tests a task under gVisor, whose kernel reports neither accept queue lengths nor the state of each connection."""
 import subprocess
 
 from rig import AS_ROOT, PYTHON, SHOAL, WORKER, Skip, check, hold_true, test

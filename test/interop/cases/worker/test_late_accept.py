@@ -1,10 +1,11 @@
-"""A worker that listens long before it accepts, as a JVM does, gets no request until it accepts."""
+"""Tests that a worker that calls listen() long before accept(), as a JVM does, gets no request in between."""
 import os
 import signal
 
 from rig import POOL, PYTHON, check, children_of, hold_true, http_get, test, wait_until
 
-# Listens at once, and accepts while the file argv[1] exists. The other words say how it listens.
+# This worker listens at once, but starts accepting only when the file argv[1] exists. The other arguments select
+# variations, such as IPv6 or TCP_DEFER_ACCEPT.
 LATE = """
 import os, socket, struct, sys, time
 gate, how = sys.argv[1], sys.argv[2:]
@@ -72,7 +73,7 @@ def test_a_worker_that_has_bound_its_port_is_not_in_rotation_until_it_accepts(sc
              late(scene, proxy, "passed", "pass", "defer", socket="pass")]
     for task in tasks:
         wait_listening(scene, task)
-    # Longer than shoal doubts a worker that claims to be ready.
+    # Wait longer than 3 s, after which shoal may trust a worker's claim to be ready without having seen it accept.
     hold_true(lambda: haproxy.servers() == [], 4, "nobody announced")
     tasks[0].log.wait_for("it listens on SHOAL_PORT, and does not accept", 10)
     open_gate(scene)
@@ -101,7 +102,8 @@ def test_each_service_of_a_worker_is_in_rotation_only_while_its_own_process_acce
     haproxy = scene.haproxy(pools=(POOL, "other"))
     services = [{"name": "first", "backend": POOL}, {"name": "second", "backend": "other"}]
     proxy = scene.sidecar(haproxy)
-    scene.task(proxy, "spare", more={"task": {"backend": "other"}})  # For the removal floor.
+    # The backend needs a second server, because shoal keeps the last one in rotation even if it is unhealthy.
+    scene.task(proxy, "spare", more={"task": {"backend": "other"}})
     task = scene.task(proxy, "two", more={
         "task": {"service": services, "backend": None, "listen": None},
         "worker": {"socket": "reserve", "command": [PYTHON, "-c", LATE, scene.path("gate"), "second"]}})

@@ -1,5 +1,6 @@
-"""Programs between shoal and the worker: an init, a shell, npm, supervisord. The worker is looked for in everything
-below the task, whatever process group or session it has gone to."""
+"""Tests workers that are started through a launcher, such as an init program, a shell, npm or supervisord.
+
+The task must find the worker among all its descendants, in whatever process group or session it runs."""
 import json
 import os
 import shutil
@@ -24,7 +25,7 @@ def serve(scene, name, *words):
 
 
 def below(scene, launcher, name, *words):
-    """The command line that starts worker.py below a launcher."""
+    """Returns the command line that starts worker.py through `launcher`."""
     command = serve(scene, name, *words)
     text = " ".join(command)
     if launcher == "shell":

@@ -1,11 +1,11 @@
-"""The shortest ways to a task that shoal itself names, taken at their word: each ends in a page from HAProxy."""
+"""Tests that the minimal task configuration in shoal.toml.example works as written, and serves through HAProxy."""
 import os
 import re
 import sys
 
 from rig import POOL, ROOT, SHOAL, Say, check, free_port, http_get, test
 
-# As most servers are: it takes a port, and binds it with SO_REUSEADDR. It waits for the file `go`.
+# Like most servers, this one takes a port number and binds it with SO_REUSEADDR. It first waits for a file named `go`.
 SERVER = f"""#!{sys.executable}
 import http.server, os, sys, time
 while not os.path.exists(os.path.join(os.path.dirname(__file__), "go")):
@@ -18,7 +18,8 @@ http.server.HTTPServer(("127.0.0.1", int(sys.argv[sys.argv.index("--port") + 1])
 def served(scene, name, argv):
     haproxy = scene.haproxy()
     proxy = scene.sidecar(haproxy)
-    proxy.log.wait_for(Say.HAPROXY_UP, 15)  # Else the task has reason to warn.
+    # The task would log a warning if its sidecar had not yet connected to HAProxy, and this test allows no warnings.
+    proxy.log.wait_for(Say.HAPROXY_UP, 15)
     with open(scene.path("server"), "w", encoding="utf-8") as f:
         f.write(SERVER)
     os.chmod(scene.path("server"), 0o755)
@@ -27,7 +28,8 @@ def served(scene, name, argv):
            "SHOAL_TASK_BACKEND": POOL, "SHOAL_GOSSIP_PROFILE": "local", "PATH": os.environ["PATH"],
            "SHOAL_LOG_FORMAT": "json", "SHOAL_CONTROL_SOCKET": scene.path("task.sock")}
     task = scene.run(name, [SHOAL, *argv], env=own)
-    task.log.wait_for('"event":"joined"', 15)  # A worker that is ready before that is a reason to warn, too.
+    # The task would log a warning if its worker became ready before it had joined the cluster.
+    task.log.wait_for('"event":"joined"', 15)
     with open(scene.path("go"), "w", encoding="ascii"):
         pass
     haproxy.wait_in_rotation(name)

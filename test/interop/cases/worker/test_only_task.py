@@ -1,4 +1,5 @@
-"""A draining task serves on while long connections hold it up and no other task can serve."""
+"""Tests that a stopping task keeps taking new requests while it waits for long-lived connections, such as WebSockets,
+if no other task can take them."""
 import os
 import pathlib
 import signal

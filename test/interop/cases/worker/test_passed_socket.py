@@ -1,5 +1,7 @@
-"""A worker is ready when somebody accepts on the socket that it was given, whatever it says of itself; one that listens
-elsewhere is told where, and what to change."""
+"""Tests readiness for a worker that gets its listening socket from shoal.
+
+The worker is ready only once it accepts connections on that socket, even if it has sent READY=1. If it listens on
+another port instead, the log must name that port and the setting to change."""
 import os
 import signal
 import subprocess
@@ -11,7 +13,7 @@ APP = """def app(environ, start_response):
     start_response("200 OK", [("Content-Length", "3"), ("Content-Type", "text/plain")])
     return [b"ok\\n"]
 """
-# Says READY=1 and has ended when shoal reads it: shoal stands still meanwhile.
+# This script suspends the task, sends READY=1 and exits. When the task reads the message, the sender no longer exists.
 SAY_AND_END = """import os, signal, socket
 os.kill({task}, signal.SIGSTOP)
 s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
@@ -55,12 +57,13 @@ def test_a_worker_that_says_ready_and_serves_elsewhere_is_not_ready_and_told_why
     good = scene.task(proxy, "good", more={"worker": {"command": ["/bin/sh", "-c", f"exec {wsgi(scene)} wsgi:app"]}})
     haproxy.wait_in_rotation("good")
     check(http_get(haproxy.http_port)[0] == 200, "gunicorn on the passed socket does not serve")
-    wait_until(lambda: is_ready(good), 10, "health --ready")  # The task learns it after HAProxy.
+    # The task learns that it is in rotation a moment after HAProxy shows it.
+    wait_until(lambda: is_ready(good), 10, "health --ready")
 
 
 @test(seconds=40)
 def test_the_port_of_a_worker_that_has_changed_its_user_is_named_without_the_right_to_look(scene):
-    # As in a container: root may change the user, and not look at other users' descriptors.
+    # As in a container, the task runs as root and may switch users, but may not inspect other users' file descriptors.
     port, user = free_port(), 12345 + os.getpid()
     command = ["setpriv", f"--reuid={user}", "--clear-groups", "--",
                PYTHON, "-m", "http.server", "-b", "127.0.0.1", str(port)]
@@ -90,7 +93,7 @@ def test_ready_is_believed_of_a_program_that_has_ended(scene):
     script = (f"TASK=$PPID {PYTHON} {scene.path('say.py')}; kill -CONT $PPID; "
               f"exec {PYTHON} {WORKER} --name ended --log {scene.path('ended.worker')}")
     scene.task(proxy, "ended", more={"worker": {"command": ["/bin/sh", "-c", script], "ready": "notify"}})
-    # systemd's own program, which waits until it has been heard.
+    # Also try systemd-notify, which waits until its message has been read before it exits.
     script = f"systemd-notify --ready; exec {PYTHON} {WORKER} --name systemd --log {scene.path('systemd.worker')}"
     scene.task(proxy, "systemd", more={"worker": {"command": ["/bin/sh", "-c", script], "ready": "notify"}})
     haproxy.wait_in_rotation("ended", "systemd", timeout=15)
@@ -109,7 +112,8 @@ def test_a_worker_that_cannot_be_tried_is_believed(scene):
     tasks = [scene.task([f"127.0.0.1:{free_port()}"], f"walled{port}", worker=["--notify"], more={
         "worker": {"ready": ready}, "task": {"listen": f"127.0.0.1:{port}"}})
         for port, ready in ((dropped, "auto"), (refused, "notify"))]
-    # Another user's, without the right to look at its descriptors: in a renewal nobody can say who accepts.
+    # This worker runs as another user, so the task cannot inspect its file descriptors. When SIGHUP starts a second
+    # worker, the task therefore cannot tell which of the two accepts a connection.
     command = ["setpriv", f"--reuid={12345 + os.getpid()}", "--clear-groups", "--", PYTHON, WORKER, "--notify"]
     other = scene.task([f"127.0.0.1:{free_port()}"], "other", start=False, more={"worker": {"command": command}})
     other.inside = keeping(*MAY_CHANGE_USER)
@@ -185,7 +189,8 @@ def test_a_renewal_to_a_worker_that_says_ready_and_accepts_nothing_changes_nothi
 def test_a_renewal_whose_old_worker_gets_every_connection_goes_by_what_the_new_one_says(scene):
     haproxy = scene.haproxy()
     proxy = scene.sidecar(haproxy)
-    # The kernel wakes the first of those that wait so, and no other while that one is idle.
+    # With EPOLLEXCLUSIVE, the kernel wakes only the first waiting process. The old worker therefore gets every
+    # connection while it is idle, and the new worker gets none.
     server = ("import os, select, socket\n"
               "listener, epoll = socket.socket(fileno=3), select.epoll()\n"
               "epoll.register(listener, select.EPOLLIN | select.EPOLLEXCLUSIVE)\n"
@@ -224,7 +229,7 @@ def test_a_worker_that_ends_because_shoal_has_its_port_is_told_what_to_set(scene
         check(line and cure in line, f"{name} is not told the cure: {line}")
         reason = "it cannot bind SHOAL_PORT" if name == "placeholder" else "the worker exited before"
         check(f'"reason":"{reason}' in line, f"{name} has no plain reason: {line}")
-    # One that is told to stop before it is ready has not ended by itself.
+    # If shoal itself stops a worker that is not ready yet, it must not report that the worker exited early.
     waits = "trap 'exit 0' TERM; while :; do sleep 0.1; done"
     stopped = scene.task(nobody, "stopped", more={"worker": {"command": ["/bin/sh", "-c", waits]}})
     stopped.log.wait_for("worker started", 10)

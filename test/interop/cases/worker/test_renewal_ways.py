@@ -1,4 +1,5 @@
-"""Each way of renewing the worker of a backend's only task, under load and with a websocket open."""
+"""Tests each way in which `shoal renew` can replace a worker: on a new port, on the same socket, or by stopping the old
+worker first. The task is the only one in its backend, and has load and an open WebSocket."""
 import pathlib
 
 from rig import check, children_of, free_port, test, wait_until
@@ -17,7 +18,7 @@ def renew_on_new_port(app):
     renew(app, "v2")
     app.load.wait(40)
     websocket.check_echoes()
-    renew(app, "v3")  # This has to wait until the websocket's time is up.
+    renew(app, "v3")  # This renewal must wait until the first worker's drain times out and closes the WebSocket.
     wait_until(lambda: len(children_of(app.task.pid)) == 1, 20, "the end of the old workers")
     check(app.task.log.count("drain cut short") == 1, "only the websocket should have been cut")
     app.load.finish()
@@ -49,7 +50,8 @@ def test_a_worker_renewed_by_a_broken_one_serves_on(scene):
     websocket, status = app.websocket(), scene.path("status")
     pathlib.Path(status).write_text("503")
     for words, reason in [("--exit-after 0.7 --status 42", "42"), (f"--status-file {status}", "returned 503")]:
-        app.install("v2", f"--name broken {words}")  # The load takes an answer under this name for a failure.
+        # The load generator counts any response from a worker named "broken" as a failure.
+        app.install("v2", f"--name broken {words}")
         run(app.task, f"renew {app.task.name}", 1, [reason])
     websocket.check_echoes()
     renew(app, "v3")

@@ -1,4 +1,6 @@
-"""A task with several ports and backends: each is announced, checked and shown by itself, and all leave together."""
+"""Tests a task with several services, each with its own port and backends.
+
+Each service is announced, checked and reported separately, but all leave rotation together when the task stops."""
 import json
 import os
 import re
@@ -21,7 +23,7 @@ def status_of(shoal):
 
 
 def wait_accepted(task):
-    """A task hears of its servers a moment after HAProxy has them."""
+    """Waits until the task knows that all its services are in rotation, which it learns just after HAProxy shows it."""
     wait_until(lambda: all(row["proxies_in_rotation"] for row in status_of(task)["task"]["services"]), 15,
                f"{task.name} to know that it is in rotation", every=0.05)
 
@@ -99,7 +101,7 @@ def test_one_port_in_two_backends_and_another_port_in_a_third(scene):
     check(tags["services"] == f"http:{ports[POOL]} admin:{ports['admin']}", f"tags: {tags}")
     check(task.command("health", "--ready"), "not ready")
 
-    # A sidecar that is killed and comes back keeps all of them, and a HAProxy gets all of them anew.
+    # The task's servers must survive a restart of the sidecar, and must all be restored after a restart of HAProxy.
     proxy.kill()
     proxy.start()
     hold_true(lambda: all(haproxy.in_rotation("t", pool) for pool in POOLS), 3, "all backends serve on")
@@ -135,7 +137,8 @@ def test_a_service_at_which_nobody_accepts_leaves_its_backend_alone(scene):
 def test_an_unhealthy_service_leaves_its_backends_alone_and_returns(scene):
     haproxy = scene.haproxy(pools=POOLS)
     proxy = scene.sidecar(haproxy)
-    task_of(scene, proxy, "other")  # Without it `t` would be held where it is alone.
+    # Each backend needs a second server, because shoal keeps the last one in rotation even if it is unhealthy.
+    task_of(scene, proxy, "other")
     in_all(haproxy, "other")
     answer = scene.path("status")
     task = task_of(scene, proxy, "t", [SERVICES[0], {**SERVICES[1], "health": "http:/status"}],

@@ -1,4 +1,6 @@
-"""Platforms that stop with another signal than SIGTERM: an image's STOPSIGNAL is inherited from its base."""
+"""Tests stopping a task with a signal other than SIGTERM.
+
+Container platforms do this when an image inherits a STOPSIGNAL from its base image."""
 import signal
 
 from rig import POOL, check, free_port, test
@@ -18,7 +20,7 @@ def test_a_signal_of_drain_on_drains_as_sigterm_does(scene):
         check(task.wait(30) == 0, f"{name}: not 0")
         got = [entry["number"] for entry in task.worker.lines("signal")]
         check(got == [signal.SIGTERM], f"{name}: the worker got {got}")
-        # be_id be_name srv_id srv_name srv_addr srv_op_state srv_admin_state ...
+        # The worker saved HAProxy's `show servers state` on SIGTERM. words[3] is srv_name and words[6] srv_admin_state.
         table = [line.split() for line in task.worker.first("sigterm")["table"].splitlines()]
         states = [words[6] for words in table if len(words) > 6 and words[3].startswith(f"shoal-{name}-")]
         check(states and "0" not in states, f"{name}: still in rotation when the worker was told to stop: {states}")
@@ -39,7 +41,7 @@ def test_a_sigquit_that_skips_the_drain_says_so_with_both_cures(scene):
 @test(seconds=60)
 def test_a_worker_that_a_forwarded_signal_ends_is_told_of_with_the_cure(scene):
     nobody = [f"127.0.0.1:{free_port()}"]
-    # As apache does: SIGWINCH is its graceful stop.
+    # Like Apache httpd, this worker treats SIGWINCH as a request to stop gracefully.
     task = scene.task(nobody, "apache", more={"worker": {
         "command": ["/usr/bin/python3", "-c",
                     "import signal, socket\n"

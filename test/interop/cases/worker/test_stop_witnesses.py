@@ -1,4 +1,5 @@
-"""A worker is stopped only when all witnesses of its drain agree: the sidecars, etcd, and its open connections."""
+"""Tests that a task stops its worker only when every source agrees that the drain is complete: the sidecars have
+confirmed it, the task's key is gone from etcd, and the worker's connections are idle."""
 import json
 import os
 import signal
@@ -14,7 +15,7 @@ RESTART_UNHEALTHY = {**QUICK, "health": "http:/status", "health_action": "restar
 
 
 def begin_request(task):
-    """A request to the worker that stays in flight until the socket is closed."""
+    """Sends an incomplete POST to the worker and returns the socket. Closing the socket ends the request."""
     port = json.loads(task.log.wait_for('"event":"task started"', 10))["port"]
     connection = socket.create_connection(("127.0.0.1", port), 10)
     connection.sendall(b"POST / HTTP/1.1\r\nHost: test\r\nContent-Length: 20\r\n\r\n0123456789")
@@ -82,7 +83,7 @@ def test_a_stop_during_a_renewal_drains_the_new_generation_too(scene):
     task = scene.task(sidecar, "web", worker=["--status-file", write_status(scene, 200)],
                       more={"worker": {"ready": "http:/status", "health": "off"}})
     haproxy.wait_in_rotation("web")
-    write_status(scene, 503)  # The new generation accepts connections, and never becomes ready.
+    write_status(scene, 503)  # The new worker that SIGHUP starts will accept connections but never become ready.
     task.signal(signal.SIGHUP)
     wait_until(lambda: len(task.worker.lines("start")) == 2, 15, "the new generation")
     sidecar.signal(signal.SIGSTOP)
@@ -114,7 +115,7 @@ def test_an_unhealthy_worker_is_restarted_although_the_renewal_that_was_to_repla
 @test(seconds=60)
 def test_a_restart_right_after_a_renewal_does_not_wait_for_a_drain_that_is_over(scene):
     settings = {**RESTART_UNHEALTHY, "health_interval": "100ms", "health_fall": 1, "health_timeout": "10s"}
-    # The old generation lingers, so the task stays withdrawn for a second after the change.
+    # The old worker ignores SIGTERM, so the task stays out of rotation for a second after the new worker takes over.
     task = scene.task([f"127.0.0.1:{free_port()}"], "web", more={"worker": settings},
                       worker=["--status-file", write_status(scene, 200), "--ignore-term"])
     task.log.wait_for('"event":"worker ready"', 20)
@@ -129,7 +130,8 @@ def test_a_restart_right_after_a_renewal_does_not_wait_for_a_drain_that_is_over(
 @test(seconds=60)
 def test_a_task_that_is_stopped_before_it_has_joined_waits_for_no_leave(scene):
     network_with_names(scene).program.signal(signal.SIGSTOP)
-    # Its own address is that on the route to the seed, so it starts only when the name is resolved, or after 1 s.
+    # The task derives its own address from the network route to seed.test. The DNS server is frozen, so gossip starts
+    # only after a 1 s timeout, and the stop arrives before that.
     task = scene.task(["seed.test:7946"], "web", more={"gossip": {"bind": f"0.0.0.0:{free_port()}"}})
     wait_until(lambda: accepts_tcp(f"127.0.0.1:{task.port}"), 10, "the gossip port")
     check(task.stop() == 0, "not 0")
@@ -143,7 +145,7 @@ def test_a_stop_ends_while_a_restart_is_pending_and_an_old_generation_lingers(sc
     task.log.wait_for('"event":"worker ready"', 20)
     task.signal(signal.SIGHUP)
     task.log.wait_for("the new generation serves", 20)
-    for crashes in (1, 2):  # The first restart is immediate.
+    for crashes in (1, 2):  # Crash the worker twice, because only the second restart is delayed.
         started = wait_until(lambda n=crashes: task.worker.lines("start")[n:], 20, "a worker")
         os.kill(started[0]["pid"], signal.SIGKILL)
         wait_until(lambda n=crashes: task.log.count("the worker is started anew") == n, 10, "a pending restart")

@@ -1,4 +1,6 @@
-"""A worker that is stopped (SIGSTOP, SIGTSTP) leaves rotation without any health check, and can still be ended."""
+"""Tests workers that are suspended by SIGSTOP or SIGTSTP.
+
+Such a worker must leave rotation even without a health check, and shoal must still be able to shut it down cleanly."""
 import concurrent.futures
 import json
 import os
@@ -8,7 +10,7 @@ from rig import PYTHON, WORKER, check, children_of, freeze, hold_true, http_get,
 from rig.cli.commands import ask
 
 LONGER_THAN_THE_GRACE = 3.5
-# A master and three children that accept on descriptor 3.
+# This worker is a pre-fork server: a master process with three children that accept on file descriptor 3.
 PRE_FORK = """
 import os, signal, socket
 listener = socket.socket(fileno=3)
@@ -21,7 +23,7 @@ signal.pause()
 
 
 def wrapped(scene, name, *words, script='"$@"; exit $?'):
-    """worker.py as the child of a shell."""
+    """Returns a command line that runs worker.py as the child of a shell."""
     return ["/bin/sh", "-c", "trap : TERM; " + script, "sh", PYTHON, WORKER, "--name",
             name,
             "--log", scene.path(f"{name}.worker"), *words]
@@ -90,7 +92,7 @@ def test_a_stopped_worker_finishes_its_requests_and_takes_the_stop_signal(scene)
         answer = pool.submit(http_get, haproxy.http_port, timeout=15)
         wait_until(haproxy.sessions, 10, "the request in HAProxy")
         check(task.stop(12) == 0 and answer.result()[0] == 200, "the request or the stop failed")
-    # Without a drain, and with the signal for the leader alone.
+    # Repeat with SIGQUIT, which skips the drain, and with the stop signal sent only to the process group's leader.
     task = scene.task(proxy, "fast", more={"worker": {"signal_scope": "leader"}})
     haproxy.wait_in_rotation("fast")
     freeze(task.worker.pid)

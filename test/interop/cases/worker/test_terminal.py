@@ -1,4 +1,4 @@
-"""A worker that reads the terminal on which its task was started, as a debugger's prompt does."""
+"""Tests workers that read from the terminal in which their task was started, as a debugger's prompt does."""
 import fcntl
 import os
 import signal
@@ -8,7 +8,8 @@ import termios
 
 from rig import PYTHON, SHOAL, Log, check, children_of, free_port, is_running, test, wait_until
 
-# Serves, and talks with whoever sits at the terminal: first as a prompt does, then without echo.
+# This worker accepts connections while it reads lines from the terminal, and turns echo off after the first line. It
+# logs its input and its signals to the file argv[1].
 TALKER = """
 import os, signal, socket, sys, termios, threading
 def note(word):
@@ -33,7 +34,7 @@ signal.pause()
 
 
 class Terminal:
-    """Runs argv as a container's first process with a terminal: it leads the session, and is in the foreground."""
+    """Runs `argv` on a new pseudo-terminal as the session leader in the foreground, as `docker run -t` would."""
 
     def __init__(self, scene, argv):
         self.master, self.slave = os.openpty()
@@ -54,7 +55,7 @@ class Terminal:
 
 
 def talking(scene, terminal):
-    """(the terminal, what the worker has written down) of a task whose worker reads."""
+    """Starts a task that runs TALKER with worker.terminal = `terminal`. Returns the Terminal and the worker's log."""
     script, book = scene.path("talker.py"), scene.path("talker")
     with open(script, "w", encoding="ascii") as f:
         f.write(TALKER)
@@ -75,7 +76,7 @@ def test_a_worker_may_read_the_terminal_and_ctrl_c_still_drains(scene):
     book.wait_for("read hello", 5)
     book.wait_for("without echo", 5)
     terminal.resize(50, 132)
-    terminal.type("\x1a")  # Ctrl-Z: a task that is in rotation is not suspended.
+    terminal.type("\x1a")  # Ctrl-Z must not suspend the task, since it may be in rotation.
     terminal.type("again\n")
     book.wait_for("read again", 5)
     check(not terminal.echoes(), "the worker's modes have no effect")
@@ -91,10 +92,12 @@ def test_a_worker_may_read_the_terminal_and_ctrl_c_still_drains(scene):
 def test_a_worker_that_the_kernel_stops_at_the_terminal_is_told_of_and_can_be_stopped(scene):
     terminal, book = talking(scene, False)
     terminal.log.wait_for(r"stands still.*worker\.terminal = true.*</dev/null", 15)
-    terminal.resize(50, 132)  # Concerns nobody: to apache it would mean to stop.
+    # The resulting SIGWINCH must not reach the worker. Apache httpd, for example, would shut down.
+    terminal.resize(50, 132)
     worker = leader_of(terminal.process.pid)
     terminal.process.send_signal(signal.SIGTERM)
-    check(terminal.process.wait(15) == 0, "not 0")  # Not by SIGKILL: it takes its stop signal though it stood still.
+    # Exit code 0 shows that the suspended worker exited on its stop signal, and did not need SIGKILL.
+    check(terminal.process.wait(15) == 0, "not 0")
     check(not is_running(worker), "the worker lives on")
     check("signal" not in book.text(), f"the worker got a signal of the terminal's: {book.text()}")
 
@@ -105,7 +108,7 @@ def test_a_new_size_of_the_terminal_does_not_stop_a_task_that_drains_on_sigwinch
     terminal = Terminal(scene, [SHOAL, "-c", task.config])
     terminal.log.wait_for(r'"event":"worker ready"', 15)
     terminal.resize(50, 132)
-    # Signals are taken in their order: after this one the other has been dealt with.
+    # The task handles signals in order. Once it has forwarded SIGUSR1, it has also handled the resize's SIGWINCH.
     terminal.process.send_signal(signal.SIGUSR1)
     wait_until(lambda: [e["number"] for e in task.worker.lines("signal")] == [signal.SIGUSR1], 5, "SIGUSR1")
     check(not terminal.log.find("stop requested"), "it stops")
@@ -121,7 +124,8 @@ def test_a_worker_that_stands_still_at_the_terminal_leaves_rotation_until_it_goe
     still = scene.task(proxy, "still")
     scene.task(proxy, "other")
     haproxy.wait_in_rotation("still", "other")
-    os.killpg(still.worker.pid, signal.SIGTTIN)  # As the kernel does.
+    # The kernel sends SIGTTIN when a background process reads from the terminal.
+    os.killpg(still.worker.pid, signal.SIGTTIN)
     haproxy.wait_out_of_rotation("still")
     check(haproxy.in_rotation("other"), "the other one left, too")
     os.killpg(still.worker.pid, signal.SIGCONT)

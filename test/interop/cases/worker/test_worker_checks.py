@@ -1,4 +1,4 @@
-"""Ready and health checks with another port, a Host header, expected statuses, or a command."""
+"""Tests readiness and health checks that use a separate port, a Host header, custom status codes, or a command."""
 import json
 import os
 import signal
@@ -11,7 +11,8 @@ from rig.platforms.release_program import is_static
 from rig.workers import write_status
 
 QUICK = {"health_interval": "100ms", "health_timeout": "5s", "health_fall": 2, "health_rise": 1}
-# An admin port that answers the right Host header with the status in a file, beside a worker that accepts.
+# This worker has an admin port, which responds with the status code in the file `status` if the Host header is right.
+# It accepts connections on its service socket only once the file `gate` exists.
 ADMIN = """
 import http.server, os, socket, sys, threading, time
 port, status, gate = sys.argv[1:]
@@ -29,7 +30,9 @@ while True:
 
 
 def cluster(scene, **options):
-    """With a task in each backend, so that the removal floor keeps nobody."""
+    """Starts HAProxy, a sidecar, and a spare task in each backend. Returns HAProxy and the sidecar.
+
+    The spare tasks are needed because shoal keeps a backend's last server in rotation even if it is unhealthy."""
     haproxy = scene.haproxy(**options)
     proxy = scene.sidecar(haproxy)
     for pool in options.get("pools", [POOL]):
@@ -150,7 +153,7 @@ def test_a_further_service_has_checks_of_its_own(scene):
     check(haproxy.in_rotation("two"), "the first service left too")
     write_status(scene, 418)
     haproxy.wait_in_rotation("two", pool="other")
-    # The next generation passes the same checks beside the old one.
+    # SIGHUP starts a new worker, which must pass the same checks while the old worker is still running.
     task.signal(signal.SIGHUP)
     task.log.wait_for("the new generation serves", 20)
     haproxy.wait_in_rotation("two", pool="other")

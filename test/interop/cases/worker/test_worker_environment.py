@@ -1,11 +1,11 @@
-"""What of a service manager's words, and of a platform's, reaches the worker."""
+"""Tests which environment variables from systemd or a hosting platform reach the worker."""
 import os
 import shutil
 
 from rig import check, free_port, http_get, test
 
-# Of a systemd that has activated shoal itself. LISTEN_PIDFDID names shoal: a worker that compared it with itself
-# would leave its socket alone.
+# systemd sets these variables when it starts shoal by socket activation. The worker must not inherit them. For example,
+# LISTEN_PIDFDID identifies shoal's process, so a worker that checked it would ignore its listening socket.
 OF_SHOAL = {"LISTEN_PID": "1", "LISTEN_PIDFDID": "4711", "LISTEN_FDS": "2", "LISTEN_FDNAMES": "a:b", "FDSTORE": "8",
             "WATCHDOG_PID": "1", "WATCHDOG_USEC": "30000000"}
 
@@ -41,7 +41,7 @@ def test_a_server_that_reads_port_serves_where_it_should(scene):
     task = scene.task(nobody(), "node", more=more)
     task.log.wait_for(r'"event":"worker ready"', 20)
     check(http_get(port)[2] == "hello", "not its answer")
-    # Somebody else's PORT stays as it is.
+    # If PORT is already set in the task's environment, the worker gets that value unchanged.
     env = scene.task(nobody(), "other", worker=["--bind", "reuse"], env={"PORT": str(taken)},
                      more={"worker": {"socket": "reserve"}}).worker.wait_for("start")["env"]
     check(env["PORT"] == str(taken) and env["SHOAL_PORT"] != env["PORT"], f"PORT is {env['PORT']}")
