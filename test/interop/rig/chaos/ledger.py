@@ -1,7 +1,7 @@
-"""The chaos test's ledger. The entries are of clients, workers, faults and a watch of etcd, not of shoal.
+"""Defines the Ledger, which records the requests, injected faults, tasks and etcd key changes of a chaos test.
 
-Times are of the machine's monotonic clock.
-"""
+The entries come from the clients, the workers, the fault injector and a watch on etcd, never from shoal's own reports.
+Times are in seconds on the machine's monotonic clock."""
 import collections
 import contextlib
 import dataclasses
@@ -12,17 +12,18 @@ import os
 import time
 
 Visit = collections.namedtuple("Visit", "task at")
-BACKUP = "backup"  # Backups ignore shares, so the ledger gives them this in place of a version.
+# The ledger records this as the version of a backup server, because traffic splits by version do not apply to backups.
+BACKUP = "backup"
 
 
 @dataclasses.dataclass
 class Fault:
     kind: str
     task: str
-    proxy: str  # Its address; None = all.
+    proxy: str  # The address of the affected proxy, or None if the fault affects all proxies.
     start: float
     end: float = math.inf
-    set_up: float = 0  # It has taken effect within so long: a busy machine is slow to run a command.
+    set_up: float = 0  # The seconds from `start` until the fault took effect. A busy machine is slow to inject faults.
 
     @property
     def in_force(self):
@@ -37,21 +38,21 @@ class Fault:
 
 @dataclasses.dataclass
 class Life:
-    backend: str  # None = of another cluster.
+    backend: str  # The backend is None if the task belongs to another cluster.
     address: str
-    start: float  # Of its host.
-    up: float     # Its shoal listens.
+    start: float  # The time at which the task's host was started.
+    up: float     # The time from which the task's shoal process was listening.
     end: float = math.inf
     version: str = None
 
 
 @dataclasses.dataclass(eq=False)
 class Rule:
-    """What the operator has asked for. It holds until the backend's next rule."""
+    """A split of a backend's traffic between versions. It applies until the operator sets the backend's next rule."""
     backend: str
-    shares: dict  # The percentage of each chosen version. All others are on standby.
+    shares: dict  # Maps versions to their percentage of the requests. Unlisted versions get 0%.
     start: float
-    end: float = math.inf  # The command has succeeded by then.
+    end: float = math.inf  # The time at which the command that set this rule succeeded.
     rolled_back: list = ()
     moves_clients: bool = False
 
@@ -68,21 +69,21 @@ class Request:
     proxy: str
     backend: str
     method: str
-    seconds: float  # That its worker is asked to take.
+    seconds: float  # The time that the client asked the worker to spend on the request.
     sent: float
     ended: float
-    status: int     # 0 = no answer.
-    task: str       # That has answered.
+    status: int     # The HTTP status, or 0 if there was no response.
+    task: str       # The task that responded.
     retries: int
-    last_address: str     # That HAProxy has tried.
-    in_old_process: bool  # When it ended.
-    visits: list = dataclasses.field(default_factory=list)  # A worker has read it.
-    cuts: list = dataclasses.field(default_factory=list)    # A worker has got SIGTERM while it had it.
-    bound_to: str = None  # Its cookie names the server at this address.
+    last_address: str     # The address of the last server that HAProxy tried.
+    in_old_process: bool  # True if a reload had replaced the request's HAProxy process before the request ended.
+    visits: list = dataclasses.field(default_factory=list)  # Records each time that a worker read the request.
+    cuts: list = dataclasses.field(default_factory=list)    # Records each SIGTERM to a worker in mid-request.
+    bound_to: str = None  # The address of the server that the request's sticky cookie names.
 
     @property
     def work(self):
-        """A request that HAProxy repeats may take its time at each worker."""
+        """Returns the seconds that workers may have spent on the request. After a retry, each worker counts in full."""
         return self.seconds * max(1, len(self.visits))
 
     @property
@@ -90,7 +91,10 @@ class Request:
         return self.ended - self.sent - self.work
 
     def packed(self, before):
-        """Times as small numbers of milliseconds. `before`: when the last request was sent."""
+        """Returns the fields with their timestamps as offsets in milliseconds, to keep the saved ledger small.
+
+        `sent` becomes relative to `before`, the send time of the previous request. The other timestamps become relative
+        to this request's send time."""
         def since_sent(moment):
             return round(moment * 1000) - round(self.sent * 1000)
         visits, cuts = ([(task, since_sent(at)) for task, at in each] for each in (self.visits, self.cuts))
@@ -113,7 +117,8 @@ def entries_of(folder, name):
 
 
 class Ledger:
-    """`aborts_requests`: the sidecar has a way to make this HAProxy repeat the requests that a silent host has."""
+    """The record of one run. `aborts_requests` is true if the sidecar can abort requests that are stuck at an
+    unresponsive host, so that HAProxy retries them."""
 
     def __init__(self, uses_etcd=False, aborts_requests=True, to_unix_time=None, rules=None):
         self.uses_etcd, self.aborts_requests, self.rules = uses_etcd, aborts_requests, rules or []
@@ -140,7 +145,7 @@ class Ledger:
         fault.end = time.monotonic()
 
     def collect(self, folder):
-        """Adds the entries of the clients and the workers."""
+        """Adds the entries that the clients and the workers have written to their files in `folder`."""
         requests = {}
         for entry in entries_of(folder, "clients.ledger"):
             if entry.pop("event") == "stall":

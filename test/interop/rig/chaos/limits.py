@@ -1,35 +1,46 @@
-"""All that the chaos judge may excuse: the limits that the manual states, and their bounds in seconds."""
+"""Lists the limitations of shoal that the manual documents, and their time bounds.
+
+The chaos test injects faults into a cluster under load. It tolerates a failed, delayed or misrouted request only if one
+of these limitations explains it. The constants are in seconds, except for counts of requests, servers and retries."""
 import enum
 import re
 
 from rig.documents import anchor, text_of
 
-AT_ONCE = 1        # News reaches HAProxy.
-SILENCE = 2        # A silent host is out.
-CHECK_FAILS = 5    # 2 s until HAProxy's next check, and three that time out.
-CHECK_PASSES = 1.2  # One that is timing out, and the next.
+AT_ONCE = 1        # The time allowed for a change that should reach HAProxy immediately.
+SILENCE = 2        # The servers of an unresponsive host leave rotation within this time.
+CHECK_FAILS = 5    # HAProxy marks a dead server down after up to 2 s until its next check, plus three timeouts.
+CHECK_PASSES = 1.2  # HAProxy marks a server up after a pending check has timed out and the next check has passed.
 ABORTED = 5
-SUSPENDED = 3      # 1.5 s, the task's next poll, and the news.
-STALLED = 6        # Ten times a response time that a few slow requests have raised.
-POLL = 2           # Of HAProxy's counters.
+SUSPENDED = 3      # A suspended worker is detected after 1.5 s. The rest is for the task's next poll and its report.
+STALLED = 6        # A hung server is detected after ten times the response time, which slow requests may have raised.
+POLL = 2           # The sidecar reads HAProxy's counters at this interval.
 EJECTION, LONGEST_EJECTION = 10, 300
-ON_TRIAL = 5       # Standby servers stay for so long after an ejection has ended.
-TO_EJECT, TO_EJECT_AMONG_FAILING = 10, 40  # Requests.
-FLOOR = 2          # Servers: half of four.
+# Standby servers (those of a version at 0%) replace an ejected server, and keep serving this long after its return.
+ON_TRIAL = 5
+# A failing server is ejected within 10 requests, or within 40 if other servers fail too.
+TO_EJECT, TO_EJECT_AMONG_FAILING = 10, 40
+FLOOR = 2          # The sidecar keeps at least this many servers in rotation, which is half of a backend's four.
 DECLARED_FAILED = 60
 LEASE = 10
-TOLERATED = 3      # A task that was stopped or cut off for less has the time to renew its lease.
-STALE_LEADER = 6   # A leader that wakes up so long after a renewal was due may revoke the lease: seen on 3.5.16 too.
+TOLERATED = 3      # A task that is frozen or disconnected for less than this can still renew its etcd lease in time.
+# A frozen etcd leader may revoke a lease if it resumes this long after a renewal was due. etcd 3.5.16 also does so.
+STALE_LEADER = 6
 KEY_GRACE = 8
-ETCD_TIMEOUT = 3   # Of a call to a frozen member.
-ETCD_AWAY = 3      # Then a passing check is enough for a key whose address was silent, if the floor needs it.
-TAKE_OVER = 2      # A new sidecar has heard the tasks.
-TO_STANDBY = 3     # Then it may fall back on standby servers.
-RECONNECT = 5      # After a cut: the longest back-off, and an attempt that began before its end.
-FULL_SYNC = 30     # Gossip repeats what a member has missed.
+ETCD_TIMEOUT = 3   # A call to a frozen etcd member times out after this long.
+# A server that was unreachable normally returns only when its lease is renewed. Once etcd has been unavailable for this
+# long, a passing health check is enough if the backend has too few servers.
+ETCD_AWAY = 3
+TAKE_OVER = 2      # A restarted sidecar learns of all tasks within this time.
+TO_STANDBY = 3     # A restarted sidecar waits this long for missing tasks before it may use a version at 0% instead.
+# A sidecar reconnects within this time after a network partition ends. It covers the longest back-off, plus one failing
+# attempt that began during the partition.
+RECONNECT = 5
+FULL_SYNC = 30     # Gossip's periodic full sync delivers the updates that a member has missed within this time.
 DRAIN = 20
-UNTOLD = 15        # With etcd, a HAProxy that is not told of a stop sends requests until its check has failed.
-# Of the shipped haproxy.cfg.
+# With etcd, if no sidecar takes a stopping task out, HAProxy sends it requests for this long, until its check fails.
+UNTOLD = 15
+# These values match the shipped haproxy.cfg.
 CONNECT_TIMEOUT, KEEP_ALIVE, SERVER_TIMEOUT, RETRIES = 1, 10, 30, 3
 
 REUSE = "reference/address-reuse.md"
@@ -41,7 +52,7 @@ DRAINS = "reference/stopping.md#what-a-drain-waits-for"
 
 @enum.unique
 class Limit(enum.Enum):
-    """(section, words in it)"""
+    """A documented limitation. Each value is a section of the manual and a quotation from that section."""
     NO_SIDECAR = "reference/promises.md", "HAProxy keeps its servers, and the next sidecar takes them over"
     NO_GOSSIP = ("reference/promises.md#gossip-fails",
                  "servers that accept connections stay, as far as the removal floor requires")

@@ -1,10 +1,14 @@
-"""Measures the judge: writes one breach at a time into the ledger of a real run, and asks whether it is found.
+"""Measures how many violations the chaos test's checker, the judge, detects.
 
-A breach is drawn evenly from all served requests that a fault exposed to it. This file knows nothing of the judge's
-exemptions, so it also plants where a sidecar is away, etcd has no leader or the floor holds. It spares only the first
-2 s of a failing server or a silent host, in which the manual promises nothing even to an undisturbed sidecar. A request
-to a version without a share is planted wherever half of the chosen tasks have no fault: otherwise it is no breach.
-"""
+The judge checks the record of a run (the ledger) against invariants (laws), and tolerates incidents that a documented
+limitation explains. This module takes the ledger of a real run, fakes one violation at a time (a plant), and counts how
+many of them the judge reports.
+
+Plants are spread evenly over the successful requests that a fault could have affected. They are placed without regard
+to what the judge tolerates, for example even while a sidecar is down or etcd has no leader. Two periods get no plants:
+- The first 2 s after a server starts failing or a host stops responding, for which the manual promises nothing.
+- For requests to a version at 0%, any time when fewer than half of the tasks that should serve are free of faults,
+  because shoal is then allowed to use that version."""
 import collections
 import copy
 import dataclasses
@@ -19,16 +23,18 @@ from rig.chaos.judge import (CUT, FAILED, LOST_KEY, NOT_EJECTED, REOPENED, SILEN
 from rig.chaos.ledger import BACKUP, KeyChange, Visit
 from rig.chaos.ruled_route import history_of
 
-PLANTS = 1000  # For each law.
-WITHOUT_RULE = 5  # A planted loss of a rule lasts so many seconds.
+PLANTS = 1000  # The maximum number of plants for each kind of violation.
+WITHOUT_RULE = 5  # The duration, in seconds, of a faked period in which a proxy ignores the split between versions.
 MOVED = "moved client"
 TO_DETECT = 2
-TURN = 0.2  # A server in rotation gets a request so often.
-AFTERMATH = 10  # Of a reused or vanished address. Later breaches are easier to find, and would flatter the judge.
+TURN = 0.2  # A server in rotation gets a request at about this interval, in seconds.
+# Violations are planted for this many seconds after an address is reused or its host vanishes. Later violations are
+# easier to detect, and would inflate the score.
+AFTERMATH = 10
 
 
 class Planter:
-    """For each law, the places where it can be broken, and an entry that breaks it at one."""
+    """Finds the places in a ledger where each invariant could be violated, and builds fake entries that violate it."""
 
     def __init__(self, ledger, rng):
         self._ledger, self._lives, self._rng = ledger, ledger.lives, rng
@@ -68,7 +74,8 @@ class Planter:
         return 2 * sum(life.up < second < life.end and name not in faulty for name, life in chosen.items()) >= at_first
 
     def _without_share(self):
-        """Returns the places for a request to a task without a share, by the reason that it should get none."""
+        """Returns (request, task) pairs in which the task should get no traffic, grouped by the reason, such as that
+        its version was rolled back."""
         places, rules = collections.defaultdict(list), self._ledger.rules
         has_enough_chosen = functools.cache(self._has_enough_chosen)
         for i, rule in enumerate(rules):
@@ -99,7 +106,7 @@ class Planter:
                              ended=fault.end + request.seconds)
 
     def _delayed(self, request, _):
-        """By a connect that timed out, or by a reused connection."""
+        """Returns a copy of the request, delayed by a connect timeout (1 s) or by a dead reused connection (10 s)."""
         wait = self._rng.choice((1, 10)) if request.method == "GET" else 1
         return dataclasses.replace(request, retries=1, ended=request.ended + wait,
                                    visits=[Visit(task, at + wait) for task, at in request.visits])
@@ -116,8 +123,11 @@ class Planter:
                                    visits=[] if status == 503 else self._rng.choice(([], request.visits)))
 
     def losses_of_rules(self):
-        """Yields copies of the ledger in which one proxy has for a while sent a backend's requests to all versions in
-        turn, each with those requests. Unlike a single plant, this also changes what the judge infers from."""
+        """Yields (copy of the ledger, faked requests). In each copy, one proxy ignores a backend's traffic split for
+        WITHOUT_RULE seconds and sends requests to all versions in turn.
+
+        Unlike a single plant, this also changes the surrounding requests, from which the judge infers which servers
+        were in rotation."""
         routes = itertools.cycle(sorted({(request.backend, request.proxy) for request in self._served}))
         for start in range(int(self._served[0].sent), int(self._served[-1].sent) - WITHOUT_RULE, 2):
             (backend, proxy), end = next(routes), start + WITHOUT_RULE
@@ -133,7 +143,8 @@ class Planter:
                 yield ledger, plants.values()
 
     def kinds(self):
-        """(law, which of its breaches, places, how to plant at one)"""
+        """Yields (law, suffix for its label, places, function) for each kind of violation. Each place is a tuple of
+        arguments from which the function builds a fake entry."""
         yield WRONG_SERVICE, "", self._reuses(), self._sent_to
         yield REOPENED, "", self._during("closed", "marked"), lambda request, fault: self._sent_to(request, fault.task)
         yield NOT_EJECTED, "", self._during("500", "frozen worker", "frozen task", spared=TO_DETECT), self._to_failing
@@ -148,8 +159,10 @@ class Planter:
 
 
 def has_happened(history, law, plant):
-    """Whether the run itself has the same incident at that moment. A judge that passes the run cannot tell the two
-    apart, so that is a measure of shoal's limits."""
+    """Returns true if the real run had the same incident as the plant at the same moment.
+
+    A judge that accepts the real run must accept such a plant too, so missing it shows a limitation of shoal and not a
+    weakness of the judge."""
     if law in (CUT, FAILED, LOST_KEY):
         return False
     route, start, end = history.route(plant.proxy, plant.backend), plant.sent - TURN, plant.sent + TURN
@@ -160,8 +173,10 @@ def has_happened(history, law, plant):
 
 class Score:
     def __init__(self, name):
-        self.name, self.missed = name, collections.Counter()  # By the limit that excused them.
-        self.all, self.new = [], []  # Whether each plant was caught; without those that have happened.
+        # `missed` counts the undetected plants by the documented limitation that the judge attributed them to.
+        self.name, self.missed = name, collections.Counter()
+        # Both lists record whether each plant was detected. `new` omits the plants that also occurred in the real run.
+        self.all, self.new = [], []
 
     def add(self, limits, is_new):
         self.all.append(not all(limits))
@@ -180,13 +195,15 @@ def share(results):
 
 
 def evenly_spaced(places):
-    """Neighbours fare alike, so this comes much closer to the share of all places than a random draw."""
+    """Returns up to PLANTS evenly spaced places. Adjacent places give similar results, so this estimates the detection
+    rate much better than a random sample would."""
     count = min(PLANTS, len(places))
     return [places[i * len(places) // count] for i in range(count)]
 
 
 def measure(ledgers, seed):
-    """A Score for each kind of breach, over these ledgers together. Only the law that was broken can catch it."""
+    """Yields a Score for each kind of violation, over all the ledgers. Each plant is checked only against the invariant
+    that it was built to violate."""
     rng, pools = random.Random(seed), collections.defaultdict(list)
     for ledger in ledgers:
         history = history_of(ledger)

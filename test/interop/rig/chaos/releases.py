@@ -1,8 +1,10 @@
-"""The chaos test with versions: its cluster has rules for shares, and an operator works beside the faults.
+"""Extends the chaos test with traffic splits between versions, which a simulated operator changes during the faults.
 
-The backend `web` has three versions. v3 stays staged, while commands switch to v2, roll it back and try it as a canary.
-The backend `api` has a rule in the sidecars' settings. Each backend also has a backup, and binds clients by a cookie.
-"""
+A rule gives a version its share, which is a percentage of a backend's requests. A version at 0% is on standby.
+
+The backend `web` has three versions. v3 stays on standby, while the operator switches to v2, rolls it back and tries it
+as a canary. The backend `api` has a fixed rule in the sidecars' settings. Each backend also has a backup server and
+uses sticky cookies."""
 import contextlib
 import itertools
 import math
@@ -17,8 +19,8 @@ from rig.chaos.ledger import BACKUP, Rule
 from rig.chaos.limits import AT_ONCE, RECONNECT
 
 COMMANDED, CONFIGURED = BACKENDS
-ATTEMPTS = 20  # A command fails while etcd has no leader.
-# The operator repeats these steps. Each has the words of `shoal share`, and what the manual says that they mean.
+ATTEMPTS = 20  # `shoal share` is tried up to this many times, because it fails while etcd has no leader.
+# The operator repeats these steps. Each step has the arguments of `shoal share` and their documented effect.
 STEPS = (
     ("version=v2 100%", {"shares": {"v2": 100}}),
     ("version=v2 0% --move-clients", {"shares": {"v1": 100}, "rolled_back": ["v2"], "moves_clients": True}),
@@ -31,8 +33,10 @@ class VersionedCluster(ChaosCluster):
     TASKS = (*((COMMANDED, version) for version in ("v1", "v1", "v1", "v2", "v2", "v3", BACKUP)),
              *((CONFIGURED, version) for version in ("v1", "v1", "v2", BACKUP)))
     BACKEND_LINES = ("cookie server insert indirect nocache dynamic", "dynamic-cookie-key chaos")
-    LONG_RATE = 0.15  # More would look like a queue so often that the judge had to excuse most spill-overs.
-    ETCD_VALUES = ("json",)  # A bare address carries no tags.
+    # The number of long requests per second, for each backend and proxy. A higher rate would often look like overload,
+    # during which shoal may use standby versions, so the test would have to tolerate most requests to those versions.
+    LONG_RATE = 0.15
+    ETCD_VALUES = ("json",)  # The etcd values must be JSON, because a plain address cannot carry the version tag.
 
     def __init__(self, scene, ledger, binary, sidecar_settings, store):
         self._commands = itertools.count(1)
@@ -54,7 +58,8 @@ class VersionedCluster(ChaosCluster):
                                 "--timeout", "3s", "--control-socket", proxy.sidecar.control_socket])
 
     def _ready_servers(self, proxy, backend):
-        """Standby servers count too. HAProxy's table cannot tell them from drained or ejected ones."""
+        """Returns the servers that are in rotation or on standby. The standby servers come from the sidecar's API,
+        because HAProxy's table does not distinguish them from drained or ejected servers."""
         rows = []
         with contextlib.suppress(OSError):
             rows = proxy.sidecar.get("/v1/servers")["servers"]
@@ -63,7 +68,7 @@ class VersionedCluster(ChaosCluster):
 
 
 def side_by_side(generators):
-    """Runs several generators of faults as one."""
+    """Interleaves several generators, each of which yields the seconds to wait before its next step."""
     due = dict.fromkeys(generators, 0)
     while due:
         generator = min(due, key=due.get)
@@ -76,8 +81,8 @@ class ReleaseFaults(Faults):
     def __init__(self, cluster, ledger, seed):
         super().__init__(cluster, ledger, seed)
         self._steps, self._operator = itertools.cycle(STEPS), random.Random(seed)
-        self._operated = set()  # The operator does one thing at a time to each of these backends.
-        self._restarting = set()  # No other fault gets a task of these backends.
+        self._operated = set()  # The backends with an operator action in progress. Each has one at a time.
+        self._restarting = set()  # The backends whose tasks are all being restarted. Other faults skip them.
 
     def _free_tasks(self, backend):
         return [] if backend in self._restarting else super()._free_tasks(backend)
@@ -89,13 +94,15 @@ class ReleaseFaults(Faults):
         self._operated.remove(backend)
 
     def _connected_proxies(self):
-        """A sidecar that has not found the others yet would confirm a rule that only it knows."""
+        """Returns the fault-free proxies that have had time to reconnect to the cluster. A sidecar that is still
+        isolated would confirm a rule that no other sidecar has received."""
         blind = {fault.proxy for fault in self._ledger.faults
                  if fault.kind in BLIND and time.monotonic() < fault.end + RECONNECT}
         return [proxy for proxy in self._free_proxies() if proxy.host.address not in blind]
 
     def _share(self, words, rule):
-        """Runs `shoal share` until it says that the rule is set. A sidecar with a fault need not have confirmed it."""
+        """Retries `shoal share` until it reports that the rule is set, even if a faulty sidecar has not confirmed
+        it."""
         for _ in range(ATTEMPTS):
             proxies = yield from until(self._connected_proxies, 250, "a sidecar without a fault")
             with self._claim(self._operator.choice(proxies)) as proxy:
@@ -104,7 +111,7 @@ class ReleaseFaults(Faults):
                 yield from until(lambda program=command: not program.running(), 60, f"the end of shoal share {words}")
                 if command.wait(0) == 0 or command.log.find("the rule stays set"):
                     rule.end = time.monotonic()
-                yield AT_ONCE  # The sidecar passes the rule on before a fault may end it.
+                yield AT_ONCE  # Let the sidecar propagate the rule before a fault can kill the sidecar.
             if rule.end < math.inf:
                 return
         raise Failure(f"shoal share {words} keeps failing: {command.log.tail()}")
@@ -131,14 +138,14 @@ class ReleaseFaults(Faults):
         tasks = [task for task in self._cluster.tasks if task.backend == backend and task.version != BACKUP]
         how = self._rng.choice(("stop", "kill"))
         with self._ledger.fault(f"restart of {backend}"):
-            if self._rng.random() < 0.5:  # Each task returns on its own, so old and new ones overlap.
+            if self._rng.random() < 0.5:  # Restart each task independently, so that old and new tasks overlap.
                 yield from side_by_side(self._later(itertools.chain(self._end(task, how), self._start_like(task)))
                                         for task in tasks)
             else:
                 yield from side_by_side(self._later(self._end(task, how)) for task in tasks)
                 yield from side_by_side(self._later(self._start_like(task)) for task in tasks)
         self._restarting.remove(backend)
-        yield from self._pause(6, 10)  # The next command would hide that the rule has been lost.
+        yield from self._pause(6, 10)  # If the restart lost the rule, an immediate new rule would hide that.
 
     def restart_all_tasks(self):
         """Replaces all tasks of a backend but its backup, in any order. Each new task has the old one's version."""
@@ -146,7 +153,8 @@ class ReleaseFaults(Faults):
         yield from self._operate(backend, self._restart_all(backend))
 
     def close_by_hand(self, task):
-        """A mark on a standby server does not last, so the task needs a share for as long as it is marked."""
+        """Takes the task's server out manually, provided that its version has a share. Rule changes wait meanwhile,
+        because a state that is set on HAProxy's socket does not persist on a standby server."""
         rule = [rule for rule in self._ledger.rules if rule.backend == task.backend][-1]
         if task.version in rule.shares and task.backend not in self._operated:
             yield from self._operate(task.backend, super().close_by_hand(task))

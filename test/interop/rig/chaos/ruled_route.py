@@ -1,9 +1,12 @@
-"""Questions about a backend with a rule for shares: which rule holds, and whether a standby version is needed.
+"""Decides from the record of a chaos run whether a proxy was allowed to send a request to a version at 0%.
 
-Two things that a plain Route infers are wrong under a rule. A task without requests may be on standby, so the judge
-counts turns only while the task has a share. And a healthy standby task gets no request that would show its health, so
-a task counts as healthy unless a fault gives a reason for doubt. Only a task in doubt has to show requests.
-"""
+A rule gives each version a share, which is a percentage of the backend's requests. A version without a share is on
+standby, and may serve only in the documented cases that the enum Limit lists.
+
+The base class Route analyses one backend of one proxy, and assumes that every healthy task gets requests. That is false
+for standby tasks, so RuledRoute differs in two ways:
+- A lack of requests shows that a task was out of rotation only while its version had a share.
+- A task counts as healthy without getting requests, unless a recent fault may have made the sidecar avoid it."""
 import functools
 import itertools
 import math
@@ -14,9 +17,10 @@ from rig.chaos.limits import (AT_ONCE, EJECTION, FULL_SYNC, KEY_GRACE, LEASE, LO
                               ON_TRIAL, POLL, SERVER_TIMEOUT, SILENCE, TAKE_OVER, TO_STANDBY, Limit)
 
 EJECTABLE = ("500", *FROZEN, *UNREACHABLE)
-LONG = 3  # Requests that take more seconds than this may look like a queue.
-USUAL_LOAD = 20  # A sidecar compares the load with that of so many seconds before.
-LOOK_BACK = 120  # No series of faults keeps a sidecar from closing a standby server for so many seconds.
+LONG = 3  # The sidecar may mistake requests that take longer than this many seconds for a sign of overload.
+USUAL_LOAD = 20  # A sidecar compares the current load with the load of the preceding 20 s.
+# The number of seconds of history to search. No series of faults delays a server's return to standby for this long.
+LOOK_BACK = 120
 
 
 def history_of(ledger):
@@ -34,7 +38,7 @@ class RuledRoute(Route):
                      "_last_need"):
             setattr(self, name, functools.cache(getattr(self, name)))
 
-    # --- which rule holds
+    # --- which rule is in effect
 
     def _applied_by(self, rule):
         if rule.end == math.inf:
@@ -53,7 +57,7 @@ class RuledRoute(Route):
         return [task for task in self._tasks if self.lives[task].version in versions]
 
     def _size(self, version):
-        """Returns the most tasks that the version has had at once. The schedule replaces each task that it ends."""
+        """Returns the most tasks that the version has had at once. The test replaces each task that it stops."""
         lives = [self.lives[task] for task in self._of_versions([version])]
         return max((sum(other.start <= life.start < other.end for other in lives) for life in lives), default=0)
 
@@ -74,7 +78,8 @@ class RuledRoute(Route):
     # --- which tasks could take a request
 
     def _ejections(self, task):
-        """Returns the periods in which the task may have been ejected. A request shows that such a period is over."""
+        """Returns the periods in which the task may have been ejected (taken out of rotation for failing requests). A
+        period ends early if the task gets a request after the fault is over."""
         periods = []
         for fault in self.faults(EJECTABLE, 0, math.inf, task):
             decided = self.after(fault.end, POLL)
@@ -87,7 +92,10 @@ class RuledRoute(Route):
         return periods
 
     def _may_be_lost_in(self, cut, task, second):
-        """A cut alone does not switch versions. After it, a standby task may be the first to respond."""
+        """Returns true if the sidecar may have stopped using the task because of the network partition `cut`.
+
+        A partition alone never moves traffic to another version. Traffic can move if another fault coincides with it,
+        or when the partition ends and a standby task is the first to respond."""
         return (second + 1 >= cut.end - SLACK or not self.visits(task, cut.start - 1, cut.start) or
                 self.pauses(AWAY, cut.start - TO_STANDBY, cut.start) or
                 any(fault.task is None or self.owns(fault.task)
@@ -98,7 +106,7 @@ class RuledRoute(Route):
                    for fault in self.faults(COMING, second - LOOK_BACK, second + 1, task))
 
     def _is_in_doubt(self, task, second):
-        """Returns true if the sidecar may have a reason not to use this sound task."""
+        """Returns true if the sidecar may have a reason to avoid the task, although the task has no current fault."""
         to_hear_all = LEASE / 2 if self.ledger.uses_etcd else FULL_SYNC
         return (self._may_be_unknown(task, second) or
                 any(self.too_early(second, absence.end, TAKE_OVER + TO_STANDBY, Limit.NO_SIDECAR)
@@ -111,7 +119,8 @@ class RuledRoute(Route):
                 self._was_starved(task, second))
 
     def _was_starved(self, task, second):
-        """A busy machine can hold up one worker for long enough to have it ejected, while the clients see no stall."""
+        """Returns true if the task's worker recently responded very late. A busy machine can delay a single worker long
+        enough to get it ejected, without the clients recording a stall of the whole machine."""
         return any(request.task == task and not request.retries and request.wait > SILENCE
                    for request in self.requests(second - EJECTION - ON_TRIAL, second + 1))
 
@@ -133,14 +142,16 @@ class RuledRoute(Route):
         return any(start < second + 1 and second < end + ON_TRIAL for start, end in self._ejections(task))
 
     def _usable(self, rule, second):
-        """Returns the chosen tasks that can serve, and those on plain standby."""
+        """Returns two lists of tasks that can serve: those with a share, and those on standby. Backups and rolled-back
+        versions are in neither list."""
         tasks = [task for task in self._tasks
                  if self.lives[task].version not in (BACKUP, *rule.rolled_back) and self._can_serve(task, second)]
         chosen = [task for task in tasks if self.lives[task].version in rule.shares]
         return chosen, [task for task in tasks if task not in chosen]
 
     def _floor(self, rule, second):
-        """A task that has died counts beside its replacement until the sidecar has given it up."""
+        """Returns the minimum number of servers that the sidecar keeps in rotation, which is half of the tasks with a
+        share. A dead task counts in addition to its replacement until the sidecar has removed it."""
         def counts(task):
             life = self.lives[task]
             gone = self.history.key_gone(task) if self.ledger.uses_etcd else life.end
@@ -153,7 +164,8 @@ class RuledRoute(Route):
         return math.ceil(max(known, sum(map(self._size, rule.shares))) / 2)
 
     def _is_short(self, second, floor):
-        """Standby servers step in before the floor holds a faulty one."""
+        """Returns true if too few tasks can serve, even counting those on standby. Only then may the sidecar keep a
+        faulty server in rotation."""
         for rule in self.rules(second, second + 1):
             (chosen, standby), least = self._usable(rule, second), self._floor(rule, second)
             if len(chosen) < least and len(chosen) + len(standby) < max(least, floor):
@@ -163,14 +175,15 @@ class RuledRoute(Route):
     # --- when a task without a share may serve
 
     def _seems_to_queue(self, task, second):
-        """A young sidecar has seen few long requests end, so one of them beside shorter ones is enough for it."""
+        """Returns true if the task has enough long requests to look overloaded. That normally takes two, but one is
+        enough for a recently started sidecar, which has seen few long requests finish."""
         long = sum(request.seconds > LONG and request.ended > second - 1 and task in dict(request.visits)
                    for request in self.requests(second - SERVER_TIMEOUT, second + 1))
         is_young = second < self.ledger.requests[0].sent + USUAL_LOAD or self.restarts(second - USUAL_LOAD, second)
         return long >= (1 if is_young else 2)
 
     def _overload(self, version, second):
-        """Returns the Limit by which most of the version's tasks count as overloaded in this second, or None."""
+        """Returns the applicable Limit if most of the version's tasks may look overloaded in this second, else None."""
         tasks = self._of_versions([version])
         sound = [task for task in tasks if self.is_sound(task, second, second + 1)]
         failing = [task for task in tasks if self.faults(EJECTABLE, second - POLL, second + 1, task)]
@@ -184,7 +197,10 @@ class RuledRoute(Route):
         return Limit.LOOKS_LIKE_A_QUEUE if is_queue else None
 
     def _spill(self, version, second):
-        """A version spills over from an overload until it has all its tasks again. An ejected task keeps its place."""
+        """Returns the Limit that lets standby tasks take some of this version's traffic, or None.
+
+        They may do so from the moment that the version is overloaded while it lacks tasks, until it has all its tasks
+        again. An ejected task does not count as lacking."""
         for past in range(second, second - LOOK_BACK, -1):
             present = [task for task in self._of_versions([version])
                        if self._can_serve(task, past) or self.faults(("500",), past, past + 1, task)]
@@ -197,7 +213,7 @@ class RuledRoute(Route):
     def _need(self, rule, version, second):
         """Returns the Limit that lets this version serve without a share in this second, or None."""
         chosen, standby = self._usable(rule, second)
-        if version == BACKUP:  # HAProxy turns to it before the sidecar can open a standby server.
+        if version == BACKUP:  # HAProxy uses a backup before the sidecar can enable a standby server.
             return None if chosen else Limit.BACKUP_NEEDED
         if version in rule.rolled_back:
             has_backup = any(self._can_serve(task, second) for task in self._of_versions([BACKUP]))
@@ -211,7 +227,8 @@ class RuledRoute(Route):
         return next((past for past in seconds if self._need(rule, version, past)), None)
 
     def _has_closed(self, task, since, now):
-        """Returns true if the sidecar has put this sound task on standby, so that no later pause excuses a request."""
+        """Returns true if the requests show that the sidecar has put this healthy task back on standby. After that, an
+        outage of the sidecar cannot justify a request to the task."""
         left = self.last_visit(task, since, now)
         return (self.is_sound(task, since, now) and not self._may_be_unknown(task, since) and
                 self.passed_over(left, now, 2 * TURN))

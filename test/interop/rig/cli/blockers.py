@@ -1,4 +1,4 @@
-"""All the places where a shoal must show what stops its work."""
+"""Checks that shoal reports a blocker (a fault that stops its work) in its log, status, health, doctor and metrics."""
 import json
 import re
 import subprocess
@@ -13,7 +13,7 @@ def with_http():
 
 
 def ask(shoal, *words):
-    """(exit code, all that it prints)"""
+    """Runs a shoal command, and returns its exit code and its combined stdout and stderr."""
     done = subprocess.run([*shoal.inside, shoal.binary, *words, "-c", shoal.config], capture_output=True, text=True,
                           timeout=40, check=False, env={"PATH": "/usr/sbin:/usr/bin:/bin"})
     return done.returncode, done.stdout + done.stderr
@@ -29,13 +29,14 @@ def warnings_of(shoal):
 
 
 def wait_for_all(shoal, places, what, timeout):
-    """The places change at different moments, and HTTP has a cache: each is waited for."""
+    """Waits for each predicate in `places` in turn. shoal updates its reports at different moments, and caches its HTTP
+    responses."""
     for place, look in places.items():
         wait_until(look, timeout, f"{shoal.name}: {what} in {place}", every=0.25)
 
 
 def wait_shown(shoal, cause, pattern, is_ready, timeout=30):
-    """`pattern` finds the reason."""
+    """Waits until every report shows the blocker, with a reason that matches the regular expression `pattern`."""
     def says(text):
         return re.search(pattern, text)
 

@@ -1,4 +1,4 @@
-"""A real browser without a window: Chromium, driven through its DevTools protocol over a pipe."""
+"""Drives a headless Chromium through its DevTools protocol over a pipe."""
 import base64
 import json
 import os
@@ -10,10 +10,10 @@ from rig import Failure, die_with_parent
 
 
 class Browser:
-    """One page. Ends with the scene, as every process below the test."""
+    """A browser with a single page. Like every child process, it is killed when the test ends."""
 
     def __init__(self, scene, domain=None, ca_file=None):
-        """Names under `domain` lead to 127.0.0.1. It trusts the authority in `ca_file`."""
+        """Starts a browser that resolves subdomains of `domain` to 127.0.0.1 and trusts the CA in `ca_file`."""
         home = scene.path("browser-home")
         if ca_file:
             os.makedirs(f"{home}/.pki/nssdb")
@@ -23,7 +23,7 @@ class Browser:
         to_browser, self._out = os.pipe()
         self._in, from_browser = os.pipe()
 
-        def with_pipe():  # It reads from descriptor 3 and writes to 4.
+        def with_pipe():  # Chromium reads commands from descriptor 3 and writes responses to descriptor 4.
             die_with_parent()
             os.dup2(to_browser, 13)
             os.dup2(from_browser, 14)
@@ -46,7 +46,7 @@ class Browser:
         self.tell("Runtime.enable")
 
     def tell(self, method, timeout=15, **params):
-        """The answer's result."""
+        """Calls a DevTools method and returns its result. Events that arrive meanwhile are appended to `events`."""
         self._last += 1
         message = {"id": self._last, "method": method, "params": params}
         if self._session:
@@ -73,7 +73,7 @@ class Browser:
         return json.loads(text)
 
     def look(self, expression):
-        """The value of this JavaScript."""
+        """Evaluates a JavaScript expression in the page and returns its value."""
         result = self.tell("Runtime.evaluate", expression=expression, returnByValue=True, awaitPromise=True)
         if "exceptionDetails" in result:
             raise Failure(f"{expression}: {result['exceptionDetails']}")
@@ -89,7 +89,7 @@ class Browser:
                       windowsVirtualKeyCode=9 if key == "Tab" else 0)
 
     def screen(self, width, height, scheme):
-        """`scheme`: light or dark."""
+        """Sets the size of the viewport and the preferred colour scheme, which is "light" or "dark"."""
         self.tell("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1,
                   mobile=width < 600)
         self.tell("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
@@ -100,6 +100,6 @@ class Browser:
             f.write(base64.b64decode(data))
 
     def errors(self):
-        """What the page's script, its policy or the network complained of."""
-        self.look("0")  # Takes what is waiting.
+        """Returns the page's script exceptions and log entries, such as Content Security Policy and network errors."""
+        self.look("0")  # This round trip collects the pending events.
         return [e for e in self.events if e.get("method") in ("Runtime.exceptionThrown", "Log.entryAdded")]

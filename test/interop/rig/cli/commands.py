@@ -1,4 +1,4 @@
-"""shoal's commands, with their exit codes and both output streams."""
+"""Runs shoal's commands and captures their exit codes and output."""
 import os
 import subprocess
 
@@ -10,24 +10,25 @@ def asking(shoal, *words):
 
 
 def ask(shoal, *words):
-    """The command's exit code, and all that it prints."""
+    """Runs a command against this shoal process, and returns the exit code and the combined stdout and stderr."""
     code, out, errors = said(*asking(shoal, *words)[1:])
     return code, out + errors
 
 
 def with_warning(shoal, *words):
-    """The command's exit code, and what it says on stderr."""
+    """Runs a command against this shoal process, and returns the exit code and stderr."""
     code, _, errors = said(*asking(shoal, *words)[1:])
     return code, errors
 
 
 def begin(member, *words):
-    """This build's command, whichever program the member is."""
+    """Starts a command against `member`. The command uses the binary under test, even if `member` runs another."""
     return subprocess.Popen(asking(member, *words), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
 
 def end(command, code=0, says=()):
-    """Its stdout. `says`: what it has to print, on either stream."""
+    """Waits for the command, checks its exit code and returns its stdout. Each string in `says` must appear on stdout
+    or stderr."""
     try:
         out, errors = command.communicate(timeout=50)
     finally:
@@ -49,7 +50,7 @@ def at_the_default_place(shoal):
 
 
 def said(*words):
-    """(exit code, stdout, stderr) of a command with no settings in its environment."""
+    """Runs shoal without any settings in its environment, and returns (exit code, stdout, stderr)."""
     env = {k: v for k, v in os.environ.items() if k in ("PATH", "ASAN_OPTIONS", "UBSAN_OPTIONS")}
     done = subprocess.run([SHOAL, *words], capture_output=True, text=True, timeout=20, check=False, env=env)
     return done.returncode, done.stdout, done.stderr

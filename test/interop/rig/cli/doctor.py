@@ -1,4 +1,4 @@
-"""The findings of `shoal doctor`."""
+"""Runs `shoal doctor` and checks the problems that it reports, which are called findings."""
 import json
 import re
 import subprocess
@@ -9,7 +9,7 @@ CLEAN = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
 
 
 def doctor(*words, env=None, inside=()):
-    """The findings. Its exit code says whether there is an error or a warning among them."""
+    """Runs `shoal doctor` and returns its findings. The exit code must be 1 if any is an error or warning, else 0."""
     done = subprocess.run([*inside, SHOAL, "doctor", "-o", "json", *words], capture_output=True, text=True, timeout=30,
                           check=False, env=env or CLEAN)
     found = json.loads(done.stdout)["findings"]
@@ -24,7 +24,8 @@ def of(shoal):
 
 
 def wait_for(shoal, pattern, timeout=20):
-    """Some finding has these words, and tells what follows or what to do. Gives it back, and all others."""
+    """Waits for a finding that matches `pattern`, and checks that it states a consequence or a fix. Returns that
+    finding and a list of the other findings."""
     def look():
         found = of(shoal)
         fitting = [f for f in found if re.search(pattern, f"{f['about']} {f['seen']} {f['fix']}")]
@@ -40,7 +41,8 @@ def diff(folder, *words):
 
 
 def apply_diff(folder, *words):
-    """As its notes say. It must fit exactly, and leave nothing for a second one."""
+    """Applies the patch from `shoal doctor --diff` with the command that doctor suggests. Checks that the patch applies
+    cleanly and that a second run proposes no further change."""
     said = diff(folder, *words)
     check(said.returncode == 1 and said.stdout, f"no diff in {folder}: {said.stderr.decode(errors='replace')}")
     command = re.search(rb"apply it with `(.*?)`", said.stderr)[1].decode().split()

@@ -1,4 +1,4 @@
-"""The answers of `shoal health`."""
+"""Runs `shoal health` and captures its result."""
 import subprocess
 import time
 
@@ -30,7 +30,7 @@ def is_green(shoal, *words):
 
 
 def complaint_of(shoal, *words):
-    """None when it is well, else what it says."""
+    """Returns None if `shoal health` succeeds, and otherwise its error message."""
     try:
         shoal.command("health", *words)
     except Failure as failure:

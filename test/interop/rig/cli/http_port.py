@@ -1,11 +1,11 @@
-"""shoal's HTTP port and its metrics."""
+"""Sends requests to shoal's HTTP port and parses its metrics."""
 import re
 import urllib.error
 import urllib.request
 
 
 def http(port, path, host=None, timeout=5):
-    """Status, headers and body."""
+    """Sends a GET request and returns (status, headers, body), even if the status is an error."""
     request = urllib.request.Request(f"http://127.0.0.1:{port}{path}", headers={"Host": host} if host else {})
     try:
         with urllib.request.urlopen(request, timeout=timeout) as answer:
@@ -19,7 +19,7 @@ def with_http(port):
 
 
 def sample(text, name, **labels):
-    """The value of one series of the exposition."""
+    """Returns the value of the first series with this name and these labels in a page of Prometheus metrics."""
     for line in text.splitlines():
         found = re.fullmatch(rf"{name}(?:\{{(.*)\}})? (\S+)", line)
         if found and all(f'{key}="{value}"' in (found.group(1) or "") for key, value in labels.items()):

@@ -1,4 +1,4 @@
-"""Commands with `--join`, from a host where no shoal runs."""
+"""Runs shoal commands with `--join` from a host that is not a cluster member, as a deployment pipeline does."""
 import json
 import os
 import subprocess
@@ -10,7 +10,7 @@ SEED = "10.77.0.1"
 
 
 class Pipeline:
-    """Host 2; without `hosts`, the test's own."""
+    """Runs commands on the simulated host number 2 of `hosts`, or in the test's own network if `hosts` is None."""
 
     def __init__(self, hosts=None):
         self.hosts, self.key = hosts, KEY_TEXT
@@ -20,7 +20,7 @@ class Pipeline:
         return {**kept, **({"SHOAL_GOSSIP_KEY": self.key} if self.key else {}), **(more or {})}
 
     def run(self, *words, code=0, join=SEED, env=None):
-        """stdout and stderr; a command that succeeds has no warning about the way it went."""
+        """Runs a shoal command, checks its exit code, and returns the combined stdout and stderr."""
         argv = [*(self.hosts.on(2) if self.hosts else []), SHOAL, *words, *(["--join", join] if join else [])]
         done = subprocess.run(argv, capture_output=True, text=True, timeout=40, check=False, env=self.env(env))
         check(done.returncode == code, f"{words} ended with {done.returncode}, not {code}: {done.stderr}{done.stdout}")
@@ -30,7 +30,7 @@ class Pipeline:
         return {m["name"]: m["status"] for m in json.loads(self.run("members", "-o", "json", **options))["members"]}
 
     def behind_nat(self):
-        """Its own address is unknown outside, its ports are changed, and only answers come in."""
+        """Puts the host behind a NAT that rewrites its source address and ports, and drops incoming connections."""
         run(*self.hosts.on(2, "ip", "addr", "add", "192.168.5.2/32", "dev", "eth0"))
         run(*self.hosts.on(2, "ip", "route", "replace", "10.77.0.0/24", "dev", "eth0", "src", "192.168.5.2"))
         self.only_answers_come_in()

@@ -1,4 +1,4 @@
-"""Settings that are checked, or changed while shoal runs."""
+"""Validates shoal's settings, and changes them while shoal runs."""
 import signal
 import subprocess
 
@@ -8,7 +8,7 @@ KEPT = '"level":"error","event":"SIGHUP: the settings stay as they are"'
 
 
 def rewrite(shoal, more, text=None):
-    """Other settings in its file, and SIGHUP. Gives where its log was before."""
+    """Rewrites the settings file and sends SIGHUP. Returns the log's offset from before the change."""
     mark = shoal.log.mark()
     with open(shoal.config, "w", encoding="utf-8") as f:
         f.write(toml_text(merged(shoal.settings, more)) if text is None else text)
@@ -23,7 +23,7 @@ def check_reload_refused(shoal, reason):
 
 
 def config_check(*words, **options):
-    """With a limit on processor time, which a busy machine does not use up."""
+    """Runs `shoal config check`. It limits CPU time instead of elapsed time, so a busy machine causes no timeout."""
     return subprocess.run(["prlimit", "--cpu=30", SHOAL, "config", "check", *words], capture_output=True, text=True,
                           check=False, **{"env": {}, **options})
 

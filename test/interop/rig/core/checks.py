@@ -1,9 +1,9 @@
-"""What a test is, and how it checks and waits."""
+"""Defines the `test` decorator, and the functions with which tests check and wait for conditions."""
 import time
 
 
 class Failure(Exception):
-    """What the test saw was not what it must see."""
+    """A check has failed."""
 
 
 class TimedOut(Failure):
@@ -20,8 +20,10 @@ def check(condition, message):
 
 
 def wait_until(question, timeout, what, every=None):
-    """Asks until the answer is true (and gives it back) or the time is up (and fails, naming `what`). Without
-    `every` it asks each 10 ms at first, and less often in a long wait, which it prolongs by 2 % at most."""
+    """Polls `question` until it returns a true value, and returns that value. Raises TimedOut, with `what` in the
+    message, after `timeout` seconds.
+
+    `every` is the polling interval. By default it is 2% of the time waited so far, but between 10 and 50 ms."""
     begun = time.monotonic()
     while True:
         answer = question()
@@ -34,7 +36,7 @@ def wait_until(question, timeout, what, every=None):
 
 
 def hold_true(question, seconds, what, every=0.02):
-    """Fails as soon as the answer is false within so many seconds."""
+    """Polls `question` for `seconds`, and fails as soon as it returns false."""
     end = time.monotonic() + seconds
     while time.monotonic() < end:
         check(question(), f"did not stay true for {seconds:g} s: {what}")
@@ -42,10 +44,14 @@ def hold_true(question, seconds, what, every=0.02):
 
 
 def test(seconds=60, alone=False, agents_may_say=None, also_encrypted=False, home=None, needs_released=False):
-    """Marks a test: its time limit; whether it must run with nothing beside it (only if it measures);
-    what, as a regular expression, it makes stock agents call an error; whether it runs once more with encrypted gossip,
-    under its name and `_encrypted`; its suite, if not that of its file (runner/suites.py); whether it starts a released
-    program."""
+    """Marks a function as a test.
+
+    - `seconds` is the test's time limit.
+    - `alone` keeps other tests from running at the same time. Use it only for tests that take measurements.
+    - `agents_may_say` is a regular expression for the errors that stock serf agents may log during the test.
+    - `also_encrypted` runs the test a second time with encrypted gossip, as NAME_encrypted.
+    - `home` names the test's suite, if that differs from the suite of its file (see runner/suites.py).
+    - `needs_released` means that the test starts the binary of an earlier release."""
     def mark(function):
         function.shoal_test = {"seconds": seconds, "alone": alone, "agents_may_say": agents_may_say,
                                "also_encrypted": also_encrypted, "home": home, "needs_released": needs_released}

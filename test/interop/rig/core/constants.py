@@ -1,4 +1,4 @@
-"""Paths, and the values that all tests share."""
+"""Defines the paths and values that all tests share."""
 import base64
 import os
 
@@ -8,10 +8,10 @@ WORKER = os.path.join(PROGRAMS, "worker.py")
 SHOAL = os.path.abspath(os.environ.get("SHOAL_BIN", os.path.join(ROOT, "build", "src", "app", "shoal")))
 PYTHON = "/usr/bin/python3"
 POOL = "web"
-KEY = bytes(range(32))  # Of gossip, where a test encrypts.
+KEY = bytes(range(32))  # Tests that encrypt gossip use this key.
 KEY_TEXT = base64.b64encode(KEY).decode()
-GRACE_SECONDS = 10  # The smallest that HAProxy 2.6 allows: an earlier delete can crash it.
-SEED = int(os.environ.get("SHOAL_TEST_SEED", "1"))  # Of all that a test leaves to chance.
+GRACE_SECONDS = 10  # The delay before the sidecar deletes a departed server. A shorter delay can crash HAProxy 2.6.
+SEED = int(os.environ.get("SHOAL_TEST_SEED", "1"))  # This value seeds the tests' random choices.
 
 # An ordinary user's PATH lacks haproxy and nft.
 os.environ["PATH"] = os.pathsep.join(dict.fromkeys([*os.get_exec_path(), "/usr/sbin", "/sbin"]))

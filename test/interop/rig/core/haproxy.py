@@ -1,4 +1,4 @@
-"""A real HAProxy, and its table of servers."""
+"""Runs a real HAProxy for a test and reads its server table. A "pool" is a HAProxy backend."""
 import contextlib
 import csv
 import os
@@ -12,7 +12,9 @@ from rig.core.constants import POOL, ROOT
 from rig.core.ports import free_port
 from rig.core.privileges import keeping
 
-_ADMIN_HOLDS = 0x1B | 0x20 | 0x40  # Not 4: `disabled` in the configuration, and enabled since.
+# These bits of srv_admin_state keep a server out of rotation. 0x04 (`disabled` in the configuration) is omitted,
+# because it stays set after the server is enabled.
+_ADMIN_HOLDS = 0x1B | 0x20 | 0x40
 
 
 class Server:
@@ -36,8 +38,9 @@ class Server:
 
 
 def runtime(path, command, timeout=3):
-    """One command on its own connection to a runtime socket; the whole answer. An old process of HAProxy 3 drops a
-    connection that it has accepted just before a reload: a question is then put to the new one."""
+    """Sends one command on a new connection to a runtime socket, and returns the whole response.
+
+    A `show` command is retried once, because HAProxy 3 drops a connection that it accepted just before a reload."""
     if command.startswith("show "):
         with contextlib.suppress(ConnectionResetError, BrokenPipeError):
             if answer := _runtime_once(path, command, timeout):
@@ -59,7 +62,8 @@ def _runtime_once(path, command, timeout):
 
 
 def servers_in(path, pool=POOL):
-    """The rows of a pool, without the one that leads to HAProxy's next process; None while HAProxy does not answer."""
+    """Returns the backend's servers, or None if HAProxy does not respond. The list omits the server `next`, which only
+    forwards requests to the new HAProxy process after a reload."""
     try:
         table = runtime(path, f"show servers state {pool}")
     except OSError:
@@ -69,14 +73,19 @@ def servers_in(path, pool=POOL):
 
 
 class HAProxy:
-    """A real HAProxy as packaging/haproxy.cfg configures it. Its configuration stays, so that `start` after `kill` is a
-    restart."""
+    """A real HAProxy with a configuration derived from packaging/haproxy.cfg. Calling `start` after `kill` restarts it
+    with the same file."""
 
     def __init__(self, scene, name="haproxy", pools=(POOL,), tcp_pools=(), bare=False, hold=True, balance=None,
                  extra_backends="", slots=0):
-        """The first pool is the frontend's; another is reached by `Host: NAME`, a TCP pool on a port of its own.
-        `slots`: so many in each pool, by a server-template. `bare`: no redispatch, no retry and no hold, so that
-        nothing hides what shoal does."""
+        """Writes the configuration, but does not start HAProxy.
+
+        - The first of `pools` is the default backend. Requests reach the others with the header `Host: NAME`.
+        - Each of `tcp_pools` listens on its own port.
+        - `slots` is the number of placeholder servers that `server-template` declares in each HTTP backend.
+        - `hold` makes requests wait while their backend has no server.
+        - `bare` removes that waiting, `option redispatch` and `retry-on`, so that HAProxy cannot mask shoal's
+          mistakes."""
         self.slots = slots
         self.scene, self.name = scene, name
         self.http_port, self.tcp_ports = free_port(), {pool: free_port() for pool in tcp_pools}
@@ -95,7 +104,7 @@ class HAProxy:
         for pattern, line in lines:
             text, found = re.subn(rf"(?m)^( *){pattern}", rf"\g<1>{line}", text)
             check(found == 1, f"packaging/haproxy.cfg has {found} lines with /{pattern}/")
-        # For a client that it never uses, HAProxy would read all the system's CAs: most of the time of each start.
+        # Without this line, HAProxy spends most of its startup loading the system's CAs for its unused HTTP client.
         text = text.replace("global\n", "global\n    httpclient.ssl.verify none\n", 1)
         text = text.replace("/var/run/haproxy/handover", self.scene.path(f"{self.name}-next"))
         head, name, rest = text.partition("\nbackend shoal ")
@@ -133,7 +142,7 @@ class HAProxy:
         return self
 
     def as_root(self):
-        """For `user` and `chroot` in its configuration."""
+        """Gives HAProxy the capabilities that the keywords `user` and `chroot` need."""
         self.inside = keeping("chown", "dac_override", "fowner", "kill", "setgid", "setuid", "sys_chroot")
         return self
 
@@ -159,7 +168,7 @@ class HAProxy:
         return self.program is not None and self.program.running()
 
     def info(self):
-        """`show info` as a map; {} while HAProxy does not answer."""
+        """Returns `show info` as a dictionary, which is empty if HAProxy does not respond."""
         try:
             text = runtime(self.socket, "show info")
         except OSError:
@@ -170,7 +179,7 @@ class HAProxy:
         return self.info().get("Version", "?")
 
     def tell(self, command):
-        """An operator's command; what HAProxy answers."""
+        """Sends a command to the runtime socket and returns the response."""
         return runtime(self.socket, command, timeout=15).strip()
 
     def servers(self, pool=POOL):
@@ -180,26 +189,27 @@ class HAProxy:
         return next((s for s in self.servers(pool) or [] if s.belongs_to(node)), None)
 
     def in_rotation(self, node, pool=POOL):
-        """A restarted task has two servers until the old one is deleted."""
+        """Returns true if any server of the node is in rotation. A restarted task has two servers for a while."""
         return any(s.belongs_to(node) and s.in_rotation for s in self.servers(pool) or [])
 
     def sessions(self, pool=POOL):
-        """So many have reached the pool since this process began."""
+        """Returns the number of sessions that the backend has had since this HAProxy process started."""
         row = next((row for row in self.tell(f"show stat {pool} 2 -1").splitlines() if ",BACKEND," in row), None)
         return int(row.split(",")[7]) if row else 0
 
     def wait_requests(self, count, pool=POOL):
-        """Until so many more have reached the pool: how many a load sends in a given time is up to the machine."""
+        """Waits until `count` more requests have reached the backend. Unlike a sleep, this adapts to a slow machine."""
         goal = self.sessions(pool) + count
         wait_until(lambda: self.sessions(pool) >= goal, 30, f"{count} more requests for {pool}", every=0.05)
 
     def slot_at(self, port, pool=POOL):
-        """The slot that stands for whoever serves at this port."""
+        """Returns the `server-template` server that points to this port, preferring one in rotation, or None."""
         rows = [s for s in self.servers(pool) or [] if s.port == port and re.fullmatch(r"shoal-\d+", s.name)]
         return max(rows, key=lambda s: s.in_rotation, default=None)
 
     def wait_in_rotation(self, *nodes, timeout=15, pool=POOL):
-        """A task that is in rotation for the first time has also heard of it."""
+        """Waits until the nodes are in rotation. The first call after a task's start also waits until the task itself
+        knows that it is in rotation."""
         try:
             wait_until(lambda: all(self.in_rotation(n, pool) for n in nodes), timeout,
                        f"{', '.join(nodes)} in rotation")
@@ -219,11 +229,11 @@ class HAProxy:
 
 
 class RotationWatch:
-    """Looks at a pool every few milliseconds and keeps each change of who is in rotation."""
+    """Polls a backend every 5 ms and records each change in the set of servers in rotation."""
 
     def __init__(self, haproxy, pool=POOL):
         self._haproxy, self._pool, self._stop = haproxy, pool, threading.Event()
-        self.history = []  # (monotonic time, frozenset of server names)
+        self.history = []  # Each entry is (monotonic time, frozenset of server names).
         self._thread = threading.Thread(target=self._run, daemon=True)
         self._thread.start()
 
@@ -243,7 +253,7 @@ class RotationWatch:
 
 
 def row_of(table, node):
-    """The words of a node's row in a `show servers state` that a worker has written down."""
+    """Returns the fields of the node's row in `table`, a saved output of `show servers state`, or None."""
     for line in table.splitlines():
         words = line.split()
         if len(words) >= 19 and words[3].startswith(f"shoal-{node}-"):
@@ -252,11 +262,11 @@ def row_of(table, node):
 
 
 def serves_at(haproxy, *wanted):
-    """The servers in rotation are at these addresses and nowhere else."""
+    """Returns true if the servers in rotation have exactly the `wanted` addresses."""
     return {s.address for s in haproxy.servers() or [] if s.in_rotation} == set(wanted)
 
 
 def in_flight(haproxy):
-    """Requests that the pool's servers have, as HAProxy counts them."""
+    """Returns HAProxy's count of the requests in flight at the servers of the backend POOL."""
     rows = csv.DictReader(runtime(haproxy.socket, f"show stat {POOL} 4 -1").lstrip("# ").splitlines())
     return sum(int(row["scur"]) for row in rows if row["svname"] != "BACKEND")

@@ -1,4 +1,4 @@
-"""A network and mounts of the test's own."""
+"""Gives a test its own network and mount namespaces."""
 import contextlib
 import subprocess
 
@@ -16,9 +16,10 @@ def need_namespaces(*flags):
 
 
 def own_network(addresses=()):
-    """This test, and all that it starts from now on, in a network namespace of its own that dies with it: nothing but a
-    loopback with further addresses, and firewall rules that nobody else feels. Skips the test without permission. To be
-    called before any thread is started."""
+    """Moves the test and its future children into a new network namespace, so that its firewall rules affect no other
+    test. The only interface is loopback, which also gets `addresses`.
+
+    Skips the test if it lacks permission. Call this before starting any thread."""
     if libc.unshare(_CLONE_NEWNET) != 0:
         raise Skip("a network namespace is not permitted")
     for words in [["link", "set", "lo", "up"], *[["addr", "add", a, "dev", "lo"] for a in addresses]]:
@@ -26,12 +27,12 @@ def own_network(addresses=()):
 
 
 def own_host():
-    """As `own_network`, with an interface and a default route that lead nowhere: like this machine, but without the
-    sockets of the tests beside it. Where that is not permitted, the test shares the machine's network."""
+    """Moves the test into a new network namespace that looks like an ordinary host. It has an eth0 and a default route,
+    but no connection to the outside. If that is not permitted, the test stays in the machine's network."""
     if libc.unshare(_CLONE_NEWNET) != 0:
         return
-    # A namespace made from this one gets a TCP table of its own (Linux 6.1). The machine's holds the closed connections
-    # of every load, and each look at /proc/net/tcp or sock_diag would walk through them.
+    # This sysctl (Linux 6.1) gives child namespaces their own TCP hash table, which is why we unshare a second time.
+    # The global table holds the closed connections of all tests, which slows each read of /proc/net/tcp or sock_diag.
     with contextlib.suppress(OSError), open("/proc/sys/net/ipv4/tcp_child_ehash_entries", "w", encoding="ascii") as f:
         f.write("4096")
     libc.unshare(_CLONE_NEWNET)
@@ -45,8 +46,9 @@ def own_host():
 
 
 def own_tmpfs(folder, *options):
-    """An empty file system over the folder, seen by this test and what it starts alone. Skips the test without
-    permission. To be called before any thread is started."""
+    """Mounts an empty tmpfs on `folder` that only this test and its children see.
+
+    Skips the test if it lacks permission. Call this before starting any thread."""
     if libc.unshare(_CLONE_NEWNS) != 0:
         raise Skip("a mount namespace is not permitted")
     for words in (["--make-rprivate", "/"], ["-t", "tmpfs", *options, "tmpfs", folder]):
@@ -55,6 +57,6 @@ def own_tmpfs(folder, *options):
 
 
 def own_run_directory():
-    """/run and the abstract names for this test alone."""
+    """Gives the test a private /run, and a network namespace to make its abstract UNIX sockets private too."""
     own_network()
     own_tmpfs("/run")

@@ -1,29 +1,30 @@
-"""Ports on loopback, and a plain request to one."""
+"""Allocates free ports for tests, and sends simple requests to local ports."""
 import random
 import socket
 import sys
 
 from rig.core.checks import Failure
 
-_claims = []  # Abstract sockets, one for each port that was given out, until this process ends.
+_claims = []  # Each of these abstract UNIX sockets reserves one port number until this process exits.
 
 
 def ports_in_use():
-    """Of UDP and TCP, whatever the address."""
+    """Returns the local TCP and UDP ports that are in use on any address."""
     used = set()
     for table in ("tcp", "tcp6", "udp", "udp6"):
         try:
             with open(f"/proc/net/{table}", encoding="ascii") as f:
                 used |= {int(line.split()[1].rsplit(":", 1)[1], 16) for line in f.readlines()[1:]}
         except OSError:
-            pass  # A kernel without IPv6.
+            pass  # A kernel without IPv6 lacks tcp6 and udp6.
     return used
 
 
 def free_port():
-    """A port that nobody uses, outside the range that the kernel gives to outgoing connections, and claimed: no test
-    beside this one gets it. It is not tried by binding it: a program that another thread forks at that moment would
-    hold it for a while."""
+    """Returns an unused port below the ephemeral range, and reserves it so that no concurrent test gets it.
+
+    The port is not tested with bind(), because a child that another thread forks at that moment would inherit the
+    socket and keep the port busy."""
     used = ports_in_use()
     for _ in range(500):
         port = random.randint(12000, 32000)
@@ -49,9 +50,9 @@ def accepts_tcp(address):
 
 
 def http_get(port, path="/", timeout=5):
-    """(status, headers in lower case, body) of one GET on a fresh connection; raises OSError when there is no
-    answer."""
-    sys.audit("shoal.request")  # verdict.py
+    """Sends a GET on a new connection, and returns (status, headers in lower case, body). Raises OSError if there is no
+    response."""
+    sys.audit("shoal.request")  # runner/verdict.py uses this event to detect that the test sends requests.
     with socket.create_connection(("127.0.0.1", port), timeout) as s:
         s.sendall(f"GET {path} HTTP/1.1\r\nHost: test\r\nConnection: close\r\n\r\n".encode())
         data = b""

@@ -15,16 +15,16 @@ from rig.core.checks import Skip
 from rig.core.constants import ROOT, SHOAL
 
 SETPRIV = "/usr/bin/setpriv"
-AS_ROOT = [SETPRIV, "--"]  # For a platform, such as a container engine, which confines shoal itself.
+AS_ROOT = [SETPRIV, "--"]  # This prefix keeps all capabilities, for programs such as a container engine.
 NOBODY = 65534
 HOST_TOOLS = ("ip", "mount", "nft", "ss", "umount")
-NAMESPACE_TOOLS = ("nsenter", "unshare")  # They need capabilities, and what they start does not.
+NAMESPACE_TOOLS = ("nsenter", "unshare")  # These tools keep their capabilities, but the programs they run do not.
 BITS = {"chown": 0, "dac_override": 1, "fowner": 3, "kill": 5, "setgid": 6, "setuid": 7, "net_bind_service": 10,
         "net_admin": 12, "sys_chroot": 18, "sys_ptrace": 19, "sys_admin": 21}
 
 
 def capabilities_of(pid="self"):
-    """The permitted set, as a mask."""
+    """Returns the process's permitted capabilities as a bit mask."""
     with open(f"/proc/{pid}/status", encoding="ascii", errors="replace") as f:
         return next(int(line.split()[1], 16) for line in f if line.startswith("CapPrm:"))
 
@@ -36,7 +36,8 @@ def need_capabilities(*names):
 
 @functools.cache
 def needed_for_the_checkout():
-    """None, unless it lies in another user's closed folder, as with `sudo test/run` in a home directory."""
+    """Returns the capabilities that a child needs to read the source tree and the binary. It needs none unless they are
+    in another user's private directory, as with `sudo test/run` in a home directory."""
     folders = [folder.stat() for path in (f"{ROOT}/test", SHOAL) for folder in pathlib.Path(path).parents
                if folder.exists()]
     is_open = all(folder.st_uid == os.geteuid() or folder.st_mode & stat.S_IXOTH for folder in folders)
@@ -44,7 +45,7 @@ def needed_for_the_checkout():
 
 
 def keeping(*names):
-    """Words before a command that has only these capabilities. Skips the test if it lacks one itself."""
+    """Returns a command prefix that drops all capabilities except `names`. Skips the test if it lacks any of them."""
     need_capabilities(*names)
     if not capabilities_of():
         return []
@@ -53,13 +54,14 @@ def keeping(*names):
 
 
 def as_user(uid=NOBODY):
-    """Words before a command of another user. Skips the test unless it may start that, and reach its files."""
+    """Returns a command prefix that switches to the user `uid`. Skips the test if it lacks the capabilities to manage
+    that user's processes and files."""
     need_capabilities("setuid", "setgid", "chown", "dac_override", "kill")
     return [*keeping(), f"--reuid={uid}", f"--regid={uid}", "--clear-groups", "--pdeathsig=keep"]
 
 
 def without_capabilities(argv):
-    """The command, with setpriv in front of the program that it finally runs."""
+    """Returns `argv` with setpriv inserted before the program, but after any nsenter or unshare."""
     for at, word in enumerate(map(os.fsdecode, argv)):
         if word == SETPRIV or word in HOST_TOOLS:
             break
@@ -79,7 +81,8 @@ def drop_for_all_children():
 
 
 def can_abort_connections():
-    """Whether the kernel resets a connection on request, as it does for a sidecar with CAP_NET_ADMIN."""
+    """Returns true if the kernel lets us reset a connection with `ss -K`. A sidecar with CAP_NET_ADMIN uses the same
+    mechanism."""
     with socket.create_server(("127.0.0.1", 0)) as listener, socket.create_connection(listener.getsockname()):
         port = listener.getsockname()[1]
         closed = subprocess.run(["ss", "-K", "-n", "dst", "127.0.0.1", "dport", "=", str(port)], capture_output=True,

@@ -1,4 +1,4 @@
-"""Processes, their logs, and what /proc says of them."""
+"""Starts processes, reads their logs, and inspects them through /proc."""
 import contextlib
 import ctypes
 import os
@@ -14,8 +14,8 @@ _PR_SET_PDEATHSIG, _PR_SET_CHILD_SUBREAPER = 1, 36
 
 
 def become_subreaper():
-    """Orphans of the programs under test (a worker whose task was killed) become ours, so that they can be seen and
-    ended."""
+    """Makes this process adopt orphans, such as the worker of a killed task, so that the test can find and kill
+    them."""
     libc.prctl(_PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
 
 
@@ -35,7 +35,7 @@ def children_of(pid):
 
 
 def state_of(pid):
-    """The letter in /proc/PID/stat, of a process or a thread; X when it is gone."""
+    """Returns the state letter of a process or thread from /proc/PID/stat, or "X" if it does not exist."""
     try:
         with open(f"/proc/{pid}/stat", encoding="utf-8", errors="replace") as f:
             return f.read().rsplit(")", 1)[1].split()[0]
@@ -48,7 +48,7 @@ def is_running(pid):
 
 
 def has_ended(pid):
-    """With all its threads, so that its sockets are closed."""
+    """Returns true if all threads of the process have exited, which means that its sockets are closed."""
     try:
         return not any(map(is_running, os.listdir(f"/proc/{pid}/task")))
     except OSError:
@@ -56,7 +56,7 @@ def has_ended(pid):
 
 
 def handles(pid, number):
-    """Whether the process has a handler for that signal, and does not block it."""
+    """Returns true if the process has a handler for the signal `number` and does not block that signal."""
     try:
         with open(f"/proc/{pid}/status", encoding="ascii", errors="replace") as f:
             masks = {line[:6]: int(line.split()[1], 16) for line in f if line.startswith(("SigCgt", "SigBlk"))}
@@ -66,7 +66,8 @@ def handles(pid, number):
 
 
 def freeze(pid):
-    """SIGSTOP, and stopped when this returns. Until one thread has taken the signal, the others go on answering."""
+    """Sends SIGSTOP and waits until all threads have stopped. They can still serve requests just after kill()
+    returns."""
     os.kill(pid, signal.SIGSTOP)
     wait_until(lambda: all(state_of(thread) in "TZX" for thread in os.listdir(f"/proc/{pid}/task")), 10,
                f"all threads of {pid} stopped", every=0.001)
@@ -81,15 +82,16 @@ def resident_kib(pid, field="VmRSS"):
 
 
 def private_kib(pid):
-    """Resident memory without the program's file, for differences: Linux may map a megabyte of that at one touch."""
+    """Returns the resident anonymous memory, for measuring growth. File-backed pages are excluded, because Linux may
+    map a megabyte of the executable on a single page fault."""
     return resident_kib(pid, "RssAnon")
 
 
 def descriptors_of(pid):
-    """What the open descriptors lead to, such as "socket:[123]"."""
+    """Returns the targets of the process's open file descriptors, such as "socket:[123]"."""
     targets = []
     for fd in os.listdir(f"/proc/{pid}/fd"):
-        with contextlib.suppress(FileNotFoundError):  # Closed meanwhile.
+        with contextlib.suppress(FileNotFoundError):  # The descriptor may have been closed since the listing.
             targets.append(os.readlink(f"/proc/{pid}/fd/{fd}"))
     return targets
 
@@ -107,8 +109,7 @@ def first_match(pattern, data):
 
 
 class Log:
-    """A growing log file. `mark` remembers where it is now, `wait_for` finds the first line that matches after a
-    mark."""
+    """A growing log file. `mark` returns its current size. Pass that as `since` to read or search only later lines."""
 
     def __init__(self, path):
         self.path = path
@@ -134,7 +135,7 @@ class Log:
         return sum(1 for line in self.text(since).splitlines() if re.search(pattern, line))
 
     def wait_for(self, pattern, timeout, since=0):
-        def look():  # Reads each line once: a log at debug level soon has thousands.
+        def look():  # Each poll reads only the new lines, because a debug log soon has thousands.
             nonlocal since
             data = self.data(since)
             found = first_match(pattern, data)
@@ -148,11 +149,10 @@ class Log:
 
 
 class Program:
-    """A process with a log. stdout and stderr go to one file: shoal, HAProxy and serf write nothing that must be
-    split."""
+    """A child process whose stdout and stderr both go to one log file."""
 
     def __init__(self, scene, name, argv, env=None, folder=None):
-        if env is not None:  # Whatever else it may know: where a sanitizer's report goes, and that it ends the program.
+        if env is not None:  # Keep the sanitizers' options, which set the report's path and make errors fatal.
             env = {**{k: v for k, v in os.environ.items() if k in ("ASAN_OPTIONS", "UBSAN_OPTIONS")}, **env}
         self.name, self.argv = name, [str(word) for word in argv]
         self.log = Log(scene.path(f"{name}.log"))
@@ -175,12 +175,12 @@ class Program:
             os.kill(self.pid, number)
 
     def kill(self):
-        """SIGKILL, and gone when this returns."""
+        """Sends SIGKILL and waits for the process to exit."""
         self.signal(signal.SIGKILL)
         self.process.wait(10)
 
     def wait(self, timeout):
-        """The exit status; 128 + n for a signal."""
+        """Waits for the process and returns its exit status, or 128 + N if signal N killed it."""
         try:
             status = self.process.wait(timeout)
         except subprocess.TimeoutExpired:

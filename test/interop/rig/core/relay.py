@@ -24,14 +24,14 @@ RUNTIME_WHITELIST = re.compile(
 
 
 class Relay:
-    """A UNIX socket in front of HAProxy's that passes everything on and keeps every line with its time. With `hold`,
-    each answer is kept back for so many seconds."""
+    """A UNIX socket that forwards to HAProxy's runtime socket and records the traffic with timestamps. Each response is
+    delayed by `hold` seconds."""
 
     def __init__(self, scene, haproxy, name="relay", hold=0.0):
         self.path, self._target, self.hold = scene.path(f"{name}.sock"), haproxy.socket, hold
         self._cut = None
-        self.lines = []    # (monotonic time, command line as bytes)
-        self.answers = []  # (monotonic time, bytes), as they were passed on
+        self.lines = []    # Each entry is (monotonic time, command line as bytes).
+        self.answers = []  # Each entry is (monotonic time, bytes forwarded from HAProxy to shoal).
         self._lock = threading.Lock()
         self._listener = socket.socket(socket.AF_UNIX)
         self._listener.bind(self.path)
@@ -46,18 +46,18 @@ class Relay:
             return [line for _, line in self.lines]
 
     def when(self, pattern):
-        """Times of the command lines that match."""
+        """Returns the timestamps of the commands that match `pattern`."""
         with self._lock:
             return [t for t, line in self.lines if re.search(pattern, line.decode("latin-1"))]
 
     def cut_after(self, changes, then):
-        """So many more commands that change something are passed on, then `then` is called with the next one in hand,
-        and its connection ends there."""
+        """Schedules a disconnect. The relay forwards `changes` more commands that modify HAProxy's state. It drops the
+        next such command, calls `then`, and closes that command's connection."""
         with self._lock:
             self._cut = [changes, then]
 
     def cut_off(self):
-        """No cut any more; whether there was none yet."""
+        """Cancels the disconnect that `cut_after` scheduled. Returns true if it was still pending."""
         with self._lock:
             cut, self._cut = self._cut, None
         return cut is not None
@@ -114,7 +114,7 @@ class Relay:
         try:
             while data := far.recv(65536):
                 if self.hold:
-                    time.sleep(self.hold)  # The delay under test, not a wait for anything.
+                    time.sleep(self.hold)  # This sleep simulates a slow HAProxy.
                 with self._lock:
                     self.answers.append((time.monotonic(), data))
                 near.sendall(data)
@@ -131,7 +131,7 @@ class Relay:
 
 
 def unexpected_lines(relay):
-    """What reached the socket and is not, to the byte, one of the commands that shoal may send."""
+    """Returns the recorded lines that are not exactly one of the commands that shoal is allowed to send."""
     out = []
     for line in relay.commands():
         text = line.decode("latin-1")

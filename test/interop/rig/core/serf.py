@@ -1,4 +1,4 @@
-"""Stock serf agents, and the `serf` command."""
+"""Runs stock serf agents and the `serf` command."""
 import contextlib
 import json
 import os
@@ -10,15 +10,15 @@ from rig.core.checks import Failure, TimedOut, check, wait_until
 from rig.core.ports import accepts_tcp, free_port
 from rig.core.processes import Log
 
-# What agents call an error although it is none of ours: a peer that the test has killed or cut off does not answer.
-AGENTS_MAY_SAY = (r"connect: connection refused"           # A killed one, for an anti-entropy exchange or a reconnect.
-                  r"|i/o timeout|operation not permitted"  # The firewall's drop, on the way in and on the way out.
-                  r"|use of closed network connection"     # Its own, by a probe that is under way while it leaves.
-                  r"|connection reset by peer|broken pipe")  # Killed or cut off in the middle of an exchange.
+# Agents log these errors when a test kills or disconnects a member. They do not indicate a bug in shoal.
+AGENTS_MAY_SAY = (r"connect: connection refused"           # The agent tried to sync or reconnect with a killed peer.
+                  r"|i/o timeout|operation not permitted"  # The firewall dropped an incoming or outgoing packet.
+                  r"|use of closed network connection"     # The agent left the cluster during one of its probes.
+                  r"|connection reset by peer|broken pipe")  # The peer was killed or disconnected during an exchange.
 
 
 def serf(*words, env=None, timeout=30):
-    """The stock `serf` command: (exit status, all that it prints)."""
+    """Runs the stock `serf` command, and returns its exit status and its combined stdout and stderr."""
     own = {k: v for k, v in os.environ.items() if not k.startswith("SERF_")}
     done = subprocess.run(["serf", *words], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           env={**own, **(env or {})}, timeout=timeout, check=False)
@@ -26,12 +26,14 @@ def serf(*words, env=None, timeout=30):
 
 
 class SerfAgent:
-    """A stock agent, steered by the `serf` command over its own RPC port."""
+    """A stock serf agent, which the `serf` command controls through the agent's RPC port."""
 
     def __init__(self, scene, name, join=(), tags=None, profile="local", key=None, extra=(), files=None,
                  address="127.0.0.1", port=None, inside=(), auth=None):
-        """`inside`: words before each command, for another network; seeds there are not waited for. `auth`: the word
-        that its RPC port asks for."""
+        """Starts the agent. `auth` is the token that its RPC port requires.
+
+        `inside` is a command prefix that enters another network namespace. If it is given, the agent starts without
+        waiting for the addresses in `join` to accept connections."""
         self.scene, self.name, self.join, self._files, self.host = scene, name, join, files or name, address
         self.port, self.rpc, self.inside, self.auth = port or free_port(), free_port(), inside, auth
         key = key or scene.key
@@ -50,15 +52,15 @@ class SerfAgent:
         self.start()
 
     def start(self):
-        """Also again, after a kill or a leave."""
-        for address in () if self.inside else self.join:  # The agent gives up when its seed is not there yet.
+        """Starts the agent, or restarts it after it was killed or has left."""
+        for address in () if self.inside else self.join:  # The agent exits if it cannot join at startup.
             wait_until(lambda where=address: accepts_tcp(where), 10, f"somebody at {address}")
         mark = Log(self.scene.path(f"{self._files}.log")).mark()
         self.program = self.scene.run(self._files, self.argv)
         self.log = self.program.log
         wait_until(lambda: self._try_members() is not None or not self.program.running(), 15, f"agent {self.name}")
         check(self.program.running(), f"the serf agent {self.name} did not start:\n" + self.log.tail())
-        # Its RPC port answers before it joins. Whether the join must succeed is for the test to say.
+        # The RPC port responds before the agent has joined, so wait for the join too. Some tests expect it to fail.
         with contextlib.suppress(TimedOut):
             wait_until(lambda: not self.join or self.log.find("Join completed", mark) or not self.running(), 3, "join")
         return self
@@ -94,7 +96,7 @@ class SerfAgent:
             return None
 
     def members(self):
-        """name -> {"status", "tags", "addr"}."""
+        """Returns a dictionary that maps each member's name to its "status", "tags" and "addr"."""
         table = json.loads(self.command("members", "-format=json"))
         return {m["name"]: m for m in table["members"]}
 
@@ -107,26 +109,27 @@ class SerfAgent:
                           every=0.1)
 
     def query(self, name, payload="", tags=None, timeout="2s"):
-        """node -> answer as bytes."""
+        """Sends a serf query, and returns a dictionary that maps each node's name to its response as bytes."""
         words = ["query", "-no-ack", f"-timeout={timeout}"]
         words += [f"-tag={k}={v}" for k, v in (tags or {}).items()]
-        # The text format: the JSON one replaces bytes that are no UTF-8.
+        # Parse the text format, because the JSON format replaces bytes that are not valid UTF-8.
         text = self.command(*words, name, payload, raw=True)
         one = rb"^Response from '([^']*)': (.*?)\n(?=Response from '|Total Responses:)"
         found = re.finditer(one, text, re.M | re.S)
         return {m.group(1).decode(): m.group(2) for m in found}
 
     def stats(self):
-        """serf's own figures, all as text: member_time, health_score, encrypted..."""
+        """Returns serf's statistics, such as member_time, health_score and encrypted. All values are strings."""
         return json.loads(self.command("info", "-format=json"))["serf"]
 
     def errors(self):
-        """Of gossip; the agent's own command line hanging up (agent.ipc) says nothing about us."""
+        """Returns the errors and panics in the agent's log. Errors from agent.ipc are ignored, because they only mean
+        that a `serf` command has disconnected."""
         return [line for line in self.log.text().splitlines()
                 if ("[ERR]" in line and "agent.ipc" not in line) or re.search("panic|^fatal error|^goroutine", line)]
 
     def check_unharmed(self, may_say=None):
-        """Nothing that it was sent has ended it, and it calls nothing an error but what `may_say` expects."""
+        """Checks that the agent has not crashed, and that each logged error matches AGENTS_MAY_SAY or `may_say`."""
         expected = AGENTS_MAY_SAY + (f"|{may_say}" if may_say else "")
         bad = [line for line in self.errors() if "[ERR]" not in line or not re.search(expected, line)]
         check(not bad, f"errors in the log of {self.name}: " + "\n".join(bad[:5]))

@@ -1,9 +1,9 @@
-"""shoal's settings as dictionaries."""
+"""Merges dictionaries of shoal's settings and formats them as TOML."""
 import json
 
 
 def toml_text(settings):
-    """`{"role": "task", "gossip": {"bind": ...}, "gossip.timing": {...}}` as TOML."""
+    """Formats settings such as `{"role": "task", "gossip": {"bind": ...}, "gossip.timing": {...}}` as TOML."""
     def value(v):
         if isinstance(v, bool):
             return "true" if v else "false"
@@ -21,7 +21,7 @@ def toml_text(settings):
 
 
 def merged(base, more):
-    """`more` laid over `base`, table by table; None takes a key or table away."""
+    """Returns a copy of `base` with each table updated from `more`. A value of None removes the key or table."""
     out = {k: dict(v) if isinstance(v, dict) else v for k, v in base.items()}
     for key, entry in (more or {}).items():
         if isinstance(entry, dict):

@@ -1,4 +1,5 @@
-"""News reaches HAProxy, the sidecars and the tasks at different moments. `settle` waits until all have it."""
+"""Waits until HAProxy, the sidecars and the tasks agree on the cluster's state. A change reaches each of them at a
+different moment."""
 from rig.core.checks import TimedOut, wait_until
 
 
@@ -13,7 +14,8 @@ def task_disagreements(task, sidecars, haproxies):
 
 
 def view_disagreements(views):
-    """`views`: member -> the tags of those that it sees alive, by name. Tags travel slower than announcements."""
+    """Yields a message for each outdated view. `views` maps each member to {node name: tags} for the nodes that it
+    considers alive. Tags are compared because they can still be spreading when a task is already in rotation."""
     for member, view in views.items():
         for other, own_view in views.items():
             if other.node not in view:

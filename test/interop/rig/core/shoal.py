@@ -1,4 +1,4 @@
-"""A running shoal, and its worker's log."""
+"""Runs a shoal process for a test, and reads the log of its worker."""
 import contextlib
 import json
 import os
@@ -15,17 +15,17 @@ from rig.core.settings import merged, toml_text
 
 
 class Say:
-    """Every line of shoal's log that a test waits for, as a regular expression over one JSON line."""
+    """Regular expressions for the lines of shoal's JSON log that tests wait for."""
 
-    # Sidecar.
+    # Sidecars log these lines.
     SIDECAR_STARTED = r'"event":"sidecar started"'
     HAPROXY_UP = r'"event":"HAProxy connected"'
     HAPROXY_AWAY = r'"level":"(warn|error)","event":"HAProxy is away'
-    # Both roles; the task says it at debug.
+    # Sidecars and tasks log these lines, but tasks do so only at debug level.
     MEMBER_JOINED = r'"event":"member( joined"|".*:"join").*"node":"{node}"'
     MEMBER_LEFT = r'"event":"member( left"|".*:"le(ft|ave)").*"node":"{node}"'
     MEMBER_FAILED = r'"event":"member( failed"|".*:"failed").*"node":"{node}"'
-    # Task.
+    # Tasks log these lines.
     ACCEPTED = r'"event":"accepted"'
     REFUSED = r'"event":"refused"'
     NOT_READY = r"worker\.ready_timeout"
@@ -37,30 +37,32 @@ class Say:
 
 
 class Shoal:
-    """One `shoal -c FILE`. `start` after `kill` runs it again with the same file."""
+    """A process that runs `shoal -c FILE`. Calling `start` after `kill` restarts it with the same file."""
 
     def __init__(self, scene, name, settings, env=None, inside=()):
-        # Not the default places: several shoals of one role share a working directory and a /run here.
+        # The default paths would collide, because a test's processes share a working directory and /run.
         own = {"control": {"socket": scene.path(f"{name}.control")}}
         if settings["role"] == "sidecar":
             own["gossip"] = {"snapshot_dir": scene.path(f"{name}.snapshots")}
         if settings.get("gossip", {}).get("profile") == "local":
-            # As in the default profile. With 2, one of four members often misses news until the next push/pull.
+            # Use the default profile's multiplier. With the local profile's value of 2, one member in a cluster of four
+            # often misses an update until the next full state sync.
             own["gossip.timing"] = {"retransmit_mult": 4}
         self.scene, self.name, self.settings, self.inside = scene, name, merged(own, settings), inside
         self.config = scene.path(f"{name}.toml")
         self.env, self.folder, self.program = env, None, None
-        self.binary = SHOAL  # What the next start runs; another version, say.
+        self.binary = SHOAL  # A test can change this path so that the next start runs another version.
         bind = self.settings.get("rpc", {}).get("bind")
         self.rpc = int(bind.rsplit(":", 1)[1]) if bind else None
         with open(self.config, "w", encoding="utf-8") as f:
             f.write(toml_text(self.settings))
-        self.has_settled = False  # Since its last start.
+        # Becomes true when the test has waited for this task to learn that it is in rotation. Each start resets it.
+        self.has_settled = False
         self._log_start = 0
         scene.shoals.append(self)
 
     def run_as(self, uid=NOBODY):
-        """It, and its commands, as another user."""
+        """Makes `start` and `command` run shoal as the user `uid`."""
         self.inside = [*self.inside, *as_user(uid)]
         self.binary = self.scene.public_copy(self.binary)
         pathlib.Path(self.log.path).touch()
@@ -68,7 +70,8 @@ class Shoal:
         return self
 
     def start(self, wait=True):
-        """Returns when it listens and its worker.py handles signals, or when it has ended."""
+        """Starts shoal. With `wait`, blocks until shoal listens or has exited. If the worker is worker.py, it also
+        waits until the worker has installed its signal handlers."""
         check(not self.running(), f"{self.name} runs already")
         env = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
         env.update(self.env or {})
@@ -91,12 +94,14 @@ class Shoal:
             return s.connect_ex(self.control_socket) == 0
 
     def wait_for_control_socket(self, timeout=20):
-        """Until it listens. Its file is there a moment earlier, or is left from the last start."""
+        """Waits until the control socket accepts connections. The existence of its file is not enough, because the file
+        appears before listen() and may be left over from the previous run."""
         wait_until(self._is_up, timeout, f"the control socket of {self.name}")
 
     @property
     def control_socket(self):
-        """Its path. None if it is off, abstract and so perhaps in another network, or chosen by shoal."""
+        """Returns the control socket's path. Returns None if the socket is disabled, if shoal chooses the path, or if
+        the socket is abstract and so may be in another network namespace."""
         name = self.settings.get("control", {}).get("socket", "off")
         return name if name.startswith("/") else None
 
@@ -109,7 +114,7 @@ class Shoal:
         return self.settings.get("gossip", {}).get("enabled", True)
 
     def get(self, path):
-        """The JSON that its control socket answers; OSError if there is none."""
+        """Sends a GET to the control socket and returns the parsed JSON. Raises OSError unless the status is 200."""
         with socket.socket(socket.AF_UNIX) as s, s.makefile("rb") as answer:
             s.settimeout(10)
             s.connect(self.control_socket)
@@ -120,7 +125,7 @@ class Shoal:
         return json.loads(body)
 
     def command(self, *words, timeout=20):
-        """One of shoal's own commands, asked of this one; what it prints, or a Failure with its words."""
+        """Runs a shoal command against this process and returns its stdout. Raises Failure if the command fails."""
         argv = [*self.inside, self.binary, *words, "--control-socket", self.settings["control"]["socket"]]
         done = subprocess.run(argv, capture_output=True, timeout=timeout, check=False, text=True)
         if done.returncode != 0:
@@ -128,7 +133,7 @@ class Shoal:
         return done.stdout
 
     def members(self):
-        """name -> {"status", "tags", "addr"}, as SerfAgent's."""
+        """Returns a dictionary that maps each member's name to its "status", "tags" and "addr", as SerfAgent does."""
         table = json.loads(self.command("members", "-o", "json"))["members"]
         for m in table:
             m["addr"] = f"[{m['addr']}]:{m['port']}" if ":" in m["addr"] else f"{m['addr']}:{m['port']}"
@@ -138,7 +143,7 @@ class Shoal:
         try:
             return self.members().get(node, {}).get("status")
         except Failure:
-            return None  # Its control socket is not there yet.
+            return None  # The control socket is not listening yet.
 
     def wait_status(self, node, status, timeout):
         return wait_until(lambda: self.status_of(node) == status, timeout, f"{self.name} sees {node} as {status}",
@@ -156,10 +161,10 @@ class Shoal:
         return self.program is not None and self.program.running()
 
     def kill(self):
-        """A task's worker dies with it, a moment later. Its port is free when this returns."""
+        """Kills shoal. For a task, also waits up to 3 s for the worker to die, so that the worker's port is free."""
         workers = children_of(self.program.pid) if self.settings["role"] == "task" else []
         self.program.kill()
-        with contextlib.suppress(Failure):  # Whether it does is for the test to judge.
+        with contextlib.suppress(Failure):  # The caller decides whether a surviving worker is an error.
             wait_until(lambda: all(map(has_ended, workers)), 3, "the end of the workers", every=0.002)
 
     def signal(self, number):
@@ -173,7 +178,7 @@ class Shoal:
 
 
 class Worker:
-    """What worker.py has written about itself."""
+    """Reads the JSON log that worker.py writes."""
 
     def __init__(self, path):
         self.log = Log(path)
@@ -184,7 +189,7 @@ class Worker:
             try:
                 entry = json.loads(line)
             except ValueError:
-                continue  # Half written at the moment of a kill.
+                continue  # The worker was killed while it wrote this line.
             if event is None or entry["event"] == event:
                 out.append(entry)
         return out

@@ -1,8 +1,8 @@
-"""The Go prototype's sidecar, as far as the network and HAProxy see it: what its code does, not what its README says.
+"""Imitates the sidecar of shoal's earlier prototype in Go, following the prototype's code rather than its README.
 
-It adds a server under the task's bare node name, with no check, calls every announce accepted, knows no `depart`, puts
-the server into `drain` when the task has left, and never deletes one.
-"""
+The prototype accepts every `announce` query, and adds a server that has the task's node name and no health check. It
+ignores `depart` queries. When the task has left the cluster, it sets the server to `drain`. It never deletes a
+server."""
 from rig import free_port, wait_until
 from rig.gossip.peer import Peer
 from rig.gossip.wire import DEAD, SERF_LEAVE, SERF_QUERY, SERF_RESPONSE, USER, field, fields, pack
@@ -11,7 +11,7 @@ from rig.gossip.wire import DEAD, SERF_LEAVE, SERF_QUERY, SERF_RESPONSE, USER, f
 class GoSidecar(Peer):
     def __init__(self, haproxy, name="go-proxy", port=None):
         super().__init__(name, port or free_port(), {"role": "sidecar"})
-        self._haproxy, self._tasks = haproxy, {}  # Node -> pool.
+        self._haproxy, self._tasks = haproxy, {}  # `_tasks` maps each node name to its backend.
         self.departs = 0
 
     @property

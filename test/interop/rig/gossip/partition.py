@@ -1,4 +1,4 @@
-"""Members on one loopback that are cut into two sides."""
+"""Uses nftables to partition members that all run on the loopback interface."""
 import re
 import subprocess
 
@@ -8,8 +8,10 @@ _GROUPS = (60001, 60002)
 
 
 def side_of(number):
-    """Words before a command that put it on one of two sides, for `cut`: the sides are groups, because a stream from
-    one address of a loopback to another does not tell where it came from."""
+    """Returns a command prefix that puts a member on the even or odd side of the partition that `cut` creates.
+
+    Each side has its own UNIX group ID, because the source address of a loopback connection does not identify the
+    sender."""
     return [*keeping(), "--regid", str(_GROUPS[number % 2]), "--clear-groups", "--pdeathsig", "KILL"]
 
 
@@ -18,7 +20,7 @@ def nft(*rules):
 
 
 def cut(only=""):
-    """Between members of even and of odd numbers. `only`: a match of nft."""
+    """Drops packets between even-numbered and odd-numbered members. `only` is an nft match that limits which ones."""
     even, odd = ("{ " + ", ".join(f"127.0.{kind}.{n + 1}" for kind in (1, 2) for n in range(parity, 20, 2)) + " }"
                  for parity in (0, 1))
     nft("add table inet cut", "add chain inet cut out { type filter hook output priority 0; }",
@@ -31,8 +33,8 @@ def heal():
 
 
 def until_all_answer(command):
-    """As an operator has to: a question that by chance is gossiped past somebody (one in some hundred, with this many
-    members) is asked again before the next step."""
+    """Calls `command` up to three times, until all members have responded. In clusters of this test's size, gossip
+    randomly fails to deliver about one query in a few hundred to some member."""
     for attempt in (1, 2, 3):
         try:
             return command()

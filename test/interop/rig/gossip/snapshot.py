@@ -15,7 +15,7 @@ def lines_of(path):
 
 
 def alive_in(path):
-    """Names that the file ends with, by its own rules."""
+    """Replays the snapshot file, and returns the names of the members that are alive at its end."""
     names = set()
     for line in lines_of(path):
         kind, _, rest = line.partition(": ")

@@ -1,25 +1,26 @@
-"""A worker and a client that end a request in every way that a socket allows, over HTTP/1, HTTP/2 and plain TCP.
+"""Provides a scripted worker and client that end a request in every way a socket allows, over HTTP/1, HTTP/2 or TCP.
 
-Each follows a script of words. Both run in one event loop, so one can wait for the other instead of sleeping.
+A script is a string of steps, separated by spaces. The worker and the client run in one event loop, so each can wait
+for the other instead of sleeping.
 
-A worker's words:
-    200       a whole response with that status
-    200...    its head and a part of its body
-    unsized   a response that ends with the connection
-    garbage   no HTTP
-    seen      waits until the client has the first bytes
-    left      waits until the client has gone
-    close, reset, cancel (HTTP/2's RST_STREAM)
-After the last one it stays silent. A comma begins the script for the request's next attempt.
+A worker's steps are:
+    200       Send a complete response with this status (any status works).
+    200...    Send the headers and only part of the body.
+    unsized   Send a response without Content-Length.
+    garbage   Send bytes that are not HTTP.
+    seen      Wait until the client has received the first bytes.
+    left      Wait until the client has finished its script.
+After its last step, the worker sends nothing more. A comma begins the script for the request's next attempt.
 
-A client's words, after it has sent its request:
-    all       reads to the end
-    head      reads the first bytes
-    sent      waits until the worker has the request
-    again     sends it again on the same connection
-    close, reset, cancel
-Before them, `upload` promises a body that never comes, and `upgrade` asks for a websocket.
-"""
+A client sends its request and then runs its steps:
+    all       Read until the connection closes.
+    head      Read the first bytes of the response.
+    sent      Wait until the worker has received the request.
+    again     Send the request again on the same connection.
+A client's script may begin with `upload`, which announces a body but never sends it, or with `upgrade`, which requests
+a protocol upgrade as a WebSocket does.
+
+Both sides also have the steps `close`, `reset` (TCP RST) and `cancel` (HTTP/2 RST_STREAM)."""
 import asyncio
 import contextlib
 import re
@@ -64,7 +65,7 @@ def hang_up(writer, how):
 
 
 class Exchange:
-    """One client's connection, and what became of it."""
+    """Holds the two scripts for one client connection, and records their outcome."""
 
     def __init__(self, port, worker, client, is_h2=False):
         self.port, self.is_h2 = port, is_h2
@@ -73,7 +74,8 @@ class Exchange:
         self.attempts, self.received = 0, b""
 
     def client_saw(self):
-        """The last status, with dots if the body is incomplete; "-" without one."""
+        """Returns the last status that the client received, followed by "..." if the body was incomplete, or "-" if
+        there was no response. For HTTP/2, returns only "body" or "-"."""
         if self.is_h2:
             return "body" if b"body" in self.received else "-"
         statuses = re.findall(rb"HTTP/1\.. (\d+)", self.received)
@@ -89,7 +91,7 @@ class Exchange:
         return f"{method} {path} HTTP/1.1\r\nHost: test\r\n".encode() + field.get(self.client[0], b"") + b"\r\n"
 
     async def play_client(self, number):
-        """Returns the connection, which may still be open."""
+        """Runs the client's script and returns the connection, which may still be open."""
         reader, writer = await asyncio.open_connection("127.0.0.1", self.port)
         writer.write(self.request(number))
         for word in self.client:
@@ -127,7 +129,8 @@ class Exchange:
 
 
 async def play(listeners, exchanges, until):
-    """All at once. What a script leaves open stays so until the blocking function `until` returns."""
+    """Runs all exchanges concurrently. Connections that a script leaves open are closed after the blocking function
+    `until` returns."""
     async def serve(reader, writer):
         received = b""
         with contextlib.suppress(ConnectionError, asyncio.CancelledError), contextlib.closing(writer):
@@ -135,11 +138,12 @@ async def play(listeners, exchanges, until):
                 received += part
                 if part.startswith(PREFACE):
                     writer.write(frame(SETTINGS, stream=0))
-                if found := re.search(rb"/exchange/(\d+)/", received):  # HAProxy does not compress a path in HTTP/2.
+                # This search also works for HTTP/2, because HAProxy does not compress the path.
+                if found := re.search(rb"/exchange/(\d+)/", received):
                     await exchanges[int(found[1])].play_worker(writer, received.startswith(PREFACE))
                     received = b""
 
-    sys.audit("shoal.request")  # runner/verdict.py
+    sys.audit("shoal.request")  # runner/verdict.py uses this event to detect that the test sends requests.
     for listener in listeners:
         await asyncio.start_server(serve, sock=listener, backlog=len(exchanges))
     clients = asyncio.gather(*(exchange.play_client(number) for number, exchange in enumerate(exchanges)))

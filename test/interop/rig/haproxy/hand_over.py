@@ -1,4 +1,4 @@
-"""Requests that wait in a HAProxy while it is replaced."""
+"""Helps to test that, after a reload, the old HAProxy process forwards its waiting requests to the new process."""
 import http.client
 import pathlib
 import re
@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from rig import free_port, wait_until
 
 HTTP_BACKENDS, TCP_BACKENDS = ("web", "api"), ("db", "cache")
-# The form of earlier releases: everything in each backend, and a frontend and a socket for each.
+# Earlier releases configured the forwarding like this. Each backend has all the rules, and its own frontend and socket.
 EARLIER_FORM = """
 frontend {name}-next
     bind unix@{socket} mode 600 accept-proxy
@@ -31,7 +31,8 @@ def use_earlier_form(haproxy, backends):
 
 
 def with_servers(text, backends):
-    """Each backend gets a server that answers with the backend's name and the Shoal-Backend header that it saw."""
+    """Returns the configuration `text` with a server added to each backend. The server responds with the backend's name
+    and the Shoal-Backend header that it received."""
     for name in backends:
         port = free_port()
         text = re.sub(rf"(?m)^(backend|listen) {name}\b.*\n", rf"\g<0>    server one 127.0.0.1:{port}\n", text)
@@ -48,7 +49,8 @@ def ask(haproxy, backend, headers=None):
 
 
 def answers_across_a_reload(haproxy, backends, next_config, headers=None):
-    """One request for each backend waits in a process without servers, which one with `next_config` replaces."""
+    """Sends one request to each backend while it has no servers. Once all requests are waiting, reloads HAProxy with
+    `next_config` and returns the responses."""
     with ThreadPoolExecutor(len(backends)) as pool:
         answers = [pool.submit(ask, haproxy, name, None if name in TCP_BACKENDS else headers) for name in backends]
         wait_until(lambda: all(haproxy.tell("show sess").count(f" be={name} ") for name in backends), 4,

@@ -1,7 +1,8 @@
-"""Valid configurations of HAProxy and shoal from a seed, and the ways in which people save such files."""
+"""Generates random valid configuration files for HAProxy and shoal, with varied whitespace, comments and encodings."""
 import re
 
-# In HAProxy's order. Of each row at most one entry is taken; `;` separates its lines.
+# The generator picks at most one entry from each inner list. The lists are in the order that HAProxy expects, and a `;`
+# in an entry stands for a line break.
 GLOBAL = [["stats socket {dir}/a.sock mode 660 level admin", "stats socket '{dir}/a.sock' mode 666",
            "stats socket 127.0.0.1:9999 level admin"], ["chroot /var/empty"], ["user nobody"], ["zero-warning"],
           ["default-path config"], ["hard-stop-after 5m"], ["setenv WORD SECRET"]]
@@ -43,7 +44,7 @@ def backend(chance, rules):
 
 
 def sections(chance, folder):
-    """Each as its lines."""
+    """Returns the sections of a random haproxy.cfg, each as a list of lines."""
     proxies = [["frontend www", "mode http", "bind :8080", *some(chance, FRONTEND_RULES), "default_backend web"],
                ["listen db.example", "bind :5432", *backend(chance, CONTENT_RULES)],
                *([f"backend {name}", "mode http", *backend(chance, CONTENT_RULES + HTTP_RULES)]
@@ -56,7 +57,7 @@ def sections(chance, folder):
 
 
 class Habits:
-    """One way to save a file."""
+    """A random style for a file, which consists of its encoding, indentation and line endings."""
 
     def __init__(self, chance, encodings):
         self.chance, self.encoding = chance, chance.choice(encodings)

@@ -1,4 +1,4 @@
-"""A HAProxy with a directory of configuration files, for a sidecar to find."""
+"""Runs HAProxy with a directory of configuration files, to test that a sidecar finds and reads them."""
 import json
 import os
 import pathlib
@@ -7,11 +7,12 @@ import shutil
 
 from rig import POOL, HAProxy, free_port, wait_until
 
-FAULT = "default-server ssl verify none"  # Every request to an added server fails: an error.
+# shoal should report this line as an error, because it makes every request to a server added at runtime fail.
+FAULT = "default-server ssl verify none"
 
 
 class Setup(HAProxy):
-    """The packaged configuration in two files of a directory, and a HAProxy that is started in any way."""
+    """A HAProxy whose configuration is packaging/haproxy.cfg split into two files. `run` takes any command line."""
 
     def __init__(self, scene, name="haproxy", fault=FAULT, **options):
         super().__init__(scene, name=name, **options)
@@ -19,7 +20,8 @@ class Setup(HAProxy):
         self.folder.mkdir()
         head, start, rest = pathlib.Path(self.config).read_text().partition(f"\nbackend {POOL}")
         os.unlink(self.config)
-        self.first, self.second = self.folder / "B-main.cfg", self.folder / "a-backend.cfg"  # Capitals come first.
+        # HAProxy loads the files in ASCII order, so "B" comes before "a".
+        self.first, self.second = self.folder / "B-main.cfg", self.folder / "a-backend.cfg"
         self.first.write_text(head.replace("mode 600 level", "mode 666 level") + "\n")
         self.healthy = start.lstrip() + rest
         self.second.write_text(f"{self.healthy}    {fault}\n")
@@ -36,7 +38,7 @@ class Setup(HAProxy):
         os.chmod(self.scene.dir, 0o777)
         os.mkdir(self.scene.path("jail"))
         self.add_global(f"chroot {self.scene.path('jail')}", "user daemon", "group daemon")
-        address = f"127.0.0.1:{free_port()}"  # HAProxy could not reach its own socket from in there.
+        address = f"127.0.0.1:{free_port()}"  # Use TCP, because the UNIX socket is outside HAProxy's chroot.
         self.healthy = re.sub(r"unix@\S+", address, self.healthy)
         for path in (self.first, self.second):
             path.write_text(re.sub(r"unix@\S+( mode 600)?", address, path.read_text()))

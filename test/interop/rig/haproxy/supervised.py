@@ -1,4 +1,4 @@
-"""`shoal sidecar -- haproxy`."""
+"""Runs `shoal sidecar -- haproxy`, in which a parent shoal process supervises both HAProxy and the sidecar."""
 import re
 
 from rig import HAProxy, children_of, is_running, merged, runtime, wait_until
@@ -16,13 +16,13 @@ def command_name(pid):
 
 
 class Supervised:
-    """A shoal that supervises HAProxy. What the HAProxy of the harness asks works; its process is the parent's
-    child."""
+    """A shoal process that supervises HAProxy. Use `self.haproxy` to query HAProxy, but not to start or kill it,
+    because shoal owns that process."""
 
     def __init__(self, scene, words=MASTER_WORKER, more=None, start=True, haproxy=None, name="parent"):
         self.haproxy = haproxy or HAProxy(scene)
         self.scene = scene
-        # No node name: each start of the sidecar is another member, as in real life.
+        # Leave the node name unset, so that the sidecar is a new member after each restart, as in production.
         self.shoal = scene.sidecar(self.haproxy, name=name, start=False, more=merged({
             "node": {"name": None},
             "haproxy": {"command": ["haproxy", *words, "-f", self.haproxy.config]}}, more))
@@ -39,7 +39,7 @@ class Supervised:
 
     @property
     def leader(self):
-        """The HAProxy that was started: the master, or without -W HAProxy itself."""
+        """Returns the PID of the HAProxy process that shoal started. With -W, that is the master."""
         return self.child("haproxy")
 
     @property
@@ -47,7 +47,7 @@ class Supervised:
         return self.child("shoal")
 
     def answering(self):
-        """The process behind the runtime socket; None while none answers."""
+        """Returns the PID of the process that responds on the runtime socket, or None if there is no response."""
         try:
             found = re.search(r"(?m)^Pid: (\d+)", runtime(self.haproxy.socket, "show info"))
         except OSError:
@@ -58,7 +58,7 @@ class Supervised:
         return self.shoal.log.count(pattern)
 
     def load(self, seconds):
-        """A load whose requests have begun to flow."""
+        """Starts a load generator, and returns it once its requests are reaching the backend."""
         load = Load(self.haproxy.http_port, seconds)
         self.haproxy.wait_requests(110)
         return load

@@ -1,4 +1,4 @@
-"""A HAProxy whose configuration file a sidecar writes."""
+"""Sets up a HAProxy whose configuration file a sidecar generates from a template."""
 import os
 import re
 import subprocess
@@ -10,8 +10,8 @@ REFUSED = '"event":"HAProxy refuses the configuration file'
 
 
 class Written:
-    """A HAProxy whose file a sidecar writes. The template is what the harness has configured, with a marker in each
-    backend."""
+    """A HAProxy whose configuration a sidecar generates. The template is the tests' usual haproxy.cfg, with MARKER in
+    each backend where the servers belong."""
 
     def __init__(self, scene, kind=HAProxy, **options):
         self.scene, self.haproxy = scene, kind(scene, **options)
@@ -21,7 +21,7 @@ class Written:
         self.write_template(self.original)
 
     def write_template(self, text):
-        """As editors do: another file takes its place."""
+        """Replaces the template by renaming a new file over it, as editors do."""
         with open(self.template + "~", "w", encoding="utf-8") as f:
             f.write(text)
         os.rename(self.template + "~", self.template)
@@ -37,7 +37,7 @@ class Written:
             return ""
 
     def nodes(self, pool=POOL):
-        """The nodes whose servers the file has in this pool."""
+        """Returns the node names of the servers that the generated file lists in the backend `pool`."""
         below = self.text().partition(f"\nbackend {pool} ")[2].partition("\nbackend ")[0]
         return set(re.findall(r"(?m)^ *server shoal-(\S+)-\w+ \S+ id \d+ weight \d+ ", below))
 
@@ -50,7 +50,7 @@ class Written:
 
 
 class Reloading(Written):
-    """HAProxy as master and worker; the sidecar reloads it by the master's socket."""
+    """A HAProxy in master-worker mode, which the sidecar reloads through the master socket."""
 
     def __init__(self, scene, program="haproxy", **options):
         super().__init__(scene, **options)

@@ -1,4 +1,8 @@
-"""The programs of a pair test: a HAProxy, its sidecar in one of the modes, and four tasks."""
+"""Runs a HAProxy, its sidecar and four tasks for the pair tests.
+
+A pair test combines shoal's features with an event, such as a crash or a reload, and compares where requests go with a
+model of the documented behaviour. The mode selects how the sidecar manages servers: with `add server` (RUNTIME), with
+`server-template` (SLOTS), or by rewriting haproxy.cfg (FILE)."""
 import contextlib
 import copy
 import os
@@ -16,8 +20,8 @@ from rig.pairs.model import DEAD, SUBJECTS, TASKS, Model
 from rig.released import start
 
 MODES = RUNTIME, SLOTS, FILE = "runtime", "slots", "file"
-OTHER = "other"  # A second backend.
-PATIENCE = 750  # Requests until a step has to settle: 15 s or more.
+OTHER = "other"  # The name of the second backend.
+PATIENCE = 750  # After a change, traffic must match the model within this many requests, which take at least 15 s.
 QUIET = {"log": {"level": "info"}}
 
 
@@ -30,13 +34,14 @@ class Cluster:
         self.tasks, self.servers = {}, {}
         self.haproxy = ReloadedHAProxy(scene, "SIGUSR2 to the master", pools=(POOL, OTHER),
                                        slots=8 if mode == SLOTS else 0).add_global("nbthread 1")
-        # The long grace keeps a deletion from ending what shoal should have ended sooner.
+        # `grace` delays the deletion of a failed server. It is long so that the deletion cannot hide a bug that leaves
+        # the server in rotation.
         settings = {"reconcile_interval": "500ms", "grace": "10m", **self._configure_haproxy()}
         self.sidecar = scene.sidecar(self.haproxy, start=False,
                                      more={**QUIET, "node.tags": {"zone": "here"}, "haproxy": settings})
 
     def _configure_haproxy(self):
-        """Returns the sidecar's settings for the mode."""
+        """Writes haproxy.cfg and its template, and returns the sidecar's settings for the mode."""
         config, template = pathlib.Path(self.haproxy.config), pathlib.Path(self.scene.path("haproxy.template"))
         lines = "".join(f"    {line}\n" for feature in self.features for line in feature.backend_lines)
         text = config.read_text("utf-8").replace(" from shoal-http\n", f" from shoal-http\n{lines}{MARKER}")
@@ -63,7 +68,8 @@ class Cluster:
 
     @contextlib.contextmanager
     def step(self, what):
-        """Its body changes the cluster and the model alike. Then every request since the last step is judged."""
+        """Wraps one step of a test. The `with` block must make the same change to the cluster and to the model.
+        Afterwards, this waits until the traffic matches the model, and checks every request since the previous step."""
         requests = self.ledger.requests
         step = Step(copy.deepcopy(self.model), self.model, requests[:self._judged], needs_reloads=self.mode == FILE)
         yield step
@@ -84,7 +90,7 @@ class Cluster:
         self._judged = end
 
     def wait_answers(self, names, backend=POOL):
-        """Until each has answered through HAProxy; the cookies that came with the answers."""
+        """Waits until each named worker has responded through HAProxy. Returns their sticky cookies by name."""
         cookies = {}
 
         def have_answered():
@@ -100,12 +106,12 @@ class Cluster:
         return accepts_tcp(f"127.0.0.1:{port}")
 
     def start_server(self, name, port):
-        """A worker without a task."""
+        """Starts a worker directly, without a shoal task as its parent."""
         self.servers[name] = self.scene.run(f"{name}-server", [*self._worker(name), port])
         wait_until(lambda: self._listens(port), 30, f"{name} to listen")
 
     def start_task(self, name, port, backend=POOL):
-        """With a node name that is new at each start, as by default."""
+        """Starts a task. It gets a new node name at each start, as it would by default."""
         address = f"127.0.0.1:{port}"
         own = ({"task": {"listen": None, "attach": address}, "worker": {"command": None}} if name in self.servers else
                {"task": {"listen": address}, "worker": {"command": self._worker(name)}})
@@ -117,7 +123,7 @@ class Cluster:
         self.tasks[name] = start(task, self.program)
 
     def kill(self, name):
-        """The task and its server."""
+        """Kills the task and its worker, even if the worker was started separately."""
         self.tasks[name].kill()
         if name in self.servers:
             self.servers.pop(name).kill()
@@ -137,5 +143,5 @@ class Cluster:
         sidecar.signal(signal.SIGHUP)
 
     def rows_of(self, name):
-        """HAProxy's servers at that task's address."""
+        """Returns HAProxy's servers that have the port of the task `name`."""
         return [row for row in wait_until(self.haproxy.servers, 20, "HAProxy's table") if row.port == self.ports[name]]

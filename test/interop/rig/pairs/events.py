@@ -1,4 +1,7 @@
-"""The events of the pair tests. Most hit one subject and then the other: a part of its group, then all of it."""
+"""Defines the events, such as crashes and reloads, that the pair tests combine with shoal's features.
+
+The cluster has the tasks a, b, c and d. The SUBJECTS, a and b, share a version and a zone. Most events affect first a
+and then b, to test both a partial and a complete failure of that group."""
 import signal
 import time
 
@@ -9,7 +12,8 @@ from rig.pairs.model import DRAIN, ERRING, HEALTHY, SUBJECTS, TASKS, UNHEALTHY, 
 
 
 def kill(cluster):
-    """Attached servers outlive their tasks, so there all four are killed."""
+    """Kills the tasks a and b, and replaces them. With --attach it kills all four tasks, because their workers run
+    independently and keep serving."""
     model, victims = cluster.model, TASKS if cluster.is_attached else SUBJECTS
     for names in (victims[0], victims[1:]):
         with cluster.step(f"SIGKILL to {', '.join(names)}"):
@@ -28,11 +32,13 @@ def kill(cluster):
             model.states[name] = HEALTHY
         model.closed.clear()
         if any(isinstance(feature, MarkByHand) for feature in cluster.features):
-            model.states["a"] = UNKNOWN  # The mark lasts until the old task is forgotten, and a slot's by address.
+            # The new task may or may not get requests. A state that was set on HAProxy's socket lasts until the sidecar
+            # forgets the old task, and with `server-template` that state is tied to the address.
+            model.states["a"] = UNKNOWN
 
 
 def errors(cluster):
-    """Both at once, so that neither has a healthy peer in its group."""
+    """Makes a and b return 500 at the same time, so that neither has a healthy peer in its version or zone."""
     with cluster.step("a and b answer 500"):
         cluster.set_state(SUBJECTS, ERRING)
 
@@ -59,7 +65,8 @@ def address_reuse(cluster):
 
 
 def put_features_to_work(cluster):
-    """Before an event that harms no task, so that it meets a server that is ejected or held."""
+    """Makes some workers fail if a feature under test, such as ejection, only acts on failing servers. Events that
+    cause no failure themselves call this first."""
     for names, state in (feature.acts_on for feature in cluster.features if feature.acts_on):
         with cluster.step(f"{', '.join(names)} {state}"):
             cluster.set_state(names, state)
@@ -67,7 +74,7 @@ def put_features_to_work(cluster):
 
 def reload(cluster):
     put_features_to_work(cluster)
-    for turn in ("first", "second"):  # The second copies what shoal has restored.
+    for turn in ("first", "second"):  # The second reload starts from the state that shoal restored after the first.
         with cluster.step(f"the {turn} reload"):
             cluster.haproxy.reload()
 
@@ -80,7 +87,8 @@ def sidecar_restart(cluster):
         cluster.sidecar.wait(30)
         cluster.sidecar.start()
         cluster.scene.settle()
-    with cluster.step("the new sidecar drains d") as step:  # One that does nothing would pass the first step.
+    # This step shows that the new sidecar works. A sidecar that did nothing would pass the previous step.
+    with cluster.step("the new sidecar drains d") as step:
         step.forgets_ejections = True
         cluster.sidecar.command("drain", cluster.tasks["d"].node)
         cluster.model.closed["d"] = DRAIN

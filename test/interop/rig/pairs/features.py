@@ -1,4 +1,6 @@
-"""The features of the pair tests. Each changes the cluster and its model alike."""
+"""Defines the features of shoal that the pair tests combine with each other and with events such as crashes.
+
+Turning a feature on changes both the real cluster and the model that predicts where requests go."""
 from rig import POOL, Log, check, wait_until
 from rig.pairs.cluster import FILE
 from rig.pairs.model import DRAIN, ERRING, MAINT, SUBJECTS, UNHEALTHY, Model
@@ -7,9 +9,10 @@ from rig.pairs.model import DRAIN, ERRING, MAINT, SUBJECTS, UNHEALTHY, Model
 class Feature:
     attaches = False
     backend_lines: tuple = ()
-    sets: str | None = None  # Two features that set the same thing cannot be combined.
-    not_in: dict = {}  # Mode -> why the manual does not offer the feature there.
-    acts_on: tuple = ()  # (tasks, state), if it does nothing while all are healthy.
+    sets: str | None = None  # Names what the feature changes. Two features with the same value cannot be combined.
+    not_in: dict = {}  # Maps each sidecar mode that does not support the feature to the documented reason.
+    # If the feature only acts on failing tasks, this is (task names, the state to put them in) to trigger it.
+    acts_on: tuple = ()
 
     def turn_on(self, cluster):
         pass
@@ -35,7 +38,8 @@ class Rule(Feature):
 
 class Setting(Feature):
     def __init__(self, setting, field, acts_on=(), not_in=None):
-        """`setting`, `field`: (name, value) in [haproxy] and in the model."""
+        """`setting` is a (key, value) in shoal's [haproxy] table. `field` is the model's matching (attribute,
+        value)."""
         self._setting, self._field, self.acts_on, self.not_in = setting, field, acts_on, not_in or {}
 
     def turn_on(self, cluster):
@@ -61,7 +65,9 @@ class AdminState(Feature):
 class MarkByHand(AdminState):
     def turn_on(self, cluster):
         def is_marked():
-            """A reload undoes a mark that has not reached the written file (haproxy.md)."""
+            """Sets the server's state on HAProxy's socket, and returns true if it will last. If the sidecar generates
+            haproxy.cfg, a reload undoes the state until it is in that file
+            (docs/reference/written-configuration.md)."""
             answer = cluster.haproxy.tell(f"set server {POOL}/{server} state {self._state}")
             check(not answer, f"HAProxy answers: {answer}")
             return cluster.mode != FILE or Log(cluster.haproxy.config).find(f"server {server} .* disabled")
@@ -78,7 +84,7 @@ class Attach(Feature):
     attaches = True
 
 
-# Those of one test are turned on in this order.
+# A test turns its features on in this order.
 FEATURES = {
     "hand_drain": MarkByHand(DRAIN, not_in={FILE: "haproxy.md: a new process forgets manual drains"}),
     "hand_maint": MarkByHand(MAINT),

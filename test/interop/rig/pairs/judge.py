@@ -1,8 +1,9 @@
-"""Judges the requests of one step of a pair test by five laws.
+"""Checks the requests of one step of a pair test against five invariants, which are called laws.
 
-A step ends with WINDOW requests in a row that fit its model. Before those, a request may also fit the previous model,
-since shoal has to learn of the change, or be under a limit in `Step.excuse`. All else is a breach, however brief.
-"""
+A step makes one change to the cluster. A Model predicts where requests go, and each step has one for before the change
+and one for after it. The step ends when WINDOW consecutive requests match the new model. Until then, a request may
+match the old model, because shoal needs time to learn of the change. Any other request is a violation (a breach),
+unless `Step.excuse` finds a documented limitation that allows it."""
 import collections
 import dataclasses
 
@@ -14,14 +15,14 @@ FAILING = "law 3, no request goes to a failing server while enough healthy ones 
 EMPTY = "law 4, the backend is not emptied"
 MODES = "law 5, every mode balances as the manual says"
 
-WINDOW = 80  # More than three reconciliations.
-TOLERANCE = 0.1  # Of a server's fraction of the requests.
-FAILOVER_SECONDS = 2  # Milliseconds on an idle machine.
-EJECTION_SECONDS = 9  # 10 s, from a moment that clients cannot see.
+WINDOW = 80  # At 20 ms each, these requests span more than three of the sidecar's 500 ms reconcile intervals.
+TOLERANCE = 0.1  # A server's fraction of the requests may differ from the predicted fraction by this much.
+FAILOVER_SECONDS = 2  # This allows for a busy machine. On an idle machine, a failover takes milliseconds.
+EJECTION_SECONDS = 9  # A failing server is ejected for 10 s. We allow 1 s less, as clients cannot see when that began.
 
 
 def breaches_by(request, model):
-    """(law, worker) for each."""
+    """Yields (law, worker name) for each violation of the model by this request."""
     for name in request.received_by:
         is_bound = request.bound_to == name
         if model.may_serve(name, is_bound):
@@ -42,14 +43,15 @@ def summary(breaches, total):
 
 
 def misfits(window, model):
-    """Why these requests are not those of a backend that has settled."""
+    """Yields a message for each way in which the requests in `window` differ from the model's steady state."""
     yield from summary([breach for request in window for breach in breaches_by(request, model)], len(window))
     bound = [request for request in window if model.keeps_clients(request.bound_to)]
     if moved := {request.bound_to for request in bound if request.answered_by != request.bound_to}:
         yield f"{MODES}: the clients of {sorted(moved)} were moved"
     served = collections.Counter(request.answered_by for request in window if request.answered_by != request.bound_to)
     held = len(model.failing & set(served))
-    # Weights may give a held server next to nothing, and the floor need not hold one that completes no request.
+    # shoal keeps `model.held` failing servers in rotation so that the backend does not get too small. We may see fewer,
+    # because such a server can have a tiny weight, and because shoal may remove a server that fails every request.
     may_be_fewer = model.share is not None or model.prefers_zone or model.having(ERRING)
     if model.held and (held > model.held or not held and not may_be_fewer):
         yield f"{FAILING if held > model.held else EMPTY}: the floor holds {held}, not {model.held}: {dict(served)}"
@@ -64,18 +66,19 @@ class Step:
     after: Model
     earlier: list  # The requests of all earlier steps.
     needs_reloads: bool = False
-    unseen_owner_until: float = 0  # Until then the sidecar may not know of an address's new owner.
+    unseen_owner_until: float = 0  # Until this time, the sidecar may not know that another task has reused an address.
     forgets_ejections: bool = False
 
     def _precedes_failover(self, request, requests):
-        """Whether this step has killed the last active server, and no standby server has answered yet."""
+        """Returns true if the request was sent during a failover: this step killed the last active server, and no
+        standby server (one whose version normally gets 0%) had responded yet."""
         is_killed = self.after.active <= self.after.having(DEAD) != self.before.having(DEAD)
         is_open = any(each.answered_by in self.after.usable and not each.bound_to
                       for each in requests if each.sent < request.sent)
         return is_killed and not is_open and (self.needs_reloads or request.sent < requests[0].sent + FAILOVER_SECONDS)
 
     def excuse(self, request, law, name, requests):
-        """The manual's limit that allows this breach, if any."""
+        """Returns a description of the documented limitation that allows this violation, or None."""
         if law == TAKEN and request.sent < self.unseen_owner_until:
             return "concepts.md: until a sidecar sees the new member"
         if law == FAILING and self.after.states[name] == ERRING:
@@ -91,7 +94,7 @@ class Step:
         return None
 
     def judge(self, requests):
-        """(breaches, how often each limit has excused one)."""
+        """Returns the messages for the violations, and a count of how often each documented limitation applied."""
         breaches, excused = [], collections.Counter()
         for request in requests:
             also_before = {name for _, name in breaches_by(request, self.before)}

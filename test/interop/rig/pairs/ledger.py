@@ -1,4 +1,4 @@
-"""The client of the pair tests, and the record of what it sent and workers received."""
+"""Sends the requests of the pair tests, and records which workers received and answered each request."""
 import contextlib
 import dataclasses
 import itertools
@@ -15,15 +15,16 @@ PAUSE_SECONDS = 0.02
 @dataclasses.dataclass
 class Request:
     sent: float
-    bound_to: str | None = None  # The task whose cookie it had.
+    bound_to: str | None = None  # The task whose sticky cookie the request carried.
     status: int = 0
     answered_by: str | None = None
-    received_by: list = dataclasses.field(default_factory=list)  # Several after a retry.
+    received_by: list = dataclasses.field(default_factory=list)  # A retried request can reach several workers.
 
 
 def get(port, path, header="Accept: */*"):
-    """(status, worker, cookie); 0 or None for what is missing."""
-    sys.audit("shoal.request")  # verdict.py
+    """Sends a GET and returns (status, worker name, cookie). A missing status is 0, and other missing values are
+    None."""
+    sys.audit("shoal.request")  # runner/verdict.py uses this event to detect that the test sends requests.
     text = ""
     with contextlib.suppress(OSError), socket.socket() as s, s.makefile("rb") as answer:
         s.settimeout(20)
@@ -35,7 +36,8 @@ def get(port, path, header="Accept: */*"):
 
 
 class Ledger:
-    """One request at a time, so that a limit counted in requests grows on a busy machine."""
+    """Sends and records requests, one at a time. A deadline that is counted in requests therefore gets longer when the
+    machine is busy."""
 
     def __init__(self, path):
         self.path, self.requests = path, []
@@ -43,7 +45,8 @@ class Ledger:
 
     @contextlib.contextmanager
     def load(self, port, cookies):
-        """`cookies`: task -> its cookie. They take turns on every other request."""
+        """Sends requests in the background during the `with` block. `cookies` maps task names to their sticky cookies.
+        Every second request carries one of these cookies, in round-robin order."""
         stop = threading.Event()
         thread = threading.Thread(target=self._send, args=(port, cookies, stop), daemon=True)
         thread.start()

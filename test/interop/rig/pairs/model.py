@@ -1,19 +1,21 @@
-"""What a pair test has done to its backend, and where the manual says that requests then go. It knows no mode."""
+"""Models a backend with four tasks, and predicts from the manual's rules which tasks get requests.
+
+The prediction is the same whether the sidecar uses HAProxy's runtime socket or rewrites haproxy.cfg."""
 import dataclasses
 import math
 
 TASKS = "abcd"
-SUBJECTS = "ab"  # The tasks that features are about and events hit: version v2, in the sidecar's zone.
+SUBJECTS = "ab"  # The tests mainly act on the tasks a and b, which run version v2 in the sidecar's zone.
 HEALTHY, ERRING, UNHEALTHY, DEAD = "healthy", "erring", "unhealthy", "dead"
-UNKNOWN = "unknown"  # It answers, and the manual allows it both in rotation and out.
+UNKNOWN = "unknown"  # In this state the worker responds, but its server may be either in rotation or out.
 DRAIN, MAINT = "drain", "maint"
 
 
 @dataclasses.dataclass
 class Model:
     states: dict = dataclasses.field(default_factory=lambda: dict.fromkeys(TASKS, HEALTHY))
-    closed: dict = dataclasses.field(default_factory=dict)  # Task -> DRAIN or MAINT.
-    share: float | None = None  # Of the subjects.
+    closed: dict = dataclasses.field(default_factory=dict)  # Maps tasks that an operator took out to DRAIN or MAINT.
+    share: float | None = None  # The fraction of the requests that is assigned to SUBJECTS, or None if no split is set.
     prefers_zone: bool = False
     ejects: bool = False
     floor: float = 0.5
@@ -23,7 +25,7 @@ class Model:
 
     @property
     def failing(self):
-        """As far as shoal may know: ejection is opt-in."""
+        """Returns the tasks that shoal treats as failing. Error responses count only if `ejects` is set."""
         return self.having(UNHEALTHY, ERRING) if self.ejects else self.having(UNHEALTHY)
 
     @property
@@ -36,12 +38,13 @@ class Model:
 
     @property
     def shortfall(self):
-        """How many usable servers the removal floor lacks."""
+        """Returns how many usable servers are missing to reach `floor`, the fraction that shoal keeps in rotation."""
         return max(0, math.ceil(self.floor * len(self.active)) - len(self.usable & self.active))
 
     @property
     def held(self):
-        """How many failing servers the floor keeps in rotation, after standby servers have stepped in."""
+        """Returns how many failing servers shoal keeps in rotation to reach `floor`. shoal first uses the standby
+        servers, whose version normally gets no requests."""
         return max(0, min(self.shortfall - len(self.usable - self.active), len(self.failing & self.active)))
 
     @property
@@ -49,7 +52,8 @@ class Model:
         return set() if self.shortfall else self.usable - self.active
 
     def may_serve(self, name, is_bound):
-        """`is_bound`: the client has that server's cookie."""
+        """Returns true if the task may get a request. `is_bound` means that the request has the task's sticky
+        cookie."""
         if name not in self.states or self.states[name] == DEAD or self.closed.get(name) == MAINT:
             return False
         if name in self.failing and not self.held:
@@ -60,7 +64,8 @@ class Model:
         return name in self.having(HEALTHY, ERRING) - self.failing and self.closed.get(name) != MAINT
 
     def fractions(self):
-        """Usable task -> its part of the balanced requests; empty where the manual leaves that open."""
+        """Returns each usable task's fraction of the load-balanced requests, or {} if the manual does not specify
+        it."""
         subjects, others = self.usable & set(SUBJECTS), self.usable - set(SUBJECTS)
         if self.held or self.having(UNKNOWN) or self.share == 1 and subjects and self.shortfall:
             return {}

@@ -1,4 +1,4 @@
-"""A recipe of packaging/canary, run as a pipeline does, and what clients see meanwhile."""
+"""Runs a deployment script from packaging/canary, and checks which versions serve the clients meanwhile."""
 import itertools
 import os
 import time
@@ -10,7 +10,8 @@ UNDECIDED = ("--steps", "25,100", "--hold", "1s", "--timeout", "1s", "--min-requ
 
 
 class Recipe:
-    """`words` stand between the backend and the version. Each worker's name has to be its version."""
+    """Runs the script `name` as `name BACKEND WORDS... VERSION FLAGS...`. Each worker must be named after its
+    version."""
 
     def __init__(self, scene, traffic, name, words, tools, env):
         self._scene, self._traffic, self._numbers = scene, traffic, itertools.count(1)
@@ -29,7 +30,7 @@ class Recipe:
         self.check_exit(self.start(version, *flags), code)
 
     def serving(self):
-        """The versions that answer the next requests."""
+        """Returns the versions that respond to the next 40 or more requests."""
         since = time.monotonic()
 
         def workers():

@@ -1,4 +1,4 @@
-"""shoal as PID 1 of a pid namespace."""
+"""Runs shoal as PID 1 of a PID namespace, as in a container."""
 import os
 import shutil
 import signal
@@ -17,10 +17,11 @@ def compiled_worker(scene):
 
 
 class Container:
-    """A task as PID 1: `outer` is what a container engine would be, `pid` is shoal's number out here."""
+    """A task that runs as PID 1. `outer` is the unshare process, which stands in for a container engine. `pid` is
+    shoal's PID as the test sees it."""
 
     def __init__(self, scene, name, worker=(), command=None, join=(), task=None, more=None, arguments=None):
-        """`arguments`: what shoal is started with instead of a file of settings."""
+        """Starts the task. If `arguments` is given, it replaces `-c FILE` on shoal's command line."""
         need_namespaces("--pid", "--fork")
         self.scene, self.name, self.root = scene, name, ""
         if is_static(SHOAL):
@@ -50,9 +51,9 @@ class Container:
         return wait_until(lambda: children_of(self.outer.pid), 10, f"{self.name} to be there")[0]
 
     def started(self):
-        """Waits for its worker, whose number out here it gives, and remembers the namespace."""
+        """Waits for the worker to start, records the namespace, and returns the worker's PID as the test sees it."""
         self.log.wait_for('"event":"worker started"', 10)
-        # Held open: the number of one that is gone is given to the next, which may be another test's.
+        # Keep the namespace open. Otherwise the kernel could reuse its inode number for another test's namespace.
         self._held = open(f"/proc/{self.pid}/ns/pid", "rb", buffering=0)  # noqa: SIM115
         self.namespace = os.readlink(f"/proc/self/fd/{self._held.fileno()}")
         check("\t1\n" in self.status_line(self.pid, "NSpid"), f"{self.name} is not PID 1")
@@ -64,14 +65,15 @@ class Container:
             return next(line for line in f if line.startswith(f"{key}:"))
 
     def processes(self, zombies=False):
-        """Everybody in the namespace, seen from out here; or only those that nobody has waited for."""
+        """Returns the PIDs, as the test sees them, of all processes in the namespace. With `zombies`, returns only the
+        children that shoal has not reaped."""
         found = []
         for word in os.listdir("/proc"):
             try:
                 if word.isdigit() and os.readlink(f"/proc/{word}/ns/pid") == self.namespace:
                     found.append(int(word))
             except OSError:
-                pass  # Gone meanwhile; or a zombie, which has no namespace to be read.
+                pass  # The process has exited, or is a zombie, whose namespace cannot be read.
         if zombies:
             return [pid for pid in children_of(self.pid) if state_of(pid) == "Z"]
         return found

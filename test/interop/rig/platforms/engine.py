@@ -1,7 +1,7 @@
-"""A container engine of one test's own: podman with runc, and docker-compose in front of it.
+"""Runs a private container engine for one test, using podman, runc and docker-compose.
 
-Containers and their networks lie in the test's network namespace. Only `build` leaves it, for apt.
-"""
+The containers and their networks are inside the test's network namespace. Only image builds use the machine's network,
+because they run apt."""
 import csv
 import json
 import os
@@ -17,7 +17,8 @@ from rig.platforms import tools
 from rig.platforms.release_program import releases
 
 PACKAGING = os.path.join(ROOT, "packaging")
-# The public images that the shipped files name -> what test/base-images makes in their place, and how it starts.
+# Maps each public image that the files in packaging/ use to a local substitute, given as its name in test/base-images
+# and the `--change` options for `podman import`.
 STAND_INS = {
     "docker.io/library/debian:bookworm-slim": ("debian", []),
     "docker.io/library/python:3-slim": ("python", []),
@@ -48,28 +49,31 @@ exec podman "$@"
 
 
 def announce_new_mac_addresses():
-    """The bridge of netavark 1.4 takes the lowest MAC address of its ports, so a new container may change it. The
-    others then lose their gateway and DNS until their ARP entry expires."""
+    """Makes interfaces send a gratuitous ARP when their MAC address changes.
+
+    The bridge of netavark 1.4 takes the lowest MAC address of its ports, so a new container may change it. The other
+    containers would then lose their gateway and DNS until their ARP entries expired."""
     if os.path.samefile("/proc/self/ns/net", f"/proc/{os.getppid()}/ns/net"):
         raise Skip("a network namespace is not permitted")
     pathlib.Path("/proc/sys/net/ipv4/conf/all/arp_notify").write_text("1", encoding="ascii")
 
 
 def online():
-    """Returns the words that run a command in the runner's network, which is the machine's."""
+    """Returns a command prefix that enters the test runner's network namespace, which has the machine's network."""
     return [*AS_ROOT, "nsenter", f"--net=/proc/{os.getppid()}/ns/net"]
 
 
 def base_images(*names):
-    """Has test/base-images make those that are missing, and returns their folder."""
+    """Runs test/base-images to build any of the named images that are missing, and returns their directory."""
     return subprocess.check_output([*online(), os.path.join(ROOT, "test", "base-images"), *names], text=True).strip()
 
 
 class Engine:
-    """For `with`. `docker` on its PATH is podman, and `docker compose` docker-compose."""
+    """A context manager that runs podman. On the PATH in `env`, `docker` runs podman and `docker compose` runs
+    docker-compose."""
 
     def __init__(self, scene, *bases):
-        """`bases`: names of test/base-images."""
+        """Starts the engine and imports the images in `bases`, which are names that test/base-images accepts."""
         if not shutil.which("podman"):
             raise Skip("needs podman")
         self.scene, self.folder = scene, pathlib.Path(scene.path("engine"))
@@ -113,7 +117,7 @@ class Engine:
         return self.run("podman", *words).stdout
 
     def compose(self, file, *words):
-        """`file`: below packaging/."""
+        """Runs docker-compose and returns its stdout. `file` is relative to packaging/."""
         return self.run("docker-compose", "-f", os.path.join(PACKAGING, file), *words).stdout
 
     def build(self, *words, timeout=300):
@@ -121,7 +125,7 @@ class Engine:
                  timeout=timeout)
 
     def load_release(self):
-        """The image of the program under test, under the names that a release gives it."""
+        """Builds and loads an image of the binary under test, tagged as a release would be."""
         archive = self.scene.path("shoal.tar")
         self.run(PYTHON, os.path.join(PACKAGING, "image", "build"), "--program", f"amd64={releases()[0].path}",
                  "--name", "shoal:0.0.0", "--name", "shoal:latest", "--output", archive)
@@ -129,7 +133,7 @@ class Engine:
         self.env["SHOAL"] = "shoal"
 
     def build_targets(self, *targets):
-        """Of packaging/Dockerfile, as the compose files would."""
+        """Builds these targets of packaging/Dockerfile, as the compose files would."""
         for target in targets:
             self.build("-f", "packaging/Dockerfile", f"--target={target}", "--build-arg=SHOAL=shoal",
                        f"--tag=docker.io/library/shoal-{target}", ".")
@@ -150,17 +154,17 @@ class Engine:
         return int(self.podman("wait", name))
 
     def address(self, name):
-        """In its network."""
+        """Returns the container's IP address in its first network."""
         return next(iter(self.inspect(name)["NetworkSettings"]["Networks"].values()))["IPAddress"]
 
     def admin_socket(self, name):
-        """Of the HAProxy in that container, as it is reached from out here."""
+        """Returns a path through which the test can reach the runtime socket of the container's HAProxy."""
         found = self.inspect(name)
         folder = "var/lib/shoal/proxy" if found["Config"]["Cmd"][0] == "proxy" else "run/haproxy"
         return os.path.join("/proc", str(found["State"]["Pid"]), "root", folder, "admin.sock")
 
     def reload(self, name):
-        """The HAProxy that shoal runs in that container."""
+        """Makes shoal reload the container's HAProxy, and waits for the new process."""
         admin = self.admin_socket(name)
 
         def process():
@@ -170,7 +174,7 @@ class Engine:
         wait_until(lambda: process() not in (before, []), 30, "the reload", every=0.5)
 
     def check_soft_stop(self, name):
-        """Stops that container, whose HAProxy has to finish a request in flight."""
+        """Stops the container, and checks that its HAProxy finishes a request in flight and exits with 0."""
         inside = self.address(name)
         half = HalfARequest(self.admin_socket(name), inside)
         self.podman("kill", "--signal=TERM", name)
@@ -179,7 +183,7 @@ class Engine:
         check(self.exit_code(name) == 0, "HAProxy's container did not end with 0")
 
     def wait_healthy(self, name):
-        """By the image's or the compose file's own check."""
+        """Waits until the container passes the health check that its image or compose file defines."""
         try:
             wait_until(lambda: self.run("podman", "healthcheck", "run", name, may_fail=True).returncode == 0, 30,
                        f"{name} is healthy", every=0.5)
@@ -189,7 +193,7 @@ class Engine:
             raise TimedOut(f"{failure}; it is {state['Status']}, and its check says {said[-1:]}") from None
 
     def check_confined(self, name):
-        """Not root, no capability, a read-only root."""
+        """Checks that the container runs as a non-root user, without capabilities, on a read-only root file system."""
         pid = self.inspect(name)["State"]["Pid"]
         lines = pathlib.Path(f"/proc/{pid}/status").read_text(encoding="utf-8").splitlines()
         status = {key: value.split() for key, _, value in (line.partition(":") for line in lines)}
@@ -205,7 +209,7 @@ def wait_serving(admin, count):
 
 
 def requests_in_flight(admin):
-    """At each server that is in rotation."""
+    """Returns the number of requests in flight at each server that is in rotation."""
     rows = csv.DictReader(runtime(admin, "show stat shoal 4 -1").splitlines())
     return [int(row["scur"]) for row in rows
             if row["svname"].startswith("shoal-") and row["status"].startswith(("UP", "no check"))]
@@ -216,7 +220,7 @@ def wait_all_busy(admin):
 
 
 def wait_requests(admin, count):
-    """Until so many more have reached the backend."""
+    """Waits until `count` more requests have reached the backend."""
     def total():
         return int(next(csv.DictReader(runtime(admin, "show stat shoal 2 -1").splitlines()))["stot"])
     goal = total() + count
@@ -231,7 +235,7 @@ def check_no_failure(scene, load, what):
 
 
 class HalfARequest:
-    """A POST through HAProxy whose second half is still to come: in flight at the worker."""
+    """A POST through HAProxy that stays in flight at the worker, because only half of its body has been sent."""
 
     def __init__(self, admin, host):
         self.socket = socket.create_connection((host, 8080), 20)
@@ -239,7 +243,7 @@ class HalfARequest:
         wait_until(lambda: any(requests_in_flight(admin)), 10, "a request in flight")
 
     def rest(self):
-        """The status of its answer."""
+        """Sends the rest of the body. Returns the response's status, or None if there is no response."""
         self.socket.sendall(b"half")
         answer = self.socket.makefile("rb").readline()
         self.socket.close()

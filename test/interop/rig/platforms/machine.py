@@ -1,10 +1,10 @@
-"""Boots a Debian from a folder, with systemd as process 1. It needs root."""
+"""Boots a Debian directory tree in new namespaces, with systemd as PID 1. This requires root."""
 import os
 import subprocess
 
 from rig import AS_ROOT, Failure, check, wait_until
 
-# A machine: process 1 is systemd, nothing of this one's network or processes is seen, and what it writes is forgotten.
+# This script mounts the guest's file systems and starts systemd. Writes go to a tmpfs overlay, and are discarded.
 BOOT = """
 set -eu
 tree=$1 root=$2
@@ -32,7 +32,8 @@ exec env -i container=test PATH=/usr/sbin:/usr/bin /lib/systemd/systemd --unit=m
 
 class Machine:
     def __init__(self, tree, folder, has_own_network=True):
-        """A test that has made a network namespace for itself can share that with the machine."""
+        """Boots the guest. If `has_own_network` is false, the guest shares the test's network, so the test should have
+        its own network namespace."""
         self.folder = folder
         groups = subprocess.run(["findmnt", "-n", "-o", "TARGET", "-t", "cgroup2"], capture_output=True, text=True,
                                 check=True).stdout.split()
@@ -41,7 +42,7 @@ class Machine:
         os.mkdir(self.group)
         os.makedirs(os.path.join(folder, "root"))
         with open(os.path.join(folder, "console"), "wb") as console:
-            # First into the group, which is the root of all groups in there.
+            # Join the cgroup before unsharing, so that it becomes the root of the guest's cgroup namespace.
             self.process = subprocess.Popen(
                 [*AS_ROOT, "sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', self.group,
                  "unshare", "--mount", "--propagation", "private", "--pid", "--fork", "--kill-child", "--uts",
@@ -66,12 +67,13 @@ class Machine:
         return self.run("systemctl is-system-running", fails=None).stdout.strip() in ("running", "degraded")
 
     def shell(self, command):
-        """Returns the words that run the command in the machine's shell."""
+        """Returns the argument list that runs a shell command in the guest."""
         return [*AS_ROOT, "nsenter", "--target", self.first, "--all", "env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin",
                 "HOME=/root", "LC_ALL=C.UTF-8", "DEBIAN_FRONTEND=noninteractive", "sh", "-c", command]
 
     def run(self, command, fails=False, text=None):
-        """In its shell. fails: whether it has to; None: either way."""
+        """Runs a shell command in the guest. It must fail if `fails` is True and succeed if it is False. None allows
+        both."""
         done = subprocess.run(self.shell(command), input=text, capture_output=True, text=True, timeout=120, check=False)
         if fails is not None:
             check((done.returncode != 0) == fails, f"{command}: {done.returncode}\n{done.stdout}{done.stderr}")
@@ -81,7 +83,7 @@ class Machine:
         return self.run(command).stdout.strip()
 
     def give(self, source, command):
-        """The file's bytes for a command in there."""
+        """Runs a shell command in the guest's file system, with the host's file `source` as its stdin."""
         with open(source, "rb") as f:
             subprocess.run(["nsenter", "--target", self.first, "--mount", "sh", "-c", command], stdin=f, check=True)
 
@@ -89,7 +91,7 @@ class Machine:
         self.run(f"mkdir -p $(dirname {path}) && cat >{path} && chmod {mode} {path}", text=text)
 
     def end(self):
-        self.process.kill()  # And with it all that runs there.
+        self.process.kill()  # This also kills every process in the guest.
         self.process.wait()
         wait_until(self.is_gone, 20, "all processes have ended")
 
@@ -97,6 +99,6 @@ class Machine:
         for folder, _, _ in os.walk(self.group, topdown=False):
             try:
                 os.rmdir(folder)
-            except OSError:  # Still in use.
+            except OSError:  # The cgroup still has processes.
                 return False
         return True

@@ -1,4 +1,4 @@
-"""A Nomad of one test's own: server and client in one process, with the driver raw_exec."""
+"""Runs a private Nomad agent for one test. The agent is both server and client, and uses the raw_exec driver."""
 import json
 import pathlib
 import shutil
@@ -8,9 +8,9 @@ from rig import AS_ROOT, PROGRAMS, ROOT, SHOAL, accepts_tcp, check, own_tmpfs, w
 from rig.platforms import tools
 
 JOBS = pathlib.Path(ROOT, "packaging", "nomad")
-ADDRESS = "10.99.0.2"  # Of the harness's own_host().
+ADDRESS = "10.99.0.2"  # own_host() in rig/core/namespaces.py gives the test this address.
 INSTALLED = "/run/programs"
-# It asks no cloud's metadata service, no Consul and no Vault.
+# These settings keep Nomad from contacting cloud metadata services, Consul or Vault.
 SETTINGS = """disable_update_check = true
 consul {
   auto_advertise = false
@@ -29,13 +29,14 @@ client {
 
 
 def command(*words):
-    """Nomad's command line; `job validate` and `fmt` need no agent."""
+    """Runs the `nomad` command. `job validate` and `fmt` work without an agent."""
     return subprocess.run([f"{tools.folder_of('nomad')}/bin/nomad", *map(str, words)], env={}, capture_output=True,
                           text=True, timeout=240, check=False)
 
 
 class Nomad:
-    """For `with`. Its tasks find `shoal` on their PATH, and the servers in INSTALLED."""
+    """A context manager that runs the agent. shoal and the test servers are copied to INSTALLED, which is on the jobs'
+    PATH."""
 
     def __init__(self, scene):
         own_tmpfs("/run")
@@ -55,7 +56,7 @@ class Nomad:
         return self
 
     def __exit__(self, *_):
-        self.agent.stop(60)  # With -dev it stops its tasks, and removes their mounts and control groups.
+        self.agent.stop(60)  # With -dev, the agent stops its tasks on exit and removes their mounts and cgroups.
 
     @staticmethod
     def run(*words):

@@ -1,7 +1,7 @@
-"""The static release as a file: its headers, its symbols and its code, read by binutils.
+"""Inspects the headers, symbols and code of shoal's release binaries with binutils.
 
-The program under test is one if it is static. SHOAL_STATIC_BIN_ARM64 names the one for arm64, which qemu runs.
-"""
+The binary under test counts as a release if it is statically linked. The variable SHOAL_STATIC_BIN_ARM64 may name an
+additional arm64 binary, which runs under qemu."""
 import os
 import platform
 import subprocess
@@ -13,7 +13,7 @@ NATIVE = "arm64" if platform.machine() == "aarch64" else "amd64"
 
 
 def is_static(program):
-    """No interpreter is asked for in its program headers."""
+    """Returns true if the ELF file has no PT_INTERP program header."""
     with open(program, "rb") as f:
         head = f.read(4096)
     first, size, count = (int.from_bytes(head[a:b], "little") for a, b in ((32, 40), (54, 56), (56, 58)))
@@ -30,12 +30,12 @@ class Release:
                               text=True, check=True, timeout=50).stdout
 
     def functions(self):
-        """(name, address, size) of each."""
+        """Returns (name, address, size) for each function in the binary."""
         rows = (line.split(maxsplit=3) for line in self.tool("nm", "-C", "--print-size", self.symbols).splitlines())
         return [(row[3], int(row[0], 16), int(row[1], 16)) for row in rows if len(row) == 4 and row[2] in "tTW"]
 
     def function(self, name):
-        """(address, size). The address is also its offset in the file."""
+        """Returns the function's (address, size). The address is also the function's offset in the file."""
         found = [(address, size) for full, address, size in self.functions()
                  if full.startswith(f"{name}(") and full.endswith(")")]
         check(len(found) == 1, f"{len(found)} functions are called {name}")
@@ -43,7 +43,8 @@ class Release:
 
 
 def releases():
-    """This machine's first. Skips the test where the program under test is no release."""
+    """Returns the release binaries, with the native one first. Skips the test if the binary under test is not
+    static."""
     if not is_static(SHOAL):
         raise Skip("it needs a program built with -Dstatic=true")
     paths = {NATIVE: SHOAL}

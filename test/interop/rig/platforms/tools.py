@@ -1,11 +1,11 @@
-"""The programs of test/tools, for the tests of the deployment files."""
+"""Locates the third-party programs, such as Nomad, that the script test/tools installs for the deployment tests."""
 import os
 
 from rig import Skip
 
 
 def folder_of(name):
-    """Where that set is installed. A test has no network, so run.py installs it before: see `needed_by`."""
+    """Returns the directory of the tool set `name`. Tests have no network, so run.py installs the sets in advance."""
     folder = os.environ.get(variable_of(name))
     if not folder:
         raise Skip(f"needs `test/tools {name}`, and so micromamba")
@@ -17,5 +17,5 @@ def variable_of(name):
 
 
 def needed_by(module):
-    """The sets that a file of tests names in its `TOOLS`."""
+    """Returns the tool sets that a test module lists in its `TOOLS` variable."""
     return getattr(module, "TOOLS", ())

@@ -1,5 +1,5 @@
-"""An application behind `shoal proxy` whose program a test can replace. Its worker dies at once on SIGTERM,
-so any request that is in flight then fails."""
+"""Runs an application behind `shoal proxy`, and lets a test install new versions of it. The worker exits immediately on
+SIGTERM, so any request that shoal has not drained fails."""
 import pathlib
 
 from rig import PYTHON, WORKER, merged
@@ -13,7 +13,9 @@ ON_PORT = "--bind reuse --listen-elsewhere $PORT"
 
 class Application:
     def __init__(self, scene, words="", by_etcd=False, budget="12s", **worker):
-        """`words` are for worker.py, and `worker` has further keys of [worker]. A drain gets 60% of `budget`."""
+        """Starts the proxy, a task and a load generator. `words` are arguments for worker.py, and `worker` has extra
+        settings for the [worker] table. `budget` is the task's drain_timeout, of which 60% is for finishing
+        requests."""
         self._scene, self._words, self._budget = scene, f"--die-on-term {words}", budget
         self._script = pathlib.Path(scene.path("app.sh"))
         etcd = Cluster(scene) if by_etcd else None
@@ -26,7 +28,8 @@ class Application:
         self.load = RoutedLoad([self.proxy.client], {f"{HOST}/slow?ms=30": "app"}, threads=2)
 
     def install(self, version, words="", before=""):
-        """`before` is a line for the shell."""
+        """Rewrites the worker's start script to run `version`. `before` is a shell command that the script runs
+        first."""
         self._script.write_text(f"{before}\nexec {PYTHON} {WORKER} --name app-{version} {self._words} {words}\n")
 
     def add_task(self, name):
