@@ -1,6 +1,9 @@
-# The number of each service's tasks. Terraform cannot ignore desired_count for only some services, and a second kind of
-# resource would replace a service that begins to scale. So every service has a scalable target. Without `scaling`, both
-# of its limits are `count`, and Application Auto Scaling moves the service there whenever they change.
+# Sets the number of each service's tasks through Application Auto Scaling.
+#
+# Terraform must ignore desired_count for a service that scales, and it cannot do that for only some instances of a
+# resource. A separate resource for such services would make Terraform replace a service when its scaling is turned on.
+# So every service has a scalable target. For a service without the `scaling` option, the target's minimum and maximum
+# both equal the `count` option, and Application Auto Scaling resizes the service whenever they change.
 
 locals {
   scaling = { for name, service in local.services : name => service.scaling if service.scaling != null }
@@ -10,7 +13,8 @@ locals {
   }
 
   publishes_metrics = var.cloudwatch_metrics || length(local.scaling) > 0
-  # `name` is also the cluster's, so two environments in one account and region cannot have the same.
+  # The default namespace is unique to this environment, because var.name also names the ECS cluster, and a cluster's
+  # name is unique in its account and region.
   metrics_namespace   = lookup(var.haproxy_environment, "SHOAL_METRICS_CLOUDWATCH_NAMESPACE", "shoal/${var.name}")
   metrics_environment = local.publishes_metrics ? { SHOAL_METRICS_CLOUDWATCH_NAMESPACE = local.metrics_namespace } : {}
 }
@@ -32,12 +36,14 @@ resource "aws_appautoscaling_policy" "requests" {
   scalable_dimension = aws_appautoscaling_target.worker[each.key].scalable_dimension
   resource_id        = aws_appautoscaling_target.worker[each.key].resource_id
 
+  # The cooldowns add tasks quickly and remove them slowly, so that capacity survives a short dip in traffic.
   target_tracking_scaling_policy_configuration {
     target_value       = each.value.requests_per_task
     scale_out_cooldown = 60
     scale_in_cooldown  = 300
 
-    # Each HAProxy reports its own requests divided by all tasks, so the sum is what one task gets in a minute.
+    # Each HAProxy reports its own request count divided by the number of the backend's tasks. The sum over all
+    # HAProxies is therefore the number of requests that one task gets in a minute.
     customized_metric_specification {
       namespace   = local.metrics_namespace
       metric_name = "RequestCountPerTask"

@@ -1,16 +1,19 @@
-# What tasks.tf has to know about each service: its health check, and the backend that it joins.
+# Works out each service's health check and HAProxy backend, for use in tasks.tf. The inputs are the service's options
+# and its task file, which is a JSON template of an ECS task definition.
 
 locals {
-  # shoal's container in each service's task file. Values from Terraform appear as @NAME@.
+  # This is the container that runs shoal in each service's task file. Template variables are not filled in here, and
+  # appear as @NAME@.
   shoal_containers = {
     for name in keys(local.services) : name => local.outlines[name].containerDefinitions[local.shoal_index[name]]
   }
-  # shoal's own arguments, without those of the server.
+  # This is shoal's command line up to " -- ", where the server's command begins.
   shoal_flags = {
     for name, container in local.shoal_containers :
     name => split(" -- ", " ${join(" ", concat(try(container.entryPoint, []), try(container.command, [])))} ")[0]
   }
-  # Its variables in the file, and with the service's environment, which overrides them.
+  # file_variables holds the environment variables that the task file gives to shoal's container. shoal_variables adds
+  # the service's `environment` option, which takes precedence.
   file_variables = {
     for name, container in local.shoal_containers :
     name => { for entry in try(container.environment, []) : entry.name => entry.value }
@@ -18,7 +21,8 @@ locals {
   shoal_variables = {
     for name, service in local.services : name => merge(local.file_variables[name], service.environment)
   }
-  # These services may have a check and a backend in a place that Terraform cannot read.
+  # This is true for a service whose health check or backend may be set where Terraform cannot read it: in a
+  # configuration file, in an environment file, or inside shoal's task.service setting.
   has_own_settings = {
     for name, variables in local.shoal_variables : name => anytrue([
       can(regex(" (-c|--config|--service|--task-service)[ =]", local.shoal_flags[name])),
@@ -61,8 +65,8 @@ locals {
     }
   }
 
-  # The same request is the readiness check and the health check. Without the first, a version that answers 500 would
-  # enter rotation and count as healthy until the second had failed three times.
+  # The same HTTP request serves as the readiness check and as the health check. Without a readiness check, a version
+  # that responds with 500 would enter rotation and count as healthy until the health check had failed three times.
   check_settings = {
     for name, check in local.checks : name => lookup({
       http = tomap({
@@ -73,11 +77,13 @@ locals {
         HEALTH_INTERVAL = try(local.shoal_variables[name].SHOAL_WORKER_HEALTH_INTERVAL, "5s")
         HEALTH_TIMEOUT  = try(local.shoal_variables[name].SHOAL_WORKER_HEALTH_TIMEOUT, "5s")
       })
-      # A socket that shoal passes takes connections even if the server is dead, so "queue" watches whether it accepts.
+      # If shoal owns the listening socket and passes it to the server, connections succeed even when the server is
+      # dead. In that case the "queue" check is used, which watches whether the server accepts waiting connections.
       tcp = tomap({ HEALTH = local.binds_own_port[name] ? "tcp" : "queue", HEALTH_INTERVAL = "5s" })
     }, check.protocol, tomap({}))
   }
-  # Null removes a variable from the file. Where a service has a check of its own, only the shipped ones are removed.
+  # These variables override those in the task file, and a null value removes a variable. If a service defines its own
+  # check, only the variables of the task file's default checks (which contain @health_path@) are removed.
   check_environment = {
     for name, settings in local.check_settings : name => {
       for key in ["READY", "READY_STATUS", "HEALTH", "HEALTH_STATUS", "HEALTH_INTERVAL", "HEALTH_TIMEOUT"] :
@@ -88,7 +94,7 @@ locals {
       )
     }
   }
-  # A message for each mistake in a service's health_check.
+  # This lists an error message for each mistake in a service's health_check option.
   check_faults = {
     for name, check in local.checks : name => [
       for message, is_right in {
@@ -111,7 +117,7 @@ locals {
 
   # ---- the backend
 
-  # Empty if the task names no backend.
+  # A service's entry is empty if neither shoal's flags nor its variables name a backend.
   named_backends = {
     for name, variables in local.shoal_variables : name => replace(try(
       regex(" --(?:task-)?backend[ =](\\S+)", local.shoal_flags[name])[0],
@@ -125,7 +131,8 @@ locals {
   routes = {
     for name, variables in local.shoal_variables : name => replace(try(variables.SHOAL_TASK_ROUTE, ""), "@route@", "")
   }
-  # Services may share a backend if that was asked for, and if they have the same routes.
+  # Two services may share a backend only if at least one of them chose it explicitly and both have the same routes.
+  # mixed_with lists, for each service, the other services with which it breaks this rule.
   chose_backend = {
     for name, backend in local.backends :
     name => try(var.services[name].pool, null) == backend || can(local.services[name].environment.SHOAL_TASK_BACKEND)

@@ -1,5 +1,6 @@
-# The task definitions of HAProxy and of each service, from their JSON files. A field of a file is passed on, or the
-# plan fails and names it. The family is always NAME-SERVICE.
+# Registers the ECS task definitions of HAProxy and of each service, from their JSON task files. Every field of a file
+# is either passed on to ECS or reported as an error during the plan. The exception is `family`, which is always set to
+# var.name, a hyphen and the service's name.
 
 locals {
   services = merge({
@@ -42,7 +43,8 @@ locals {
       log_group          = aws_cloudwatch_log_group.shoal.name
       seed               = local.seed
       pool               = coalesce(task.pool, name)
-      # A sidecar reports a default backend that is named and missing, so it is named only if a task may need it.
+      # A sidecar reports a problem if its default backend is set explicitly but does not exist in HAProxy. So the
+      # default backend is set only if a task may need it.
       default_pool      = length(var.worker_command) > 0 || var.pool != "shoal" ? var.pool : ""
       route             = ""
       health_path       = try(task.health_check.path, "/")
@@ -54,14 +56,16 @@ locals {
     }
   }
   files = { for name, path in local.paths : name => jsondecode(templatefile(path, local.values[name])) }
-  # The same with @NAME@ for each value. The role's ARN is unknown during the first plan, and with it all of `files`;
-  # checks of `files` would wait until half of the resources exist.
+  # `outlines` holds the task files with the text @NAME@ in place of each template variable, so that they can be
+  # validated during the plan. `files` is unknown during the first plan because it contains the execution role's ARN, so
+  # a validation of `files` would only run after half of the resources had been created.
   outlines = {
     for name, path in local.paths :
     name => jsondecode(templatefile(path, { for key in keys(local.values[name]) : key => "@${key}@" }))
   }
 
-  # The first container is the server's. shoal runs in the one named "shoal", or else in the first too.
+  # The first container runs the server. shoal runs in the container named "shoal", or in the first container if none
+  # has that name.
   shoal_index = { for name, file in local.outlines : name => try(index(file.containerDefinitions[*].name, "shoal"), 0) }
   added = {
     for name, task in local.tasks : name => [
@@ -73,7 +77,8 @@ locals {
       }
     ]
   }
-  # What stays of the first container's command before the service's own: `task ... --`, where shoal starts the server.
+  # A service's `command` option replaces the command of the first container. If shoal runs in that container, shoal's
+  # own arguments (`task ... --`) are kept as a prefix.
   first_words = { for name, file in local.files : name => try(file.containerDefinitions[0].command, []) }
   command_prefix = {
     for name, words in local.first_words :
@@ -100,7 +105,8 @@ locals {
     ]
   }
 
-  # The fields that are passed on. The provider would drop an unknown field of a container without a word.
+  # These fields of a task file are passed on to ECS. The fields of a container are listed too, because the AWS provider
+  # would silently drop one that it does not know.
   known_fields = {
     "" = [
       "family", "requiresCompatibilities", "networkMode", "cpu", "memory", "runtimePlatform", "executionRoleArn",

@@ -1,4 +1,5 @@
-"""packaging/canary/ecs with the real AWS CLI, HAProxy and tasks, against a mock of ECS."""
+"""Tests the canary release script packaging/canary/ecs with the real AWS CLI, HAProxy and shoal, against a mock of
+ECS."""
 import contextlib
 import pathlib
 import signal
@@ -16,7 +17,7 @@ BOTH = {"app": "1", "app-canary": "2"}
 
 
 class Site:
-    """The service `app` runs revision 1, under load."""
+    """Sets up an ECS service `app` that runs revision 1 of its task definition, and sends it requests continuously."""
 
     def __init__(self, scene):
         aws = tools.folder_of("aws")

@@ -1,5 +1,6 @@
-"""The commands of the ECS manual and the task definitions, as they are written, with two services under load. The
-AWS CLI, HAProxy, shoal and the servers are real; ECS is simulated by rig/platforms/ecs_cloud.py."""
+"""Tests the commands in docs/ecs.md and docs/reference/ecs-*.md and the shipped task definitions, as they are written,
+with two services under load. The AWS CLI, HAProxy, shoal and the servers are real. ECS is simulated by
+rig/platforms/ecs_cloud.py."""
 import json
 import os
 import pathlib
@@ -30,7 +31,8 @@ def redeploy_haproxy(site):
 
 
 def fail_both_services(site):
-    """Kills the children of one uvicorn of admin, and deploys a version of shop that answers 500 to everything."""
+    """Kills uvicorn's child processes in one task of the service `admin`, and deploys a version of the service `shop`
+    that responds to every request with 500. Checks that ECS replaces the dead task and rolls the deployment back."""
     shop, admin = site.services["shop"], site.services["admin"]
     serving, (dead, spared) = shop.live(), admin.live()
     site.next_answers("admin")
@@ -69,7 +71,8 @@ def survive_database_outage(site):
     old, before = shop.live(), set(shop.tasks)
     (DATABASE / "down").touch()
     site.wait(lambda: all(task.health == UNHEALTHY for task in old), "every task to be unhealthy")
-    # Two rounds of replacements take longer than one needs to be called unhealthy.
+    # ECS starts replacements for the two unhealthy tasks, and these fail too. Waiting for two rounds of them (four
+    # tasks) makes the outage last longer than ECS needs to declare a new task unhealthy.
     site.wait(lambda: sum(task.is_stopped for task in set(shop.tasks) - before) >= 4, "replacements to give up")
     check(all(task.stop_reason is None for task in old), "ECS has stopped a task that still served")
     site.check_answers()
@@ -153,7 +156,7 @@ def test_ecs_removes_a_retired_route_by_a_command_on_fargate(scene):
         site.start_workers()
         site.commands(lambda: site.follow("on_fargate() {"))
         site.check_answers()
-        for task in site.services["haproxy"].live():  # A proxy removes no route in its first minute.
+        for task in site.services["haproxy"].live():  # A proxy refuses to remove a route during its first minute.
             hold_true(lambda task=task: not task.stop_reason, 65 - task.containers["proxy"].uptime(), "it runs")
         site.commands(lambda: site.follow("routes --remove"))
         site.wait(lambda: {one.status for one in site.next_answers("admin")} == {404}, "the route to be gone", 30)
@@ -193,10 +196,11 @@ def test_ecs_replaces_a_single_haproxy_with_an_elastic_ip(scene):
         site.wait_stable()
         check_stopped_cleanly([old])
         check([site.services[one].live() for one in SERVICES] == workers, "workers were replaced too")
-        site.deploy_shop()  # New workers find the new HAProxy by the same seed.
+        site.deploy_shop()  # New workers must find the new HAProxy through the DNS name that they used for the old one.
         site.wait_stable()
         site.check_answers()
-        # Its instance is lost, and the same command starts the next.
+        # Simulate the loss of HAProxy's EC2 instance. The manual's start_haproxy function must then start a
+        # replacement.
         lost, = site.services["haproxy-2"].live()
         lost.host.run("ip", "link", "set", "eth0", "down")
         site.type("start_haproxy haproxy-3 i-0123456789abcdef3")

@@ -1,4 +1,5 @@
-"""node.ecs_tags, with a mock of ECS's task metadata endpoint on loopback."""
+"""Tests the setting node.ecs_tags, with which shoal reads its `zone` and `version` tags from ECS. A mock on loopback
+stands in for ECS's task metadata endpoint."""
 import http.server
 import json
 import signal
@@ -14,7 +15,8 @@ BUSY = b"HTTP/1.1 429 Too Many Requests\r\n\r\n"
 
 
 def answer(chunked=False, **fields):
-    """As in docs.aws.amazon.com/AmazonECS/latest/developerguide/task-metadata-endpoint-v4-fargate-examples.html."""
+    """Returns an HTTP response with task metadata, modelled on the examples at
+    docs.aws.amazon.com/AmazonECS/latest/developerguide/task-metadata-endpoint-v4-fargate-examples.html."""
     body = json.dumps({"Cluster": "shoal", "Family": "web", "Revision": "7", "Limits": {"CPU": 0.25},
                        "Containers": [{"Name": "x" * 100_000}], "AvailabilityZone": "eu-1a", **fields}).encode()
     if not chunked:
@@ -25,7 +27,8 @@ def answer(chunked=False, **fields):
 
 
 class Metadata(http.server.ThreadingHTTPServer):
-    """Gives each container the bytes under its name, or never an answer if they are None; of a list, the next."""
+    """Mocks the metadata endpoint. Each keyword argument maps a container's name to the raw HTTP response that it gets.
+    None means that the mock never responds, and a list holds the responses to successive requests."""
 
     def __init__(self, **answers):
         self.asked = asked = []
@@ -39,7 +42,7 @@ class Metadata(http.server.ThreadingHTTPServer):
                 try:
                     self.rfile.read() if said is None else self.wfile.write(said)
                 except ConnectionError:
-                    pass  # shoal has had enough.
+                    pass  # shoal may close the connection before it has read the whole response.
         super().__init__(("127.0.0.1", 0), Handler)
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
@@ -100,7 +103,8 @@ def test_a_task_that_gets_no_tags_from_ecs_says_why_and_serves(scene):
     padding = {"node": {"ecs_tags": True, "tags": {"a": "x" * 255, "b": "x" * 185}}}
     tasks = {name: scene.task(proxy, name, more=padding if name == "full" else ON, env=envs.get(name, ecs.env(name)))
              for name in cases}
-    # A stop during the wait is neither lost nor the end of the process by the signal.
+    # A stop signal that arrives while shoal waits for the metadata must lead to a clean exit. The signal must neither
+    # be ignored nor kill the process.
     stopped = scene.task(proxy, "stopped", more=ON, env=ecs.env("stopped"), start=False).start(wait=False)
     httpd = scene.task(proxy, "httpd", more=merged(ON, {"task": {"drain_on": ["SIGWINCH"]}}), env=ecs.env("httpd"),
                        start=False).start(wait=False)
@@ -116,7 +120,7 @@ def test_a_task_that_gets_no_tags_from_ecs_says_why_and_serves(scene):
     check(some == {"zoneless": (None, "7"), "full": ("eu-1a", None)}, f"{some}")
     times = [ecs.asked.count(f"/v4/{name}/task") for name in ("zoneless", "full", "other", "named")]
     check(times == [1, 1, 0, 0], f"{ecs.asked}")
-    # A sidecar without a zone does not prefer the tasks that have none either.
+    # A sidecar that has no zone tag must not treat tasks without a zone tag as being in its own zone.
     check(proxy.log.find(WARNING) and weight(haproxy, "full") == weight(haproxy, "unset"), "a zone is preferred")
 
 
@@ -148,7 +152,8 @@ def check_rules_during_an_outage(scene, settings):
         return scene.task(() if settings else proxy, name, more=more, env=ecs.env(name))
 
     def wait_weights(**wanted):
-        """1: in rotation; 0: on standby."""
+        """Waits until each named task is in rotation (value 1) or is kept out of rotation by a `shoal share` rule
+        (value 0)."""
         def weights():
             rows = json.loads(proxy.command("servers", "-o", "json"))["servers"]
             serving = {server.name for server in haproxy.servers() if server.in_rotation}
@@ -168,7 +173,8 @@ def check_rules_during_an_outage(scene, settings):
     ecs.answers["late"] = answer()
     wait_until(lambda: "zone=eu-1a" in proxy.command("servers"), 30, "the tags", 0.2)
     check(stable.stop() == 0, "the stop has failed")
-    wait_weights(early=1, late=0)  # A rule never empties a backend.
+    # `early` is put into rotation despite the 0% rule, because a rule never leaves a backend without servers.
+    wait_weights(early=1, late=0)
     ecs.answers["early"] = answer(Revision="6")
     wait_until(lambda: MISSING not in str([doctor.of(proxy), doctor.of(early)]), 30, "the end of the finding", 0.5)
     check(not any("late" in name for _, names in watch.stop() for name in names), "version 7 was in rotation")

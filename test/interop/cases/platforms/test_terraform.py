@@ -1,4 +1,5 @@
-"""packaging/ecs before OpenTofu, the AWS provider and botocore's model of the ECS API. Nothing is applied."""
+"""Validates the files in packaging/ecs with OpenTofu, the AWS provider and botocore's model of the ECS API. The
+Terraform is only planned, never applied."""
 import json
 import os
 import re
@@ -9,7 +10,8 @@ from rig.platforms.ecs import C, ECS, FILES, VALUES, changed, definition, enviro
 from rig.platforms.terraform import Tofu, program, values_of_the_page
 
 TOOLS = ["terraform"]
-MISTAKES = [  # In worker-task.json: (where, what stands there instead, what has to be said)
+# Each entry is a mistake to insert into worker-task.json: (path of the field, wrong value, expected error text).
+MISTAKES = [
     ("networkmode", "awsvpc", "Unknown parameter"),
     (C + "stoptimeout", 60, "Unknown parameter"),
     (C + "healthCheck/period", 5, "Unknown parameter"),
@@ -37,7 +39,8 @@ def test_the_task_definitions_fit_botocores_model_of_the_ecs_api(scene):
 
 
 def check_names():
-    """What `tofu validate` lets pass: names that nothing uses, and a document that shows other variables."""
+    """Checks two things that `tofu validate` does not. Every variable, local and data source must be used, and the
+    manual's example must set exactly the required variables plus `services`."""
     text = "".join(text_of(name) for name in os.listdir(ECS) if name.endswith(".tf"))
     variables = dict(re.findall(r'(?ms)^variable "(\w+)" \{$(.*?)^\}', text))
     names = [f"var.{name}" for name in variables]
@@ -64,7 +67,7 @@ def check_ports(planned):
         containers = definition(name)["containerDefinitions"]
         ports = [p["containerPort"] for c in containers if c["name"] == target["container_name"]
                  for p in c["portMappings"]]
-        # A port that is there for two protocols could stand in no service.
+        # The port must be mapped only once, because an ECS service cannot use a port that is mapped for two protocols.
         check(ports.count(target["container_port"]) == 1 and is_open("requests", target["container_port"]), f"{ports}")
         check(environment(containers[0])["SHOAL_HTTP_BIND"] == f"0.0.0.0:{health['port']}", f"{name}: {health}")
     for name in ("worker-task.json", "worker-task-volume.json", "worker-task-attached.json"):
@@ -76,7 +79,7 @@ def check_ports(planned):
 
 
 def check_scaling(planned):
-    """Of the page's two services, one scales."""
+    """Checks the planned scaling of the manual's two example services: `shop` scales, and `admin` has a fixed size."""
     targets = {name: planned[f'aws_appautoscaling_target.worker["{name}"]'] for name in ("shop", "admin")}
     limits = {name: [one["min_capacity"], one["max_capacity"]] for name, one in targets.items()}
     check(limits == {"shop": [2, 10], "admin": [2, 2]}, f"{limits}")
@@ -96,12 +99,14 @@ def test_the_terraform_is_valid_and_its_plan_fits_the_task_definitions(scene):
     tofu.variables["changed_key_arn"] = VALUES["changed_key_arn"]
     tofu.variables.update(lb_elastic_ips=["eipalloc-a", "eipalloc-b"], worker_image="", worker_command=[])
     tofu.use_values_of_the_page()
-    planned = {address: change["after"] for address, change in tofu.plan().items()}  # A plan validates first.
+    # `tofu plan` also does the checks of `tofu validate`.
+    planned = {address: change["after"] for address, change in tofu.plan().items()}
     check_scaling(planned)
     addresses = {one["subnet_id"]: one["allocation_id"] for one in planned["aws_lb.shoal"]["subnet_mapping"]}
     check(addresses == {"subnet-1a": "eipalloc-a", "subnet-1b": "eipalloc-b"}, f"{addresses}")
     check_ports(planned)
-    # Time for a stop: HAProxy serves on while the load balancer lets go of it.
+    # A stopping HAProxy keeps serving for the deregistration delay. The delay must exceed the two minutes for which the
+    # load balancer may still send it connections.
     delay = int(planned["aws_lb_target_group.haproxy"]["deregistration_delay"])
     check(120 < delay <= 300, f"deregistration_delay {delay}: a network load balancer goes on for two minutes")
     check(planned["aws_lb.shoal"]["enable_cross_zone_load_balancing"], "zones are alone")

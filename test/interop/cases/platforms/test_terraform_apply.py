@@ -1,4 +1,5 @@
-"""packaging/ecs applied by OpenTofu to moto, a mock of AWS that stores what it is given and runs no container."""
+"""Tests packaging/ecs by applying it with OpenTofu to moto, a mock of AWS that stores resources but runs no
+containers."""
 import glob
 import json
 import os
@@ -25,7 +26,7 @@ def deployment(scene):
     vpc = re.search(r"<vpcId>(.*?)<", moto.ec2("Action=CreateVpc&CidrBlock=10.0.0.0/16")).group(1)
     subnet = re.search(r"<subnetId>(.*?)<", moto.ec2(f"Action=CreateSubnet&VpcId={vpc}&CidrBlock=10.0.0.0/24")).group(1)
     tofu.variables.update(vpc_id=vpc, task_subnets=[subnet], lb_subnets=[subnet])
-    # moto lacks ListServiceDeployments, so the wait would never end.
+    # moto does not implement ListServiceDeployments, so Terraform would wait forever for the service's steady state.
     tofu.write("moto_override.tf.json",
                {"resource": {"aws_ecs_service": {"haproxy": {"wait_for_steady_state": False}}}})
     return moto, tofu
@@ -42,7 +43,8 @@ def instances(state, kind, name):
 
 
 def restore_what_moto_forgets(tofu):
-    """Else the next plan would differ from the state in these, whatever the files say."""
+    """Writes the worker services' launch type and capacity providers back into the Terraform state. moto does not
+    report these fields as they were set, so the next plan would otherwise always show a change in them."""
     state = state_of(tofu)
     for service in instances(state, "aws_ecs_service", "worker").values():
         service.update(launch_type="", capacity_provider_strategy=[
@@ -51,7 +53,8 @@ def restore_what_moto_forgets(tofu):
 
 
 def leaves(value, path=""):
-    """By path, all values that are not empty. Lists of named entries are in no order."""
+    """Flattens nested JSON into a dict from path to scalar value, omitting empty lists and dicts. A list entry that has
+    a "name" is keyed by that name, so the order of such entries does not matter."""
     if isinstance(value, list):
         value = {entry["name"] if isinstance(entry, dict) and "name" in entry else i: entry
                  for i, entry in enumerate(value)}
@@ -61,7 +64,7 @@ def leaves(value, path=""):
 
 
 def check_registered(moto, service, expected):
-    """The definition that the service runs has all of `expected`, and beyond it only what ECS adds."""
+    """Checks that the service's registered task definition equals `expected`, apart from the fields that ECS adds."""
     arn = moto.ecs("DescribeServices", cluster="shoal", services=[service])["services"][0]["taskDefinition"]
     answer = moto.ecs("DescribeTaskDefinition", taskDefinition=arn, include=["TAGS"])
     has = leaves({**answer["taskDefinition"], "tags": answer.get("tags") or []})
@@ -73,12 +76,12 @@ def check_registered(moto, service, expected):
 
 
 def without_checks(task):
-    """Returns the first container's variables as they were before the files had a health check."""
+    """Returns the first container's environment variables without those of the readiness and health checks."""
     return [one for one in task["containerDefinitions"][0]["environment"] if not re.fullmatch(CHECKS, one["name"])]
 
 
 def rich_task():
-    """worker-task.json with what people add to it."""
+    """Returns worker-task.json with fields that users commonly add, such as volumes, tags and a second container."""
     task = definition("worker-task.json", pool="rich")
     task.update(taskRoleArn=ROLE + "of-the-file", pidMode="task", ephemeralStorage={"sizeInGiB": 30},
                 tags=[{"key": "team", "value": "a"}], volumes=[{"name": "tmp"}, {
@@ -151,7 +154,8 @@ def test_terraform_upgrades_a_released_deployment_in_place_and_moves_its_workers
     outputs = state_of(tofu)["outputs"]
     restore_what_moto_forgets(tofu)
     shutil.copytree(ECS, tofu.dir, dirs_exist_ok=True)
-    # The two steps of docs/reference/ecs-deployments.md: the running tasks have no port for the new check.
+    # Upgrade in the two steps that docs/reference/ecs-deployments.md describes. The first step keeps the load
+    # balancer's TCP check, because the running HAProxy tasks do not listen on the port of the HTTP check.
     tofu.variables["haproxy_check"] = "tcp"
     plan = tofu.plan()
     check(replaced(plan) == {f'aws_ecs_task_definition.task["{name}"]' for name in ("haproxy", "worker")},
@@ -195,7 +199,7 @@ def test_terraform_gives_each_service_a_health_check_unless_it_has_its_own(scene
         {**one, "value": "http:/mine"} if one["name"] == "SHOAL_WORKER_HEALTH" else one
         for one in shipped["containerDefinitions"][0]["environment"]]))
     queue, tcp = ({"HEALTH": how, "HEALTH_INTERVAL": "5s"} for how in ("queue", "tcp"))
-    cases = {  # The service's fields, and the variables SHOAL_WORKER_... that it has to get.
+    cases = {  # Each case holds a service's options and the SHOAL_WORKER_* variables that the service must get.
         "old": ({"task_file": "old.json"}, http_check("/", "200-499")),
         "path": ({"health_check": {"path": "/up", "codes": "200,204"}}, http_check("/up", "200,204")),
         "old-path": ({"task_file": "old.json", "health_check": {"path": "/up"}}, http_check("/up", "200-499")),
@@ -234,7 +238,7 @@ def test_terraform_begins_to_scale_a_service_in_place_and_leaves_its_count_alone
     check(metric["Namespace"] == registered_environment(moto, "haproxy")["SHOAL_METRICS_CLOUDWATCH_NAMESPACE"], metric)
     check(metric["Dimensions"] == [{"Name": "Backend", "Value": registered_environment(moto, "worker")[
         "SHOAL_TASK_BACKEND"]}], metric)
-    # The policy has added tasks, and then a new version is applied.
+    # Simulate that the scaling policy has added tasks. Deploying a new image must then keep their number.
     moto.ecs("UpdateService", cluster="shoal", service="worker", desiredCount=7)
     tofu.run("apply", "-refresh-only", "-auto-approve")
     restore_what_moto_forgets(tofu)

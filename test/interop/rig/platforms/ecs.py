@@ -1,4 +1,5 @@
-"""The task definitions of packaging/ecs, and what ECS gives a container."""
+"""Loads the task definitions in packaging/ecs for tests, and builds the environment and the metadata file that ECS
+gives a container."""
 import copy
 import glob
 import json
@@ -37,12 +38,12 @@ def text_of(name):
 
 
 def definition(name, **values):
-    """The file with its values filled in, as envsubst and Terraform's templatefile do it."""
+    """Returns a parsed task definition whose ${...} placeholders are filled in, as by envsubst or Terraform."""
     return json.loads(re.sub(r"\$\{(\w+)\}", lambda found: {**VALUES, **values}[found.group(1)], text_of(name)))
 
 
 def runs_shoal(container):
-    """As a task or a sidecar."""
+    """Returns true if the container runs shoal for any purpose other than `shoal install`."""
     return any("shoal" in word for word in container.get("entryPoint", [])) and container["command"][0] != "install"
 
 
@@ -52,7 +53,8 @@ def environment(container, **more):
 
 
 def changed(task, path, value):
-    """A copy in which the entry at `path` (words and numbers, joined by /) is another, or None: gone."""
+    """Returns a copy of `task` in which the entry at `path` is set to `value`, or deleted if `value` is None. The path
+    consists of keys and list indexes, joined by slashes."""
     out = copy.deepcopy(task)
     *way, last = [int(word) if word.isdigit() else word for word in path.split("/")]
     entry = out
@@ -66,7 +68,8 @@ def changed(task, path, value):
 
 
 def metadata_file(scene, **more):
-    """As the ECS agent writes it, docs.aws.amazon.com/AmazonECS/latest/developerguide/metadata-file-format.html."""
+    """Writes a container metadata file as the ECS agent would, and returns its path. The format is described at
+    docs.aws.amazon.com/AmazonECS/latest/developerguide/metadata-file-format.html."""
     path = scene.path("ecs-container-metadata.json")
     with open(path, "w", encoding="ascii") as f:
         json.dump({**METADATA, **more}, f, indent="\t")

@@ -1,5 +1,6 @@
-"""A simulated AWS account for the commands of the ECS manual. The real AWS CLI talks to its API on loopback, and one
-thread runs its services and tasks. Its clock is `speed` times as fast as ours."""
+"""Simulates an AWS account, so that tests can run the commands in docs/ecs.md and docs/reference/ecs-*.md. The real AWS
+CLI calls the simulated API on loopback, and one background thread runs the ECS services and tasks. Simulated time
+passes `speed` times as fast as real time."""
 import copy
 import http.server
 import itertools
@@ -25,7 +26,7 @@ ELASTIC_IP_NAME = "ec2-203-0-113-7.eu-central-1.compute.amazonaws.com"
 
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
-        """The task metadata endpoint: /v4/TASK/task."""
+        """Serves the task metadata endpoint, /v4/TASK/task."""
         revision = self.server.cloud.tasks[self.path.split("/")[2]].definition["revision"]
         self._answer(200, json.dumps({"AvailabilityZone": "eu-central-1a", "Revision": str(revision)}))
 
@@ -34,7 +35,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         request = json.loads(body) if target else dict(urllib.parse.parse_qsl(body))
         try:
             answer = self.server.cloud.call((target or request["Action"]).rpartition(".")[2], request)
-        except Exception as error:  # The CLI prints it, and the page's command fails.
+        except Exception as error:  # The AWS CLI prints the error, and the command under test fails.
             self._answer(400, json.dumps({"__type": "ClientException", "message": repr(error)}))
         else:
             self._answer(200, json.dumps(answer) if target else f"<Response>{answer}</Response>")
@@ -50,13 +51,15 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 class Cloud:
-    """Make it before any thread is started."""
+    """Cloud is the simulated account. Create it before starting any thread, because it enters new namespaces."""
 
     def __init__(self, scene, speed):
         self.scene, self.speed, self._vpc = scene, speed, Vpc()
         self._names, self._zone = Names(scene, [GATEWAY]), {}
         self.images, self.secrets, self.services, self.tasks = {}, {}, {}, {}
-        self.elastic_ip = self.fault = None  # The address of the instance that holds it; what has ended the thread.
+        # `elastic_ip` is the private address of the instance that holds the Elastic IP. `fault` describes the exception
+        # that stopped the simulation, if any.
+        self.elastic_ip = self.fault = None
         self._families, self._instances, self._numbers, self._began = {}, {}, itertools.count(1), time.monotonic()
         self._lock, self._is_closed = threading.RLock(), False
         self._api = http.server.ThreadingHTTPServer(("", 0), Handler)
@@ -76,7 +79,7 @@ class Cloud:
             print(f"{(time.monotonic() - self._began) * self.speed:5.0f} s  {text}", file=f)
 
     def _run(self):
-        while True:  # The containers would die with this thread.
+        while True:  # This thread must never exit, because the kernel would then kill the containers that it started.
             with self._lock:
                 try:
                     if not self._is_closed and not self.fault:
@@ -97,14 +100,15 @@ class Cloud:
             self._names.set(zone)
 
     def entrances(self, port):
-        """Returns the addresses to which the Elastic IP or the load balancer leads a client of this container port."""
+        """Returns the addresses that clients' requests reach: that of the instance with the Elastic IP, or else those
+        of the load balancer's healthy targets for this container port."""
         if self.elastic_ip:
             return [self.elastic_ip]
         return [target.address for service in list(self.services.values())
                 if port in (one["containerPort"] for one in service.request.get("loadBalancers", []))
                 for task, target in list(service.targets.items()) if target.health == HEALTHY and not task.stop_reason]
 
-    # ---- what tasks need
+    # ---- resources for running tasks
 
     def image(self, name):
         return self.images[name.rpartition("/")[2]]
@@ -114,7 +118,7 @@ class Cloud:
         return self._families[family][int(revision or 0) - 1]
 
     def efs(self, name, group):
-        """Returns the folder of an access point for user 99."""
+        """Returns a directory that stands for an EFS access point. Its owner is uid 99, HAProxy's user."""
         check((group, "EFS", "tcp", "2049") in self._vpc.rules, f"no security group lets {group} mount the EFS")
         folder = pathlib.Path("/run", name)
         folder.mkdir(exist_ok=True)
@@ -122,7 +126,8 @@ class Cloud:
         return folder
 
     def _instance(self, name):
-        """Instances whose id a command names are for HAProxy."""
+        """Returns the named EC2 instance, and creates it on first use. The manual's commands give instance ids (i-...)
+        only for HAProxy, so such a name selects HAProxy's security group."""
         if name not in self._instances:
             self._instances[name] = self._vpc.host("HAProxy" if name.startswith("i-") else "workers")
         return self._instances[name]
@@ -132,14 +137,15 @@ class Cloud:
         check(request["launchType"] in definition["requiresCompatibilities"], f"{name} has the wrong launch type")
         check((mode == "awsvpc") == ("networkConfiguration" in request), f"{name}: networkConfiguration with {mode}")
         env = {"ECS_CONTAINER_METADATA_URI_V4": f"http://{GATEWAY}:{self._api.server_port}/v4/{name}"}
-        if "SHOAL_ACME_EMAIL" in json.dumps(definition):  # No authority is asked: nothing listens at this port.
+        # Point ACME at a closed port, so that no real certificate authority is contacted.
+        if "SHOAL_ACME_EMAIL" in json.dumps(definition):
             env["SHOAL_ACME_SERVER"] = f"https://{GATEWAY}:14000/dir"
         if mode == "awsvpc":
             host = self._vpc.host(GROUPS[request["networkConfiguration"]["awsvpcConfiguration"]["securityGroups"][0]])
         elif mode == "host":
             constraint, = request.get("placementConstraints", [{"expression": "shared"}])
             host = self._instance(constraint["expression"].removeprefix("ec2InstanceId == "))
-        else:  # Its fixed host port leaves room for one such task on an instance.
+        else:  # In bridge mode each task gets its own instance, because the task uses a fixed host port.
             mappings = [{"ContainerPort": one["containerPort"], "HostPort": one["hostPort"] or 32769,
                          "Protocol": one["protocol"]} for one in definition["containerDefinitions"][0]["portMappings"]]
             host = self._vpc.bridged(self._instance(name), mappings)
@@ -165,7 +171,8 @@ class Cloud:
                     "AssociateAddress": self._associate}[action](request) or {}
 
     def _describe(self, service):
-        """Only `aws ecs wait` asks, every 15 s. A late answer spares the test those pauses."""
+        """Implements DescribeServices, which only `aws ecs wait` calls. That command polls every 15 s, so the test runs
+        faster if the response is delayed until the service is stable."""
         deadline = time.monotonic() + 50
         while not (is_stable := service.is_stable()) and time.monotonic() < deadline and not self.fault:
             time.sleep(0.1)

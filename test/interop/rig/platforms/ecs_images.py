@@ -1,4 +1,5 @@
-"""The images that the ECS manual tells its reader to build. Each is a folder that is laid over this machine's root."""
+"""Builds stand-ins for the container images in docs/ecs.md and docs/reference/ecs-*.md. Each image is a directory that
+is mounted as an overlay on this machine's root file system."""
 import dataclasses
 import pathlib
 import re
@@ -21,9 +22,10 @@ class Image:
     folder: pathlib.Path
     user: str = "65532:65532"
     command: tuple = ()
-    volumes: tuple = ()  # Its VOLUME lines. These folders belong to its user.
+    volumes: tuple = ()  # `volumes` lists the paths in the image's VOLUME lines, which the image's user owns.
     stop_signal: int = signal.SIGTERM
-    binds: dict = dataclasses.field(default_factory=dict)  # By path in the container, a path of the test.
+    # `binds` maps a path in the container to the host path that is mounted there.
+    binds: dict = dataclasses.field(default_factory=dict)
 
     def write(self, path, text):
         file = self.folder / path.lstrip("/")
@@ -42,7 +44,7 @@ def base(name, has_shoal=True, **fields):
 
 
 def haproxy_cfg():
-    """Returns the shipped file, edited as docs/reference/ecs-routing.md says."""
+    """Returns packaging/haproxy.cfg, edited for several services as docs/reference/ecs-routing.md describes."""
     text = (PACKAGING / "haproxy.cfg").read_text(encoding="utf-8")
     lines, = (block.text for block in documents.read(document())[0] if block.language == "cfg")
     text, count = re.subn(r"(?m)^ +default_backend .*\n", lines, text)
@@ -53,7 +55,7 @@ def haproxy_cfg():
 
 
 def haproxy_image(has_shoal=True):
-    """Without shoal it stands for HAProxy's official image."""
+    """Returns the image with HAProxy and shoal or, if `has_shoal` is false, a stand-in for HAProxy's official image."""
     dockerfile = (PACKAGING / "haproxy.Dockerfile").read_text(encoding="utf-8")
     image = base("shoal-haproxy" if has_shoal else "haproxy", has_shoal, user="99:99",
                  volumes=re.search(r"(?m)^VOLUME (.+)", dockerfile)[1].split(),

@@ -1,5 +1,6 @@
-"""The VPC of the simulated ECS: a bridge in the test's own network, and a network namespace for each task or instance.
-Their firewalls let in only what the table of security groups in docs/reference/ecs-network.md allows."""
+"""Builds the VPC of the simulated ECS from a bridge in the test's network namespace and one more namespace for each
+task or EC2 instance. Each of those has a firewall that admits only the traffic allowed by the table of security groups
+in docs/reference/ecs-network.md."""
 import itertools
 import re
 
@@ -7,7 +8,8 @@ from rig import AS_ROOT, check, own_network, own_tmpfs
 from rig.hosts import inside, run
 from rig.platforms.ecs import document
 
-GATEWAY = "10.77.0.1"  # The test itself: load balancer, clients, name server and task metadata.
+# GATEWAY is the test's own address. The test acts as load balancer, client, DNS server and task metadata endpoint.
+GATEWAY = "10.77.0.1"
 FIRST_ADDRESS = {"HAProxy": 64, "workers": 128}
 SOURCES = {"load balancer": GATEWAY, "clients": GATEWAY, "HAProxy": "10.77.0.64/26", "workers": "10.77.0.128/25",
            "every task": "10.77.0.64-10.77.0.255"}
@@ -15,7 +17,7 @@ CONTAINER = "172.17.0.2"
 
 
 def security_groups():
-    """Returns (from, to, protocol, ports) for each rule in the page's table."""
+    """Returns (from, to, protocol, ports) for each security group rule in docs/reference/ecs-network.md."""
     table = document().partition("| from | to | ports |")[2].partition("\n\n")[0]
     rules = []
     for source, target, ports in re.findall(r"(?m)^\| ([^|]+) \| ([^|]+) \| ([^|]+) \|", table):
@@ -39,7 +41,7 @@ class Host:
 
 
 class Vpc:
-    """Make it before any thread is started."""
+    """Vpc is the simulated network. Create it before starting any thread, because it enters new namespaces."""
 
     def __init__(self):
         own_network()
@@ -50,7 +52,8 @@ class Vpc:
         self._numbers = {group: itertools.count(first) for group, first in FIRST_ADDRESS.items()}
 
     def host(self, group):
-        """Returns an `awsvpc` task's network, or an EC2 instance, in the security group "HAProxy" or "workers"."""
+        """Creates a Host for an `awsvpc` task or an EC2 instance. `group` is its security group: "HAProxy" or
+        "workers"."""
         number = next(self._numbers[group])
         host = Host(f"host{number}", f"10.77.0.{number}", group)
         run("ip", "link", "add", host.name, "master", "vpc", "up", "type", "veth", "peer", "eth0", "netns", host.name)
@@ -63,7 +66,8 @@ class Vpc:
 
     @staticmethod
     def bridged(instance, mappings):
-        """Returns a container's network behind the instance's docker0, with these ports published."""
+        """Creates a Host for a container behind the instance's docker0 interface, and publishes the ports in
+        `mappings`."""
         inner = Host(f"{instance.name}c", instance.address, instance.group)
         instance.run(*AS_ROOT, "sh", "-ec", f"ip link add docker0 up type veth peer eth0 netns {inner.name}; "
                      "ip addr add 172.17.0.1/24 dev docker0; echo 1 >/proc/sys/net/ipv4/ip_forward")

@@ -1,4 +1,5 @@
-"""A reader of the ECS manual, who types its commands into one shell, and the clients of that reader's two services."""
+"""Runs the commands of the ECS manual (docs/ecs.md and docs/reference/ecs-*.md) in one shell against a simulated AWS
+account, and sends requests to the two services that those commands create."""
 import collections
 import http.client
 import os
@@ -23,13 +24,14 @@ Answer = collections.namedtuple("Answer", "service status version task")
 
 
 class Site:
-    """The account, with its images and its gossip key. Use it in a `with`."""
+    """Site sets up the simulated account with its images and its gossip key. Use it as a context manager."""
 
     def __init__(self, scene, speed=4, worker_file="worker-task.json", admin_server=PLAIN_SERVER):
         aws = tools.folder_of("aws")
         self.scene, self.cloud = scene, Cloud(scene, speed)
         self.services, self.answers = self.cloud.services, []
-        # What the page's text tells this reader to write differently.
+        # These replacements are applied to the manual's commands. They are the changes that the manual tells a reader
+        # to make for the chosen task file.
         self._edits = {"worker-task.json": worker_file, **(ON_EC2 if "ec2" in worker_file else {})}
         self._has_shoal = worker_file not in ("worker-task-attached.json", "worker-task-volume.json")
         self._tls, self._stop_load = None, threading.Event()
@@ -76,7 +78,7 @@ class Site:
         check(self._shell.poll() is None, f"{text}failed:\n{self._log.tail(10)}")
 
     def follow(self, words):
-        """Types the page's one block that has these words."""
+        """Runs the manual's `sh` block that contains the text `words`. Exactly one block must match."""
         found = [one.text for one in documents.read(document())[0] if one.language == "sh" and words in one.text]
         check(len(found) == 1, f"the ECS manual has {len(found)} blocks with {words}")
         for old, new in self._edits.items():
@@ -92,7 +94,8 @@ class Site:
         self.follow("register haproxy haproxy-task.json")
 
     def start_proxy(self):
-        """The EFS already holds the certificates, as it does after the first order."""
+        """Starts `shoal proxy`, with certificates placed on the EFS volume as if it had already obtained them by
+        ACME."""
         authority, folder = Authority(self.scene), self.cloud.efs(VALUES["file_system_id"], "HAProxy") / "acme"
         (folder / "certificates").mkdir(parents=True)
         for host in (f"{name}.example.com" for name in SERVICES):
@@ -104,7 +107,7 @@ class Site:
         self.follow("register haproxy proxy-task.json")
 
     def start_workers(self):
-        """Returns when both services are stable and under load."""
+        """Creates both services, waits until they serve requests, and starts the background load."""
         self.follow("create shop")
         self.wait_stable()
         self.wait(lambda: all(self.is_served_everywhere(name) for name in SERVICES), "each HAProxy to serve both")
@@ -117,7 +120,8 @@ class Site:
         return self.services["shop"].deployments[-1]
 
     def commands(self, action):
-        """Waits for the tasks that `action` runs, which have to exit with 0. Returns their logs."""
+        """Calls `action`, waits for the one-off ECS tasks that it starts, and returns their logs. Each task must exit
+        with 0."""
         before = set(self.cloud.tasks)
         action()
         tasks = [task for name, task in list(self.cloud.tasks.items()) if name.startswith("command") and
@@ -132,7 +136,8 @@ class Site:
         return self.cloud.entrances(8443 if self._tls else 8080)
 
     def ask(self, service, address=None):
-        sys.audit("shoal.request")  # runner/verdict.py
+        # This event tells runner/verdict.py that the test has sent a request, so a failure must not be retried.
+        sys.audit("shoal.request")
         host = f"{service}.example.com"
         connection = http.client.HTTPConnection(host)
         try:
@@ -166,7 +171,7 @@ class Site:
         return answers()
 
     def check_answers(self, may_fail=()):
-        """No request has reached the other service. None has failed, except those of the named services."""
+        """Checks that no request reached the wrong service, and that only requests to services in `may_fail` failed."""
         answers = list(self.answers)
         strays = [one for one in answers if one.version and not one.version.startswith(f"{one.service}:")]
         check(not strays, f"{len(strays)} of {len(answers)} requests have reached the wrong service: {strays[:3]}")
@@ -175,7 +180,8 @@ class Site:
 
 
 def uvicorn_children(task):
-    """Returns the processes below uvicorn's master, which is process 1 or shoal's child."""
+    """Returns the pids of the children of uvicorn's master process. The master is the container's PID 1 if shoal has a
+    separate container, and otherwise shoal's child."""
     first = task.containers["worker"].pid
     master = first if "shoal" in task.containers else children_of(first)[0]
     return children_of(master)

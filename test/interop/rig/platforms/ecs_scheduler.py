@@ -1,9 +1,10 @@
-"""ECS's service scheduler: replacements, rolling deployments, the circuit breaker and a load balancer's checks.
+"""Simulates ECS's service scheduler: the replacement of tasks, rolling deployments, the deployment circuit breaker and
+a load balancer's health checks.
 
-The rules are those of docs.aws.amazon.com/AmazonECS/latest/developerguide/ecs_services.html and
-API_ServiceDeploymentCircuitBreaker.html, with minimumHealthyPercent 100 and maximumPercent 200. Where ECS may stop
-either an unhealthy task or its unhealthy replacement, this stops the older one, which is worse for clients.
-"""
+The rules follow docs.aws.amazon.com/AmazonECS/latest/developerguide/ecs_services.html and
+API_ServiceDeploymentCircuitBreaker.html, with minimumHealthyPercent 100 and maximumPercent 200. If a task and its
+replacement are both unhealthy, ECS may stop either. The simulation stops the older task, which is the worse case for
+clients."""
 import dataclasses
 import http.client
 import math
@@ -11,7 +12,8 @@ import time
 
 from rig.platforms.ecs_task import HEALTHY, UNHEALTHY, UNKNOWN
 
-# The target group of main.tf. The delay is in real seconds: this load balancer stops using a target at once.
+# The CHECK_* values match the target group in packaging/ecs/main.tf. DEREGISTRATION_DELAY is in real seconds, not
+# simulated ones. It can be short because the simulated load balancer stops using a target immediately.
 CHECK_PORT, CHECK_PATH, CHECK_INTERVAL, CHECK_THRESHOLD, DEREGISTRATION_DELAY = 8405, "/joinedz", 10, 2, 2
 
 
@@ -23,7 +25,7 @@ class Deployment:
 
 
 class Target:
-    """What the load balancer knows of a task."""
+    """Target runs the load balancer's health check of one task, and holds the result."""
 
     def __init__(self, address):
         self.address, self.health, self.since = address, UNKNOWN, time.monotonic()
@@ -49,7 +51,8 @@ class Service:
         self.cloud, self.request, self.name = cloud, request, request["serviceName"]
         self.desired, self.is_deleted = request["desiredCount"], False
         self.deployment = Deployment(cloud.definition(request["taskDefinition"]))
-        self.deployments, self.tasks, self.targets = [self.deployment], {}, {}  # `tasks` gives each one's deployment.
+        # `tasks` maps each task to the deployment that started it.
+        self.deployments, self.tasks, self.targets = [self.deployment], {}, {}
 
     def deploy(self, definition):
         self.deployment = Deployment(definition)
@@ -65,7 +68,8 @@ class Service:
     def _health(self, task):
         states = {task.health}
         if target := self.targets.get(task):
-            # The grace period is not shortened: a start takes as long as the machine needs.
+            # The grace period is measured in real time, because programs start no faster when simulated time is sped
+            # up.
             is_excused = time.monotonic() - target.since < self.request.get("healthCheckGracePeriodSeconds", 0)
             states.add(UNKNOWN if is_excused and target.health == UNHEALTHY else target.health)
         return next(state for state in (UNHEALTHY, UNKNOWN, HEALTHY) if state in states)

@@ -1,5 +1,5 @@
-"""A mock of ECS's API for services, on loopback. Unlike moto it runs their tasks, as real shoals. Each change is
-complete when its call returns."""
+"""Mocks the service calls of the ECS API on loopback. Unlike moto (a general mock of AWS), this mock runs the services'
+tasks, as real shoal processes. Each change is complete when its API call returns."""
 import http.server
 import itertools
 import json
@@ -25,8 +25,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 class Services(http.server.HTTPServer):
-    """The workers of revision N are named N, and fail as the scene's file N.mode says. The tasks of a revision in
-    `unstartable` do not start, and the circuit breaker undoes an update to it."""
+    """Services is the mock's HTTP server.
+
+    A task of revision N runs failing_worker.py with the name N. The file N.mode in the test's directory controls how
+    that worker fails. Tasks of a revision in `unstartable` never start, and an update to such a revision has no effect,
+    as if ECS's circuit breaker had rolled it back."""
 
     def __init__(self, scene, sidecar):
         super().__init__(("127.0.0.1", 0), Handler)
@@ -38,7 +41,7 @@ class Services(http.server.HTTPServer):
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def revisions(self):
-        """By active service."""
+        """Returns a dict from each active service's name to its task definition revision."""
         return {name: revision_of(one) for name, one in self.services.items() if one["status"] == "ACTIVE"}
 
     def call(self, action, request):

@@ -1,5 +1,6 @@
-"""One task of the simulated ECS. It runs the containers of a task definition as the agent would: with their user,
-files, volumes, order, health checks, restart policy and stop timeouts. Nothing here waits; the cloud calls `tick`."""
+"""Runs one task of the simulated ECS. The task's containers are run as the ECS agent would run them, with their users,
+files, volumes, start order, health checks, restart policy and stop timeouts. Nothing here blocks. Instead, ecs_cloud.py
+calls `tick` periodically."""
 import contextlib
 import os
 import pathlib
@@ -13,7 +14,8 @@ from rig import AS_ROOT, check, children_of
 from rig.hosts import inside
 
 HEALTHY, UNHEALTHY, UNKNOWN = "HEALTHY", "UNHEALTHY", "UNKNOWN"
-# These run faster with the cloud's clock, like ECS's own intervals. Stop timeouts do not.
+# Simulated time runs `cloud.speed` times as fast as real time. The durations in these variables are divided by that
+# factor, like ECS's own intervals. Stop timeouts are not shortened.
 SCALED = ("SHOAL_WORKER_READY_TIMEOUT", "SHOAL_TASK_ATTACH_TIMEOUT", "SHOAL_WORKER_HEALTH_INTERVAL",
           "SHOAL_WORKER_HEALTH_TIMEOUT")
 
@@ -39,16 +41,17 @@ class Container:
 
     @property
     def pid(self):
-        """Process 1 of the container, or None."""
+        """Returns the host's pid for the container's PID 1, or None if that process does not exist."""
         return next(iter(children_of(self.program.pid)), None)
 
     def _mounts(self):
-        """Returns, by path in the container, (the test's path, whether it is read-only)."""
+        """Returns a dict from each mount point in the container to (source path on the host, whether it is
+        read-only)."""
         mounts = {path: (source, True) for path, source in {**self.image.binds, **self.task.binds}.items()}
         declared = {path: {"sourceVolume": f"{self.name}{number}"} for number, path in enumerate(self.image.volumes)}
         for path, mount in (declared | {one["containerPath"]: one for one in self.spec.get("mountPoints", [])}).items():
             folder = self.task.volume(mount["sourceVolume"])
-            if path in declared:  # Otherwise it belongs to root.
+            if path in declared:  # A volume belongs to root unless the image declares its path with VOLUME.
                 os.chown(folder, *map(int, self.image.user.split(":")))
             mounts[path] = (folder, mount.get("readOnly", False))
         return mounts
@@ -76,7 +79,7 @@ class Container:
         return time.monotonic() - self.program.started
 
     def _age(self, since):
-        """In the cloud's seconds."""
+        """Returns the simulated seconds that have passed since the monotonic time `since`."""
         return (time.monotonic() - since) * self.task.cloud.speed
 
     def signal(self, number):
@@ -125,7 +128,7 @@ class Container:
 
 class Task:
     def __init__(self, cloud, name, definition, host, env, binds):
-        """`env` and `binds` are what ECS adds to each container."""
+        """`env` and `binds` are the environment variables and bind mounts that ECS adds to each container."""
         self.cloud, self.name, self.definition, self.host = cloud, name, definition, host
         self.env, self.binds = env, binds
         self.folder = pathlib.Path("/run/tasks", name)

@@ -1,4 +1,5 @@
-"""OpenTofu with the AWS provider on a copy of packaging/ecs, and moto as AWS. Both stay on loopback."""
+"""Runs OpenTofu with the AWS provider on a copy of packaging/ecs, and runs moto as a mock of AWS. All their traffic
+stays on loopback."""
 import glob
 import json
 import os
@@ -23,7 +24,7 @@ def values_of_the_page():
 
 
 class Tofu:
-    """`variables` are written before each command."""
+    """Tofu runs OpenTofu's commands. It writes `self.variables` to terraform.tfvars.json before each command."""
 
     def __init__(self, scene, port=None):
         self.dir = scene.path("deployment")
@@ -34,12 +35,13 @@ class Tofu:
         self.env = {"PATH": os.environ["PATH"], "HOME": scene.dir, "AWS_EC2_METADATA_DISABLED": "true",
                     "AWS_ACCESS_KEY_ID": "dummy", "AWS_SECRET_ACCESS_KEY": "dummy", "AWS_DEFAULT_REGION": REGION,
                     "AWS_REGION": REGION, "AWS_ENDPOINT_URL": f"http://127.0.0.1:{port or free_port()}"}
-        # conda-forge files the provider under Terraform's registry.
+        # conda-forge installs the provider in a directory named after Terraform's registry, but OpenTofu looks for it
+        # under the name of its own registry.
         mirror = scene.path("mirror")
         source, = glob.glob(os.path.join(tools.folder_of("terraform"), "plugins", "*", "hashicorp"))
         shutil.copytree(source, os.path.join(mirror, "registry.opentofu.org", "hashicorp"), copy_function=os.symlink)
         self.run("init", "-plugin-dir", mirror)
-        # Now and then a connection to moto closes while its answer is read, so a call has several attempts.
+        # Allow retries, because a connection to moto occasionally closes while the response is being read.
         self.write("provider.tf.json", {"provider": {"aws": {
             "skip_credentials_validation": True, "skip_requesting_account_id": True, "max_retries": 5}}})
 
@@ -48,7 +50,8 @@ class Tofu:
             json.dump(value, f)
 
     def use_values_of_the_page(self):
-        """They override `variables`, except for the key's ARN, which the tests' task definitions name."""
+        """Overrides `self.variables` with the example values in docs/reference/ecs-terraform.md. gossip_key_arn is not
+        overridden, because it must match the ARN in the tests' task definitions."""
         with open(os.path.join(self.dir, "page.auto.tfvars"), "w", encoding="utf-8") as f:
             f.write(re.sub(r"(?m)^gossip_key_arn .*", "", values_of_the_page()))
 
@@ -60,7 +63,8 @@ class Tofu:
         return " ".join(done.stderr.split()) if fails else done.stdout
 
     def plan(self):
-        """By address, the changes of the plan that it saves as `plan`. Without a refresh: moto forgets some fields."""
+        """Saves a plan to the file `plan`, and returns its changes by resource address. The state is not refreshed,
+        because moto does not store some fields."""
         self.run("plan", "-refresh=false", "-out=plan")
         changes = json.loads(self.run("show", "-json", "plan"))["resource_changes"]
         return {one["address"]: one["change"] for one in changes}
@@ -75,7 +79,8 @@ class Moto:
         wait_until(lambda: accepts_tcp(f"127.0.0.1:{self.port}"), 90, "moto", every=0.2)
 
     def _post(self, service, body, headers):
-        # moto takes service and region from the signature's scope, and checks nothing else of it.
+        # moto reads the service and the region from the signature's credential scope, and does not verify the
+        # signature.
         scope = f"AWS4-HMAC-SHA256 Credential=dummy/20260101/{REGION}/{service}/aws4_request, Signature=0"
         request = urllib.request.Request(f"http://127.0.0.1:{self.port}/", body.encode(),
                                          {"Authorization": scope, **headers})
