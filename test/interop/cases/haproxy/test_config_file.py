@@ -1,4 +1,5 @@
-"""HAProxy's configuration file, written by the sidecar (haproxy.template, haproxy.config_file, haproxy.mode)."""
+"""Tests how the sidecar writes haproxy.cfg from a template and reloads HAProxy (the settings haproxy.template,
+haproxy.config_file and haproxy.mode)."""
 import json
 import os
 import re
@@ -14,7 +15,7 @@ from rig.clients import Load
 from rig.haproxy.reloads import signal_reload, wait_for_master
 from rig.haproxy.written_file import MARKER, REFUSED, Reloading, Written
 
-CHANGES = int(os.environ.get("SHOAL_TEST_CHANGES", "10"))  # 50 in the long profile.
+CHANGES = int(os.environ.get("SHOAL_TEST_CHANGES", "10"))  # The long test run sets this to 50.
 WRITTEN = '"event":"HAProxy.s configuration file is written"'
 LOADED = '"event":"HAProxy has loaded its configuration file"'
 NOT_RELOADED = '"event":"HAProxy is not reloaded'
@@ -39,7 +40,7 @@ def test_a_haproxy_that_restarts_has_its_servers_from_the_file_and_keeps_them(sc
     hold_true(lambda: haproxy.in_rotation("one") and haproxy.in_rotation("two"), 4, "both servers in rotation")
     added = proxy.log.count('"event":"server added"', mark)
     check(added == 0, f"{added} servers were added that were there already")
-    # They go as servers do that were added at run time.
+    # A server that HAProxy loaded from the file is removed just like a server that was added at run time.
     check(two.stop() == 0, "the task did not stop with 0")
     check(not haproxy.in_rotation("two"), "it is still in rotation")
     written.wait_nodes("one")
@@ -58,7 +59,7 @@ def test_what_haproxy_refuses_never_takes_the_file_s_place(scene):
     written.write_template(written.original + "    balanse random\n")
     said = proxy.log.wait_for('"event":"HAProxy refuses the configuration file.*balanse', 10)
     check(f"haproxy.template:{line}]" in said, f"the template's line {line} is not named: {said}")
-    scene.task(proxy, "two")  # The template of before goes on being filled.
+    scene.task(proxy, "two")  # The sidecar writes this server using the last valid template.
     written.wait_nodes("one", "two")
     check("balanse" not in written.text(), "the file has what HAProxy refuses")
     written.check_valid()
@@ -97,7 +98,7 @@ def test_haproxy_is_started_with_the_last_good_servers_in_its_file(scene):
 
 @test(seconds=90)
 def test_a_directory_that_cannot_be_written_costs_one_line_and_heals(scene):
-    """As root every directory can be written: one that is not there stands for it."""
+    """A missing directory stands in for an unwritable one, because root can write to any directory."""
     written = Written(scene)
     haproxy = written.haproxy.start()
     folder = scene.path("away")
@@ -114,7 +115,7 @@ def test_a_directory_that_cannot_be_written_costs_one_line_and_heals(scene):
 
 
 class ByCommand(Written):
-    """HAProxy as a daemon without a master; haproxy.reload_command starts another that takes over."""
+    """Runs HAProxy as a daemon without a master. haproxy.reload_command starts a new daemon that replaces the old."""
 
     def __init__(self, scene, **options):
         super().__init__(scene, **options)
@@ -132,18 +133,19 @@ class ByCommand(Written):
             "reload", reload_command=["sh", "-c", command]), more))
 
     def end(self):
-        """Nobody of ours is a daemon's parent."""
+        """Kills the HAProxy daemons, which the usual cleanup misses because they are not children of the test."""
         for pid in filter(str.isdigit, os.listdir("/proc")):
             try:
                 with open(f"/proc/{pid}/cmdline", "rb") as f:
                     if self.pid_file.encode() in f.read().split(b"\0"):
                         os.kill(int(pid), signal.SIGKILL)
             except OSError:
-                pass  # It has ended by itself.
+                pass  # The process has already exited.
 
 
 def check_is_loaded(haproxy, node):
-    """A process that runs now has it in rotation. The one before answers too, until it notices its signal."""
+    """Checks that `node` is in rotation in a HAProxy process that was already running at the time of the call. This may
+    take several queries, because the old process also responds until it handles its stop signal."""
     def process_with_it():
         try:
             text = runtime(haproxy.socket, f"show info;show servers state {POOL}")
@@ -157,15 +159,17 @@ def check_is_loaded(haproxy, node):
 
 
 def hold_without_reload(haproxy):
-    """Longer than the first back-off, and than the time between two comparisons with the file."""
+    """Checks that HAProxy is not reloaded for 7 s. That exceeds both the first retry delay and the interval at which
+    the sidecar compares HAProxy's servers with the file."""
     wait_until(haproxy.info, 10, "HAProxy")
-    running = {None, *os.listdir("/proc")}  # The process before the last reload may still answer.
+    # Accept any existing pid, because the process from before the last reload may still respond.
+    running = {None, *os.listdir("/proc")}
     hold_true(lambda: haproxy.info().get("Pid") in running, 7, "no reload without a change", every=0.2)
 
 
 def change_under_load(scene, written, changes):
-    """So many tasks come and go, each by a new file and a reload, while clients on kept and on fresh connections count
-    what fails."""
+    """Starts or stops a task `changes` times, each of which rewrites the file and reloads HAProxy. Checks that no
+    request fails, whether on a keep-alive connection or a new connection."""
     haproxy, proxy = written.start(), written.sidecar()
     tasks = [scene.task(proxy, f"t{number}") for number in range(3)]
     haproxy.wait_in_rotation("t0", "t1", "t2", timeout=30)
@@ -205,7 +209,7 @@ def test_a_reload_command_that_starts_another_haproxy_costs_no_request_either(sc
 
 @test(seconds=120)
 def test_a_reload_that_fails_leaves_the_old_process_serving_and_is_tried_again(scene):
-    """`haproxy -c` binds no port: one that another program has is found by the reload alone."""
+    """`haproxy -c` binds no ports, so a file with a port conflict passes validation and fails only at the reload."""
     written = Reloading(scene)
     haproxy, proxy = written.start(), written.sidecar()
     scene.task(proxy, "one")
@@ -218,7 +222,7 @@ def test_a_reload_that_fails_leaves_the_old_process_serving_and_is_tried_again(s
         wait_until(lambda: accepts_tcp(f"127.0.0.1:{haproxy.http_port}"), 20, "the old process to listen again")
         check(http_get(haproxy.http_port)[0] == 200, "the old process does not serve")
     wait_until(lambda: accepts_tcp(f"127.0.0.1:{port}"), 60, "the port that has become free, by another try")
-    # After a failed reload HAProxy 3.2 binds its runtime socket anew, which then refuses for a moment.
+    # After a failed reload, HAProxy 3.2 rebinds its runtime socket and briefly refuses connections to it.
     servers = wait_until(haproxy.servers, 15, "the server, in the new process")
     check(any(server.belongs_to("one") and server.in_rotation for server in servers), f"it was lost: {servers}")
 
@@ -263,7 +267,7 @@ def test_a_full_disk_leaves_the_last_good_file(scene):
 
 @test(seconds=150)
 def test_changes_faster_than_reloads_end_on_the_last_and_each_task_is_drained_first(scene):
-    """With requests of five seconds, which the processes before go on with."""
+    """Each request takes 5 s, so old HAProxy processes are still serving requests during the later reloads."""
     written = Reloading(scene)
     haproxy, proxy = written.start(), written.sidecar()
     tasks = [scene.task(proxy, f"t{number}") for number in range(7)]
@@ -284,7 +288,7 @@ def test_changes_faster_than_reloads_end_on_the_last_and_each_task_is_drained_fi
 
 @test(seconds=120)
 def test_keys_in_etcd_stand_in_the_file_and_haproxy_is_reloaded_for_them(scene):
-    """All that a controller of others does: keys, a rendered file, a reload."""
+    """In this mode the sidecar works like other etcd controllers: it reads keys, renders a file and reloads HAProxy."""
     cluster = etcd.Cluster(scene)
     written = Reloading(scene)
     haproxy, proxy = written.start(), written.sidecar(**cluster.settings())
@@ -295,13 +299,14 @@ def test_keys_in_etcd_stand_in_the_file_and_haproxy_is_reloaded_for_them(scene):
     check(len(written.nodes()) == 3, f"the file has {written.nodes()}")
     cluster.nodes[0].start()
     backends[0].kill()
-    etcd.wait_served(haproxy, *backends[1:], timeout=30)  # By HAProxy's own check, long before its lease is over.
+    # HAProxy's health check takes the killed server out of rotation long before its lease expires.
+    etcd.wait_served(haproxy, *backends[1:], timeout=30)
     wait_until(lambda: len(written.nodes()) == 2 and len(haproxy.servers() or []) == 2, 60, "one server less")
     check(not proxy.log.find('"event":"server added"'), "HAProxy was told by its socket")
 
 
 class Servers:
-    """Keys in etcd for ports that listen: the quickest way to change the file."""
+    """Registers listening sockets in etcd, which is the quickest way to make the sidecar rewrite haproxy.cfg."""
 
     def __init__(self, scene):
         self.cluster, self.listeners = etcd.Cluster(scene), {}
@@ -322,7 +327,7 @@ def script(scene, name, text):
 
 
 def times_in(path):
-    """What a script has noted with `date +%s.%N`."""
+    """Returns the timestamps that a script has appended to `path` with `date +%s.%N`."""
     try:
         with open(path, encoding="ascii") as f:
             return [float(line) for line in f]
@@ -331,7 +336,7 @@ def times_in(path):
 
 
 def check_only_the_first_is_reloaded(scene, first, proxy, other):
-    """`other` is a second HAProxy of the sidecar, which it has no way to reload."""
+    """Checks that the sidecar reloads the HAProxy `first`, and logs once that it cannot reload the HAProxy `other`."""
     for haproxy in (first, other):
         proxy.log.wait_for(f'"event":"HAProxy connected.*{haproxy.socket}', 20)
     scene.task(proxy, "one")
@@ -355,7 +360,7 @@ def test_a_supervised_haproxy_is_reloaded_once_although_a_second_one_stays(scene
 @test(seconds=90)
 def test_a_reload_command_for_one_of_two_haproxies_is_not_repeated(scene):
     written = Reloading(scene)
-    shutil.copy(written.template, written.file)  # The first reload is the task's.
+    shutil.copy(written.template, written.file)  # This avoids a reload before the task starts.
     haproxy, other = written.start(), HAProxy(scene, name="other").start()
     wait_for_master(haproxy.pid)
     proxy = scene.sidecar(haproxy, more=written.settings("reload", socket=[haproxy.socket, other.socket],
@@ -379,7 +384,7 @@ def test_a_master_that_is_away_costs_the_other_haproxy_no_reloads(scene):
 @test(seconds=60)
 def test_the_next_reload_waits_for_a_reload_command_that_outlasts_its_reload(scene):
     written, servers = Reloading(scene), Servers(scene)
-    shutil.copy(written.template, written.file)  # The first reload is the first server's.
+    shutil.copy(written.template, written.file)  # This avoids a reload before the first server is added.
     haproxy, gate = written.start(), scene.path("gate")
     wait_for_master(haproxy.pid)
     command = script(scene, "reload", f"kill -USR2 {haproxy.pid}; until [ -e {gate} ]; do sleep 0.1; done")
@@ -420,7 +425,8 @@ def test_a_template_whose_acl_file_comes_later_takes_effect_then(scene):
 
 
 def check_backs_off(path, disturb):
-    """The second wait is 7.5 s at least, whatever `disturb` changes meanwhile."""
+    """Checks that the attempts recorded in `path` back off, even though `disturb` keeps making changes. `disturb` runs
+    during the second retry delay, which lasts at least 7.5 s."""
     wait_until(lambda: len(times_in(path)) >= 2, 30, "a second attempt")
     end = time.monotonic() + 6.5
     while time.monotonic() < end:
@@ -435,7 +441,8 @@ def check_backs_off(path, disturb):
 def test_checks_of_a_broken_template_back_off_while_servers_change(scene):
     written, servers = Written(scene), Servers(scene)
     haproxy, noted = written.haproxy.start(), scene.path("checks")
-    written.file = scene.path("written.cfg")  # There is none yet, and so no template to fall back to.
+    # This file does not exist yet, so the sidecar has no earlier configuration to fall back to.
+    written.file = scene.path("written.cfg")
     written.write_template(written.original + "    balanse random\n")
     os.mkdir(scene.path("bin"))
     script(scene, "bin/haproxy", f'date +%s.%N >> {noted}; exec {shutil.which("haproxy")} "$@"')
@@ -454,7 +461,7 @@ def test_checks_of_a_broken_template_back_off_while_servers_change(scene):
 @test(seconds=60)
 def test_reloads_that_fail_back_off_while_servers_change(scene):
     written, servers = Reloading(scene), Servers(scene)
-    shutil.copy(written.template, written.file)  # The first reload is the first server's.
+    shutil.copy(written.template, written.file)  # This avoids a reload before the first server is added.
     haproxy, noted, gate = written.start(), scene.path("reloads"), scene.path("gate")
     command = script(scene, "reload", f"date +%s.%N >> {noted}; [ -e {gate} ] && kill -USR2 {haproxy.pid}")
     proxy = scene.sidecar(haproxy, more=merged(written.settings("reload", reload_command=[command]),

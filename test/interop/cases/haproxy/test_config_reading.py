@@ -1,4 +1,5 @@
-"""shoal finds and reads the configuration that HAProxy runs: for the sidecar, `doctor` and the written file's check."""
+"""Tests that shoal finds and parses the configuration files of a running HAProxy. shoal needs them for the sidecar's
+warnings, for `shoal doctor`, and to validate a file that it generates."""
 import json
 import os
 import pathlib
@@ -22,18 +23,19 @@ CONTAINER = ["unshare", "--pid", "--mount", "--fork", "--kill-child", "--mount-p
 
 
 def as_nobody(sidecar):
-    """Its commands are root's, as with sudo."""
+    """Starts the sidecar as the user nobody. Later CLI commands to it run as root, as they would with sudo."""
     sidecar.run_as().start().inside = AS_ROOT
     return sidecar
 
 
 def about_files(findings):
-    """Without the one about the missing tasks."""
+    """Returns doctor's findings, except the finding that no tasks are running."""
     return [f for f in findings if f["about"] != "tasks"]
 
 
 def check_fault_is_reported(haproxy, sidecar):
-    """By the log, `status` and `doctor`: once, with file and line, before any task has come."""
+    """Checks that the log, `shoal status` and `shoal doctor` each report the faulty `default-server` line once, with
+    its file and line number. No task has to be running."""
     line = json.loads(sidecar.log.wait_for(ERROR_LINE + ".*default-server", 15))
     check(line["file"].endswith(haproxy.fault_at) and line["backend"] == POOL and line["fix"], f"the log has {line}")
     errors = status_of(sidecar)["findings"]
@@ -66,7 +68,8 @@ way_to_start("outside_a_chroot", lambda h: (h.jail(), h.run()))
 way_to_start("outside_a_chroot_by_relative_paths", lambda h: (h.jail(), relative(h, "-db")))
 way_to_start("by_relative_paths_after_a_chroot_to_the_top",
              lambda h: (h.as_root().add_global("chroot /"), relative(h, "-db")), "sys_ptrace")
-# Without PWD, only the working directory of root's master says where they are.
+# PWD is unset, so the sidecar can resolve the relative path only from the working directory of HAProxy's master.
+# Reading that needs CAP_SYS_PTRACE, because the master runs as root.
 way_to_start("outside_a_chroot_with_a_master", lambda h: (h.jail(), h.run("-W", "-db", "-f", h.folder.name)),
              "sys_ptrace")
 
@@ -110,7 +113,8 @@ def test_each_reload_is_read_through_the_masters_socket_and_an_edit_is_not_taken
 
 @test()
 def test_the_files_are_read_again_if_the_previous_process_has_answered_for_them(scene):
-    """During a reload the sidecar's second connection can reach the old process and its first the new one."""
+    """During a reload, the sidecar's first connection can reach the new HAProxy process while its second connection
+    reaches the old process."""
     old, new = Setup(scene, "old", fault="").run(), Setup(scene, "new").run()
     relay, targets = Relay(scene, new), iter([new.socket, old.socket])
     relay.next_target = lambda: next(targets, new.socket)
@@ -163,7 +167,8 @@ def test_doctor_reads_what_only_root_may_with_the_sidecars_settings(scene):
 
 
 def in_container(scene, haproxy):
-    """HAProxy has its own process numbers, and its own files under the directory's path. Returns where those are."""
+    """Runs HAProxy in its own PID and mount namespaces, with a private copy mounted over its configuration directory.
+    Returns the path of that copy on the host."""
     need_namespaces("--pid", "--mount", "--fork")
     own = shutil.copytree(haproxy.folder, scene.path("volume"))
     haproxy.run(inside=[*CONTAINER, *AS_ROOT, "sh", "-c", f'mount --bind {own} {haproxy.folder} && exec "$@"', "sh",
@@ -191,7 +196,7 @@ def test_the_files_of_a_haproxy_in_a_container_are_found_from_its_host(scene):
     haproxy.second.write_text(haproxy.healthy)
     os.utime(haproxy.second, (0, 0))
     sidecar = scene.sidecar(haproxy, start=False)
-    sidecar.inside = keeping("sys_ptrace")  # To look into the root of another user's process.
+    sidecar.inside = keeping("sys_ptrace")  # The sidecar needs this to read /proc/PID/root of another user's process.
     check_fault_is_reported(haproxy, sidecar.start())
 
 
@@ -199,7 +204,8 @@ def test_the_files_of_a_haproxy_in_a_container_are_found_from_its_host(scene):
 def test_files_in_another_container_are_not_checked_until_the_setting_names_them(scene):
     haproxy = Setup(scene)
     own = in_container(scene, haproxy)
-    haproxy.second.write_text(f"backend other\n    {FAULT}\n")  # Under the same path, and not HAProxy's.
+    # The sidecar sees this file at the same path where HAProxy sees its own, different file.
+    haproxy.second.write_text(f"backend other\n    {FAULT}\n")
     sidecar = contained_sidecar(scene, haproxy, "first")
     scene.task(sidecar, "a")
     haproxy.wait_in_rotation("a")
@@ -210,7 +216,8 @@ def test_files_in_another_container_are_not_checked_until_the_setting_names_them
     check("setup" not in found[0], "doctor prints what is meant for itself")
     sidecar.kill()
 
-    haproxy.second.write_text(haproxy.healthy)  # Nothing tells this one from HAProxy's.
+    # This file has the same backends as HAProxy's private copy, so the sidecar cannot detect that they differ.
+    haproxy.second.write_text(haproxy.healthy)
     sidecar = contained_sidecar(scene, haproxy, "second")
     check("its own copy is not checked" in doctor_in_container(sidecar).stdout, "a guess is taken for a fact")
     sidecar.kill()
@@ -224,7 +231,7 @@ def test_files_in_another_container_are_not_checked_until_the_setting_names_them
 
 @test()
 def test_a_process_that_only_has_haproxys_number_is_not_taken_for_it(scene):
-    """Each of the two is process 1 of its own namespace, and a TCP socket does not say who is behind it."""
+    """Both HAProxies have pid 1 in their own namespaces, and a TCP runtime socket does not identify its process."""
     need_namespaces("--pid", "--mount", "--fork")
     haproxy, other, port = Setup(scene), Setup(scene, name="other", fault=""), free_port()
     haproxy.add_global(f"stats socket ipv4@127.0.0.1:{port} level admin")
@@ -271,10 +278,10 @@ def test_what_is_no_regular_file_holds_nothing_up(scene):
         sidecar.kill()
 
 
-# --- The reader against HAProxy's own reading
+# --- The following test compares shoal's configuration parser with HAProxy's.
 
 def tricky_lines(rng, depth=0):
-    """Conditional blocks around `backend` lines whose names are made of quotes, escapes and variables."""
+    """Returns random `.if` blocks around `backend` lines whose names contain quotes, escapes and variables."""
     def condition(level=0):
         kind = rng.randrange(8 if level < 3 else 4)
         if kind >= 4:
@@ -307,7 +314,8 @@ def tricky_lines(rng, depth=0):
 
 @test(seconds=120)
 def test_the_reader_sees_the_backends_that_haproxy_sees_in_tricky_files(scene):
-    """shoal takes the files of haproxy.config_paths only if they have exactly the backends that HAProxy has."""
+    """shoal rejects haproxy.config_paths unless the files have exactly the running HAProxy's backends. Any backend that
+    shoal parses differently therefore shows up as a finding of `shoal doctor`."""
     seed = SEED
     scene.say(f"seed {seed}")
     rng, seen = random.Random(seed), 0
@@ -330,7 +338,7 @@ def test_the_reader_sees_the_backends_that_haproxy_sees_in_tricky_files(scene):
     check(seen > 50, f"only {seen} backends were compared")
 
 
-# --- The written file among others
+# --- In the following tests, the sidecar generates one of several files that HAProxy loads.
 
 def written(scene, haproxy, config_file=None, **more):
     template = pathlib.Path(scene.path("backend.template"))
@@ -358,7 +366,7 @@ def test_a_file_in_a_directory_is_checked_with_the_others_and_written(scene):
     check(not sidecar.log.find(REFUSED), "the file was refused at first")
     check(not sidecar.log.find("a reload may cost|an old process of HAProxy may stay|-sf costs"),
           "lines are missed that another file has")
-    # Good alone, and not beside the others.
+    # This template is valid by itself, but not together with HAProxy's other files.
     template.write_text(f"frontend alone\n    bind 127.0.0.1:{free_port()}\nbackend renamed\n{MARKER}")
     sidecar.log.wait_for(REFUSED, 15)
     check("renamed" not in haproxy.second.read_text(), "HAProxy could not start with the file")

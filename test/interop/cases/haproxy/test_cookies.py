@@ -1,4 +1,4 @@
-"""Who has a cookie, or waits in a pool's queue, when servers come."""
+"""Tests what happens to clients with sticky cookies, and to queued requests, when the sidecar adds servers."""
 import re
 import threading
 import time
@@ -11,7 +11,8 @@ USERS = 40
 
 
 class SlowRelay(Relay):
-    """HAProxy is told of one server after the other, as when it has much to do: what lies between them is seen."""
+    """Relays the sidecar's commands to HAProxy with a pause after each server, as if HAProxy were busy. Requests then
+    arrive while only some of the servers exist."""
 
     def _to_haproxy(self, near, far):
         rest = b""
@@ -21,7 +22,7 @@ class SlowRelay(Relay):
                 for line in whole:
                     far.sendall(line + b"\n")
                     if line.startswith(b"add ") or re.search(rb"weight \d\d", line):
-                        time.sleep(0.02)  # The delay under test, not a wait for anything.
+                        time.sleep(0.02)
         except OSError:
             pass
         self._shut(far)
@@ -42,7 +43,7 @@ def test_users_with_cookies_keep_their_server_when_haproxy_restarts(scene):
 
         def come_back(user):
             begin.wait(20)
-            while True:  # From the first moment on at which somebody listens.
+            while True:  # Retry rapidly, so that the request arrives as soon as HAProxy listens.
                 try:
                     return ask(haproxy.http_port, user[1])[0]
                 except ConnectionRefusedError:
@@ -87,7 +88,7 @@ def test_a_cookie_without_dynamic_keeps_clients_too_also_over_a_restart(scene):
     proxy = scene.sidecar(haproxy)
     tasks = [scene.task(proxy, f"web-{i}") for i in range(3)]
     haproxy.wait_in_rotation(*(t.name for t in tasks))
-    # No server has a value until the sidecar has seen that.
+    # The servers get cookie values only after the sidecar has noticed that they lack them.
     wait_until(lambda: len(ask(haproxy.http_port)[1]) > len("SRV="), 10, "a cookie with a value")
     users = [ask(haproxy.http_port) for _ in range(12)]
     check(len({cookie for _, cookie in users}) == 3, f"not a cookie for each server: {users}")

@@ -1,4 +1,5 @@
-"""A task stops when a new HAProxy process has taken its server from the written file, and the sidecar does not know."""
+"""Tests stopping a task just after a reload that the sidecar has not noticed yet. The new HAProxy process has loaded
+the task's server from the generated haproxy.cfg, so the drain must wait for that process's requests."""
 import os
 import pathlib
 import re
@@ -14,7 +15,8 @@ CONFIRMED = '"event":"sidecar confirms the drain"'
 
 
 def check_drain_waits(scene, port, task, frozen_sidecar):
-    """The sidecar finds the departure waiting when it wakes, before it has looked at HAProxy."""
+    """Stops the task during a request, and checks that the drain waits for the request. The frozen sidecar is resumed
+    only after the stop, so it receives the task's drain request before it queries HAProxy again."""
     held = HeldRequest(scene, port)
     task.signal(signal.SIGTERM)
     task.log.wait_for('"event":"stop requested"', 20)
@@ -55,7 +57,8 @@ def test_a_task_is_not_told_drained_just_after_somebody_else_has_loaded_its_serv
     sidecar = scene.sidecar(haproxy, more=written.settings("render"))
     task = scene.task(sidecar, "task")
     sidecar.log.wait_for('configuration file is written.*"servers":1', 20)
-    sidecar.command("servers")  # It has finished that turn.
+    # A response proves that the sidecar has finished the event loop iteration that logged the write.
+    sidecar.command("servers")
     freeze(sidecar.pid)
     signal_reload(haproxy.pid)
     wait_until(haproxy.servers, 20, "the new process")

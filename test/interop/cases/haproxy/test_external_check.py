@@ -1,4 +1,5 @@
-"""A pool whose checks end HAProxy, beside others."""
+"""Tests backends with `option external-check`, where adding a health-checked server at run time crashes HAProxy. The
+other backends must keep working."""
 import itertools
 import pathlib
 
@@ -15,7 +16,7 @@ EXTERNAL = PLAIN + OPTION
 GLOBAL = ("external-check", "insecure-fork-wanted", "noepoll")
 CHECKED = {"task": {"backend": "checked"}}
 REFUSAL = "would crash HAProxy.*server-template"
-# HAProxy dies at the add or when the check begins, as its threads will have it.
+# Depending on thread timing, HAProxy crashes either at `add server` or when the server's check starts.
 SAID = "HAProxy has died twice when it (began to check the|got) servers of this pool"
 
 
@@ -66,7 +67,8 @@ def test_reloads_add_external_checks_give_them_slots_and_remove_them(scene):
     haproxy.reload()
     wait_until(lambda: any(slot.in_rotation for slot in haproxy.servers("checked")), 20, "a slot in rotation")
     check(len(haproxy.servers("checked")) == 2, "a server was added beside the slots")
-    config.write_text(plain + OPTION + "    option httpchk\n")  # The last one counts.
+    # `option httpchk` overrides the earlier `option external-check`.
+    config.write_text(plain + OPTION + "    option httpchk\n")
     haproxy.reload()
     haproxy.wait_in_rotation("web", pool="checked")
 
@@ -96,7 +98,7 @@ def test_servers_do_not_wait_for_ever_for_a_configuration_that_cannot_be_asked_f
 
 @test(seconds=120)
 def test_a_pool_with_external_checks_does_not_take_the_others_down_for_ever(scene):
-    """The sidecar cannot read a configuration that HAProxy has from its standard input."""
+    """HAProxy reads its configuration from stdin, so the sidecar cannot see the option and learns only from crashes."""
     haproxy = external(scene)
 
     def start():
@@ -110,7 +112,7 @@ def test_a_pool_with_external_checks_does_not_take_the_others_down_for_ever(scen
     while not proxy.log.find(SAID):
         wait_until(lambda: not haproxy.running() or proxy.log.find(SAID), 25, f"HAProxy's death after {deaths} others")
         if not haproxy.running():
-            scene.programs.remove(haproxy.program)  # Its crash is what the test is about.
+            scene.programs.remove(haproxy.program)  # The crash is expected, so it must not fail the test.
             deaths += 1
             check(deaths <= 4, "HAProxy dies again and again")
             start()

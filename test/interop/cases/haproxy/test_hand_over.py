@@ -1,4 +1,5 @@
-"""Requests that wait in a HAProxy that is replaced go on to the same backend of the next process."""
+"""Tests the hand-over, by which the old HAProxy process forwards waiting requests to the new process after a reload.
+Each request must reach the backend that it was waiting for."""
 import pathlib
 import time
 

@@ -1,4 +1,5 @@
-"""What HAProxy 3.3 and 3.4 have added: backends at run time, `healthcheck` sections, `chroot auto`, shared counters."""
+"""Tests shoal with the features that HAProxy 3.3 and 3.4 added: backends created at run time, `healthcheck` sections,
+`chroot auto`, and counters in shared memory."""
 import csv
 import pathlib
 import re
@@ -34,7 +35,7 @@ def edit(haproxy, pattern, replacement):
 
 
 def routing_to_late(scene):
-    """A HAProxy that sends all requests to a backend that is not in its file."""
+    """Starts a HAProxy that routes all requests to the backend LATE, which its configuration file does not define."""
     need_3_4()
     haproxy = ReloadedHAProxy(scene, BY_MASTER[1], extra_backends=FOR_LATE)
     return edit(haproxy, f"default_backend {POOL}", f"use_backend %[str({LATE})]").start()
@@ -105,7 +106,7 @@ def test_a_backend_that_is_deleted_and_added_again_is_judged_anew(scene):
 
 @test()
 def test_a_task_for_a_disabled_backend_does_not_crash_haproxy(scene):
-    """With the default algorithm, HAProxy divides by zero for a server that is added there."""
+    """With the default `balance` algorithm, HAProxy divides by zero when a server is added to a disabled backend."""
     haproxy = scene.haproxy(extra_backends="backend off\n    disabled\n")
     sidecar = scene.sidecar(haproxy)
     scene.task(sidecar, "a", more={"task": {"backend": "off"}}).log.wait_for("`off` is `disabled`", 20)
@@ -127,7 +128,8 @@ def test_shares_under_the_default_balance_are_not_said_to_be_of_hash_keys(scene)
 
 
 def waits_for_its_healthcheck(scene, lines, **settings):
-    """The worker does not answer its first check in time to be marked down, so only shoal keeps requests away."""
+    """Checks that a new server stays out of rotation until its first health check passes. The worker hangs during that
+    check, so HAProxy does not mark the server down, and only shoal can keep requests away."""
     need_3_4()
     haproxy = HAProxy(scene, extra_backends=f"    timeout check 30s\n    {lines}\n{HEALTHCHECK}")
     hang = pathlib.Path(scene.path("hang"))
@@ -179,7 +181,7 @@ def test_with_chroot_auto_the_file_is_read_and_an_abstract_socket_hands_requests
 
 @test()
 def test_a_waiting_request_for_a_backend_that_the_reload_disables_reaches_no_other(scene):
-    """`use_backend` passes such a backend over."""
+    """`use_backend` normally skips a disabled backend, which would send the request to `default_backend`."""
     need_3_4()
     haproxy = ReloadedHAProxy(scene, BY_MASTER[1], pools=HTTP_BACKENDS).start()
     edit(haproxy, "(?m)^frontend next.*\n", r"\g<0>    default_backend web\n")
@@ -201,7 +203,8 @@ def test_counters_that_outlive_a_reload_are_not_counted_twice(scene):
     haproxy.wait_in_rotation("a")
 
     def send_until_counted_beyond(count):
-        """Requests before the first reading of a process are not counted."""
+        """Sends requests until the sidecar's metric exceeds `count`. A fixed number would not do, because the metric
+        omits the requests from before the sidecar first reads a process's counters."""
         wait_until(lambda: send(haproxy, 1) or counted(port, POOL) > count, 30, f"over {count} requests", every=0.02)
 
     def started():

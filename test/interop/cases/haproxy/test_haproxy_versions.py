@@ -1,4 +1,4 @@
-"""The table of HAProxy's versions in haproxy-versions.md: the installed one is asked each question that stands there."""
+"""Tests the installed HAProxy against each row of the version table in docs/reference/haproxy-versions.md."""
 import contextlib
 import os
 import re
@@ -14,7 +14,7 @@ TABLE_HEAD = "| asked of HAProxy |"
 
 
 def table():
-    """question -> {minor version: answer}"""
+    """Parses the manual's table into {row title: {HAProxy version: documented behaviour}}."""
     with open(os.path.join(ROOT, "docs", "reference", "haproxy-versions.md"), encoding="utf-8") as f:
         rows = f.read().partition(TABLE_HEAD)[2].partition("\n\n")[0].splitlines()
     check(rows, "haproxy-versions.md has no such table")
@@ -35,7 +35,8 @@ class QuestionedHAProxy:
         return self.haproxy.tell(f"add server {POOL}/{name} 127.0.0.1:{port} {options}")
 
     def delete_with_an_idle_connection(self):
-        """Maintenance closes those that are idle; a request that ends afterwards leaves one before 3.3."""
+        """Returns how `del server` handles an idle connection. Entering maintenance closes idle connections, so the
+        request has to finish afterwards. Since 3.3, HAProxy closes that request's connection too."""
         with KeptConnections() as worker, socket.create_connection(("127.0.0.1", self.haproxy.http_port), 5) as client:
             self.add("idle", worker.port, "pool-max-conn 10 pool-purge-delay 60s")
             self.haproxy.tell(f"enable server {POOL}/idle")
@@ -82,7 +83,7 @@ class QuestionedHAProxy:
     def default_balance(self):
         head, row = self.haproxy.tell("show stat plain 2 -1").splitlines()
         shown = dict(zip(head.split(","), row.split(",")))["algo"]
-        return "`random`" if shown == "unknown" else f"`{shown}`"  # `show stat` has no name for that one.
+        return "`random`" if shown == "unknown" else f"`{shown}`"  # `show stat` reports `random` as "unknown".
 
     def adds_a_backend(self):
         said = self.haproxy.tell("experimental-mode on; add backend late from common")
@@ -94,7 +95,7 @@ class QuestionedHAProxy:
 
 
 class KeptConnections:
-    """A worker that keeps its connections open, and counts them. `hold`: no answer before it is set."""
+    """Serves HTTP with keep-alive and counts its connections. If `hold` is an Event, responses wait until it is set."""
 
     def __init__(self):
         self.connections, self.hold, self.has_ended = 0, None, False

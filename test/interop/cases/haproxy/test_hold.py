@@ -1,4 +1,5 @@
-"""packaging/hold.lua and its line in packaging/haproxy.cfg, on HAProxy alone."""
+"""Tests the hold, which makes requests wait while their backend has no servers. The hold consists of packaging/hold.lua
+and a rule in packaging/haproxy.cfg. These tests run HAProxy without shoal."""
 import collections
 import re
 import select
@@ -11,7 +12,8 @@ BACKENDS, CLIENTS = 60, 100
 
 
 def haproxy_with_server(scene, backends, server, balance=None):
-    """Each backend has the server `one`, which HAProxy answers for itself; /slow takes it 10 s."""
+    """Starts a HAProxy in which each backend has a server named `one`, with the options `server`. That server is a
+    frontend of the same HAProxy, which takes 10 s to respond to /slow."""
     port = free_port()
     haproxy = HAProxy(scene, pools=backends, balance=balance, extra_backends=f"""
 frontend worker
@@ -37,7 +39,7 @@ def send(client, backend, path="/"):
 
 @test(seconds=60)
 def test_no_request_fails_while_haproxy_puts_the_first_server_into_its_hash_ring(scene):
-    """One thread has counted the server in `nbsrv` by then, and the others cannot choose it yet."""
+    """Guards against a race in which `nbsrv` already counts a new server, but other threads cannot select it yet."""
     backends = [f"b{number}" for number in range(BACKENDS)]
     haproxy = haproxy_with_server(scene, backends, "weight 0", balance="uri\n    hash-type consistent")
     statuses = collections.Counter()
@@ -45,7 +47,8 @@ def test_no_request_fails_while_haproxy_puts_the_first_server_into_its_hash_ring
         clients = [connect(haproxy) for _ in range(CLIENTS)]
         with socket.socket(socket.AF_UNIX) as runtime:
             runtime.connect(haproxy.socket)
-            for number, client in enumerate(clients):  # Some wake up in the hold at that moment, and some arrive.
+            # Enable the server partway through, while some requests are waiting and others are still arriving.
+            for number, client in enumerate(clients):
                 if number == CLIENTS * 3 // 4:
                     runtime.sendall(f"set server {backend}/one weight 256\n".encode())
                 send(client, backend)
@@ -63,9 +66,9 @@ def test_a_request_for_a_full_server_is_queued_and_not_held(scene):
         def column(number):
             return haproxy.tell("show stat web 2 -1").splitlines()[1].split(",")[number]
         send(first, "web", "/slow")
-        wait_until(lambda: column(30) == "1", 5, "the first request at the server")  # lbtot
+        wait_until(lambda: column(30) == "1", 5, "the first request at the server")  # Column 30 is lbtot.
         send(second, "web")
-        wait_until(lambda: column(2) == "1", 4, "the second in the queue, before a hold would end")  # qcur
+        wait_until(lambda: column(2) == "1", 4, "the second in the queue, before a hold would end")  # Column 2 is qcur.
 
 
 @test(seconds=30)
@@ -95,7 +98,8 @@ frontend echo
 
 
 def held_by_a_slow_haproxy(scene, mode, server_port):
-    """HAProxy loses 30 ms right before the hold, as on a busy machine. Returns it and a client that is held."""
+    """Starts a HAProxy that blocks for 30 ms just before the hold's rule, as it might on a busy machine. Returns the
+    HAProxy and a client that is waiting in the hold."""
     port, rule = free_port(), {"tcp": "tcp-request content", "http": "http-request"}[mode]
     with open(scene.path("slow.lua"), "w", encoding="ascii") as f:
         f.write('core.register_action("slow", { "tcp-req", "http-req" }, function() os.execute("sleep 0.03") end)\n')
@@ -110,7 +114,7 @@ listen held
     server one 127.0.0.1:{server_port} disabled
 """).add_global("insecure-fork-wanted", f"lua-load {scene.path('slow.lua')}").start()
     client = socket.create_connection(("127.0.0.1", port), 15)
-    if mode == "http":  # Over TCP it waits for a greeting: whatever it sent would wake the hold.
+    if mode == "http":  # The TCP client sends nothing, because any data would wake up the hold's Lua code.
         send(client, "held")
     wait_until(lambda: "lua.shoal_hold" in haproxy.tell("show sess all"), 4, "the client in the hold")
     return haproxy, client

@@ -1,4 +1,4 @@
-"""Clients whose idle connections stay with a HAProxy process that has been told to stop."""
+"""Tests clients that keep an idle connection to the old HAProxy process during a reload or a soft stop."""
 import http.client
 import pathlib
 import signal
@@ -10,8 +10,10 @@ from rig.clients import COOKIES
 from rig.haproxy.reloads import BY_HAND, BY_MASTER, ReloadedHAProxy
 from rig.haproxy.written_file import Reloading
 
+# An old HAProxy process uses its own servers for this long after the sidecar last confirmed that they are valid.
+# After that, it forwards requests to the new process.
 LEASE_SECONDS = 2
-# Run twice, they would deny the request, or double a header.
+# These rules deny the request or duplicate a header if both the old and the new process run them.
 RULES = """\
     http-request deny unless { req.hdr(Authorization) -m found }
     http-request del-header Authorization
@@ -21,7 +23,7 @@ RULES = """\
 
 
 class KeptClient:
-    """One connection, with a first request on it, and the cookie that it got."""
+    """Opens a keep-alive connection, sends a first request on it, and remembers the response's cookie."""
 
     def __init__(self, haproxy):
         self._connection = http.client.HTTPConnection("127.0.0.1", haproxy.http_port, timeout=20)
@@ -30,7 +32,7 @@ class KeptClient:
         self._connection.auto_open = False
 
     def ask(self, method="GET", **headers):
-        """The worker that answers, or else the status."""
+        """Sends a request, and returns the name of the worker that responded, or the status if no worker did."""
         self._connection.request(method, "/", b"x" if method == "POST" else None,
                                  {"Authorization": "x", "Cookie": f"a=1; {self.cookie}", **headers})
         self.response = self._connection.getresponse()
@@ -47,7 +49,8 @@ def with_lines(haproxy, lines):
 
 
 def replace_the_task(scene, haproxy, sidecar, reload):
-    """Another service takes the address of the old task."""
+    """Replaces the backend's task after a reload, and then gives the old task's address to another service. Checks that
+    clients that connected before the reload reach the new task."""
     address = f"127.0.0.1:{free_port()}"
     old = scene.task(sidecar, "old", more={"task": {"listen": address}})
     haproxy.wait_in_rotation("old")
@@ -92,7 +95,8 @@ def test_idle_clients_reach_the_new_tasks_after_a_reload_that_no_sidecar_saw(sce
 
 
 def clients_with_cookies(scene, way):
-    """Three clients for each of three tasks, sorted so that round robin would not keep them there."""
+    """Starts three tasks, with three keep-alive clients each. The clients are sorted by worker, so that plain round
+    robin cannot pass for cookie persistence."""
     haproxy = with_lines(ReloadedHAProxy(scene, way), COOKIES)
     sidecar = scene.sidecar(haproxy, socket_path=f"master@{haproxy.master_socket}" if way in BY_MASTER else None)
     tasks = {name: scene.task(sidecar, name) for name in "abc"}

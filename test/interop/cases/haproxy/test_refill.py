@@ -1,4 +1,5 @@
-"""What clients and health checks meet while the sidecar restores the servers after a reload, and right after it."""
+"""Tests requests and health checks during and just after a refill, in which the sidecar restores HAProxy's servers
+after a reload."""
 import contextlib
 import pathlib
 import socket
@@ -16,7 +17,8 @@ CHECK = "check inter 1s rise 2 fall 50"
 
 
 def slow_socket(scene, haproxy):
-    """A runtime socket that takes 50 ms for each weight, as on a busy machine."""
+    """Starts a relay to HAProxy's runtime socket, and returns the relay's path. The relay delays each weight change by
+    50 ms to simulate a busy machine."""
     def answer(upstream, client):
         with contextlib.suppress(OSError):
             while part := upstream.recv(65536):
@@ -111,7 +113,8 @@ def test_a_refill_is_awaited_beside_a_static_backup_if_haproxy_starts_held(scene
 
 
 def one_failed_check_after_a_reload(scene, haproxy, settings, before_reload=lambda: None):
-    """Every check of the second process fails."""
+    """Reloads HAProxy with a health check that always fails. Checks that the first failure does not take a previously
+    healthy server out of rotation."""
     sidecar = scene.sidecar(haproxy.start(), more={"haproxy": {"server_options": CHECK, **settings}})
     scene.task(sidecar, "t")
 

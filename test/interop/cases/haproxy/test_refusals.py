@@ -1,5 +1,5 @@
-"""What keeps a task out of a HAProxy because of how that one is configured: said when it is connected, by `shoal health
---ready`, and to the task, with the cause and what to change."""
+"""Tests HAProxy configurations that keep a task out of rotation. The sidecar's log, `shoal health --ready` and the
+task's log must give the cause and the fix."""
 import os
 import pathlib
 import re
@@ -12,7 +12,7 @@ RING = "\nbackend ring\n    balance source\n"
 
 
 def own_certificate(scene):
-    """A file that HAProxy could read, and has not been told of at its start."""
+    """Creates a self-signed certificate that HAProxy's configuration does not mention, and returns its path."""
     path = scene.path("ca.pem")
     words = ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", scene.path("key.pem"), "-out", path,
              "-days", "2", "-subj", "/CN=test"]
@@ -21,7 +21,7 @@ def own_certificate(scene):
 
 
 def not_ready(sidecar):
-    """Why `shoal health --ready` is red; empty while it is green."""
+    """Returns the error from `shoal health --ready`, or "" if the sidecar is ready."""
     try:
         sidecar.command("health", "--ready")
         return ""
@@ -30,7 +30,7 @@ def not_ready(sidecar):
 
 
 def wait_for_reason(sidecar, *words):
-    """The sidecar's log and its health name them all, before any task has come."""
+    """Waits until both `shoal health --ready` and the sidecar's log contain every string in `words`."""
     wait_until(lambda: all(w in not_ready(sidecar) for w in words), 10, f"health --ready with {words}")
     line = sidecar.log.wait_for("HAProxy's configuration keeps tasks out", 5)
     check(all(w in line for w in words), f"the log does not say {words}: {line}")
@@ -70,14 +70,14 @@ def test_a_static_balance_is_named_with_the_one_line_that_cures_it(scene):
 
 @test(seconds=60)
 def test_a_ca_file_that_haproxy_has_not_loaded_is_named_and_the_cure_works(scene):
-    """Debian's configuration has `chroot`; HAProxy opens no file after its start without it either."""
+    """HAProxy cannot open a CA file after it has started, with or without the `chroot` of Debian's configuration."""
     ca = own_certificate(scene)
     haproxy = scene.haproxy()
     more = {"haproxy": {"server_options": f"ssl verify required ca-file {ca}"}}
     proxy = scene.sidecar(haproxy, more=more)
     wait_for_reason(proxy, ca, "has not loaded", "`disabled`")
     wait_told(scene.task(proxy, "one"), ca, "has not loaded")
-    # What the message says to do. The jail holds nothing, as Debian's does.
+    # Apply the fix that the message suggests. It has to work with an empty chroot directory like Debian's.
     haproxy.kill()
     os.mkdir(scene.path("jail"))
     haproxy.as_root().add_global(f"chroot {scene.path('jail')}")
@@ -90,7 +90,7 @@ def test_a_ca_file_that_haproxy_has_not_loaded_is_named_and_the_cure_works(scene
 
 @test(seconds=60)
 def test_tls_files_that_are_loaded_through_the_runtime_socket_end_the_fault(scene):
-    """HAProxy starts without any file of either kind. One path serves as both."""
+    """HAProxy starts with no CA file and no client certificate loaded. The test uses the same path for both."""
     path = own_certificate(scene)
     certificate, key = (pathlib.Path(each).read_text("ascii") for each in (path, scene.path("key.pem")))
     haproxy = scene.haproxy()

@@ -1,4 +1,5 @@
-"""A request to reload takes effect once, with the newest template, whatever the sidecar or the master is busy with."""
+"""Tests that each request to reload HAProxy causes exactly one reload, with the latest template of haproxy.cfg. Also
+covers requests that arrive while the sidecar hangs or HAProxy's master is still starting."""
 import os
 import pathlib
 import shutil
@@ -12,7 +13,7 @@ from rig.haproxy.written_file import Written
 
 
 class Edited(Written):
-    """Its HAProxy tells clients which edit of the template it has loaded."""
+    """Adds a frontend to the template whose response shows which edit of the template HAProxy has loaded."""
 
     def __init__(self, scene):
         super().__init__(scene)
@@ -57,7 +58,8 @@ def edit_and_reload(scene, mode):
         parent.shoal.signal(number)
         edited.wait_served(number.name)
         check_reloads(parent, count)
-    parent.shoal.signal(signal.SIGHUP)  # The same template: a certificate may be new.
+    # SIGHUP reloads even if the template is unchanged, because a certificate may have changed.
+    parent.shoal.signal(signal.SIGHUP)
     check_reloads(parent, 3)
     edited.edit("broken", "    balanse random\n")
     parent.shoal.signal(signal.SIGHUP)
@@ -94,7 +96,8 @@ def test_sighup_reloads_despite_a_hung_sidecar_and_the_next_one_renders_the_edit
 
 
 def reload_a_starting_master(scene, inside=()):
-    """Up to 3.0 a master executes argv[0] again once its worker runs. Here that waits for a file."""
+    """Checks that a reload is not lost while HAProxy's master is starting. Up to 3.0, the master re-executes argv[0]
+    after it forks its worker. Here argv[0] is a wrapper that blocks this step until the file `released` exists."""
     edited = Edited(scene)
     program, released = pathlib.Path(scene.path("slow-master")), pathlib.Path(scene.path("released"))
     program.write_text(f"""#!{PYTHON} -S
@@ -111,7 +114,7 @@ os.execvp("haproxy", sys.argv)
     sidecar = scene.sidecar(edited.haproxy, more=edited.settings(
         "reload", reload_command=["sh", "-c", f"kill -USR2 {master}"]))
     wait_until(lambda: "string second" in edited.text(), 20, "the edit in the file")
-    time.sleep(0.6)  # The delay under test.
+    time.sleep(0.6)  # Keep the master blocked while the sidecar tries to reload.
     released.touch()
     edited.wait_served("second")
     check(not sidecar.log.find("HAProxy is not reloaded"), sidecar.log.tail())

@@ -1,4 +1,5 @@
-"""A reload keeps all of a server's state, as a state file does for `server` lines."""
+"""Tests that the sidecar preserves each server's state across a HAProxy reload, as `server-state-file` does for static
+servers."""
 import collections
 import http.server
 import os
@@ -13,11 +14,12 @@ from rig.haproxy.reloads import ReloadedHAProxy
 from rig.haproxy.written_file import Reloading
 
 WAY = "SIGUSR2 to the master"
-SELDOM = {"haproxy": {"reconcile_interval": "60s"}}  # So a change by hand is not seen before the reload.
+# The sidecar polls HAProxy so rarely that it does not notice a manual change before the reload.
+SELDOM = {"haproxy": {"reconcile_interval": "60s"}}
 
 
 def start(scene, lines="", global_lines=(), **options):
-    """A HAProxy with further lines in its backend."""
+    """Starts a HAProxy with `lines` appended to its backend section."""
     return ReloadedHAProxy(scene, WAY, extra_backends=lines, **options).add_global(*global_lines).start()
 
 
@@ -29,12 +31,12 @@ def serve(scene, proxy, *names, **options):
 
 
 def at(address):
-    """Settings for a task with an address of its own."""
+    """Returns the settings that make a task gossip and listen on the IP address `address`."""
     return {"gossip": {"bind": f"{address}:{free_port()}"}, "task": {"listen": f"{address}:0"}}
 
 
 def answers(haproxy, count=20, path="/"):
-    """Who answers so many requests at once; the status where it is not 200."""
+    """Sends `count` concurrent requests. Counts the responses by worker name, or by status if the status is not 200."""
     def one(_):
         status, headers, _ = http_get(haproxy.http_port, path, 30)
         return headers["x-worker"] if status == 200 else status
@@ -48,7 +50,7 @@ def check_served_by(haproxy, *names):
 
 
 def stat(haproxy, node, column):
-    """Of `show stat`; None while the server is not there."""
+    """Returns one `show stat` column of the server of `node`, or None if HAProxy lacks that server."""
     head, *rows = haproxy.tell(f"show stat {POOL} 4 -1").splitlines()
     row = next((row for row in rows if f",shoal-{node}-" in row), None)
     return row and dict(zip(head.split(","), row.split(",")))[column]
@@ -130,7 +132,8 @@ def answer_checks(address, port, status):
 
 
 def replica_gets_no_request(scene, haproxy, more=None):
-    """The first check of an added server comes a `downinter` after it: long enough to be seen."""
+    """Checks that a new server that fails its health check never gets a request. HAProxy first checks an added server
+    after `downinter`, so the test has 3 s to catch a server that was enabled too early."""
     port = free_port()
     answer_checks("127.0.0.2", port, 200)
     answer_checks("127.0.0.3", port, 503)
@@ -169,7 +172,7 @@ def test_reload_keeps_a_server_down_that_stands_in_the_written_file(scene):
 
 
 def check_bound_clients_stay(haproxy, proxy, users, ask_as):
-    """`users`: (who served, what binds the client)."""
+    """Checks that sticky clients keep their servers through a drain and reloads. `users` lists (worker, cookie)."""
     check({who for who, _ in users} == {"a", "b", "c"}, f"not all servers have clients: {users}")
     proxy.command("drain", "b")
     wait_state(haproxy, "b", 8, 0)
@@ -220,7 +223,7 @@ def test_reload_keeps_a_drained_server_for_the_clients_in_its_stick_table(scene)
     users = [(ask(haproxy.http_port, f"user={i}")[0], f"user={i}") for i in range(12)]
     proxy.command("drain", "b")
     wait_state(haproxy, "b", 8, 0)
-    # HAProxy hands its tables on only once it has given up learning them from others.
+    # HAProxy passes its stick tables to a new process only after its own initial sync with its peers has timed out.
     wait_until(lambda: int(haproxy.info().get("Uptime_sec", 0)) > 10, 30, "HAProxy's first ten seconds")
     haproxy.reload()
     wait_until(lambda: "used:12" in haproxy.tell("show table"), 20, "the stick table in the new process")
@@ -282,14 +285,14 @@ def slots_stay(scene, has_state_file):
                 if s.weight and (s.port > 1 or s.in_rotation)}
 
     proxy = scene.sidecar(haproxy)
-    # One after the other, so that the first slot is the one that is left.
+    # Start the tasks in turn, so that they fill the `server-template` slots in order. Stopping t0 then frees slot 1.
     tasks = [serve(scene, proxy, f"t{i}", more=at(f"127.0.0.{i + 2}"))[0] for i in range(4)]
     dump()
     check(tasks[0].stop() == 0, "the first task did not end with 0")
     set_state(haproxy, "shoal-3", "maint")
     before = used()
     check({name for name, *_ in before} == {"shoal-2", "shoal-3", "shoal-4"}, f"{before}")
-    for reloads in (1, 2):  # First with a state file that is out of date.
+    for reloads in (1, 2):  # In the first round, the state file is out of date.
         for _ in range(reloads):
             haproxy.reload()
         wait_until(lambda: used() == before, 15, f"the slots as they were: {before}")
@@ -303,7 +306,7 @@ def test_reload_keeps_each_task_in_its_slot(scene):
     haproxy, proxy = slots_stay(scene, has_state_file=False)
     before = repr(haproxy.servers()[1:4])
     proxy.kill()
-    cut_off = scene.sidecar(haproxy, name="cut-off")  # No task knows its port, so it knows of no task.
+    cut_off = scene.sidecar(haproxy, name="cut-off")  # This sidecar has a new gossip port, so no task finds it.
     cut_off.log.wait_for('"event":"server in rotation"', 20)
     hold_true(lambda: repr(haproxy.servers()[1:4]) == before, 1, "the slots as they were")
     haproxy.reload()
@@ -313,7 +316,7 @@ def test_reload_keeps_each_task_in_its_slot(scene):
 @test(seconds=90)
 def test_reload_with_a_state_file_leaves_no_slot_at_the_address_of_the_template(scene):
     haproxy, proxy = slots_stay(scene, has_state_file=True)
-    proxy.kill()  # The next sidecar has nothing saved.
+    proxy.kill()  # The restarted sidecar will not know the servers' states from before the reload.
     haproxy.reload()
     proxy.start()
 
@@ -331,7 +334,7 @@ def test_reload_keeps_the_servers_that_a_restarted_sidecar_has_taken_over_withou
     proxy.command("drain", "drained")
     wait_state(haproxy, "drained", 8, 0)
     proxy.kill()
-    cut_off = scene.sidecar(haproxy, name="cut-off")  # At another port, which no task knows.
+    cut_off = scene.sidecar(haproxy, name="cut-off")  # This sidecar has a new gossip port, so no task finds it.
     wait_until(lambda: cut_off.log.count("server in rotation") >= 2, 20, "the servers taken over")
     for reloads in (1, 2):
         for _ in range(reloads):
@@ -351,15 +354,15 @@ def file_keeps_states(scene, mode):
     proxy.command("drain", "drained")
     proxy.command("maint", "wish")
     wait_until(lambda: written.text().count(" weight 0 ") == 3 and written.text().count(" disabled ") == 2, 30,
-               "the states in the file")  # `server next` has weight 0 too.
+               "the states in the file")  # The third " weight 0 " is in the template's own `server next` line.
     wait_state(haproxy, "wish", 1, 0)
     wait_state(haproxy, "hand", 1, 100)
-    proxy.kill()  # The file alone has to do it.
+    proxy.kill()  # Without a sidecar, only the generated haproxy.cfg can preserve the states.
     written.haproxy.reload()
     check_served_by(haproxy, "a")
     check(ask(haproxy.http_port, cookie)[0] == "drained", "the cookie does not lead to the drained server")
     text, pid, mark = written.text(), haproxy.serving_pid(), proxy.log.mark()
-    freeze(pid)  # The new sidecar hears the tasks before HAProxy.
+    freeze(pid)  # This makes the restarted sidecar learn of the tasks before it can query HAProxy.
     proxy.start()
     hold_true(lambda: written.text() == text, 1.8, "the file as it was")
     os.kill(pid, signal.SIGCONT)
@@ -396,7 +399,8 @@ def test_a_sidecar_that_starts_during_a_reload_keeps_the_files_maintenance(scene
     wait_until(lambda: " disabled " in written.text(), 30, "the maintenance in the file")
     proxy.kill()
     text, mark = written.text(), proxy.log.mark()
-    os.rename(written.master, f"{written.master}.away")  # A master does not listen while it starts anew.
+    # Hide the master's socket, because a master does not listen on it during a reload.
+    os.rename(written.master, f"{written.master}.away")
     proxy.start()
     hold_true(lambda: written.text() == text, 3, "the file as it was")
     os.rename(f"{written.master}.away", written.master)

@@ -1,7 +1,7 @@
-"""Every way in which a worker or a client can end a request, against what the sidecar counts.
+"""Tests how the sidecar counts requests, for every way in which a worker or a client can end a request.
 
-HAProxy has no counter for attempts that ended well. Those that it has overlap, and differ between its versions.
-"""
+The sidecar derives its counts from HAProxy's counters. HAProxy has no counter for successful attempts, and its other
+counters overlap and differ between versions."""
 import asyncio
 import csv
 import json
@@ -12,8 +12,11 @@ from rig import HAProxy, check, etcd, free_port, test, wait_until
 from rig.cli.http_port import http, sample, with_http
 from rig.haproxy.endings import Exchange, play
 
-# Each row has a backend of its own; one that begins with + shares that of the row above. The scripts' words are those
-# of rig/haproxy/endings.py. The last column has a word for each attempt: a/b where HAProxy's counters allow either.
+# Each row describes one kind of request. The columns are:
+#   backend         The options of a new backend for this row, or + to share the backend of the row above.
+#   worker, client  The steps that each side takes, as defined in rig/haproxy/endings.py.
+#   client sees     The response that the client must receive.
+#   counted as      How the sidecar must count each attempt. "a/b" means that HAProxy's counters allow either.
 TABLE = """
 backend             | worker            | client             | client sees | counted as
 # The worker answers.
@@ -125,23 +128,23 @@ tcp                 | 200 close         | all                | 200    | ok
 OPTIONS = {
     "http": ["mode http", "http-reuse never", "retry-on all-retryable-errors"],
     "tcp": ["mode tcp"],
-    "timeout": ["timeout server 4s"],  # Enough for a worker on an overloaded machine to send what it is to send.
+    "timeout": ["timeout server 4s"],  # This gives the worker time to run its steps even on an overloaded machine.
     "abortonclose": ["option abortonclose"],
     "retry": ["retries 1"],
     "redispatch": ["retries 1", "option redispatch 1"],
 }
 DEFAULTS = "\ndefaults\n balance roundrobin\n retries 0\n timeout connect 1m\n timeout client 1m\n timeout server 1m\n"
-# The attempts that each of the sidecar's counters counts.
+# Maps each of the sidecar's counters to the outcomes that it includes.
 FIELDS = {"requests": {"ok", "4xx", "error", "retry", "abort"}, "errors": {"error"}, "retries": {"retry"},
           "failures": {"error", "retry"}, "aborts": {"abort"}, "status_4xx": {"4xx"},
           "not ok": {"4xx", "error", "retry", "abort"}}
 RAW = """scur stot req_tot econ eresp wretr wredis hrsp_1xx hrsp_2xx hrsp_3xx hrsp_4xx hrsp_5xx hrsp_other cli_abrt
     srv_abrt bout""".split()
-BACKENDS_PER_SIDECAR = 60  # Only 64 have a rule, and a label in the metrics.
+BACKENDS_PER_SIDECAR = 60  # A sidecar supports traffic-split rules and metric labels for at most 64 backends.
 
 
 class Case:
-    """One backend."""
+    """Holds one backend and the rows of TABLE that use it."""
 
     def __init__(self, name, options):
         self.name, self.options, self.port = name, options.split(), free_port()
@@ -158,18 +161,20 @@ class Case:
         return "\n ".join(lines + [line for option in self.options for line in OPTIONS.get(option, ())]) + "\n"
 
     def settings(self):
-        """No health checks, and a rule so that the sides are counted."""
+        """Returns the sidecar's settings for this backend. They turn off health checks, and add a traffic-split rule so
+        that the sidecar also keeps its per-version counters."""
         return {"server_options": "no-check" + " proto h2" * ("h2-worker" in self.options), "share": "version=v2 0%"}
 
     def surprises(self):
-        """Where the table is wrong about what happened."""
+        """Returns messages about requests whose response or number of attempts differed from TABLE."""
         return sorted({f"the client saw {exchange.client_saw()} and the worker {exchange.attempts} attempts"
                        for exchange, sees, counted in self.exchanges
                        if sees not in ("any", exchange.client_saw()) or
                        exchange.attempts != (0 if "refused" in self.options else len(counted))})
 
     def bounds(self, field, version):
-        stall = "abort" if version.startswith("3.0.") else "error"  # That version blames the client.
+        # HAProxy 3.0 counts a stalled response as a client abort.
+        stall = "abort" if version.startswith("3.0.") else "error"
         attempts = [set(word.replace("stall", stall).split("/")) for _, _, words in self.exchanges for word in words]
         return (sum(kinds <= FIELDS[field] for kinds in attempts),
                 sum(bool(kinds & FIELDS[field]) for kinds in attempts))
@@ -188,7 +193,7 @@ def read_table():
 
 
 class Proxy:
-    """A HAProxy and its sidecar, whose servers are plain keys in etcd."""
+    """Runs a HAProxy and its sidecar. The servers are put directly into etcd, so no tasks are needed."""
 
     def __init__(self, scene, cluster, cases, listeners):
         self.cases, self.port, name = cases, free_port(), cases[0].name
@@ -209,7 +214,8 @@ class Proxy:
         return all(row["scur"] == "0" for row in self.stat())
 
     def faults(self):
-        """A paragraph for each case that is counted wrongly. `servers` makes the sidecar read HAProxy's counters."""
+        """Yields a message for each case that the sidecar has miscounted. Runs `shoal servers` first, because that
+        makes the sidecar read HAProxy's counters."""
         servers = json.loads(self.sidecar.command("servers", "-o", "json"))["servers"]
         metrics = http(self.port, "/metrics", timeout=20)[2].splitlines()
         shares = json.loads(http(self.port, "/v1/shares", timeout=20)[2])["backends"]
@@ -232,7 +238,8 @@ class Proxy:
 
 
 def counters(backend, traffic, side, metrics):
-    """(source, field, count, how many attempts have left its window, as on a slow machine)"""
+    """Yields (source, field, count, aged) for each counter. `aged` is the number of attempts that may be missing from
+    the count because they have left its sliding time window, which happens on a slow machine."""
     metrics = "\n".join(line for line in metrics if f'"{backend}"' in line)
     aged = sum(sum(each["past_requests"][:-1]) for each in traffic if each)
     for field in ("requests", "errors", "retries", "aborts", "status_4xx"):
@@ -266,5 +273,5 @@ def test_each_ending_of_a_request_is_counted_once_and_as_what_it_was_with_server
         faults = [fault for proxy in proxies for fault in proxy.faults()]
         if not faults:
             break
-        time.sleep(1)  # Until the sidecar's next reading.
+        time.sleep(1)  # Wait for the sidecar to read HAProxy's counters again.
     check(not faults, f"{len(faults)} of {len(cases)} cases are wrong:\n" + "\n".join(faults))

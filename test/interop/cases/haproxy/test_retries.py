@@ -1,4 +1,5 @@
-"""HAProxy sends only idempotent requests twice, and none more often: as packaged, and as `shoal doctor` advises."""
+"""Tests that HAProxy sends an idempotent request at most twice, and any other request only once. Covers both the
+shipped haproxy.cfg and a file patched by `shoal doctor`."""
 import collections
 import contextlib
 import http.client
@@ -19,7 +20,8 @@ OTHERS = ("POST", "PATCH", "LOCK", "CHARGE", "GETX")
 
 
 class FailingWorker(socketserver.ThreadingTCPServer):
-    """Counts requests and answers none: it closes at /crash, and outlasts HAProxy at /slow."""
+    """Records requests and never responds. It closes the connection for /crash, and waits until HAProxy times out for
+    /slow."""
     daemon_threads, request_queue_size = True, 128
 
     def __init__(self):
@@ -36,14 +38,14 @@ class FailingWorker(socketserver.ThreadingTCPServer):
 
 
 def curl(haproxy, path, *words):
-    """The status of a request over HTTP/2."""
+    """Sends a request over HTTP/2 and returns the response's status as a string."""
     return subprocess.run(["curl", "-s", "--noproxy", "*", "--http2-prior-knowledge", "-m", "20", "-o", os.devnull,
                            "-w", "%{http_code}", *words, f"http://127.0.0.1:{haproxy.http_port}{path}"],
                           capture_output=True, text=True, timeout=30).stdout
 
 
 def patch(haproxy):
-    """Applies `shoal doctor --diff` to its file."""
+    """Applies the patch from `shoal doctor --diff` to HAProxy's configuration file."""
     def run(*argv, stdin=""):
         return subprocess.run(argv, input=stdin, cwd=haproxy.scene.dir, env=CLEAN, capture_output=True, text=True,
                               timeout=60)
@@ -54,7 +56,7 @@ def patch(haproxy):
 
 
 def check_runs(haproxy):
-    """Starts this HAProxy with a worker that fails each request."""
+    """Starts HAProxy with a worker that fails every request, and checks how often each request reaches the worker."""
     worker, config = FailingWorker(), pathlib.Path(haproxy.config)
     config.write_text(f"{config.read_text()}    timeout server 500ms\n"
                       f"    server failing 127.0.0.1:{worker.server_address[1]}\n")
@@ -72,7 +74,8 @@ def check_runs(haproxy):
     wait_until(lambda: len(worker.runs) >= sum(wanted.values()), 10, "all runs at the worker")
     runs = collections.Counter(worker.runs)
     check(runs == wanted, f"wrong numbers of runs: {sorted(runs.items() - wanted.items())}")
-    # HAProxy never takes a request over HTTP/2 for the first of its connection, and curl repeats a refused stream.
+    # HTTP/2 is a special case. HAProxy treats every HTTP/2 request as if its connection were reused, so it may refuse
+    # the stream instead of responding with an error. curl would then resend the request.
     for method, path, status, count in (("GET", "/crash", "502", 2), ("POST", "/crash", "502", 1),
                                         ("POST", "/slow", "504", 1)):
         worker.runs.clear()

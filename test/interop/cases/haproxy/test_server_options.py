@@ -1,4 +1,4 @@
-"""An added server behaves like a `server` line with the same words."""
+"""Tests that a server added at run time behaves like a `server` line in haproxy.cfg with the same options."""
 import pathlib
 import shutil
 import subprocess
@@ -19,7 +19,7 @@ frontend www
 backend web
     {backend}
 """
-# HAProxy is the worker too: it speaks TLS and the PROXY protocol, and says what it saw of the connection.
+# The worker is a second HAProxy. It responds with the source address, and whether TLS and the PROXY protocol were used.
 WORKER = """defaults
     mode http
     timeout client 10s
@@ -51,7 +51,7 @@ def start_worker(scene, sidecar, bind):
 
 
 def stat_of(haproxy, node):
-    """Its row of `show stat`, by column; {} while it has none."""
+    """Returns the `show stat` row of the server of `node` as a dict, which is empty if HAProxy lacks that server."""
     head, *rows = [line.split(",") for line in haproxy.tell("show stat web 4 -1").lstrip("# ").splitlines()]
     return next((dict(zip(head, row)) for row in rows if row[1].startswith(f"shoal-{node}-")), {})
 
@@ -100,7 +100,8 @@ def test_a_restarted_task_gets_its_keys_of_a_consistent_hash_back(scene):
     before = owners()
     check(len(set(before)) == 3, f"the keys are at {set(before)}")
     seen = set()
-    for _ in range(2):  # The servers of its earlier starts are still there, and have their ids.
+    # The servers from the task's earlier runs are not deleted yet, so their server ids are still taken.
+    for _ in range(2):
         seen |= {s.name for s in haproxy.servers()}
         tasks["two"].stop()
         tasks["two"] = start("two")
@@ -110,7 +111,7 @@ def test_a_restarted_task_gets_its_keys_of_a_consistent_hash_back(scene):
 
 
 def written(scene, backend, defaults="", **settings):
-    """A HAProxy that runs from the file that its sidecar has written."""
+    """Starts and returns a HAProxy and a sidecar that writes the servers into that HAProxy's configuration file."""
     haproxy = configured(scene, backend + "\n    # shoal: servers", defaults)
     template = shutil.copy(haproxy.config, scene.path("template"))
     return haproxy, scene.sidecar(haproxy, more={"haproxy": {"template": template, "config_file": haproxy.config,

@@ -1,5 +1,5 @@
-"""A page for the time in which a pool is empty, as packaging/haproxy.cfg shows it: nobody sees it at a reload, and
-everybody at once when the pool is really empty."""
+"""Tests the optional error page ("sorry page") in packaging/haproxy.cfg. Clients must never get the page during a
+reload, and must get it without delay when the backend really has no servers."""
 import http.server
 import re
 import threading
@@ -37,7 +37,7 @@ class SorryServer(http.server.ThreadingHTTPServer):
 
 
 def use_the_page(haproxy, port):
-    """Takes the comment signs off the lines that packaging/haproxy.cfg has for it."""
+    """Uncomments the lines for the error page in the test's copy of packaging/haproxy.cfg."""
     with open(haproxy.config, encoding="utf-8") as f:
         text = f.read()
     for pattern, line in [(r"#(http-request lua\.shoal_hold_at_start) shoal if { nbsrv\(shoal\)",

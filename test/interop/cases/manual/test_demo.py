@@ -1,4 +1,4 @@
-"""The demo of packaging/demo, with the program under test."""
+"""Runs the demo in packaging/demo with the shoal binary under test, and checks its output."""
 import os
 import re
 

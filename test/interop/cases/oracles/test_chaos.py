@@ -1,4 +1,7 @@
-"""Real programs on hosts of their own, under load, with three faults at a time. chaos/laws.py judges them."""
+"""Runs a cluster on simulated hosts under load, and injects up to three random faults at a time.
+
+Every request and fault is recorded in a ledger. Afterwards, rig/chaos/laws.py checks the ledger for violations of
+shoal's guarantees."""
 import os
 import random
 
@@ -12,28 +15,33 @@ from rig.chaos.releases import ReleaseFaults, VersionedCluster
 from rig.released import program_of
 
 SECONDS = float(os.environ.get("SHOAL_TEST_CHAOS_SECONDS", "180"))
-LEDGERS = os.environ.get("SHOAL_TEST_CHAOS_LEDGERS")  # A folder to keep them in.
+LEDGERS = os.environ.get("SHOAL_TEST_CHAOS_LEDGERS")  # If set, the ledgers are saved in this directory.
 HAS_VERSIONS = bool(os.environ.get("SHOAL_TEST_CHAOS_VERSIONS"))
 CLUSTER, FAULTS = (VersionedCluster, ReleaseFaults) if HAS_VERSIONS else (ChaosCluster, Faults)
-TO_SETTLE = 300  # The longest that the start, the last faults and the last requests take.
-WITH_VERDICT = 1.5  # Times the length of a run: a busy machine is slow to save and judge a long ledger.
+TO_SETTLE = 300  # This many seconds are allowed for startup, and for the last faults and requests to finish.
+# Time limits scale a run's length by this factor, because a busy machine is slow to save and check a long ledger.
+WITH_VERDICT = 1.5
 OF_ETCD = {"leader killed", "leader frozen", "leader moved", "member stops", "user added", "compaction", "token expiry"}
 
 
 def run_chaos(scene, binary, sidecar_settings, rounds, uses_etcd=False):
-    """`rounds`: (seconds, faults), each after the last fault of the one before."""
+    """Runs the cluster through `rounds`, a list of (seconds, faults), and returns the cluster and the ledger. A round
+    begins when the previous round's last fault has ended."""
     seconds = sum(length for length, _ in rounds)
     need_namespaces("--net")
     ledger = Ledger(uses_etcd)
     make_bridge()
     store = Store(scene, ledger, OWN_ADDRESS) if uses_etcd else None
     cluster = CLUSTER(scene, ledger, binary, sidecar_settings, store)
-    # Later releases need CAP_NET_ADMIN for it, and without lifelines it is not certain.
+    # Expect the sidecar to abort requests to an unresponsive host only with gossip and HAProxy 2.6.12. With a later
+    # HAProxy it needs CAP_NET_ADMIN, and with etcd alone it cannot always tell a dead host from a busy server.
     ledger.aborts_requests = not uses_etcd and cluster.proxies[0].haproxy.version().startswith("2.6.12")
     clients = scene.run("clients",
                         [PYTHON, "-S", os.path.join(PROGRAMS, "chaos_client.py"), scene.path("clients.ledger"),
                          SEED, seconds + TO_SETTLE, ",".join(BACKENDS), ",".join(PROXY_ADDRESSES), cluster.LONG_RATE])
-    for proxy in cluster.proxies:  # The bound for a silent host holds once the sidecar has seen clients.
+    # Wait for traffic, because a sidecar detects an unresponsive host within the promised time only after it has seen
+    # clients.
+    for proxy in cluster.proxies:
         proxy.haproxy.wait_requests(50, BACKENDS[0])
     try:
         schedule, failure = FAULTS(cluster, ledger, SEED), None
@@ -49,7 +57,7 @@ def run_chaos(scene, binary, sidecar_settings, rounds, uses_etcd=False):
     ledger.collect(scene.dir)
     name = f"{'versions-' if HAS_VERSIONS else ''}{'etcd' if uses_etcd else 'gossip'}-{SEED}.json.xz"
     ledger.save(os.path.join(LEDGERS or scene.dir, name))
-    if failure:  # The judge often knows why.
+    if failure:  # The ledger's violations often explain the failure.
         raise Failure(f"{failure}\n{Verdict(ledger).report()}")
     return cluster, ledger
 
@@ -78,7 +86,8 @@ def test_chaos_with_gossip_breaks_no_promise(scene):
     check_promises(scene, SECONDS, uses_etcd=False)
 
 
-@test(seconds=WITH_VERDICT * SECONDS / 2 + TO_SETTLE, home="newest")  # Its etcd checks the token of each keep-alive.
+# This test is in the suite "newest", whose etcd version checks the auth token of every lease keep-alive.
+@test(seconds=WITH_VERDICT * SECONDS / 2 + TO_SETTLE, home="newest")
 def test_chaos_with_etcd_breaks_no_promise(scene):
     check_promises(scene, SECONDS / 2, uses_etcd=True)
 
@@ -86,13 +95,13 @@ def test_chaos_with_etcd_breaks_no_promise(scene):
 @test(seconds=100 + TO_SETTLE, needs_released=True)
 def test_chaos_finds_the_faults_of_a81b911(scene):
     released = program_of("a81b911")
-    # Those that it is known to fail at. The first two come while the backends are whole and both sidecars run: later
-    # the judge may excuse what they do.
+    # The release a81b911 is known to mishandle all the faults below. answer_500 and silence run first, while all tasks
+    # and both sidecars are up. Later, another fault could make the checker tolerate their effects.
     faults = (Faults.stranger_takes_address, Faults.reuse_address_while_sidecar_is_away, Faults.renew,
               Faults.stop_after_reload_and_restart)
     _, ledger = run_chaos(scene, released, {}, [(1, (Faults.answer_500,)), (1, (Faults.silence,)), (60, faults)])
     verdict = Verdict(ledger)
     found = verdict.breaches
     scene.say(verdict.report().partition("\n")[0])
-    # As a rule all four; but each takes a request at the right moment, and the run is short.
+    # A run usually finds all four violations. It may miss one, because each needs a request at the right moment.
     check(len({WRONG_SERVICE, CUT, NOT_EJECTED, SILENT_HOST} & set(found)) >= 3, f"only found: {list(found)}")

@@ -1,4 +1,8 @@
-"""The chaos test's judge, on recorded and made-up ledgers. No program runs, so nothing here depends on chance."""
+"""Tests the judge of the chaos test.
+
+A ledger records the faults and requests of one chaos run. The judge reads a ledger and reports breaches, which are
+violations of shoal's guarantees. These tests give it recorded ledgers with planted breaches, and small synthetic
+ledgers. They start no programs, so they are deterministic."""
 import glob
 import os
 
@@ -8,15 +12,19 @@ from rig.chaos.ledger import BACKUP, Fault, KeyChange, Ledger, Life, Request, Ru
 from rig.chaos.limits import Limit, is_stated
 from rig.chaos.plants import PLANTS, measure, measure_lost_rules, share
 
-CAUGHT = 0.8
+CAUGHT = 0.8  # The judge must catch this fraction of the planted breaches.
 LEDGERS = os.path.join(ROOT, "test/vectors/chaos")
 BREACHES = {
-    # Its shoal reopened a silent address whenever etcd was away, even if the backend had enough servers.
+    # The shoal that recorded this ledger had a bug. While etcd was down, it put a previously unresponsive address back
+    # into rotation, even if the backend had enough servers.
     "etcd-1.json.xz": [WRONG_SERVICE],
-    # Its shoal fell back on a rolled-back version and a staged one alike.
+    # The shoal that recorded this ledger had a bug. When it needed a fallback version, it used a rolled-back version as
+    # readily as a version that was waiting to be released.
     "versions-etcd-4.json.xz": [UNCHOSEN],
 }
-# A version has only two or three tasks, so the floor often has a right to hold a server or to open one on standby.
+# This lower fraction applies to runs with several versions, each of which has only two or three tasks. To keep its
+# minimum number of servers (the floor), shoal is then often allowed to keep a failing server or to use a version that
+# has 0% of the traffic. Some planted breaches therefore look legitimate.
 CAUGHT_NEAR_THE_FLOOR = 0.65
 
 
@@ -24,7 +32,8 @@ def recorded_ledgers(source):
     ledgers = []
     for name in sorted(glob.glob(f"{source}-*", root_dir=LEDGERS)):
         ledgers.append(Ledger.load(os.path.join(LEDGERS, name)))
-        verdict = Verdict(ledgers[-1])  # To condemn everything would catch every plant.
+        # Check the unmodified ledger too, because a judge that rejected everything would catch every planted breach.
+        verdict = Verdict(ledgers[-1])
         check(list(verdict.breaches) == BREACHES.get(name, []), f"{name}: {verdict.report() or 'no breach'}")
     check(ledgers, "no recorded ledger")
     return ledgers
@@ -75,8 +84,13 @@ def check_cases(cases):
 
 def verdict(*faults, etcd_gap=None, keys=(), received_by=("web",), cut_by=(), peers=2, served=(), has_rule=False,
             retried_at=None, by_other_proxy=(), standby=(), **fields):
-    """Of a request at second 100. `api` has had the address of `old` since second 91. `served`: (task, second) of
-    further requests, and when the task read one if that was later; likewise `by_other_proxy`."""
+    """Builds a ledger with `faults` and a request at second 100, and returns the guarantees that this request violates.
+
+    The task `old` ends at second 90. The task `api`, in another backend, takes its address 1 s later, or `etcd_gap`
+    seconds later in a run with etcd.
+
+    `served` lists other requests through the same proxy, as (task, time sent) or (task, time sent, time received).
+    `by_other_proxy` lists requests through a second proxy in the same form."""
     ledger, taken = Ledger(uses_etcd=bool(etcd_gap)), 90 + (etcd_gap or 1)
     ledger.rules = [Rule(backend, {"v1": 100}, 0, 0) for backend in ("web", "api") if has_rule]
     ledger.lives = {"old": Life("web", "a", 0, 0, 90), "api": Life("api", "a", taken, taken),
@@ -234,8 +248,8 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
 
 
 def ruled_verdict(task, *faults, later_rule=None, moves_clients=False, served=(), **fields):
-    """Returns the laws that a request to this task breaks at second 100. The tasks a, b and c have the chosen version.
-    A fault is (kind, task, start, end). `served` has the task and the second of each further request."""
+    """Returns the guarantees that a request to `task` at second 100 violates, under a rule that sends all traffic to
+    the tasks a, b and c. A fault is (kind, task, start, end). `served` lists other requests as (task, time)."""
     first_rule = Rule("web", {"v1": 100}, 0, 0, rolled_back=["v2"], moves_clients=moves_clients)
     ledger = Ledger(rules=[first_rule, *filter(None, [later_rule])])
     versions = {"a": "v1", "b": "v1", "c": "v1", "bad": "v2", "staged": "v3", "backup": BACKUP}
@@ -299,7 +313,7 @@ def test_chaos_judge_lets_a_version_without_a_share_serve_only_while_it_is_neede
 @test(seconds=60, home="main")
 def test_chaos_judge_finds_a_lost_key_unless_the_task_itself_had_a_fault(_):
     def is_found(*faults, end=200):
-        """The key of `web` is deleted at second 100."""
+        """Returns true if the judge reports the deletion of the etcd key of `web` at second 100 as a breach."""
         ledger = Ledger()
         ledger.lives = {"web": Life("web", "a", 0, 0, end), "other": Life("web", "b", 0, 0)}
         ledger.keys = [KeyChange("web", False, 1), KeyChange("web", True, 100), KeyChange("web", False, 101)]

@@ -1,7 +1,8 @@
-"""Every feature with every event in every mode, and two features with one event: a sample in CI, all in test/long.
+"""Tests combinations of shoal's features with events such as a crash or a reload, in each mode of managing HAProxy.
 
-A case is written `FEATURE... EVENT`, with the names of rig/pairs/features.py and events.py.
-"""
+Every feature is tested with every event, and every compatible pair of features with one event. CI runs a sample, and
+test/long runs the rest. A case is written `FEATURE... EVENT`, using the names in rig/pairs/features.py and
+events.py."""
 import itertools
 
 from rig import SHOAL, Failure, check, test
@@ -13,17 +14,17 @@ from rig.pairs.ledger import Request
 from rig.pairs.model import DRAIN, MAINT, UNHEALTHY, Model
 from rig.released import program_of
 
-# Faults of the release 50a9a1b, and the law that each breaks.
+# Maps each case that the release 50a9a1b is known to fail to the invariant that it violates.
 RELEASED_FAULTS = {
     "standby unhealthy": judge.FAILING,
     "zones eject errors": judge.FAILING,
     "hand_drain cookies address_reuse": judge.TAKEN,
 }
-# Here both features have a say about the server that is hit.
+# In these cases, both features influence what happens to the server that the event affects.
 CONFLICTS = ["share eject errors", "standby eject errors", "eject floor errors", "eject cookies errors",
              "standby floor unhealthy", "hand_drain cookies unhealthy", "drain cookies address_reuse",
              "standby cookies reload"]
-# Each feature and each event is there at least once.
+# CI runs these cases. They include each feature and each event at least once.
 SAMPLE = {
     RUNTIME: [*RELEASED_FAULTS, "attach kill", "eject reload"],
     SLOTS: ["hand_maint sidecar_restart", "share kill", "drain new_settings"],
@@ -32,7 +33,7 @@ SAMPLE = {
 
 
 def triples():
-    """Every two features that can be combined, with the event that these two have met least so far."""
+    """Yields a case for each compatible pair of features, with the event that has been used least for them so far."""
     met = []
     for names in itertools.combinations(FEATURES, 2):
         first, second = (FEATURES[name].sets for name in names)

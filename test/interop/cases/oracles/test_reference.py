@@ -1,4 +1,4 @@
-"""A request fares at least as well behind `shoal proxy` as behind nginx or Caddy. rig/reference has the exchanges."""
+"""Tests that `shoal proxy` handles each request in rig/reference at least as well as nginx or Caddy does."""
 from rig import test
 from rig.cli.browser import Browser
 from rig.reference.comparison import compare, start_fronts

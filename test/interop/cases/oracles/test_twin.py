@@ -1,8 +1,11 @@
-"""The twin test on the rows of rig/twin/table.py: a sample in CI, and every row in every way in test/long.
+"""Runs the twin test, which compares a HAProxy that shoal manages with a HAProxy that has static `server` lines.
 
-With SHOAL_TEST_TWIN=all random events also follow a row's own: SHOAL_TEST_TWIN_EVENTS says how many. SHOAL_TEST_SEED
-chooses them, the order of the rules, and what `default-server` supplies.
-"""
+Both go through the same script of events, such as reloads and stops, and must behave alike. A case combines a row of
+rig/twin/table.py, which is a sample configuration, with a way of applying it, such as through `default-server`. CI runs
+a sample of the cases, and test/long runs the rest.
+
+SHOAL_TEST_TWIN=all appends random events to each script, and SHOAL_TEST_TWIN_EVENTS sets their number. SHOAL_TEST_SEED
+determines those events, the order of HAProxy's rules, and which options go into `default-server`."""
 import dataclasses
 import os
 import pathlib
@@ -20,10 +23,12 @@ from rig.twin.table import DEFAULT_SERVER, EXAMPLES, FILE, INHERIT, OPTIONS, PLA
 
 RUNS_ALL = os.environ.get("SHOAL_TEST_TWIN") == "all"
 EVENTS = int(os.environ.get("SHOAL_TEST_TWIN_EVENTS", "3"))
-PATIENCE = float(os.environ.get("SHOAL_TEST_TWIN_PATIENCE", "30"))  # Seconds. Only a failing case uses them up.
-HANDS_OVER = "reload, stop a"  # The script of a row that has none. The old process then passes its clients on.
+# shoal gets this many seconds to react to an event. Only a failing case waits that long.
+PATIENCE = float(os.environ.get("SHOAL_TEST_TWIN_PATIENCE", "30"))
+# This is the default script. It makes the old HAProxy process forward its clients' requests to the new process.
+HANDS_OVER = "reload, stop a"
 
-# Faults of the release a81b911: (row, way) -> what the twin test says about it.
+# Maps each (row, way) that the release a81b911 is known to fail to a pattern for the expected failure message.
 RELEASED_FAULTS = {
     ("slowstart", OPTIONS): "right at `reload`: capacity",
     ("check_port", OPTIONS): "during `reload`: requests reach a",
@@ -46,7 +51,7 @@ RELEASED_FAULTS = {
     ("no_ssl", OPTIONS): "not on the list",
     ("hash_uri", OPTIONS): "restart a: keys moved",
 }
-# The rows that only show that a keyword is accepted are left to test/long.
+# CI runs these cases. Rows that only check that a keyword is accepted are left to test/long.
 SAMPLE = [*(case for case, fault in RELEASED_FAULTS.items() if fault != "not on the list"), ("hash_key", OPTIONS),
           ("ssl", INHERIT), ("tcp", PLAIN), ("maxconn", FILE), ("no_retries", OPTIONS),
           ("on_marked_down_with_slots", DEFAULT_SERVER),
@@ -67,13 +72,14 @@ def case(example, way):
         twin = Twin(Pair(scene, example, way), PATIENCE)
         for _ in twin.stages(script):
             if twin.has_differed:
-                break  # From here on the two have different pasts.
+                break  # Once the two HAProxies have diverged, later comparisons are meaningless.
         check(not twin.faults, "\n".join(f"FAULT {fault}" for fault in twin.faults))
     return run
 
 
 def expect_faults(twin, script, *patterns, plant=None):
-    """Runs until all are found. `plant` is called before the first comparison."""
+    """Runs `script` until each pattern has matched a reported fault. `plant`, if given, is called before the first
+    comparison to introduce a fault."""
     for stage in twin.stages(script):
         if plant and stage == "patch":
             plant(twin.pair)
@@ -195,6 +201,6 @@ def test_twin_table_has_every_keyword_of_the_installed_haproxy(scene):
     missing = [*servers - twin_table.keywords_of(twin_table.SERVER_ROWS, twin_table.IRRELEVANT_SERVER),
                *backends - twin_table.keywords_of(twin_table.BACKEND_ROWS, twin_table.IRRELEVANT_BACKEND)]
     scene.say(f"{len(servers)} keywords of servers, {len(backends)} of backends; not in the table: {missing}")
-    # Their updates must not break CI.
+    # HAProxy can gain keywords at any time in Debian sid and experimental, and that must not break CI.
     is_moving = os.environ.get("SHOAL_TEST_PARTNER", "").endswith(("/sid", "/experimental"))
     check(not missing or is_moving and not RUNS_ALL, f"twin/table.py lacks {sorted(missing)}")

@@ -1,8 +1,8 @@
-"""The twin test on whole files: the patched file is nowhere worse than the original.
+"""Tests that a haproxy.cfg patched by `shoal doctor --diff` never serves clients worse than the original file does.
 
-CI tries chosen files. test/long also tries each trait by itself and seeded mixtures, with all ordeals, and shows that
-the patch of 6494ee9 fails the chosen files.
-"""
+Each file is built from traits, such as a small maxconn. The original and the patched file then go through the same
+stress scenarios, called ordeals. CI runs selected cases. test/long also runs all ordeals on each trait and on random
+mixtures of traits, and checks that the selected cases detect the known bugs of the release 6494ee9."""
 import os
 import pathlib
 import re
@@ -17,7 +17,7 @@ from rig.twin.ordeals import ALL_ORDEALS, Trial
 from rig.twin.whole_file import TRAITS, random_traits
 
 MIXTURES = 12
-# Name -> the file's traits, the ordeal, and the harm that the patch of 6494ee9 did, if any.
+# Maps a case's name to (traits, ordeal, text of the failure expected with the release 6494ee9 or None).
 CHOSEN = {
     "a_small_maxconn": ("small_process", "empty_backend", "a healthy backend waits"),
     "a_small_maxconn_in_a_frontend": ("small_frontend", "empty_backend", "a healthy backend waits"),
@@ -34,7 +34,7 @@ CHOSEN = {
     "a_frontends_variable": ("frontend_variable", "idle_clients", "another worker"),
 }
 SLOW = ("long_idle_clients", "a_patient_check", "a_queue_without_a_timeout")
-# It is written as for HAProxy's official image, where no root starts it.
+# This configuration is typical for HAProxy's official image, which starts HAProxy as an unprivileged user.
 WITHOUT_SOCKET = """global
     httpclient.ssl.verify none
 {more}
@@ -100,7 +100,8 @@ add_cases()
 
 
 def refusals_without_root(scene, binary):
-    """Returns what HAProxy says if it does not start with a patched file. It has a /dev/shm of its own."""
+    """Starts an unprivileged HAProxy, with a private /dev/shm, on each of two patched files. Returns the log of each
+    HAProxy that fails to start."""
     need_capabilities("sys_admin")
     os.chmod(scene.dir, 0o755)
     refusals = []

@@ -1,5 +1,7 @@
-"""What is in rotation answers requests; what does not is told why within ten seconds. Servers as people start them
-(zoo/servers.py) behind HAProxy as operators configure it (zoo/proxies.py). SHOAL_TEST_ZOO=all runs every pair."""
+"""Tests common server programs (rig/zoo/servers.py) behind common HAProxy configurations (rig/zoo/proxies.py).
+
+For each pair, either the task enters rotation and serves every request, or it stays out and shoal gives the reason
+within 10 s. A sample of the pairs runs by default, and the suite long-zoo has the rest."""
 import os
 import re
 import shutil
@@ -17,8 +19,8 @@ from rig.zoo.proxies import PROXIES
 from rig.zoo.servers import SERVERS, WITHOUT_FLAGS
 
 TOLD_WITHIN = 10
-WWW_DATA = 33  # The user of the tasks.
-HOST = "10.9.0.1"  # As on a network, loopback is not where HAProxy finds the tasks.
+WWW_DATA = 33  # The tasks run with this uid.
+HOST = "10.9.0.1"  # HAProxy reaches the tasks at a non-loopback address, as it would in a real network.
 
 
 class ConfiguredHAProxy(ReloadedHAProxy):
@@ -27,7 +29,8 @@ class ConfiguredHAProxy(ReloadedHAProxy):
         super().__init__(scene, "SIGUSR2 to the master")
 
     def serves(self, task):
-        """By the task's port, since a slot has no name of its own."""
+        """Returns true if the task is in rotation. Matches by port, because `server-template` servers are not named
+        after their tasks."""
         return any(row.port == task.service_port and row.in_rotation for row in self.servers() or [])
 
     def wait_serves(self, task, timeout=30):
@@ -41,7 +44,7 @@ class ConfiguredHAProxy(ReloadedHAProxy):
 
 
 class Questions(threading.Thread):
-    """A client of a server that does not speak plain HTTP: a fresh connection for each question."""
+    """Sends requests to a server that does not speak plain HTTP, with a new connection for each request."""
 
     SAY = {"redis": (b"PING\r\n", b"+PONG"), "pgsql": (bytes.fromhex("0000000804d2162f"), b"N"),
            "https": (b"GET / HTTP/1.1\r\nHost: zoo\r\nConnection: close\r\n\r\n", b"HTTP/1.1 200")}
@@ -50,7 +53,7 @@ class Questions(threading.Thread):
         super().__init__(daemon=True)
         self.port, self.said, self.ok, self.errors, self.over = port, self.SAY[speaks], 0, [], threading.Event()
         self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT) if speaks == "https" else None
-        if self.tls:  # Each task has made its own certificate.
+        if self.tls:  # Skip verification, because each task generates its own certificate.
             self.tls.check_hostname, self.tls.verify_mode = False, ssl.CERT_NONE
         self.start()
 
@@ -66,7 +69,7 @@ class Questions(threading.Thread):
                     answer = s.recv(100)
                 check(answer.startswith(self.said[1]), f"answered {answer}")
                 self.ok += 1
-            except Exception as error:  # noqa: BLE001  Whatever it is, a client has met it.
+            except Exception as error:  # noqa: BLE001  Any exception counts as a failed request.
                 self.errors.append(f"{time.time():.3f} {error}")
 
     def result(self, **_):
@@ -107,7 +110,7 @@ def start_task(scene, sidecar, server, name, has_flags=True):
 
 
 def why_not_ready(task, reason=""):
-    """What `shoal health --ready` says, if it is red and gives this reason."""
+    """Returns the output of `shoal health --ready` if the command fails and its output matches `reason`, else None."""
     done = subprocess.run([*task.inside, task.binary, "health", "--ready", "--control-socket",
                            task.settings["control"]["socket"]],
                           capture_output=True, text=True, timeout=20, check=False)
@@ -116,7 +119,7 @@ def why_not_ready(task, reason=""):
 
 
 def talk(haproxy, server, proxy):
-    """Requests until their result is asked for."""
+    """Starts and returns a client that sends requests until its result() is called."""
     for protocol in server.speaks:
         if protocol in Questions.SAY and proxy.mode == "tcp":
             return Questions(haproxy.http_port, protocol)
@@ -125,13 +128,14 @@ def talk(haproxy, server, proxy):
 
 
 def is_told_why(task, haproxy, reason):
-    """Within ten seconds, and gets no request meanwhile or later."""
+    """Checks that the task reports `reason` within 10 s and is not in rotation. Returns the matching message."""
     task.log.wait_for('"event":"worker started"', 20)
-    said = rf'^{{"time".*"level":"(info|warn|error)".*({reason})'  # By shoal: the worker writes there too.
+    # Match only shoal's JSON lines, because the worker's output goes to the same log.
+    said = rf'^{{"time".*"level":"(info|warn|error)".*({reason})'
     told = wait_until(lambda: task.log.find(said) or why_not_ready(task, reason), TOLD_WITHIN,
                       f"/{reason}/ from the task", every=0.2)
     if reason == "background":
-        # It may listen before it forks, and is ready like any other until its first process exits.
+        # A server that daemonizes may listen before it forks, so it can be in rotation until its first process exits.
         task.wait(TOLD_WITHIN)
     check(not haproxy.serves(task), "in rotation all the same")
     check(not task.running() or why_not_ready(task), "health --ready is green")
@@ -139,7 +143,7 @@ def is_told_why(task, haproxy, reason):
 
 
 def start_proxy(scene, proxy):
-    # Whatever ports other programs of this machine have.
+    # A private network namespace avoids port conflicts with other programs on this machine.
     own_network([f"{HOST}/32"])
     os.chmod(scene.dir, 0o777)
     haproxy = ConfiguredHAProxy(scene, proxy).as_root().start()
@@ -187,9 +191,9 @@ def pair(server, proxy):
 
 
 def sample_of(fit):
-    """So many pairs that every server and every configuration is met."""
+    """Returns a subset of the pairs in `fit` that covers every server and every HAProxy configuration."""
     chosen, met = [], Counter()
-    for mine in [*SERVERS, *PROXIES]:  # Each with the one that it fits, and that has been met least.
+    for mine in [*SERVERS, *PROXIES]:  # Pair each uncovered item with its least-used compatible partner.
         if met[mine] == 0:
             best = min((p for p in fit if mine in p),
                        key=lambda p: (0, 0) if p[0].refused and not p[1].refused else (

@@ -1,4 +1,4 @@
-"""packaging/compose.yaml under docker-compose and podman, and its HAProxy image as ECS would run it."""
+"""Tests packaging/compose.yaml with docker-compose and podman. Also runs its HAProxy image as ECS would."""
 import os
 
 from rig import check, test, wait_until
@@ -22,7 +22,7 @@ def test_compose_the_proxy_routes_reloads_scales_and_stops_softly(scene):
             engine.check_confined(name)
             engine.wait_healthy(name)
             found = engine.run("podman", "exec", name, "shoal", "doctor", may_fail=True)
-            # The example has no gossip key, and the advice about that is the only line that may name variables.
+            # doctor suggests SHOAL_GOSSIP_KEY, since the example has no key. It must mention no other SHOAL_ variable.
             others = [line for line in found.stdout.splitlines() if "SHOAL_GOSSIP_KEY" not in line]
             check("SHOAL_" not in "".join(others), f"doctor in {name}: {found.stdout}")
         engine.podman("exec", HAPROXY, "shoal", "doctor")
@@ -55,7 +55,7 @@ def test_the_proxys_task_definition_orders_a_certificate_in_the_image_and_the_ne
                             SHOAL_ACME_CA_FILE="/pebble.crt")
     volumes = {mount["sourceVolume"]: mount["containerPath"] for mount in container["mountPoints"]}
     os.mkdir(scene.path("efs"))
-    os.chown(scene.path("efs"), 99, 99)  # As its access point would.
+    os.chown(scene.path("efs"), 99, 99)  # On ECS, the EFS access point sets this owner.
     os.chmod(pebble.own_ca_file, 0o644)
     scene.task(["127.0.0.1:7946"], "web", more={"gossip": {"key": KEY, "bind": "127.0.0.1:7947", "profile": "lan"},
                                                 "task": {"route": ["app.example.com"]}})

@@ -1,4 +1,5 @@
-"""The other compose files, the documents' commands and the Dockerfiles, under docker-compose and podman."""
+"""Tests the files in packaging/compose, the Dockerfiles and the manual's container commands, with docker-compose and
+podman."""
 import os
 import pathlib
 import re
@@ -20,7 +21,7 @@ def haproxy_without_workers(engine):
 
 
 def with_slow_server(scene):
-    """Words for docker-compose that change the service `app` to a server which takes POST."""
+    """Returns docker-compose arguments that make the service `app` run a server that takes 1.5 s for each POST."""
     path = pathlib.Path(scene.path("slow.yaml"))
     path.write_text(f"""services:
   app:
@@ -64,7 +65,7 @@ def test_compose_an_unchanged_image_with_shoal_attached_scales_without_a_failed_
                 wait_requests(admin, 24)
                 check_no_failure(scene, load, "a restart of shoal alone")
                 load = Load(8080, seconds=200, clients=8, pause_ms=10, gets=False)
-        load.result()  # The server was restarted without a drain: only its return counts.
+        load.result()  # Failed requests are expected here, because `app` was restarted without a drain.
 
 
 @test(seconds=600)
@@ -111,12 +112,12 @@ def test_compose_haproxy_and_the_sidecar_in_two_containers_share_the_admin_socke
         check((info.st_uid, info.st_gid, info.st_mode & 0o777) == (99, 99, 0o660), f"{info}")
         check(os.stat(admin + ".shoal-lock").st_gid == 99, "no lock that the next sidecar could see")
         check(http_get(8080)[0] == 200, "no answer")
-        # Of another group: it says what is wrong, and drives nothing.
+        # A sidecar that is not in the socket's group cannot manage HAProxy, and must log why.
         engine.podman("run", "--detach", "--name=stranger", "--network=none",
                       "--volume=shoal-two-containers_admin:/run/haproxy", "shoal", "sidecar")
         wait_until(lambda: re.search("HAProxy is away.*ermission denied", engine.logs("stranger")), 30, "its reason",
                    every=0.5)
-        # Each HAProxy is process 1 of its container: a new one looks like the old one.
+        # The sidecar must notice HAProxy's restart, although the old and the new process both have pid 1.
         engine.podman("kill", haproxy)
         engine.exit_code(haproxy)
         engine.compose(file, "start", "haproxy")
@@ -193,7 +194,7 @@ def test_image_runs_both_roles_as_pid_1_with_a_read_only_root_and_no_capability(
 
 
 def engine_blocks(document):
-    """Returns each block of commands that the page leaves to this file, with the lines that it should print."""
+    """Returns (commands, expected output lines) for each code block that `document` marks as run by these tests."""
     blocks = read(text_of(document))[0]
     outputs = {block.follows: block.lines for block in blocks if block.language == "text"}
     found = [(block.text, outputs.get(block, [])) for block in blocks if block.reason == "test/long platforms runs it"]
@@ -218,7 +219,8 @@ def test_the_compose_guide_scales_deploys_and_rolls_back_without_a_failed_reques
         engine.load_release()
         os.rename(scene.path("shoal.tar"), scene.path(re.search(r"--input (\S+)", load_image[0])[1]))
         run_block(engine, *load_image, scene.dir)
-        # The proxy's image needs apt, and only `engine.build` has a network. The guide's build reuses those layers.
+        # Building the proxy's image runs apt, and only `engine.build` has network access. So build with it first, and
+        # let the guide's `docker build` reuse the cached layers.
         write_dockerfile, build, arguments = build_proxy.partition("docker build")
         run_block(engine, write_dockerfile, folder=site)
         engine.build(f"{site}/proxy")
@@ -236,9 +238,10 @@ def test_the_compose_guide_scales_deploys_and_rolls_back_without_a_failed_reques
 @test(seconds=3000)
 def test_the_documents_container_commands_work_and_the_dockerfile_compiles(scene):
     with Engine(scene, "debian", "python") as engine:
-        # What needs apt is built first, where there is a network. The commands then find those layers.
+        # Only `engine.build` has network access for apt. The manual's commands then reuse the cached layers.
         engine.build("-f", "packaging/Dockerfile", "--target=haproxy", ".", timeout=2400)
-        engine.env["SHOAL_GOSSIP_KEY"] = KEY_TEXT  # A reader has one shell, and here each block has its own.
+        # Some code blocks rely on an earlier `export`, but the test runs each block in a new shell.
+        engine.env["SHOAL_GOSSIP_KEY"] = KEY_TEXT
         for document in ("docs/reference/compose.md", "docs/reference/haproxy-containers.md"):
             for commands, expected in engine_blocks(document):
                 if "haproxy.Dockerfile" in commands:

@@ -1,4 +1,4 @@
-"""Real applications are renewed and deployed under systemd with the shipped units, and deployed with Compose."""
+"""Tests updating real applications to a new version, under systemd with the shipped units and with Compose."""
 import pathlib
 
 from rig import check, own_network, test

@@ -1,4 +1,4 @@
-"""`shoal install DIR`."""
+"""Tests `shoal install DIR`, which copies the shoal binary into a directory."""
 import filecmp
 import json
 import os

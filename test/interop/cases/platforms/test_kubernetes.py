@@ -1,4 +1,4 @@
-"""The manifests of packaging/kubernetes, validated by a real API server. No kubelet runs them."""
+"""Validates the manifests in packaging/kubernetes with a real API server. There is no kubelet, so no pods run."""
 import pathlib
 import subprocess
 
@@ -8,7 +8,7 @@ from rig.platforms import tools
 TOOLS = ["kubernetes"]
 MANIFESTS = pathlib.Path(ROOT, "packaging", "kubernetes")
 TOKEN = "of-this-test"
-# (file, text, what replaces it, what the refusal names)
+# The API server must reject each of these edits, given as (file, old text, new text, text expected in the error).
 MISTAKES = [
     ("attached.yaml", "readinessProbe:", "readyProbe:", "readyProbe"),
     ("volume.yaml", "{name: program, emptyDir", "{name: other, emptyDir", "volumeMounts"),
@@ -17,7 +17,7 @@ MISTAKES = [
 
 
 def start_api_server(scene):
-    """Returns a function that runs kubectl against it."""
+    """Starts kube-apiserver, and returns a function that runs kubectl against it."""
     programs, key = f"{tools.folder_of('kubernetes')}/bin", scene.path("accounts.key")
     subprocess.run(["openssl", "genrsa", "-out", key, "2048"], check=True, capture_output=True)
     pathlib.Path(scene.path("tokens.csv")).write_text(f"{TOKEN},admin,1,system:masters\n", encoding="utf-8")

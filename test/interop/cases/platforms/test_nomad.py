@@ -1,4 +1,4 @@
-"""The jobs of packaging/nomad, and packaging/canary/nomad, on a real Nomad."""
+"""Tests the jobs in packaging/nomad and the canary script packaging/canary/nomad on a real Nomad."""
 import collections
 import pathlib
 import re
@@ -10,11 +10,12 @@ from rig.platforms.canary import QUICK, UNDECIDED, Recipe
 from rig.platforms.nomad import ADDRESS, INSTALLED, JOBS, Nomad
 
 TOOLS = ["nomad"]
-POST_MS = 8000  # Longer than Nomad's default kill_timeout.
+POST_MS = 8000  # Each POST takes longer than Nomad's default kill_timeout of 5 s.
 
 
 def job_file(scene, name, server, *words):
-    """The shipped job, with a server that loses its requests when it is signalled."""
+    """Writes a copy of the shipped job `name` that runs `server`, and returns its path. The test servers drop their
+    requests when signalled, so a missing drain causes failures."""
     text = (JOBS / name).read_text(encoding="utf-8")
     arguments = ", ".join(f'"{word}"' for word in words)
     for old, new in (('"-m", "http.server", ("[^"]+")', rf'"{INSTALLED}/{server}", \1, {arguments}'),
@@ -39,7 +40,7 @@ def rolling_update(scene, name):
         haproxy = start_proxy(scene, nomad)
 
         def deploy(version):
-            # It returns when Nomad calls the deployment successful, which it does by /livez.
+            # `nomad job run` returns when the deployment has succeeded, which Nomad judges by each task's /livez.
             nomad.run("job", "run", "-var", f"join={ADDRESS}",
                       job_file(scene, name, "slow_server.py", POST_MS, version))
             serving = {server.name for server in haproxy.servers() if server.in_rotation}
@@ -69,7 +70,7 @@ def test_nomad_replaces_attached_servers_without_a_failed_post(scene):
 
 
 class Releases:
-    """Three tasks of v1 under a load that two can carry, but not one. HAProxy repeats no request."""
+    """Runs three tasks of v1 under a load that needs at least two of them. HAProxy does not retry requests."""
 
     def __init__(self, scene, nomad, name):
         self.nomad, haproxy = nomad, start_proxy(scene, nomad, bare=True)
@@ -83,7 +84,7 @@ class Releases:
         self.nomad.run("job", "run", "-var", f"join={ADDRESS}", "-var", f"version={version}", self.job)
 
     def check(self, *versions):
-        """These serve, and no others run. Returns their allocations."""
+        """Checks that exactly `versions` are running and serving. Returns the IDs of their allocations."""
         def running():
             return {one["ID"] for one in self.nomad.allocations("app") if one["ClientStatus"] == "running"}
         wait_until(lambda: len(running()) == 3 * len(versions), 60, f"three tasks each of {versions}", every=1)

@@ -1,4 +1,5 @@
-"""The deployment files as the platforms' own tools read them, and whether shoal accepts what they give it."""
+"""Validates the files for Compose, Nomad, Kubernetes and GitHub Actions without deploying them. Also checks that shoal
+accepts the arguments and environment variables in those files."""
 import json
 import pathlib
 import re
@@ -11,7 +12,7 @@ from rig.platforms import nomad, tools
 
 TOOLS = ["compose", "nomad"]
 PACKAGING = pathlib.Path(ROOT, "packaging")
-# The commands of the images that packaging/Dockerfile makes, after `shoal`.
+# Maps each image that packaging/Dockerfile builds to its default arguments for shoal.
 OUR_IMAGES = {"shoal": [], "shoal-worker": ["task", "--", "python3", "/app/server.py"],
               "shoal-haproxy": ["sidecar", "--", "haproxy", "-W", "-db", "-f", "/etc/haproxy/haproxy.cfg"]}
 
@@ -30,7 +31,7 @@ def haproxy_ports():
 
 
 def shoal_words(image, entry_point, command):
-    """What a container gives shoal, or None if it runs something else."""
+    """Returns the arguments that a container passes to shoal, or None if the container runs another program."""
     if entry_point:
         return entry_point[1:] + command if entry_point[0].endswith("/shoal") else None
     name = image.rpartition("/")[2].partition(":")[0]
@@ -67,7 +68,7 @@ def check_compose_service(where, service, peers):
         check(port["host_ip"] == "127.0.0.1" and port["target"] in served, f"{where} publishes {port}")
     for volume in service.get("volumes", []):
         check(volume["type"] != "bind" or pathlib.Path(volume["source"]).exists(), f"{where} mounts {volume}")
-    if service["image"] != "python:3-slim":  # That one stands for the user's, as it is.
+    if service["image"] != "python:3-slim":  # This image is exempt because it represents the user's unmodified image.
         check(service.get("read_only") and service.get("cap_drop") == ["ALL"], f"{where} may write or do too much")
     words = shoal_words(service["image"], service.get("entrypoint"), command)
     if words is None or words[0] == "install":

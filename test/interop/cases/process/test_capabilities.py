@@ -1,4 +1,4 @@
-"""The tests run shoal as it is shipped: without capabilities, however it is started."""
+"""Checks that the test harness runs shoal without Linux capabilities, as in production, unless a test requests one."""
 from rig import SHOAL, Skip, capabilities_of, check, children_of, keeping, need_namespaces, test
 from rig.core.privileges import BITS, needed_for_the_checkout
 

@@ -1,4 +1,5 @@
-"""A crash logs one line that the release's debug symbols turn into function names, and still dumps core."""
+"""Tests that a crashing shoal logs its stack in one line and still dumps core. The release's debug symbols must resolve
+that stack to function names."""
 import json
 import os
 import resource
@@ -10,14 +11,15 @@ from rig import ROOT, SHOAL, Say, Skip, check, children_of, need_namespaces, tes
 from rig.platforms.release_program import releases
 
 PLANTED_IN = "shoal::reactor::spawn"
-# Machine code for the beginning of that function.
+# To cause a crash, the tests overwrite the start of the function PLANTED_IN with one of these pieces of machine code.
 UNMAPPED_READ = {"amd64": "31c0 8b00", "arm64": "006860b8"}
 ENDLESS_RECURSION = {"amd64": "e8fbffffff", "arm64": "fe0f1ff8 ffffff97"}
-BROKEN_RETURN_ADDRESS = {"amd64": "48c7042410000000 0f0b", "arm64": "1e0280d2 00000000"}  # Then an illegal instruction.
+# This code corrupts the return address and then executes an illegal instruction.
+BROKEN_RETURN_ADDRESS = {"amd64": "48c7042410000000 0f0b", "arm64": "1e0280d2 00000000"}
 
 
 def crashed_task(scene, release, code, name):
-    """A task that has run a copy of the release with `code` planted in it."""
+    """Runs a task from a copy of the release binary that is patched with `code`. Returns the task after it exits."""
     task = scene.task([], f"{name}-{release.architecture}", start=False)
     task.binary, task.inside = shutil.copy(release.path, scene.path(task.name)), release.emulator
     with open(task.binary, "r+b") as f:

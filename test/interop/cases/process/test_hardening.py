@@ -1,4 +1,5 @@
-"""The release is hardened, and stays within its budget."""
+"""Tests that the release binary has the compiler's and linker's hardening, and stays within its size and memory
+limits."""
 import os
 import re
 import shutil
@@ -10,7 +11,8 @@ from rig.platforms.release_program import releases
 
 FLAGS = {"amd64": "-fcf-protection=full", "arm64": "-mbranch-protection=standard"}
 LANDING_PAD = {"amd64": "endbr64", "arm64": "paciasp"}
-# A release adds 1.6 MiB of the program's file to these, and has to stay within the README's figure.
+# docs/benchmarks.md promises under 4 MiB of resident memory. A release has 1.6 MiB of its binary resident in addition
+# to its private memory, so the private limits leave room for that.
 PRIVATE_MIB, RESIDENT_MIB = {"task": 1.25, "sidecar": 2.25}, 4
 CALL = re.compile(r"\t(?:call|bl)\s+(?:0x)?([0-9a-f]+)")
 
@@ -27,7 +29,8 @@ def test_the_release_is_a_stripped_static_pie_with_full_relro(scene):
 
 @test(seconds=60)
 def test_the_release_has_the_compilers_protections_in_shoals_own_code(scene):
-    """Debian's libraries bring the same checks, so it proves nothing that the program has their symbols."""
+    """Inspects the compiler flags and machine code of shoal's own functions. Finding a symbol such as __stack_chk_fail
+    in the binary would prove nothing, because the statically linked Debian libraries also use it."""
     for release in releases():
         units = release.tool("readelf", "--debug-dump=info", "--dwarf-depth=1", release.symbols)
         ours = [flags for flags, name in re.findall(r"DW_AT_producer(.*)\n.*\n.*DW_AT_name.*: (.*)", units)
@@ -49,7 +52,7 @@ def test_the_release_has_the_compilers_protections_in_shoals_own_code(scene):
 
 
 def memory_mib(scene, program, number, measure):
-    """Of a task and of a sidecar, among 100 members."""
+    """Returns {role: MiB} for a task and a sidecar in a cluster with 100 other members."""
     usual = {"gossip": {"profile": "lan"}, "log": {"level": "info"}}
     haproxy = scene.haproxy(name=f"haproxy{number}")
     sidecar = scene.sidecar(haproxy, name=f"proxy{number}", more=usual, start=False)
@@ -72,12 +75,14 @@ def test_the_release_is_within_its_budget_of_size_and_memory(scene):
         size = os.path.getsize(release.path)
         scene.say(f"{release.architecture}: {size} bytes")
         check(size <= 6_900_000, f"{release.architecture} has {size} bytes")
-    # A fresh copy: a file that another program has read from disk is cached in larger pages, which count as resident.
+    # Measure a fresh copy. If another program has read the binary from disk, Linux caches it in larger pages, which
+    # inflates the resident size.
     program = shutil.copy(SHOAL, scene.dir)
     for role, mib in memory_mib(scene, program, 0, private_kib).items():
         scene.say(f"{role}: {mib:.2f} MiB private")
         check(mib <= PRIVATE_MIB[role], f"the {role} has {mib:.2f} MiB of private memory")
-    # How much of the file is resident depends on where each function lies. packaging/release/build orders them.
+    # The resident size depends on the order of functions in the binary. Its limit therefore applies only under
+    # packaging/release/build, which optimizes that order and sets this variable.
     is_ordered = "SHOAL_TEST_LINK_ORDER" in os.environ
     starts = [memory_mib(scene, program, number + 1, resident_kib) for number in range(3 if is_ordered else 1)]
     for role in PRIVATE_MIB:

@@ -1,4 +1,4 @@
-"""While nothing changes, shoal's own code allocates no memory."""
+"""Tests that shoal's own code allocates no memory while it is idle."""
 import collections
 import os
 import subprocess
@@ -28,7 +28,7 @@ def callers(line):
 
 def check_idle(scene, *shoals):
     logs = {shoal.name: Log(scene.path(f"{shoal.name}.allocations")) for shoal in shoals}
-    time.sleep(SETTLE_SECONDS)  # Until each periodic job has run once.
+    time.sleep(SETTLE_SECONDS)  # Let each periodic job run once, since its first run may allocate.
     before = {name: len(log.text().splitlines()) for name, log in logs.items()}
     check(all(before.values()), f"no allocation is written down even at the start: {before}")
     time.sleep(IDLE_SECONDS)

@@ -1,4 +1,5 @@
-"""Under a limit of memory, open files or processes shoal works, or names the limit and what to change."""
+"""Tests shoal under low limits on memory, open files and processes. shoal must either work, or report the limit and
+what to change."""
 import os
 import subprocess
 
@@ -31,7 +32,7 @@ def test_too_little_address_space_is_named_with_the_setting_that_helps(scene):
                 status = start_under(f"--{option}={mib * MIB}", shoal).wait(10)
                 check(status == 71 and shoal.log.find(rf"Lower gossip\.members_max.*{named}.* {mib} MiB"),
                       f"{shoal.name} ended with {status}")
-    # Nearly as many members as the message's figures allow.
+    # According to the figures in the error message, 5650 members only just fit into 256 MiB.
     check_serves_under(scene, f"--as={256 * MIB}", {"gossip": {"members_max": 5650}})
 
 
@@ -69,7 +70,7 @@ def test_a_low_soft_limit_of_open_files_is_raised_for_shoal_and_kept_for_the_wor
 @test(seconds=60)
 def test_too_few_processes_are_named_and_the_command_is_not_blamed(scene):
     task = scene.task([], "task", start=False, more={"worker": {"command": ["sleep", "60"]}})
-    if os.getuid() == 0:  # The limit does not hold for root.
+    if os.getuid() == 0:  # RLIMIT_NPROC does not apply to root.
         task.run_as()
     task.inside = [*task.inside, "prlimit", "--nproc=1"]
     check(task.start().wait(10) != 0 and task.log.find("ulimit -u"), "the limit is not named")

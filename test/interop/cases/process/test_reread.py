@@ -1,4 +1,5 @@
-"""SIGHUP reads the settings file anew: what can change does, what cannot is named, and a mistake changes nothing."""
+"""Tests that SIGHUP rereads the settings file. shoal must apply the settings that can change at run time, log those
+that need a restart, and change nothing if the file has an error."""
 import json
 
 from rig import POOL, check, free_port, hold_true, test, toml_text, wait_until
@@ -26,7 +27,7 @@ def test_a_sidecar_takes_over_backends_members_options_and_the_log_level(scene):
     check("haproxy.backends, haproxy.removal_floor, log.level" in events, f"what was taken is not told: {events}")
     check(haproxy.server_of("web").name.startswith("shoal-"), "a setting that cannot change has")
 
-    # By a tag that no rule had named before.
+    # Restrict the backend's members by a tag that the sidecar's settings have not mentioned before.
     rules = {**keys, "haproxy.backend.api": {"members": ["tag team=web"]}}
     rewrite(proxy, rules)
     wait_until(
@@ -40,7 +41,7 @@ def test_a_sidecar_takes_over_backends_members_options_and_the_log_level(scene):
 def test_a_change_that_needs_a_restart_is_not_also_called_nothing_new(scene):
     proxy = scene.sidecar(scene.haproxy())
     proxy.log.wait_for("HAProxy connected", 15)
-    for _ in range(2):  # It is still pending at the second SIGHUP.
+    for _ in range(2):  # The second SIGHUP must report the pending change again.
         mark = rewrite(proxy, {"haproxy": {"server_prefix": "other-"}})
         proxy.log.wait_for("SIGHUP: changed settings need a restart", 10, since=mark)
     events = proxy.command("events")

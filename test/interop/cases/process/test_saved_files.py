@@ -1,4 +1,5 @@
-"""Settings, keys and variables as Windows, docker and secret stores save them: everybody meets, and HAProxy serves."""
+"""Tests that shoal accepts settings, keys and variables in the forms that Windows, Docker and secret stores produce,
+such as UTF-16, CRLF line endings and extra quotes."""
 import os
 
 from rig import POOL, Log, Say, check, http_get, test, wait_until
@@ -7,7 +8,7 @@ KEY = "T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s="
 
 
 def saved_as(path, change):
-    """The file at `path`, saved anew: `change` makes bytes of its text."""
+    """Rewrites the file at `path`. `change` takes the file's text and returns the new bytes."""
     with open(path, encoding="utf-8") as f:
         text = f.read()
     with open(path, "wb") as f:
@@ -23,7 +24,8 @@ def with_curly_quotes(text):
 @test(seconds=60)
 def test_files_and_variables_as_people_save_them_make_one_cluster_that_serves(scene):
     haproxy = scene.haproxy()
-    # `shoal keygen >FILE` in a PowerShell; a key out of a file; a key that docker --env-file gave its quotes.
+    # Each member gets the key in another form. The sidecar's is UTF-16, as PowerShell writes for `shoal keygen >FILE`.
+    # The first task's ends in CRLF, and the second task's has the quotes that `docker --env-file` keeps.
     with open(scene.path("keyring.json"), "wb") as f:
         f.write(f"{KEY}\r\n".encode("utf-16"))
     proxy = scene.sidecar(haproxy, start=False, more={
@@ -62,5 +64,5 @@ def test_a_snapshot_and_a_last_pool_that_were_saved_anew_lose_nothing(scene):
     proxy.log.wait_for('"event":"snapshot".*"known":[12]', 10, mark)
     check(not proxy.log.find("makes? no sense", mark), proxy.log.tail())
     haproxy.wait_in_rotation("kept")
-    # What it has written since is plain text again, for serf too.
+    # The sidecar rewrites the snapshot as UTF-8, so that serf can read it too.
     wait_until(lambda: "alive: kept " in Log(files[0]).text(), 15, "the snapshot written anew")

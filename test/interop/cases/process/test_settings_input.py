@@ -1,4 +1,5 @@
-"""Settings that come through a pipe, are half written or exceed a limit: a clear answer, and no access rule is lost."""
+"""Tests settings files that are piped, partly written or too large. shoal must either read them completely or give a
+clear error, and must never drop an access rule silently."""
 import json
 import os
 import pathlib
@@ -12,14 +13,15 @@ from rig.haproxy.supervised import Supervised
 ALLOW = {"gossip": {"allow": ["127.0.0.0/8"]}}
 RULES = {**ALLOW, "haproxy": {"backends": [POOL]}, f"haproxy.pool.{POOL}": {"members": ["tag team=web"]}}
 DEEP = "a = " + ("{ a" + ".a" * 4000 + " = [\n") * 40 + "1" + "] }" * 40
-# For bash: "$@" is shoal with its words, $0 the file.
+# Each of these bash scripts pipes the settings file "$0" into the shoal command "$@".
 PIPES = ('exec "$@" -c <(sleep .2; head -c 9 "$0"; sleep .2; tail -c +10 "$0")',
          'exec "$@" -c /dev/stdin < <(sleep .2; cat "$0")',
          'mkfifo "$0.fifo"; (sleep .2; cat "$0" > "$0.fifo") & exec "$@" -c "$0.fifo"')
 
 
 def start_through(pipe, shoal):
-    """With the role as a subcommand, so that an empty file would be a valid one."""
+    """Starts shoal through the bash script `pipe`. The role is passed as a subcommand, so that a missing role cannot be
+    the reason why shoal rejects an empty file."""
     argv = ["bash", "-c", pipe, shoal.config, SHOAL, shoal.settings["role"]]
     shoal.program = shoal.scene.run(shoal.name, argv, env={"PATH": "/usr/sbin:/usr/bin:/bin", **(shoal.env or {})})
     shoal.wait_for_control_socket()
@@ -63,7 +65,7 @@ def test_settings_from_a_pipe_are_read_whole_and_outlive_a_reload(scene):
         check_reload_refused(sidecar, "is a pipe")
         check_stranger_refused(scene, sidecar, f"stranger{number}")
         sidecar.kill()
-    ours, theirs = socket.socketpair()  # What Node.js gives a child as its stdin.
+    ours, theirs = socket.socketpair()  # Node.js uses a socket pair for a child's stdin.
     with ours:
         ours.sendall(b"log.level = 'loud'")
     check("loud" in config_check("-c", "/dev/stdin", stdin=theirs).stderr, "a socket was not read")
@@ -123,7 +125,7 @@ def test_settings_beyond_a_limit_are_refused_in_a_few_words(scene):
 
 @test(seconds=120)
 def test_very_long_values_are_checked_in_linear_time(scene):
-    """With quadratic work each of these takes minutes, far beyond the limit of config_check."""
+    """A quadratic algorithm would need minutes for these values, and config_check() would time out."""
     file = pathlib.Path(scene.path("shoal.toml"))
     for text, status in ((f"worker.command = ['{'a' * 900_000}']", 0),
                          (f"task.service = {{ name = 'a', backend = '{','.join(map(str, range(150_000)))}' }}", 78)):

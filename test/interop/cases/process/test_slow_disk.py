@@ -1,4 +1,4 @@
-"""A disk that takes 2 s for each sync holds up the files, and nothing else."""
+"""Tests that a disk that takes 2 s for each fsync delays only the sidecar's file writes, and not its other work."""
 import json
 import pathlib
 import time
@@ -10,7 +10,7 @@ SYNC_SECONDS = 2
 
 
 def with_slow_disk(log):
-    """-D keeps shoal the child of the test."""
+    """Returns a strace command prefix that delays each sync. With -D, shoal remains a direct child of the test."""
     return ["strace", "-D", "-f", "-qq", "--seccomp-bpf", "-e", "trace=fsync,fdatasync", "-e", "signal=none", "-o", log,
             "-e", f"inject=fsync,fdatasync:delay_enter={SYNC_SECONDS}s"]
 
@@ -24,7 +24,7 @@ def test_a_sidecar_with_a_slow_disk_is_not_called_failed_and_answers_meanwhile(s
     proxy.start().inside = ()
     agent = scene.agent("agent", join=[proxy.gossip])
     tasks, answers = [], []
-    while syncs.count("DELAYED") < 8:  # Each new task changes both files.
+    while syncs.count("DELAYED") < 8:  # Each new task changes both the gossip snapshot and the state file.
         check(len(tasks) < 30, "it hardly ever syncs")
         tasks.append(scene.task(proxy, f"task-{len(tasks)}"))
         for _ in range(20):

@@ -1,4 +1,4 @@
-"""A sidecar and its tasks go on while their files, or the programs that they run, hang."""
+"""Tests that sidecars and tasks keep working while a file system that they use, or a program that they run, hangs."""
 import json
 import os
 import pathlib
@@ -18,7 +18,7 @@ SECOND_KEY = "c2Vjb25kIGtleSBvZiAzMiBieXRlcyBpbiBhbGwuLi4="
 
 
 def replace(scene, haproxy, sidecar, old, name, more=None):
-    """Returns the new task. No request may fail."""
+    """Replaces the task `old` under load, checks that no request fails, and returns the new task."""
     load = Load(haproxy.http_port, 60, clients=2)
     new = scene.task(sidecar, name, more=more)
     haproxy.wait_in_rotation(name)
@@ -87,13 +87,14 @@ def test_etcd_is_found_again_while_its_credentials_and_the_name_files_hang(scene
             subprocess.run(["mount", "--bind", f"{remote.path}/{name}", f"/etc/{name}"], check=True)
         haproxy = scene.haproxy()
         sidecar = scene.sidecar(haproxy, more={
-            "gossip": {"join": ["localhost:1"]},  # It is looked up again and again.
+            "gossip": {"join": ["localhost:1"]},  # This seed never responds, so the sidecar keeps resolving its name.
             "etcd": {"endpoints": cluster.endpoints, "ca_file": ca, "cert_file": cert, "key_file": key}})
         connected = "etcd answers"
         sidecar.log.wait_for(connected, 20)
         task = scene.task(sidecar, "one")
         haproxy.wait_in_rotation("one")
-        # The test and what it starts from now on get the machine's files back.
+        # Move the test to a new mount namespace with the real /etc/hosts and /etc/resolv.conf. Only the processes that
+        # are already running keep the copies that will hang.
         check(libc.unshare(CLONE_NEWNS) == 0, "no further mount namespace")
         subprocess.run(["umount", "/etc/hosts", "/etc/resolv.conf"], check=True)
         with remote.stalled():

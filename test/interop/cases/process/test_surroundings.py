@@ -1,4 +1,5 @@
-"""What a host or container puts around shoal: the rights of HAProxy's folder, and shoal's own variables."""
+"""Tests shoal's diagnostics about its environment. shoal must report a socket directory that it may not enter, and must
+not warn about the environment variables that it sets for its own children."""
 import os
 import re
 import subprocess

@@ -1,4 +1,4 @@
-"""Certificates that lego orders from Pebble."""
+"""Tests how the proxy orders certificates with the ACME client lego, against the test certificate authority Pebble."""
 import pathlib
 import signal
 import stat
@@ -11,7 +11,7 @@ from rig.proxy.client import Client, RoutedLoad
 from rig.proxy.proxy import Proxy, routed_task, serving_task
 
 APP = "app.example.com"
-LOOK_SECONDS = 4  # Longer than a proxy takes to look for orders that are due.
+LOOK_SECONDS = 4  # This exceeds the interval at which a proxy checks whether it needs to order a certificate.
 
 
 @test(seconds=90)
@@ -84,7 +84,7 @@ def test_a_failed_order_is_reported_and_retried_after_a_wait_that_survives_a_res
 def test_proxies_that_share_a_directory_order_once_and_answer_each_others_challenges(scene):
     pebble = Pebble(scene)
     hosts, shared = [f"h{number}.example.com" for number in range(3)], scene.path("shared")
-    # Pebble asks the first. Only the second orders for example.org.
+    # Pebble sends all HTTP challenges to the first proxy, but only the second orders certificates for example.org.
     first = Proxy(scene, "first", https=True, more=pebble.settings("example.com", dir=shared))
     settings = pebble.settings(is_asked=False, dir=shared)
     settings["proxy"] |= {"domains": ["example.com", "example.org"], "routes": ["only.example.org web"]}

@@ -1,4 +1,4 @@
-"""The proxy's directory of certificates."""
+"""Tests how the proxy finds, updates and validates the certificates in the directory proxy.certificates."""
 import os
 import pathlib
 import shutil

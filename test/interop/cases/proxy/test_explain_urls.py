@@ -1,4 +1,5 @@
-"""`shoal explain URL` and the states of routes, compared with what HAProxy answers to curl for the same URLs."""
+"""Tests `shoal explain URL` and the reported states of routes, by comparing them with the responses that curl gets from
+HAProxy."""
 import json
 import pathlib
 import subprocess
@@ -20,7 +21,8 @@ def explain(proxy, url):
 
 
 def check_verdicts(proxy, wanted, curl_flags=None):
-    """`wanted` maps a URL to its result and to words of its verdict. The requests run at once, as a 503 takes 5 s."""
+    """Checks that `shoal explain` agrees with curl. `wanted` maps each URL to a list of the expected result, followed
+    by strings that the explanation must contain. The requests run in parallel, because a 503 takes 5 s."""
     argv = ["curl", "-q", "-sgL", "--noproxy", "*", "-m", "40", "-o", "/dev/null",
             *(curl_flags or ["--connect-to", f"::127.0.0.1:{proxy.http_port}"]),
             "-w", "%{http_code}|%header{x-worker}|%{num_redirects}|%{url_effective}"]
@@ -73,7 +75,8 @@ def test_explain_finds_the_route_that_haproxy_takes(scene):
     run(proxy, "explain *.wild.example.com", says=["web: serving"])
     run(proxy, "explain http://a.test:99999", 1, ["no valid port"])
 
-    # A task's name wins over a host, and the default route does not turn a wrong name into a success.
+    # This task is named like a host, and gets the catch-all route. `shoal explain` must prefer the task to the host,
+    # and must not treat a mistyped task name as a host that the catch-all route serves.
     serving_task(scene, proxy, APP)
     run(proxy, f"explain {APP}", says=["in rotation in 1 of 1"])
     check_verdicts(proxy, {url: ["served"] for url in (f"http://{APP}", "http://[::1]/", "http://nobody.test")})

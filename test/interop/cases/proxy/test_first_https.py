@@ -1,4 +1,4 @@
-"""From nothing to HTTPS, by the commands of the manual."""
+"""Tests that the manual's commands set up working HTTPS from scratch."""
 import subprocess
 
 from rig import PYTHON, SHOAL, WORKER, check, keeping, own_run_directory, test, wait_until
@@ -11,7 +11,7 @@ APP = "app.example.com"
 
 @test(seconds=120)
 def test_three_commands_lead_to_https_that_curl_and_chromium_verify(scene):
-    """With the default ports and places."""
+    """The proxy and the tasks use their default ports and socket paths."""
     own_run_directory()
     pebble = Pebble(scene, http_port=80)
     env = {"PATH": "/usr/bin:/usr/sbin", "SHOAL_ACME_SERVER": pebble.url, "SHOAL_ACME_CA_FILE": pebble.own_ca_file,

@@ -1,4 +1,5 @@
-"""A password in a backend's own lines, and releases that change the backend's name."""
+"""Tests that a password check in a backend's custom HAProxy lines is not bypassed unnoticed, for example when a
+deployment moves the route to a backend with another name."""
 import shutil
 
 from rig import check, hold_true, test, wait_until
@@ -21,7 +22,8 @@ def with_password(proxy, url):
 
 
 def check_stays_closed(proxy):
-    """It looks at the routes, because a request to the empty backend is held for five seconds."""
+    """Checks that the route stays with the password-protected backend. Inspects the routes instead of sending a
+    request, because a request to the empty backend would wait for 5 s."""
     hold_true(lambda: proxy.owners() == {ADMIN: ADMIN}, 1, "the routes stay as they are", every=0.1)
 
 

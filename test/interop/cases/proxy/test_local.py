@@ -1,4 +1,5 @@
-"""--local on a host with a public address, with the command lines and default ports of the README."""
+"""Tests --local, which keeps gossip and workers on loopback, on a host with a public address. The tests use the
+README's commands and the default ports."""
 import json
 import os
 import re
@@ -11,7 +12,8 @@ from rig.cli.doctor import doctor
 from rig.hosts import run
 from rig.proxy.client import Client
 
-PUBLIC = "203.0.113.1"  # From the range for documentation, in a network namespace that leads nowhere.
+# This address is reserved for documentation, and exists only in the test's isolated network namespace.
+PUBLIC = "203.0.113.1"
 ON_LOOPBACK = [PYTHON, "-m", "http.server", "--bind", "127.0.0.1"]
 
 
@@ -25,7 +27,7 @@ class RentedServer:
         self.env = {"PATH": "/usr/sbin:/usr/bin", "SHOAL_PROXY_DIR": scene.path("state")}
 
     def start(self, name, *words, **variables):
-        """Returns its log."""
+        """Starts shoal with the arguments `words`, and returns its log."""
         self.scene.run(name, [SHOAL, *words], env={**self.env, **variables}, folder=self.scene.dir)
         return Log(self.scene.path(f"{name}.log"))
 
@@ -47,7 +49,7 @@ def ports_outside_loopback():
 
 
 def first_steps():
-    """The README's first proxy and first task, without the shell's redirections."""
+    """Returns the arguments of the README's first `shoal proxy` and `shoal task` commands, without redirections."""
     text = documents.text_of("README.md").replace("\\\n", " ")
     return [shlex.split(re.search(rf"(?m)^shoal ({role} .*?) 2?>", text)[1]) for role in ("proxy", "task")]
 
@@ -56,7 +58,8 @@ def first_steps():
 def test_the_readmes_first_steps_open_nothing_but_the_http_port(scene):
     host = RentedServer(scene)
     proxy, task = first_steps()
-    os.symlink(os.path.join(ROOT, "packaging"), scene.path("packaging"))  # The README runs an example from there.
+    # The README's task runs an example server from packaging/ by a relative path.
+    os.symlink(os.path.join(ROOT, "packaging"), scene.path("packaging"))
     logs = [host.start("task", *task), host.start("proxy", *proxy)]
     host.start("passed", "task", "--", PYTHON, WORKER, "--name", "shop", SHOAL_LOCAL="true", SHOAL_ROUTE="shop.test")
     scene.run("server", [*ON_LOOPBACK, "9000"], folder=scene.dir)
@@ -78,7 +81,7 @@ def test_the_readmes_first_steps_open_nothing_but_the_http_port(scene):
 def test_a_local_proxy_serves_a_task_that_is_not_local_and_the_open_ports_are_reported(scene):
     host = RentedServer(scene)
     early = host.start("early", "task", "--join", "localhost", "--", PYTHON, WORKER, "--name", "early")
-    early.wait_for("gossip is open to strangers", 20)  # It has chosen the public address by now.
+    early.wait_for("gossip is open to strangers", 20)  # This warning shows that the task has chosen the public address.
     host.start("proxy", "proxy", "--local", "--proxy-http", "8080")
     host.wait_serving(1)
     host.start("late", "task", "--join", "localhost", "--", PYTHON, WORKER, "--name", "late")

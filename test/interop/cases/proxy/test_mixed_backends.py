@@ -1,4 +1,5 @@
-"""`shoal doctor` and the log object to a backend whose tasks have no route in common."""
+"""Tests that `shoal doctor` and the log report a backend whose tasks have no route in common, which suggests that
+different services share the backend by mistake."""
 import json
 import pathlib
 
@@ -12,7 +13,7 @@ WARNING = "a backend's tasks have no route in common"
 
 
 def mixed(sidecar):
-    """backend -> what doctor says of its tasks."""
+    """Returns {backend: doctor's message} for the backends whose tasks have no route in common."""
     found = json.loads(ask(sidecar, "doctor", "-o", "json")[1])["findings"]
     return {finding["backend"]: finding["seen"] for finding in found if "no route in common" in finding["seen"]}
 
@@ -34,7 +35,7 @@ def test_two_services_in_one_backend_are_reported_until_the_fix_is_followed(scen
     moved = routed_task(scene, proxy, "moved", ADMIN)
     admin.stop()
     proxy.wait_refused(moved, "shoal routes --remove")
-    # The command may report that the waiting task has claimed the route at once.
+    # Ignore the exit code, because the command may report that the task `moved` has immediately claimed the route.
     wait_until(lambda: "just started" not in ask(proxy, "routes", "--remove", ADMIN)[1], 30, "the removal", every=0.3)
     proxy.wait_serving(moved)
     proxy.client.expect({SHOP: "shop", ADMIN: "moved"})

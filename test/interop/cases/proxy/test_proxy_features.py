@@ -1,4 +1,5 @@
-"""The sidecar's features in a route's backend, while the proxy reloads HAProxy for new services."""
+"""Tests that traffic splits, rollouts, zones, cookies and other sidecar features work in `shoal proxy`, including
+across the HAProxy reload that each new service causes."""
 import collections
 import pathlib
 import select
@@ -22,7 +23,7 @@ def own_lines(lines):
 
 
 def workers_while_a_service_comes(scene, proxy, headers=()):
-    """How many requests to APP each has answered, from before that reload until after it."""
+    """Sends requests to APP before, during and after the reload for a new service. Returns the count per worker."""
     workers = collections.Counter()
 
     def ask(count):
@@ -51,7 +52,7 @@ def test_shares_and_a_drain_hold_across_the_reload_for_a_new_service(scene):
 
 
 def staged_rollout(scene, proxy, worker):
-    """Starts two tasks of v1 and one of v2, whose worker gets these arguments, and then the rollout of v2."""
+    """Starts two tasks of v1 and one of v2, and then a rollout of v2. `worker` holds the arguments for v2's worker."""
     def task(name, arguments=()):
         return routed_task(scene, proxy, name, APP, worker=arguments, more={"node": {"tags": {"version": name[:2]}}})
     proxy.wait_serving(task("v1-a"), task("v1-b"))
@@ -94,7 +95,7 @@ def test_a_rollout_is_rolled_back_although_the_proxy_is_replaced_meanwhile(scene
 
 @test(seconds=180, home="long-rollouts")
 def test_a_rollout_of_a_version_that_hangs_is_rolled_back_long_before_the_proxys_timeout(scene):
-    """The clients give up first, so HAProxy counts no error of the server."""
+    """The clients time out before HAProxy does, so HAProxy records no server errors."""
     proxy, hang = Proxy(scene), pathlib.Path(scene.path("hang"))
     rollout = staged_rollout(scene, proxy, ["--hang-file", hang])
     hang.touch()
@@ -120,7 +121,9 @@ def test_a_proxy_prefers_its_zone_across_a_reload(scene):
     near = [routed_task(scene, proxy, f"near-{number}", APP, more=in_zone("near")) for number in range(2)]
     proxy.wait_serving(*near, *(routed_task(scene, proxy, f"far-{n}", APP, more=in_zone("far")) for n in range(2)))
     workers = workers_while_a_service_comes(scene, proxy)
-    far = workers["far-0"] + workers["far-1"]  # They keep weight 1, and each process's round may begin with them.
+    # The far servers keep weight 1, so they get a few requests. Each HAProxy process may also begin its round robin
+    # with them.
+    far = workers["far-0"] + workers["far-1"]
     check(workers["near-0"] + workers["near-1"] + far == workers.total() and far <= workers.total() / 10, f"{workers}")
     for task in near:
         task.stop()
@@ -145,7 +148,8 @@ def test_the_floor_keeps_a_routes_tasks_and_its_owner_while_gossip_is_cut(scene)
     proxy.wait_serving(*owners)
     bystander = proxy.wait_serving(task(0, "bystander", "other.example.com", "127.0.2.5"))
     load = RoutedLoad([proxy.client], {APP: "owner"})
-    # The reload for the new service below also hides HAProxy's servers from the sidecar, but only for a moment.
+    # The route must keep its tasks while the sidecar cannot read HAProxy's servers. The reload below causes that state
+    # only briefly, so hide the runtime socket to prolong it.
     with proxy.socket_hidden():
         wait_until(lambda: proxy.server_row(bystander)["state"] != "serving", 10, "the sidecar to lose the socket")
         cut(f"meta l4proto {{ tcp, udp }} th dport {gossip_port}")

@@ -1,4 +1,4 @@
-"""What the proxy's configuration does to requests: headers, protocols, retries, ejection."""
+"""Tests how `shoal proxy` handles requests: headers, protocols, retries, and the ejection of failing servers."""
 import os
 import pathlib
 import signal
@@ -99,7 +99,7 @@ def test_grpc_reaches_a_worker_that_says_so(scene):
         {"name": "http", "listen": "127.0.0.1:0", "route": APP},
         {"name": "grpc", "listen": "127.0.0.1:0", "route": f"{APP}/test.Echo", "protocol": "h2"}])
     proxy.command("wait", "--backend", f"{APP}:test.Echo", "--serving", "1")
-    import grpc  # Only this test needs it.
+    import grpc  # Only this test needs the grpc package.
     trust = grpc.ssl_channel_credentials(pathlib.Path(ca_file).read_bytes())
     options = [("grpc.ssl_target_name_override", APP), ("grpc.enable_http_proxy", 0)]
     with grpc.secure_channel(f"127.0.0.1:{proxy.https_port}", trust, options) as channel:
@@ -159,7 +159,8 @@ def test_a_burst_that_overflows_the_listen_queue_of_the_only_worker_is_served(sc
     proxy, port = Proxy(scene), free_port()
     server = scene.run("server", [PYTHON, "-m", "http.server", "-b", "127.0.0.1", port], folder=scene.dir)
     serving_task(scene, proxy, "web", APP, listen=None, attach=str(port), more={"worker": None})
-    server.signal(signal.SIGSTOP)  # Its queue has room for six connections.
+    # While the server is frozen, its listen queue holds only six of the twelve connections.
+    server.signal(signal.SIGSTOP)
     with ThreadPoolExecutor(12) as pool:
         answers = pool.map(proxy.client.who, [APP] * 12)
         time.sleep(1.5)
@@ -169,7 +170,7 @@ def test_a_burst_that_overflows_the_listen_queue_of_the_only_worker_is_served(sc
 
 @test()
 def test_a_request_finds_the_one_worker_of_four_that_accepts(scene):
-    """The limit of two deliveries leaves a request all its retries for failed connects."""
+    """The proxy delivers a request to at most two workers, but failed connections do not count towards that limit."""
     servers = "".join(f"server dead{number} 127.0.0.1:{free_port()}\n" for number in range(3))
     proxy = Proxy(scene, more={"proxy": {"lines": {"backend": servers.replace("\n", " weight 100\n")}}})
     serving_task(scene, proxy, "web", APP)

@@ -1,4 +1,4 @@
-"""The only proxy is replaced, or stopped and started, while it has clients."""
+"""Tests replacing, stopping and restarting a single proxy while clients are connected."""
 import pathlib
 import signal
 import socket
@@ -13,7 +13,9 @@ from rig.proxy.proxy import Proxy, serving_task
 from rig.proxy.restarts import idle_http1, idle_http2, replace, start_beside
 
 APP, SECURE = "app.example.com", "secure.example.com"
-SOON = 8  # Seconds. A stop that waits for an idle client takes 25, and one that waits for a silent one 10.
+# A stop must end within this many seconds. It would take 25 s if the proxy waited for an idle keep-alive client, and
+# 10 s if the proxy waited for a client that has sent nothing.
+SOON = 8
 
 
 def is_open(proxy):
@@ -26,7 +28,7 @@ def test_a_proxy_is_replaced_without_a_failed_request_or_a_closed_websocket(scen
     first = serving_task(scene, proxy, "web-1")
     held, websocket = HeldRequest(scene, proxy.http_port), Websocket(proxy.client, APP)
     idle, load = idle_http1(proxy.client, APP), RoutedLoad([proxy.client], {APP: "web"})
-    for _ in range(2):  # The second time, the proxy that goes has itself adopted HAProxy.
+    for _ in range(2):  # The second round replaces a proxy that did not start HAProxy but took it over.
         check(replace(proxy) == 0, "the replaced proxy did not exit with 0")
         load.wait(50)
     websocket.check_echoes()
@@ -64,7 +66,7 @@ def test_a_replacement_with_bad_settings_leaves_the_proxy_alone(scene):
     code, _, errors = said("sidecar", "--replace")
     check(code == 64 and "only to shoal proxy" in errors, f"exit code {code}: {errors}")
     other = Proxy(scene, "other", start=False)
-    start_beside(other, "--replace")  # Nobody runs in its directory, so this is a plain start.
+    start_beside(other, "--replace")  # No proxy uses this state directory, so there is nothing to replace.
     other.wait_for_control_socket()
     check(proxy.running(), "the proxy of another directory was replaced")
 
@@ -99,7 +101,7 @@ def test_an_access_log_that_is_appended_to_keeps_its_lines_and_can_be_truncated(
     with log.open("a") as other:
         other.write("another writer's line\n")
     check("another writer's line\n" in log_after_request("/second"), "another writer's line is overwritten")
-    log.write_text("")  # logrotate does this with copytruncate.
+    log.write_text("")  # This imitates logrotate's copytruncate.
     check("\0" not in log_after_request("/third"), "the truncated log has a hole")
 
 
@@ -116,7 +118,8 @@ def test_idle_clients_and_websockets_do_not_delay_a_stop(scene):
         return [idle_http1(proxy.client, APP), idle_http1(secure, SECURE), proxy.client.socket_to(APP),
                 idle_http2(proxy.https_port, SECURE, authority.ca_file), Websocket(proxy.client, APP)]
     clients = connect_all()
-    serving_task(scene, proxy, "api", f"{APP}/api")  # Its reload leaves those clients with an old process.
+    # The new backend causes a reload, so the clients above are left connected to an old HAProxy process.
+    serving_task(scene, proxy, "api", f"{APP}/api")
     clients += connect_all()
     began = time.monotonic()
     check(proxy.stop(SOON) == 0, "the proxy did not stop with 0")
@@ -141,7 +144,8 @@ def test_a_stop_waits_for_a_request_from_its_first_byte_to_the_last_of_its_respo
     task = serving_task(scene, proxy, "web")
 
     def stop_around(finish):
-        """The idle client keeps HAProxy from exiting by itself."""
+        """Stops the proxy, and checks that it waits until `finish` completes a request. An idle connection keeps
+        HAProxy from exiting by itself, so shoal has to detect the request's end."""
         idle = idle_http1(proxy.client, APP)
         proxy.signal(signal.SIGTERM)
         wait_until(lambda: not is_open(proxy), 10, "the port to close")
@@ -151,7 +155,8 @@ def test_a_stop_waits_for_a_request_from_its_first_byte_to_the_last_of_its_respo
         idle.close()
 
     held = HeldRequest(scene, proxy.http_port)
-    serving_task(scene, proxy, "api", f"{APP}/api")  # Its reload leaves that request with an old process.
+    # The new backend causes a reload, so the request above continues in an old HAProxy process.
+    serving_task(scene, proxy, "api", f"{APP}/api")
     stop_around(lambda: held.release() == 200)
 
     proxy.start().wait_serving(task)

@@ -1,4 +1,4 @@
-"""Connections on which nothing is sent for longer than a minute."""
+"""Tests how the proxy treats client connections that carry no data for more than a minute."""
 import pathlib
 
 from rig import check, hold_true, own_network, test, wait_until

@@ -1,4 +1,5 @@
-"""Whatever hangs beside the request path, a proxy serves, follows its tasks, says what hangs, and recovers."""
+"""Tests the proxy while a file system, a log reader or the ACME client lego hangs. The proxy must keep serving requests
+and updating its servers, report what hangs, and recover afterwards."""
 import contextlib
 import os
 import pathlib
@@ -87,7 +88,7 @@ def test_a_proxy_is_replaced_while_its_directory_of_certificates_is_stalled(scen
 
 
 def with_hanging_lego(scene, settings):
-    """`settings`: further keys of [proxy]."""
+    """Starts a proxy whose lego command hangs. `settings` is added to the [proxy] table."""
     lego = pathlib.Path(scene.path("bin/lego"))
     lego.parent.mkdir()
     lego.write_text('#!/bin/sh\n[ "$1" = --version ] || exec sleep 200\n', "ascii")
@@ -174,7 +175,7 @@ def test_pipes_for_the_logs_that_nobody_reads_hold_up_nothing(scene):
             while os.write(fd, b"\n"):
                 pass
     replace_under_load(scene, proxy, task, "web-2")
-    serving_task(scene, proxy, "shop", "shop.example.com", backend="shop")  # HAProxy reloads for it.
+    serving_task(scene, proxy, "shop", "shop.example.com", backend="shop")  # The new backend causes a reload.
     proxy.client.expect({"shop.example.com": "shop", APP: "web-2"})
     for name in ("stdout", "stderr"):
         doctor.wait_for(proxy, f"{name} it is full")

@@ -1,4 +1,4 @@
-"""`shoal proxy` as a program: its start, its configuration, and what users add to that."""
+"""Tests the startup of `shoal proxy`, the haproxy.cfg that it generates, and users' custom lines in that file."""
 import contextlib
 import os
 import pathlib
@@ -26,7 +26,7 @@ def check_does_not_start(proxy, code, *words):
 
 @test()
 def test_a_proxy_alone_serves_tasks_without_a_route(scene):
-    """Of another user, and by flags alone."""
+    """The proxy runs as the user nobody, with flags instead of a settings file."""
     port, gossip = free_port(), f"127.0.0.1:{free_port()}"
     user = Proxy(scene, start=False).run_as(NOBODY)
     proxy = scene.run("proxy", [*user.inside, user.binary, "proxy", "--proxy-http", port, "--bind", gossip,
@@ -53,7 +53,7 @@ def test_doctor_and_the_log_are_quiet_about_a_proxy(scene):
     found = [one for one in doctor.of(proxy) if one["severity"] != "info" or ".cfg" in one["about"]]
     check(not found, f"doctor finds {found}")
     for shoal in (proxy, *tasks):
-        # A worker may be ready before its task has joined.
+        # "no sidecar is known" is allowed, because a worker may be ready before its task has joined the cluster.
         warning = shoal.log.find(r'"level":"(warn|error)","event":"(?!known faults|no sidecar is known)')
         check(not warning, f"{shoal.name}: {warning}")
     code, text = ask(proxy, "doctor", "--diff")

@@ -1,4 +1,4 @@
-"""The proxy at its limits."""
+"""Tests the proxy at its limits of 1,000 backends and 10,000 routes."""
 import os
 import pathlib
 

@@ -1,4 +1,4 @@
-"""Several proxies agree on routes: by gossip, through etcd, and after a partition."""
+"""Tests that several proxies agree on their routes, by gossip or through etcd, even after a network partition."""
 import json
 import pathlib
 
@@ -16,7 +16,8 @@ def wait_agree(proxies, wanted, timeout=40):
 
 
 def check_routes_are_shared(scene, source):
-    """`source`: further settings of all."""
+    """Checks that a second proxy learns the first proxy's routes and route removals. `source` holds the etcd settings
+    for all proxies and tasks, or is empty to use gossip."""
     first = Proxy(scene, "first", more=source)
     seeds = [] if source else [first]
     web, gone, removed = (routed_task(scene, seeds, name, route, more=source) for name, route in
