@@ -19,7 +19,7 @@ from rig.haproxy.endings import Exchange, play
 #   counted as      How the sidecar must count each attempt. "a/b" means that HAProxy's counters allow either.
 TABLE = """
 backend             | worker            | client             | client sees | counted as
-# The worker answers.
+# The worker sends a complete response.
 http                | 200               | all                | 200    | ok
 http                | 200 close         | all                | 200    | ok
 http                | 200 left reset    | all                | 200    | ok
@@ -32,14 +32,14 @@ http                | 600               | all                | 600    | error
 http                | 103 200           | all                | 200    | ok
 http                | 100 500           | all                | 500    | error
 http                | 500, 200          | head again head    | 200    | error ok
-# It does not.
+# The worker sends no valid response.
 http refused        |                   | all                | 503    | error
 http                | close             | all                | 502    | error
 http                | reset             | all                | 502    | error
 http                | garbage close     | all                | 502    | error
 http timeout        |                   | all                | 504    | error
 http timeout        | 103               | all                | 504    | error
-# It breaks off.
+# The worker stops partway through its response.
 http                | 200... seen close | all                | 200... | error
 http                | 200... seen reset | all                | 200... | error
 http                | 200... close      | all                | any    | error
@@ -47,7 +47,7 @@ http                | 404... seen close | all                | 404... | error
 http                | 500... seen close | all                | 500... | error
 http timeout        | 200...            | all                | 200... | stall
 http timeout        | 500...            | all                | 500... | error
-# The client leaves. Without abortonclose HAProxy may not notice, and waits for the worker.
+# The client disconnects. Without abortonclose HAProxy may not notice, and waits for the worker.
 http                | 200               | head reset         | 200    | ok
 http                |                   | upload sent close  | -      | abort
 http                | left 200          | sent close         | -      | ok/abort
@@ -60,12 +60,12 @@ http abortonclose   |                   | sent close         | -      | abort
 http abortonclose   |                   | sent reset         | -      | abort
 http abortonclose   | 200...            | head close         | 200... | abort
 http abortonclose   | 200...            | head reset         | 200... | abort
-# A websocket has been answered, however it ends.
+# A WebSocket counts as successful once it is upgraded, however it ends.
 http                | 101 seen close    | upgrade all        | 101    | ok
 http timeout        | 101               | upgrade all        | 101    | ok
 http                | 101               | upgrade head close | 101    | ok
 http                | 101               | upgrade head reset | 101    | ok
-# Retries, on the same server and on another.
+# HAProxy retries the request, on the same server or on another.
 http retry          | close, 200        | all                | 200    | retry ok
 http retry          | 500, 200          | all                | 200    | retry ok
 http retry timeout  | , 200             | all                | 200    | retry ok
@@ -78,7 +78,7 @@ http redispatch     | reset, 200        | all                | 200    | retry ok
 http redispatch     | 500, 200          | all                | 200    | retry ok
 http redispatch timeout | , 200         | all                | 200    | retry ok
 http redispatch refused |               | all                | 503    | retry error
-# HTTP/2.
+# The worker or the client uses HTTP/2.
 http h2-worker      | 200               | all                | 200    | ok
 http h2-worker      | 404               | all                | 404    | 4xx
 http h2-worker      | 500               | all                | 500    | error
@@ -89,7 +89,7 @@ http h2-worker timeout | 200...         | all                | 200    | stall
 http h2-client      | 200               | head               | body   | ok
 http h2-client abortonclose |           | sent cancel        | -      | abort
 http h2-client abortonclose | 200...    | head cancel        | body   | abort
-# TCP.
+# The backend is in TCP mode.
 tcp                 | 200 close         | all                | 200    | ok
 tcp                 | 200               | head close         | 200    | ok
 tcp timeout         | 200               | all                | 200    | ok
@@ -101,8 +101,9 @@ tcp redispatch refused |                | all                | -      | retry er
 tcp many            | close             | all                | -      | abort
 tcp many timeout    |                   | all                | -      | abort
 tcp many            |                   | sent close         | -      | abort
-# Mixtures: what HAProxy counts twice must not be charged to the good requests. Failures before the head are not
-# mixed with open responses: there the count depends on when the sidecar reads.
+# These backends mix outcomes. A failure that appears in two of HAProxy's counters must not reduce the successes.
+# No backend mixes unfinished responses with failures before the response headers, because its counts would depend
+# on when the sidecar reads HAProxy's counters.
 http                | 200               | all                | 200    | ok
 +                   | 404               | all                | 404    | 4xx
 +                   | 500               | all                | 500    | error
