@@ -20,7 +20,7 @@ HAS_VERSIONS = bool(os.environ.get("SHOAL_TEST_CHAOS_VERSIONS"))
 CLUSTER, FAULTS = (VersionedCluster, ReleaseFaults) if HAS_VERSIONS else (ChaosCluster, Faults)
 TO_SETTLE = 300  # This many seconds are allowed for startup, and for the last faults and requests to finish.
 # Time limits scale a run's length by this factor, because a busy machine is slow to save and check a long ledger.
-WITH_VERDICT = 1.5
+TIME_LIMIT_FACTOR = 1.5
 OF_ETCD = {"leader killed", "leader frozen", "leader moved", "member stops", "user added", "compaction", "token expiry"}
 
 
@@ -81,13 +81,13 @@ def check_promises(scene, seconds, uses_etcd):
     wait_until(cluster.is_whole, 60, "the living tasks in rotation, and no others", every=0.2)
 
 
-@test(seconds=WITH_VERDICT * SECONDS + TO_SETTLE)
+@test(seconds=TIME_LIMIT_FACTOR * SECONDS + TO_SETTLE)
 def test_chaos_with_gossip_breaks_no_promise(scene):
     check_promises(scene, SECONDS, uses_etcd=False)
 
 
 # This test is in the suite "newest", whose etcd version checks the auth token of every lease keep-alive.
-@test(seconds=WITH_VERDICT * SECONDS / 2 + TO_SETTLE, home="newest")
+@test(seconds=TIME_LIMIT_FACTOR * SECONDS / 2 + TO_SETTLE, home="newest")
 def test_chaos_with_etcd_breaks_no_promise(scene):
     check_promises(scene, SECONDS / 2, uses_etcd=True)
 

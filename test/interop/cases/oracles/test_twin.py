@@ -25,8 +25,8 @@ RUNS_ALL = os.environ.get("SHOAL_TEST_TWIN") == "all"
 EVENTS = int(os.environ.get("SHOAL_TEST_TWIN_EVENTS", "3"))
 # shoal gets this many seconds to react to an event. Only a failing case waits that long.
 PATIENCE = float(os.environ.get("SHOAL_TEST_TWIN_PATIENCE", "30"))
-# This is the default script. It makes the old HAProxy process forward its clients' requests to the new process.
-HANDS_OVER = "reload, stop a"
+# This script makes the old HAProxy process forward its clients' requests to the new process.
+DEFAULT_SCRIPT = "reload, stop a"
 
 # Maps each (row, way) that the release a81b911 is known to fail to a pattern for the expected failure message.
 RELEASED_FAULTS = {
@@ -66,7 +66,7 @@ def add(name, function, **marks):
 def case(example, way):
     def run(scene):
         count = EVENTS if RUNS_ALL and example.has_random_events else 0
-        script = random_script(f"{SEED} {example.name} {way}", count, example.script or HANDS_OVER,
+        script = random_script(f"{SEED} {example.name} {way}", count, example.script or DEFAULT_SCRIPT,
                                example.random_events_without(way))
         scene.say(f"seed {SEED}: {script}")
         twin = Twin(Pair(scene, example, way), PATIENCE)

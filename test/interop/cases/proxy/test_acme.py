@@ -11,7 +11,8 @@ from rig.proxy.client import Client, RoutedLoad
 from rig.proxy.proxy import Proxy, routed_task, serving_task
 
 APP = "app.example.com"
-LOOK_SECONDS = 4  # This exceeds the interval at which a proxy checks whether it needs to order a certificate.
+# This exceeds the interval at which a proxy checks whether it needs to order a certificate.
+ORDER_CHECK_SECONDS = 4
 
 
 @test(seconds=90)
@@ -37,7 +38,7 @@ def test_only_served_names_under_the_domains_are_ordered_and_only_once(scene):
     proxy.start()
     check([secure.serial(host) for host in (APP, "fixed.example.com")] == serials, "the certificates after a restart")
     proxy.signal(signal.SIGHUP)
-    hold_true(lambda: pebble.orders() == 2, LOOK_SECONDS, "no further order", every=0.2)
+    hold_true(lambda: pebble.orders() == 2, ORDER_CHECK_SECONDS, "no further order", every=0.2)
     check(pebble.validated_hosts() == {APP, "fixed.example.com"}, f"ordered: {pebble.validated_hosts()}")
 
 
@@ -72,7 +73,7 @@ def test_a_failed_order_is_reported_and_retried_after_a_wait_that_survives_a_res
     proxy.kill()
     proxy.start().wait_serving(lost)
     doctor.wait_for(proxy, "lost.example.com.*cannot be ordered")
-    hold_true(lambda: pebble.orders() == 1, LOOK_SECONDS, "no order before the wait is over", every=0.2)
+    hold_true(lambda: pebble.orders() == 1, ORDER_CHECK_SECONDS, "no order before the wait is over", every=0.2)
     serving_task(scene, proxy, "web", APP)
     secure.wait_certificate(APP, timeout=60)
     pebble.point("lost.example.com", "127.0.0.1")
@@ -94,6 +95,6 @@ def test_proxies_that_share_a_directory_order_once_and_answer_each_others_challe
         serials = {Client(proxy.https_port, pebble.ca_file).wait_certificate(host, timeout=60)
                    for proxy in (first, second)}
         check(len(serials) == 1, f"each proxy has its own certificate for {host}")
-    hold_true(lambda: pebble.orders() == 4, LOOK_SECONDS, "one order for each host", every=0.2)
+    hold_true(lambda: pebble.orders() == 4, ORDER_CHECK_SECONDS, "one order for each host", every=0.2)
     for path in ("/.well-known/acme-challenge/../../orders.json", "/.well-known/acme-challenge/none"):
         check(first.client.who(hosts[0] + path) == 404, f"{path} is answered")
