@@ -1,9 +1,9 @@
-"""The chaos test's worker: HTTP on descriptor 3, with a ledger. It has no graceful stop: SIGTERM ends it at once.
+"""Runs the chaos test's worker, which serves HTTP on file descriptor 3 and logs every request to the file LEDGER.
 
     chaos_worker.py TASK LEDGER SECONDS_TO_START
 
-A request's path is /ID/SECONDS_TO_ANSWER. From SIGUSR1 until SIGUSR2 every answer is a 500.
-"""
+A request's path is /ID/SECONDS, where SECONDS delays the response. After SIGUSR1, every response is a 500 until SIGUSR2
+arrives. On SIGTERM, the worker logs its requests in flight as "cut" and exits without finishing them."""
 import asyncio
 import json
 import os

@@ -1,17 +1,16 @@
 #!/usr/bin/python3
-"""An HTTP worker on descriptor 3 that is slow while it is cold. It sleeps instead of computing.
+"""Runs an HTTP worker on file descriptor 3 that is slow until it has warmed up. It simulates work by sleeping.
 
-    cold_worker.py [WORD=NUMBER...]
+    cold_worker.py [OPTION=NUMBER...]
 
-A warm worker takes 40 ms for a request. Without one of the first four words, the worker is warm from its start.
-
-    start=S      It warms up steadily over so many seconds from its start.
-    first=S      It stays cold for so many seconds after its first request.
-    requests=N   It warms up steadily over so many requests.
-    count=N      It stays cold for so many requests.
-    cold=S       A request takes so many seconds while the worker is quite cold (0.5).
-    threads=N    It works on so many requests at once (4). The others queue, even if their clients have gone.
-    refuse=N     The others get this status at once instead, while it is cold.
+A warm worker takes 40 ms per request. Unless one of the first four options is given, the worker starts warm.
+    start=S      Warm up linearly over the S seconds after startup.
+    first=S      Stay cold for S seconds after the first request.
+    requests=N   Warm up linearly over the first N requests.
+    count=N      Stay cold for the first N requests.
+    cold=S       Take S seconds per request while completely cold (default 0.5).
+    threads=N    Handle N requests at once (default 4). Excess requests stay queued even if their clients disconnect.
+    refuse=N     While cold, reject excess requests with HTTP status N instead of queuing them.
 """
 import contextlib
 import itertools
@@ -37,7 +36,7 @@ class Worker:
         self._requests = queue.Queue()
 
     def _coldness(self):
-        """Returns 1 for a worker that is quite cold, and 0 for a warm one."""
+        """Returns a number from 0 (warm) to 1 (completely cold)."""
         now = time.monotonic()
         if "start" in WORDS:
             return max(0, 1 - (now - self._started_at) / WORDS["start"])

@@ -1,5 +1,7 @@
-"""Checks task definitions against botocore's model of the ECS API. Run by the Python of `test/tools terraform`: reads
-a JSON list of definitions, prints a list of problems for each."""
+"""Validates ECS task definitions against botocore's model of the ECS API.
+
+Reads a JSON list of definitions from stdin, and prints a list of problems for each definition. Run it with the Python
+environment that `test/tools terraform` installs."""
 import json
 import sys
 
@@ -8,7 +10,7 @@ from botocore.validate import ParamValidator
 
 
 def of_enumerations(value, shape):
-    """The model has them, but botocore leaves their check to the server."""
+    """Returns a message for each invalid enum value in `value`. botocore's own validator does not check enums."""
     if shape.type_name == "structure":
         return [found for name, entry in value.items() for found in of_enumerations(entry, shape.members[name])]
     if shape.type_name == "list":

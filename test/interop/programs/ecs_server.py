@@ -1,9 +1,9 @@
 #!/usr/bin/python3
-"""The application in the images of the ECS tests. It runs by itself, or as `ecs_server:app` under uvicorn.
+"""Implements the application in the ECS tests' images. It runs standalone, or under uvicorn as `ecs_server:app`.
 
-/app/name holds its name and version. If /app/broken exists, it answers 500 to everything. /healthz needs the database,
-which is down while /database/down exists. / redirects to /login.
-"""
+The file /app/name holds the application's name and version. While the file /app/broken exists, every request gets a
+500. The file /database/down simulates a database outage, in which only GET /healthz fails. GET / redirects to
+/login."""
 import http.server
 import os
 import pathlib
@@ -38,7 +38,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 if __name__ == "__main__":
-    signal.signal(signal.SIGTERM, lambda *_: os._exit(0))  # Like many servers, it does not finish its requests.
+    signal.signal(signal.SIGTERM, lambda *_: os._exit(0))  # Like many servers, exit without finishing requests.
     server = http.server.ThreadingHTTPServer(("", 0), Handler, bind_and_activate=False)
     passed = os.environ.get("SHOAL_LISTENER_FD")
     server.socket = socket.socket(fileno=int(passed)) if passed else socket.create_server(("", 8080))

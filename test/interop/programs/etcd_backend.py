@@ -1,12 +1,12 @@
 #!/usr/bin/python3
-"""A backend as people write it for etcd and a controller, without shoal: an HTTP server that puts its IP:PORT under a
-lease and keeps that alive, over etcd's JSON gateway.
+"""Runs an HTTP server that registers itself in etcd, as services do in setups without shoal.
 
     etcd_backend.py --etcd URL[,URL...] --name NAME [--port N] [--prefix PREFIX] [--ttl SECONDS] [--linger SECONDS]
 
-SIGTERM: the key goes, then it serves on for --linger seconds, so that those who watch can take it out, finishes what is
-in flight, and ends. A second SIGTERM ends the lingering.
-"""
+The server stores its IP:PORT under a leased key through etcd's JSON gateway, and keeps the lease alive.
+
+On SIGTERM, it deletes the key and keeps serving for --linger seconds, so that watchers can take it out of rotation. It
+then finishes its requests and exits. A second SIGTERM skips the rest of the --linger time."""
 import argparse
 import base64
 import http.server
@@ -18,7 +18,7 @@ import urllib.request
 
 
 class Store:
-    """etcd's JSON gateway; the first of its nodes that answers."""
+    """Sends requests to etcd's JSON gateway, trying each URL until one responds."""
 
     def __init__(self, urls):
         self._urls = urls
@@ -125,7 +125,8 @@ def main():
     parser.add_argument("--ttl", type=int, default=10)
     parser.add_argument("--linger", type=float, default=2)
     options = parser.parse_args()
-    # Before any thread: a handler would not run while the kernel gives the signal to another thread than the main one.
+    # Block SIGTERM before starting any thread, so that all threads inherit the mask and sigwait() gets the signal. A
+    # Python signal handler would not wake the main thread if the kernel delivered the signal to another thread.
     signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM})
     server = Server(options.port, options.name)
     own = Registration(Store(options.etcd.split(",")), options.prefix + options.name,

@@ -1,13 +1,13 @@
 #!/usr/bin/python3
-"""A controller as people write it for etcd and HAProxy, without shoal: watches the keys, writes haproxy.cfg from all of
-them, has it checked, swaps it in, and starts HAProxy anew with -sf.
+"""Keeps HAProxy's servers in sync with etcd, like the hand-written controllers in setups without shoal.
 
     etcd_controller.py --etcd URL[,URL...] --template FILE --config FILE [--prefix PREFIX] [--take-over SOCKET]
 
-The line `# servers` of the template is where the servers go. Every change is a reload; a set without any server is
-left alone. HAProxy runs as a child of this program. With the path of its runtime socket each new process takes the
-listening sockets over from the old one.
-"""
+Whenever a key changes, the controller replaces the template's line `# servers` with the current servers, validates the
+result, and starts a new HAProxy child process with -sf. It ignores a change that would leave no servers.
+
+--take-over gives the path of HAProxy's runtime socket, through which each new HAProxy process takes over the listening
+sockets of the old process."""
 import argparse
 import base64
 import json
@@ -38,7 +38,7 @@ class Controller:
         self._haproxy, self._old, self._text = None, [], None
 
     def read(self):
-        """(the values by name, the revision at which they are so)."""
+        """Returns ({key without the prefix: value}, etcd's revision at the time of the read)."""
         answer = self._store.ask("kv/range", **self._range)
         skip = len(self._options.prefix)
         values = {base64.b64decode(kv["key"]).decode()[skip:]: base64.b64decode(kv["value"]).decode()
@@ -60,7 +60,8 @@ class Controller:
             print("HAProxy refuses the new file", flush=True)
             return
         os.rename(fresh, self._options.config)
-        # All that run: one that is told to go while it starts has not told the one before it yet.
+        # Pass every running HAProxy process to -sf, not just the latest. If the latest is still starting up, it may be
+        # stopped before it has signalled its own predecessor.
         self._old = [process for process in [*self._old, self._haproxy] if process and process.poll() is None]
         take_over = ["-x", self._options.take_over] if self._options.take_over else []
         words = [*take_over, "-sf", *(str(process.pid) for process in self._old)] if self._old else []
@@ -70,7 +71,9 @@ class Controller:
             self._wait_for_new_process()
 
     def _wait_for_new_process(self):
-        """The next one must get the sockets from this one, not from one that is about to stop."""
+        """Waits until the newest HAProxy process responds on the runtime socket.
+
+        Otherwise the next reload could try to take the listening sockets from a process that is about to exit."""
         deadline, answers = time.monotonic() + 5, 0
         while answers < 3 and self._haproxy.poll() is None and time.monotonic() < deadline:
             try:

@@ -1,11 +1,13 @@
 #!/usr/bin/python3
-"""An HTTP worker on descriptor 3 that fails as a file says.
+"""Runs an HTTP worker on file descriptor 3 whose failures are controlled by a file.
 
     failing_worker.py NAME FILE
 
-The file holds a number, the percentage of requests that get a 500, or `hang` (no answer while it says so), or `reset`
-(the connection is torn down). `/broken` always gets a 500, `/slow` a 200 after three seconds.
-"""
+FILE is read for each request, and contains one of these values:
+    N       Respond to N percent of the requests with a 500.
+    hang    Do not respond until FILE changes.
+    reset   Reset the connection.
+Regardless of N, `/broken` gets a 500, and `/slow` gets a 200 after three seconds."""
 import http.server
 import random
 import socket
@@ -54,7 +56,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 class Server(http.server.ThreadingHTTPServer):
     def handle_error(self, *_):
-        pass  # HAProxy's checks end with a reset.
+        pass  # HAProxy closes its health check connections with a TCP reset.
 
 
 server = Server(None, Handler, bind_and_activate=False)  # type: ignore[arg-type]

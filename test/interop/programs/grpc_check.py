@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A smoke test for grpc_worker.py: 20 calls. Exits with 1 and the status of the first that fails.
+"""Makes 20 gRPC calls to grpc_worker.py as a smoke test. If a call fails, prints its status and exits with 1.
 
     grpc_check.py PORT
 """

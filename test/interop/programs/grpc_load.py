@@ -1,9 +1,10 @@
 #!/usr/bin/python3
-"""Calls a gRPC service again and again until its stdin is closed, and prints one JSON object: {"ok", "failed",
-"errors", "by_worker"}. An empty line comes first, when calls have begun to flow. No call is repeated.
+"""Calls a gRPC service continuously, without retries, until stdin is closed.
 
     grpc_load.py PORT
-"""
+
+Prints an empty line once the first calls have completed. At the end, prints a JSON object with the keys "ok", "failed",
+"errors" and "by_worker"."""
 import json
 import subprocess
 import sys
@@ -14,7 +15,7 @@ CLIENTS, PAUSE_SECONDS, CALL_SECONDS, CALLS_MAX = 6, 0.004, 10, 100_000
 
 
 class GrpcLoad:
-    """This program as a process of its own."""
+    """Runs this script in a subprocess, and collects its result."""
 
     def __init__(self, port):
         self._process = subprocess.Popen(["/usr/bin/python3", __file__, str(port)], stdin=subprocess.PIPE,
@@ -29,7 +30,7 @@ class GrpcLoad:
 
 
 def main():
-    import grpc  # pylint: disable=import-outside-toplevel  # Not in the process that runs the tests.
+    import grpc  # pylint: disable=import-outside-toplevel  # The test runner imports this file but must not load grpc.
     counts, lock, stop = {"ok": 0, "failed": 0, "errors": [], "by_worker": {}}, threading.Lock(), threading.Event()
 
     def client():
@@ -51,7 +52,7 @@ def main():
     clients = [threading.Thread(target=client) for _ in range(CLIENTS)]
     for one in clients:
         one.start()
-    while counts["ok"] + counts["failed"] < CLIENTS:  # Each call has a deadline.
+    while counts["ok"] + counts["failed"] < CLIENTS:  # This loop ends because every call has a timeout.
         time.sleep(PAUSE_SECONDS)
     print(flush=True)
     sys.stdin.read()

@@ -1,11 +1,10 @@
 #!/usr/bin/python3
-"""A worker with an HTTP and a gRPC port, by Debian's grpcio, which binds for itself: SHOAL_PORT_HTTP, SHOAL_PORT_GRPC.
+"""Runs a worker that serves HTTP on SHOAL_PORT_HTTP and gRPC on SHOAL_PORT_GRPC.
 
     grpc_worker.py NAME [--fail]
 
-Both answer with its name. On SIGTERM it finishes what is in flight. With --fail each call ends with status 13
-in its trailers.
-"""
+The worker binds both ports itself, and needs Debian's grpcio. Every response contains NAME. On SIGTERM, the worker
+finishes the calls in flight. With --fail, every gRPC call ends with status 13 (INTERNAL) in the trailers."""
 import http.server
 import os
 import signal

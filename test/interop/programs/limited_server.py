@@ -1,9 +1,10 @@
 #!/usr/bin/python3
-"""A server that manages RATE requests a second, with bursts of two seconds' worth, and answers 503 beyond that. If
-NAME begins with "bad" it answers 500 instead of 200. It loses its requests at any stop signal.
+"""Runs an HTTP server that handles at most RATE requests a second, and responds to the excess with 503.
 
     limited_server.py PORT NAME RATE
-"""
+
+The server allows bursts of 2 * RATE requests. If NAME begins with "bad", it responds with 500 instead of 200. It has no
+graceful shutdown."""
 import http.server
 import socketserver
 import sys

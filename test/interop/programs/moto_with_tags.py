@@ -1,4 +1,6 @@
-"""moto's server, with the one call that it lacks for a scalable target. It needs `test/tools terraform`."""
+"""Runs moto's mock AWS server, adding the call ListTagsForResource, which it lacks for Application Auto Scaling.
+
+Run `test/tools terraform` first to install moto."""
 from moto.applicationautoscaling.responses import ApplicationAutoScalingResponse
 from moto.server import main
 

@@ -1,9 +1,12 @@
-"""The worker of the pair tests: HTTP on PORT, or else on descriptor 3. It starts in a few milliseconds.
+"""Runs the HTTP worker for the tests of pairs of features. It is minimal so that it starts in a few milliseconds.
 
     pairs_worker.py NAME LEDGER [PORT]
 
-`/request/ID` adds the line `ID NAME` to the ledger. `/set/STATE` changes its answers: `erring` fails requests,
-`unhealthy` fails `/health`, and `healthy` neither.
+The worker serves on PORT if given, and otherwise on file descriptor 3. `/request/ID` appends the line `ID NAME` to the
+file LEDGER. `/set/STATE` selects which requests get a 500:
+    erring      `/request/ID` fails.
+    unhealthy   `/health` fails.
+    healthy     Nothing fails.
 """
 import os
 import select
@@ -42,7 +45,7 @@ def serve(name, ledger, listener):
                 if stays_open(ready):
                     continue
             except OSError:
-                pass  # HAProxy's checks end with a reset.
+                pass  # HAProxy closes its health check connections with a TCP reset.
             del unread[ready]
             ready.close()
 

@@ -1,8 +1,13 @@
-"""A worker that takes the steps in its arguments one after the other, and then serves for ever.
+"""Runs a test worker that performs the steps given as arguments in order, and then serves until it is killed.
 
-    NAME@WHERE   answers "NAME PID" there. WHERE is `socket` (descriptor 3), `[HOST:]NUMBER` or `[HOST:]VARIABLE`.
-                 `A/B` takes B if the variable in A is not set. The name `gauges` answers like a Prometheus exporter.
-    wait:FILE    waits until the file exists.
+    NAME@WHERE   Starts an HTTP server that responds with "NAME PID", or with Prometheus metrics if NAME is `gauges`.
+    wait:FILE    Waits until FILE exists.
+
+WHERE has one of these forms:
+    socket                  Use the listening socket that shoal passes.
+    [HOST:]NUMBER           Bind this port.
+    [HOST:]VARIABLE         Bind the port given by this environment variable.
+    [HOST:]VARIABLE/OTHER   Bind the variable's port if it is set, and otherwise use OTHER as WHERE.
 """
 import http.server
 import os
@@ -11,7 +16,9 @@ import sys
 import threading
 import time
 
-PASSED = 3  # shoal searches scripts for the usual ways to write this, and must find none here.
+# shoal passes the listening socket as this file descriptor, and searches a worker's script for code that uses the
+# number directly. The tests need that search to find nothing here, so the number is hidden behind a name.
+PASSED = 3
 
 
 def serve(name, where):

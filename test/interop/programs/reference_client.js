@@ -1,9 +1,12 @@
-// Sends one request over TLS with Node's own HTTP/1.1 or HTTP/2 client. The order is JSON in the first argument, and the
-// body is stdin. It prints a line of JSON with status, headers and error, and then the response's body.
+// Sends a request over TLS with Node's built-in HTTP/1.1 or HTTP/2 client. The first argument is a JSON object with the
+// options, and stdin is the request body. Prints a JSON line with status, headers and error, then the response body.
 //
-// Pauses, in seconds: pauseUpload in the middle of the body; pauseDownload before it reads the response; repeatAfter
-// before it sends the request again, which has to use the same connection. With abortUpload it ends in the middle of
-// the body. With copies it sends so many at once, and prints the worst.
+// These options simulate unusual clients:
+//   pauseUpload     Pause for this many seconds halfway through the request body.
+//   pauseDownload   Pause for this many seconds before reading the response body.
+//   repeatAfter     Repeat the request after this many seconds, and fail unless it reuses the connection.
+//   abortUpload     Exit halfway through the request body.
+//   copies          Send this many requests at once. Print a failed response if there is one, otherwise the first.
 const fs = require('fs');
 const http2 = require('http2');
 const https = require('https');

@@ -1,21 +1,21 @@
 #!/usr/bin/python3
-"""An HTTP worker on descriptor 3 that plays one version of a service. It imports little, since tests start dozens.
+"""Runs an HTTP worker on file descriptor 3 that simulates a good or faulty version of a service.
 
     release_worker.py NAME FILE
 
-The file is read for each request, and holds words such as `status=500 every=10`:
-
-    status=N, every=N   answers with that status; only every Nth request
-    delay=S             takes so many seconds instead of 0.02
-    cold=S              takes 1.5 s for so many seconds after its first request
-    stall=1             sends the head and no body
-    close=1             closes the connection without an answer
-    crash=N             exits with 1 after its Nth answer
-    capacity=N          manages so many requests a second; the others queue, even if their clients have gone
-    refuse=N            with capacity: the others get this status at once, after a burst of one second's worth
-
+FILE is read for each request, and contains options such as `status=500 every=10`:
+    status=N     Respond with HTTP status N.
+    every=N      Apply `status` only to every Nth request.
+    delay=S      Take S seconds per request (default 0.02).
+    cold=S       Take 1.5 s per request during the S seconds after the first request.
+    stall=1      Send the response headers but never the body.
+    close=1      Close the connection without responding.
+    crash=N      Exit with status 1 after the Nth response.
+    capacity=N   Handle N requests a second. Excess requests stay queued even if their clients disconnect.
+    refuse=N     Reject requests beyond `capacity` with HTTP status N, but allow a burst of one second's capacity.
 `/missing` always gets a 404, and `/broken` a 500.
-"""
+
+The script imports few modules, because tests start dozens of copies."""
 import contextlib
 import itertools
 import os
@@ -34,7 +34,7 @@ class Version:
         self._first_at = self._free_at = 0.0
 
     def _work(self, mode, number):
-        """(status, seconds)"""
+        """Returns (HTTP status, delay in seconds) for the request with sequence number `number`."""
         now = time.monotonic()
         self._first_at = self._first_at or now
         status = 200 if number % mode.get("every", 1) else mode.get("status", 200)
@@ -47,7 +47,7 @@ class Version:
         return status, seconds if "refuse" in mode else self._free_at - now
 
     def answer(self, connection, path):
-        """Whether the connection stays."""
+        """Handles one request, and returns whether the connection should stay open."""
         with open(FILE, encoding="ascii") as f:
             mode = {name: float(value) for name, value in (word.split("=") for word in f.read().split())}
         if "close" in mode:

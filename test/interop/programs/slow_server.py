@@ -1,8 +1,9 @@
 #!/usr/bin/python3
-"""A server that knows nothing of shoal, and loses its requests at any stop signal. A POST takes MILLISECONDS.
+"""Runs a plain HTTP server that takes MILLISECONDS to respond to a POST.
 
     slow_server.py PORT MILLISECONDS
-"""
+
+The server has no support for shoal. On SIGTERM or SIGINT, it exits without finishing its requests."""
 import http.server
 import os
 import signal
@@ -31,7 +32,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 class Server(http.server.ThreadingHTTPServer):
     request_queue_size = 128
 
-    def server_bind(self):  # Without HTTPServer's lookup of the host's name.
+    def server_bind(self):  # This override skips HTTPServer's DNS lookup of the host name.
         http.server.socketserver.TCPServer.server_bind(self)
 
 

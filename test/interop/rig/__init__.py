@@ -1,4 +1,4 @@
-"""What the interop tests are built from. Most need only core/, whose names are imported from here."""
+"""Provides the helpers for the interop tests. Most tests need only those of rig/core/, which are re-exported here."""
 from rig.core.checks import Failure, Skip, TimedOut, check, hold_true, test, wait_until  # noqa: F401
 from rig.core.constants import (GRACE_SECONDS, KEY, KEY_TEXT, POOL, PROGRAMS, PYTHON, ROOT, SEED, SHOAL,  # noqa: F401
                                 WORKER)

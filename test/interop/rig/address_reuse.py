@@ -1,4 +1,6 @@
-"""A proxy with two backends, and a host whose address changes hands."""
+"""Sets up tests in which another service takes over the address and port of a dead task.
+
+Host 1 runs a sidecar and an HAProxy with two backends. The reused address is port 9000 on host 2."""
 import json
 import subprocess
 
@@ -54,12 +56,14 @@ class ReusedAddress:
         return task
 
     def start_other(self, is_ready):
-        """A task of the other backend. Its worker answers, even if it never says that it is ready."""
+        """Starts a task of the backend OTHER at the reused address.
+
+        If `is_ready` is false, the task never becomes ready, although its worker responds to requests."""
         self.task(2, "new", OTHER, **({} if is_ready else {"worker": {"ready": "notify"}}))
         self.wait_answers("new")
 
     def foreign_task(self):
-        """Of another cluster."""
+        """Starts a task at the reused address that belongs to another gossip cluster, so the sidecar cannot see it."""
         task = self.task(2, "new", gossip={"key": ANOTHER_KEY, "join": "10.77.0.9"})
         self.wait_answers("new")
         return task
@@ -80,7 +84,7 @@ class ReusedAddress:
         return json.loads(subprocess.run(command, check=True, capture_output=True, timeout=seconds + 30).stdout)
 
     def vanish(self, task):
-        """Its host falls silent, and is without it when it is back."""
+        """Cuts host 2 off the network and then kills `task`, so that the sidecar does not see the task exit."""
         self.hosts.drop(2, "")
         task.kill()
 

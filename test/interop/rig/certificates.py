@@ -1,7 +1,9 @@
-"""Certificates of any kind, made by openssl beside the authority of an `etcd.Certificates`.
+"""Creates test certificates and chains with openssl, signed by an existing CA and stored in that CA's directory.
+
+This example creates an intermediate CA and a server certificate. `certificates` is an `etcd.Certificates`.
 
     root = Certificate.existing(certificates.ca_file)
-    server = root.issue("middle", AUTHORITY, P384).issue("server", FOR_HERE, RSA)      server.file, .chain, .key
+    server = root.issue("middle", AUTHORITY, P384).issue("server", FOR_HERE, RSA)
 """
 import os
 import shutil
@@ -22,11 +24,11 @@ def openssl(*words):
 
 
 class Certificate:
-    """`file` holds it alone, `chain` also those between it and the root."""
+    """Holds the paths of a certificate (`file`), its key (`key`), and the certificate plus intermediates (`chain`)."""
 
     def __init__(self, stem, above):
         self.file, self.key, self.chain = f"{stem}.crt", f"{stem}.key", f"{stem}.chain"
-        self._above = above  # The text of the rest of its chain; None for a root.
+        self._above = above  # This is the PEM text of the intermediate certificates, or None for a root CA.
 
     @classmethod
     def existing(cls, root_file):
@@ -37,7 +39,9 @@ class Certificate:
             return f.read()
 
     def issue(self, name, extensions, kind=P256, more=()):
-        """`extensions`: lines of openssl's configuration. `more`: words for `openssl x509`."""
+        """Creates and returns a certificate that is signed by this one.
+
+        `extensions` is the text of an openssl extension file. `more` has extra arguments for `openssl x509`."""
         stem = os.path.join(os.path.dirname(self.file), name)
         above = "" if self._above is None else self.text() + self._above
         made = Certificate(stem, above)
@@ -52,14 +56,14 @@ class Certificate:
         return made
 
     def traditional(self):
-        """With its key in the form of its algorithm instead of PKCS #8."""
+        """Converts the key file from PKCS #8 to the algorithm's traditional format, and returns self."""
         openssl("pkey", "-in", self.key, "-traditional", "-out", f"{self.key}.old")
         os.replace(f"{self.key}.old", self.key)
         return self
 
 
 def put_in_place(pair, target):
-    """A certificate and its key over those that a program reads."""
+    """Copies the (certificate, key) files in `pair` over the paths in `target`, replacing each file atomically."""
     for source, path in zip(pair, target):
         shutil.copy(source, path + ".new")
         os.replace(path + ".new", path)

@@ -1,4 +1,4 @@
-"""HTTP clients: loads, and single requests."""
+"""Provides HTTP clients for tests: load generators, and helpers that send a single request."""
 import itertools
 import json
 import os
@@ -13,18 +13,19 @@ import time
 from rig import PROGRAMS, PYTHON, check, http_get, wait_until
 
 COOKIES = "    cookie WHO insert indirect nocache dynamic\n    dynamic-cookie-key rotation\n"
-# Requests a second: of a load that runs beside a test, and of one that has to hit short gaps.
+# These are rates in requests per second. STEADY is for background load, and DENSE for catching very short outages.
 STEADY, DENSE, UNLIMITED = 200, 500, 0
 IS_FULL_SPEED = bool(os.environ.get("SHOAL_TEST_FULL_SPEED"))
 
 
 class Load:
-    """load.py as a process of its own, so that its threads do not share this interpreter."""
+    """Runs load.py in a subprocess, so that its threads do not compete with the test for the GIL."""
 
     def __init__(self, port, seconds, clients=12, pause_ms=4, kind="mixed", host="load", inside=(),
                  posts=True, gets=True, rate=STEADY):
-        """Returns when the clients have started. They go on until `result`, for `seconds` at most. `inside`: words
-        before the command, for another network."""
+        """Returns once the clients have started. They run until `result` is called, or for at most `seconds`.
+
+        `inside` is a command prefix that runs load.py in another network namespace."""
         self.kind = kind
         self._process = subprocess.Popen(
             [*inside, PYTHON, os.path.join(PROGRAMS, "load.py"), str(port), f"--seconds={seconds}", f"--kind={kind}",
@@ -37,13 +38,16 @@ class Load:
         return self._process.poll() is None
 
     def result(self, more_than=0):
-        """Ends the load once more than so many requests were answered, or as many have failed.
-        {"ok", "failed", "cut", "errors", "by_worker", "slowest_ms", "seconds"}."""
+        """Stops the load once more than `more_than` requests have succeeded, or more than that number have failed.
+
+        Returns a dict with the keys "ok", "failed", "cut", "errors", "by_worker", "slowest_ms" and "seconds"."""
         return json.loads(self._process.communicate(str(more_than))[0])
 
 
 class Traffic:
-    """So many requests a second, whatever becomes of the earlier ones. Keeps (time sent, status, worker)."""
+    """Sends `rate` GET requests a second, without waiting for earlier responses.
+
+    `answers` collects (time sent, status, worker's name) for each request. Status 0 means that no response arrived."""
 
     def __init__(self, port, rate=40, paths=("/",), seconds=60):
         self.answers, self._stop = [], threading.Event()
@@ -52,7 +56,7 @@ class Traffic:
     def _run(self, port, rate, paths, seconds):
         chance, due = random.Random(1), time.monotonic()
         for _ in range(rate * seconds):
-            due = max(due + 1 / rate, time.monotonic())  # No burst after a pause of the machine.
+            due = max(due + 1 / rate, time.monotonic())  # After a stall, do not catch up with a burst.
             if self._stop.wait(max(0, due - time.monotonic())):
                 return
             threading.Thread(target=self._get, args=(port, chance.choice(paths)), daemon=True).start()
@@ -66,7 +70,7 @@ class Traffic:
         self.answers.append((sent, status, headers.get("x-worker")))
 
     def wait(self, count):
-        """Until so many more have ended; those."""
+        """Waits until at least `count` more requests have completed, and returns their entries in `answers`."""
         before = len(self.answers)
         wait_until(lambda: len(self.answers) >= before + count, 30, f"{count} answers")
         return self.answers[before:]
@@ -82,20 +86,22 @@ class Traffic:
 
 
 class HeldRequest:
-    """A request that has reached a worker.py, named `worker`, and stays in flight until `release`."""
+    """Sends a request that worker.py keeps in flight until `release` is called.
+
+    The attribute `worker` is the name of the worker that received the request."""
     _numbers = itertools.count()
 
     def __init__(self, scene, port, method="GET"):
         self._file = pathlib.Path(scene.path(f"held-{next(self._numbers)}"))
         self._file.touch()
-        sys.audit("shoal.request")  # runner/verdict.py
+        sys.audit("shoal.request")  # Tell the test runner (runner/verdict.py) that this test sends requests.
         self._socket = socket.create_connection(("127.0.0.1", port), 30)
         self._socket.sendall(f"{method} /held?by={self._file} HTTP/1.1\r\nHost: test\r\nContent-Length: 0\r\n"
                              "Connection: close\r\n\r\n".encode())
         self.worker = wait_until(self._file.read_text, 30, "the request to reach a worker")
 
     def release(self):
-        """The status of its answer, or why there is none."""
+        """Lets the worker respond. Returns the HTTP status, or an error message if no response arrives."""
         self._file.unlink()
         try:
             with self._socket, self._socket.makefile("rb") as answer:
@@ -106,7 +112,7 @@ class HeldRequest:
 
 
 def ask(port, cookie=""):
-    """(who answered, the cookie that was set)"""
+    """Sends a GET that must succeed. Returns the worker's name, and the response's cookie or "" if it sets none."""
     with socket.create_connection(("127.0.0.1", port), timeout=15) as s:
         s.sendall(f"GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\nCookie: {cookie}\r\n\r\n".encode())
         answer = b""
@@ -114,5 +120,5 @@ def ask(port, cookie=""):
             answer += part
     head = answer.decode().partition("\r\n\r\n")[0].split("\r\n")
     check(" 200 " in head[0], f"no answer: {head}")
-    named = dict(line.split(": ", 1) for line in head[1:])  # HAProxy writes their names in lower case.
+    named = dict(line.split(": ", 1) for line in head[1:])  # HAProxy sends header names in lower case.
     return named["x-worker"], named.get("set-cookie", "").partition(";")[0]

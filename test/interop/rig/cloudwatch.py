@@ -1,4 +1,4 @@
-"""Reads the CloudWatch metrics in a shoal's log, and checks each line against the embedded metric format's rules."""
+"""Reads the CloudWatch metrics in shoal's log, and checks that each line is valid embedded metric format (EMF)."""
 import json
 import time
 
@@ -11,7 +11,7 @@ DOCKER_LINE_BYTES = 16 * 1024  # Docker splits longer lines.
 
 
 def parsed(text):
-    """Returns the line as an object, with its `Timestamp` at the top."""
+    """Validates one EMF line and returns it as a dict, with `_aws.Timestamp` copied to the top level."""
     line = json.loads(text)
     check(len(text) < DOCKER_LINE_BYTES and text == text.strip(), f"CloudWatch would not get one object: {text}")
     metadata = line["_aws"]
@@ -29,13 +29,13 @@ def parsed(text):
 
 
 class Published:
-    """The lines that a shoal writes from now on."""
+    """Reads the metric lines that a shoal process logs after this object is created."""
 
     def __init__(self, shoal):
         self._log, self._since = shoal.log, shoal.log.mark()
 
     def lines(self, backend=POOL):
-        """Returns those of one backend, or all if it is None."""
+        """Returns the parsed metric lines of `backend`, or of all backends if `backend` is None."""
         whole = self._log.text(self._since).split("\n")[:-1]
         lines = [parsed(text) for text in whole if "CloudWatchMetrics" in text]
         return [line for line in lines if backend in (None, line["Backend"])]
@@ -44,7 +44,7 @@ class Published:
         return round(sum(line[metric] for line in self.lines(backend)), 1)
 
     def catch_up(self, backend=POOL):
-        """Waits for the line of an interval that begins after now, and returns it."""
+        """Waits for the metric line of a reporting interval that begins after this call, and returns that line."""
         now = time.time() * 1000
         return wait_until(lambda: next((line for line in self.lines(backend) if line["Timestamp"] > now), None), 30,
                           f"a later line for {backend}", every=0.1)

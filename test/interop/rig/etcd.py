@@ -1,24 +1,25 @@
-"""Real etcd for the tests: one node or a cluster of three, on free ports of 127.0.0.1, each with its own data.
+"""Runs real etcd clusters for tests, on free ports of 127.0.0.1.
 
-    cluster = etcd.Cluster(scene)                     one node, serving when this returns
-    cluster = etcd.Cluster(scene, 3)                  three
+`scene` is the test's fixture, which kills every process when the test ends. Examples:
+
+    cluster = etcd.Cluster(scene)                     # Starts one node, and waits until it serves.
+    cluster = etcd.Cluster(scene, 3)                  # Starts three nodes.
     cluster = etcd.Cluster(scene, tls=etcd.Certificates(scene), client_certificates=True)
-    cluster = etcd.Cluster(scene, options=etcd.jwt_options(scene, 3))      tokens expire after 3 s, once there are users
-    scene.sidecar(haproxy, more=cluster.settings())   [etcd] of a shoal, with users and certificates where there are any
+    cluster = etcd.Cluster(scene, options=etcd.jwt_options(scene, 3))      # Authentication tokens expire after 3 s.
 
+    scene.sidecar(haproxy, more=cluster.settings())   # Starts a sidecar that uses the cluster.
     cluster.put("/services/backend/a", "127.0.0.1:80", lease=cluster.grant(10))
-    cluster.get("/services/backend/")                 {key: value}
-    watch = cluster.watch("/services/backend/")       watch.events() is [("PUT", key, value), ("DELETE", key, "")]
-    cluster.leader().kill(); cluster.nodes[0].freeze(), .thaw(), .start()
+    cluster.get("/services/backend/")                 # Returns {key: value}.
+    watch = cluster.watch("/services/backend/")       # watch.events() lists the changes.
+    cluster.leader().kill()                           # Nodes also have freeze(), thaw() and start().
 
-Backends and a controller that know nothing of shoal, as people have them, to stand where a task or a sidecar could:
+Two classes model a setup without shoal. Backend takes the role of a task, and ControlledHAProxy that of a sidecar:
 
-    backend = etcd.Backend(cluster, "web-1")          serves HTTP, registers itself
-    haproxy = etcd.ControlledHAProxy(cluster)         its servers are written into haproxy.cfg, a reload for each change
-    etcd.wait_served(haproxy, backend)                whoever put it there
+    backend = etcd.Backend(cluster, "web-1")          # Serves HTTP, and registers itself in etcd.
+    haproxy = etcd.ControlledHAProxy(cluster)         # Rewrites haproxy.cfg and reloads at each change in etcd.
+    etcd.wait_served(haproxy, backend)                # Waits until the server is in rotation.
 
-The scene ends all of it. Elections are fast (half a second), so that no test waits for one.
-"""
+The election timeout is only half a second, to keep the tests fast."""
 import base64
 import contextlib
 import functools
@@ -36,22 +37,24 @@ import urllib.request
 from rig import POOL, PROGRAMS, PYTHON, Failure, HAProxy, Log, check, descriptors_of, free_port, is_running, wait_until
 
 HEARTBEAT_MS, ELECTION_MS = 50, 500
-KEYS_AT_ONCE = 5000  # In one transaction of the harness; etcd's own limit is 128.
-PREFIX = "/services/backend/"  # shoal's default, and what others' controllers watch.
-# What a cluster answers at once. Without a quorum a node needs seven seconds to say so.
+KEYS_AT_ONCE = 5000  # put_many() writes this many keys per transaction. etcd's default limit is 128.
+PREFIX = "/services/backend/"  # This is shoal's default prefix, which etcd_controller.py also watches.
+# This is etcdctl's timeout. It must exceed the 7 s that a node without a quorum takes to return an error.
 ANSWER_SECONDS = 10
 
 
 @functools.cache
 def version():
-    """Of the installed etcd: (3, 4, 23)."""
+    """Returns the version of the installed etcd as a tuple, such as (3, 4, 23)."""
     said = subprocess.run(["etcd", "--version"], capture_output=True, text=True, check=True).stdout
     return tuple(map(int, re.search(r"etcd Version: (\d+)\.(\d+)\.(\d+)", said).groups()))
 
 
 def jwt_options(scene, ttl):
-    """For `Cluster(options=...)`: signed tokens that expire after `ttl` whole seconds, used or not. etcd rounds the end
-    down to a second, so a token may last up to a second less."""
+    """Returns flags for `Cluster(options=...)` that make etcd issue JWTs, which expire after `ttl` seconds.
+
+    Using a token does not extend its life. etcd rounds the expiry time down to a whole second, so a token may expire up
+    to a second early."""
     private, public = scene.path("jwt.key"), scene.path("jwt.pub")
     if not os.path.exists(public):
         _openssl("ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", private)
@@ -60,14 +63,16 @@ def jwt_options(scene, ttl):
 
 
 def range_of(prefix):
-    """The keys below it, for the JSON gateway."""
+    """Returns the fields of a JSON gateway request that select all keys with `prefix`."""
     bounds = {"key": prefix, "range_end": prefix[:-1] + chr(ord(prefix[-1]) + 1)}
     return {name: base64.b64encode(key.encode()).decode() for name, key in bounds.items()}
 
 
 class Certificates:
-    """An authority of the test's own, a server's certificate for 127.0.0.1 and localhost, and one for each client. With
-    `server_usage_only` the server's is good for nothing else: many real ones are so."""
+    """Creates a test CA, a server certificate for 127.0.0.1 and localhost, and client certificates on demand.
+
+    With `server_usage_only`, the server certificate is not valid for client authentication, as is common in
+    production."""
 
     def __init__(self, scene, name="etcd-tls", server_usage_only=True):
         self._folder = scene.path(name)
@@ -79,7 +84,7 @@ class Certificates:
         self.server = self.issue("server", usage, "subjectAltName=IP:127.0.0.1,DNS:localhost")
 
     def client(self, name):
-        """(certificate file, key file); `name` is the common name, by which etcd knows its user."""
+        """Returns (certificate file, key file) for a new client. etcd uses the common name `name` as the user name."""
         return self.issue(name, "clientAuth")
 
     def issue(self, name, usage, extension=""):
@@ -100,7 +105,7 @@ class Certificates:
 
 
 class Node:
-    """One member. `start` after `kill` or `stop` runs it again with its data."""
+    """Runs one etcd node. After `kill` or `stop`, `start` restarts the node with its existing data."""
 
     def __init__(self, cluster, name, options):
         self.cluster, self.name, self._options = cluster, name, options
@@ -119,7 +124,7 @@ class Node:
         return Log(self.cluster.scene.path(f"{self.name}.log"))
 
     def start(self, wait=True):
-        """`wait`: until it answers, for which more than half of the cluster has to run."""
+        """Starts the node. If `wait` is true, waits until it serves, which requires a quorum."""
         check(self.program is None or not self.program.running(), f"{self.name} runs already")
         cluster = self.cluster
         argv = ["etcd", "--name", self.name, "--data-dir", self.folder, "--logger", "zap", "--log-outputs", "stderr",
@@ -128,9 +133,10 @@ class Node:
                 "--listen-peer-urls", self.peer_url, "--initial-advertise-peer-urls", self.peer_url,
                 "--initial-cluster", cluster.initial, "--initial-cluster-token", cluster.name,
                 "--heartbeat-interval", HEARTBEAT_MS, "--election-timeout", ELECTION_MS,
-                "--bcrypt-cost", 4,  # The least; a login costs 60 ms of CPU by default. A later option overrides it.
-                # Commit each write at once. Of a user changed twice within one batch (100 ms), etcd 3.5.30 can go on
-                # reading the first version, and then denies root.
+                # Use the minimum cost, because a login takes 60 ms of CPU by default. `options` can override this.
+                "--bcrypt-cost", 4,
+                # Commit each write at once. If a user is modified twice within one batch (100 ms), etcd 3.5.30 may keep
+                # reading the user's older record, and then denies access to root.
                 "--backend-batch-limit", 1,
                 "--max-txn-ops", KEYS_AT_ONCE, *cluster.tls_options(), *self._options]
         self.program = cluster.scene.run(self.name, argv, env={"PATH": os.environ["PATH"], "GOMAXPROCS": "2"})
@@ -139,7 +145,7 @@ class Node:
         return self
 
     def serves(self):
-        """It can answer with what the whole cluster agrees on."""
+        """Returns whether the node reports itself as healthy, which requires a quorum."""
         try:
             with urllib.request.urlopen(f"{self.url}/health", timeout=3, context=self.cluster.context()) as answer:
                 return json.load(answer)["health"] == "true"
@@ -147,7 +153,7 @@ class Node:
             return False
 
     def answers(self, method, fields, token=None, timeout=1):
-        """Those of the JSON gateway to one request, until they end or one fails to come."""
+        """Sends one request to the JSON gateway, and yields responses until the stream ends, fails or times out."""
         request = urllib.request.Request(f"{self.url}/v3/{method}", json.dumps(fields).encode(),
                                          {"Authorization": token} if token else {})
         with contextlib.suppress(OSError, http.client.HTTPException, ValueError), \
@@ -155,7 +161,7 @@ class Node:
             yield from map(json.loads, lines)
 
     def ask(self, method, fields, token=None, timeout=1):
-        """The first of `answers`; None if it refuses, or is silent."""
+        """Sends one request to the JSON gateway. Returns the first response, or None on an error or timeout."""
         return next(self.answers(method, fields, token, timeout), None)
 
     def wait_serves(self, timeout=20):
@@ -172,7 +178,7 @@ class Node:
         return self.program.stop(timeout)
 
     def freeze(self):
-        """Its connections stay, and nothing comes from it: what a dead path looks like."""
+        """Suspends the node. Its connections stay open but silent, as in a network outage."""
         self.program.signal(signal.SIGSTOP)
 
     def thaw(self):
@@ -180,35 +186,36 @@ class Node:
 
 
 def connected_node(cluster, pid):
-    """The node that a process talks to; None while there is none."""
+    """Returns the etcd node to which process `pid` is connected, or None."""
     inodes = {target[8:-1] for target in descriptors_of(pid) if target.startswith("socket:[")}
     with open(f"/proc/{pid}/net/tcp", encoding="ascii") as f:
         rows = [line.split() for line in f.readlines()[1:]]
-    ports = {int(row[2].split(":")[1], 16) for row in rows if row[9] in inodes and row[3] == "01"}  # Established.
+    # TCP state 01 is ESTABLISHED.
+    ports = {int(row[2].split(":")[1], 16) for row in rows if row[9] in inodes and row[3] == "01"}
     return next((node for node in cluster.nodes if node.port in ports), None)
 
 
 class Watch:
-    """`etcdctl watch`, as a person would follow the keys."""
+    """Parses the output of a running `etcdctl watch`."""
 
     def __init__(self, program):
         self.program = program
 
     def events(self):
-        """("PUT", key, value) and ("DELETE", key, "") in their order."""
+        """Returns the events so far in order, each as ("PUT", key, value) or ("DELETE", key, "")."""
         found = []
         for line in self.program.log.text().splitlines():
             try:
                 answer = json.loads(line)
             except ValueError:
-                continue  # Half written, or a complaint.
+                continue  # The line is incomplete, or is an error message.
             for event in answer.get("Events") or []:
                 kind = "DELETE" if event.get("type") in (1, "DELETE") else "PUT"
                 found.append((kind, _text(event["kv"]["key"]), _text(event["kv"].get("value", ""))))
         return found
 
     def wait_for(self, *event, timeout=10):
-        """The event, or its first words: `("DELETE", key)`."""
+        """Waits for an event whose tuple begins with the given values, as in `wait_for("DELETE", key)`."""
         return wait_until(lambda: next((e for e in self.events() if e[:len(event)] == event), None), timeout,
                           f"`etcdctl watch` shows {' '.join(event)}", every=0.03)
 
@@ -217,14 +224,16 @@ class Watch:
 
 
 class Cluster:
-    """`options` are further words for each etcd. `tls`: Certificates; then only TLS is taken, and with
-    `client_certificates` only from who has one. `host`: the address that clients use."""
+    """Runs an etcd cluster of `size` nodes, which listen for clients on the address `host`.
+
+    `options` are extra command-line arguments for each node. If `tls` is a Certificates object, the nodes require TLS.
+    With `client_certificates`, they also require a client certificate."""
 
     def __init__(self, scene, size=1, name="etcd", tls=None, client_certificates=False, options=(), start=True,
                  host="127.0.0.1"):
         self.scene, self.name, self.tls, self._client_certificates = scene, name, tls, client_certificates
         self.scheme, self.host = "https" if tls else "http", host
-        self.user = None  # (name, password) of this harness, once there are users.
+        self.user = None  # Once authentication is enabled, this is the (name, password) that etcdctl uses.
         self._own_certificate = tls.client("root") if client_certificates else None
         self.nodes = [Node(self, f"{name}{number + 1}", options) for number in range(size)]
         self.initial = ",".join(f"{node.name}={node.peer_url}" for node in self.nodes)
@@ -233,7 +242,7 @@ class Cluster:
             self.start()
 
     def start(self):
-        """All nodes that do not run, at once: none serves before more than half are there."""
+        """Starts all stopped nodes before waiting for any, because no node serves without a quorum."""
         for node in self.nodes:
             if not node.running():
                 node.start(wait=False)
@@ -252,7 +261,7 @@ class Cluster:
         return [node.url for node in self.nodes]
 
     def settings(self, gossip=False, **more):
-        """[etcd] of a shoal that uses this cluster; alone, unless `gossip`."""
+        """Returns the settings that make shoal use this cluster. They disable gossip unless `gossip` is true."""
         etcd = {"endpoints": self.endpoints, **more}
         if self.tls:
             etcd.setdefault("ca_file", self.tls.ca_file)
@@ -267,7 +276,7 @@ class Cluster:
             else options
 
     def context(self):
-        """For Python's own requests."""
+        """Returns the SSL context for urllib's requests to the cluster, or None if the cluster does not use TLS."""
         if not self.tls:
             return None
         context = ssl.create_default_context(cafile=self.tls.ca_file)
@@ -289,7 +298,9 @@ class Cluster:
         return [*argv, *map(str, words)]
 
     def ctl(self, *words, nodes=None, stdin=""):
-        """`etcdctl WORDS`, asked of all running nodes or of `nodes`; what it prints, or a Failure with its words."""
+        """Runs etcdctl with the arguments `words` against `nodes` (default: all running nodes).
+
+        Returns its stdout, or raises Failure with its error message."""
         done = subprocess.run(self._argv(words, nodes), capture_output=True, text=True, check=False, input=stdin,
                               timeout=ANSWER_SECONDS + 10, env=_ctl_environment())
         if done.returncode != 0:
@@ -300,7 +311,7 @@ class Cluster:
         self.ctl("put", *([f"--lease={lease}"] if lease else []), "--", key, value)
 
     def put_many(self, pairs):
-        """Thousands of keys, in few transactions."""
+        """Writes many (key, value) pairs in batches of KEYS_AT_ONCE."""
         pairs = list(pairs)
         for first in range(0, len(pairs), KEYS_AT_ONCE):
             puts = "".join(f"put {json.dumps(key)} {json.dumps(value)}\n"
@@ -308,14 +319,16 @@ class Cluster:
             self.ctl("txn", stdin=f"\n{puts}\n\n")
 
     def get(self, prefix=PREFIX, stale=False, nodes=None):
-        """{key: value} below the prefix. `stale`: as one node has it, also without a quorum."""
+        """Returns {key: value} for all keys with `prefix`. With `stale`, the read is local and needs no quorum."""
         words = ["get", "--prefix", prefix, "-w", "json"] + (["--consistency=s"] if stale else [])
         answer = self._range_by_gateway(prefix, stale, nodes) or json.loads(self.ctl(*words, nodes=nodes))
         return {_text(kv["key"]): _text(kv.get("value", "")) for kv in answer.get("kvs", [])}
 
     def _range_by_gateway(self, prefix, stale, nodes):
-        """Tests poll, and each etcdctl costs 30 ms of CPU. None where that is needed after all: for TLS, a user, or to
-        find a node that answers."""
+        """Reads keys through the JSON gateway, because tests poll often and each etcdctl run takes 30 ms of CPU.
+
+        Returns None if the caller must fall back to etcdctl: with TLS or authentication, or if the first node does not
+        respond."""
         running = nodes or [node for node in self.nodes if node.running()]
         if self.tls or self.user or not prefix or not running:
             return None
@@ -325,30 +338,30 @@ class Cluster:
         self.ctl("del", *(["--prefix"] if prefix else []), "--", key)
 
     def grant(self, seconds):
-        """A lease; its id as etcdctl writes it."""
+        """Creates a lease, and returns its ID in hexadecimal."""
         return self.ctl("lease", "grant", seconds).split()[1]
 
     def revoke(self, lease):
         self.ctl("lease", "revoke", lease)
 
     def keep_alive(self, lease):
-        """Until the program that comes back is killed."""
+        """Starts and returns a process that keeps `lease` alive until the process is killed."""
         return self.scene.run(f"keep-alive-{lease}", self._argv(["lease", "keep-alive", lease]), env=_ctl_environment())
 
     def leases(self):
         return self.ctl("lease", "list").split()[3:]
 
     def watch(self, prefix=PREFIX, revision=None):
-        """From now on, or from `revision`. Nothing that happens after this call is missed."""
+        """Watches `prefix` from `revision`. By default, the watch sees every change made after this call."""
         self._watches += 1
         revision = revision or self.revision() + 1
         words = ["watch", "--prefix", "--rev", revision, "-w", "json", prefix]
         return Watch(self.scene.run(f"{self.name}-watch-{self._watches}", self._argv(words), env=_ctl_environment()))
 
-    # --- the cluster
+    # --- Cluster administration
 
     def status(self):
-        """node -> its `endpoint status`, for those that answer."""
+        """Returns a dict from each responding node to its `etcdctl endpoint status`."""
         answers = json.loads(self.ctl("endpoint", "status", "-w", "json"))
         return {node: a["Status"] for node in self.nodes for a in answers if a["Endpoint"] == node.url}
 
@@ -357,7 +370,7 @@ class Cluster:
             try:
                 status = self.status()
             except Failure:
-                return None  # Between two leaders, or one of them has just gone.
+                return None  # An election is in progress, or a node has just stopped.
             return next((node for node, s in status.items() if s["header"]["member_id"] == s.get("leader")), None)
         return wait_until(ask, 15, f"{self.name} has a leader", every=0.1)
 
@@ -365,13 +378,13 @@ class Cluster:
         return json.loads(self.ctl("get", PREFIX, "-w", "json"))["header"]["revision"]
 
     def compact(self, revision=None):
-        """History before `revision`, or before now, is gone. Gives the revision."""
+        """Discards the history before `revision` (default: the current revision), and returns that revision."""
         revision = revision or self.revision()
         self.ctl("compact", revision)
         return revision
 
     def lose_quorum(self):
-        """Freezes just as many that the others cannot agree on anything; the leader among them. Gives the frozen."""
+        """Freezes the smallest majority of nodes, including the leader, and returns the frozen nodes."""
         leader = self.leader()
         frozen = [leader, *[node for node in self.nodes if node is not leader]][:len(self.nodes) // 2 + 1]
         for node in frozen:
@@ -384,9 +397,9 @@ class Cluster:
         return path
 
     def restore(self, snapshot):
-        """The whole cluster starts anew with the state of the snapshot: its revision goes back."""
+        """Restarts all nodes from `snapshot`, which makes the cluster's revision go backwards."""
         self.stop()
-        # etcdutl came with 3.5, and 3.6 has taken the command out of etcdctl.
+        # etcd 3.5 added etcdutl, and 3.6 removed `snapshot restore` from etcdctl.
         tool = os.environ.get("SHOAL_TEST_PARTNER", "") + "/usr/bin/etcdutl" if version() >= (3, 5) else "etcdctl"
         for node in self.nodes:
             shutil.rmtree(node.folder)
@@ -398,7 +411,7 @@ class Cluster:
         return self.start()
 
     def add_user(self, name, password, prefix=PREFIX, permission="readwrite"):
-        """One that may use the keys below `prefix`. After the first one nobody gets in without a name."""
+        """Adds a user with access to the keys under `prefix`. The first call also enables authentication."""
         first = self.user is None
         if first:
             self.ctl("user", "add", "root:of-the-test")
@@ -412,7 +425,7 @@ class Cluster:
             self.user = ("root", "of-the-test")
 
     def user_settings(self, name, password):
-        """For `settings`: the user, with the password in a file as shoal wants it."""
+        """Writes the password to a file, and returns the keyword arguments for `settings` that log in as this user."""
         path = self.scene.path(f"password-of-{name}")
         with open(path, "w", encoding="utf-8", opener=lambda p, flags: os.open(p, flags, 0o600)) as f:
             f.write(password + "\n")
@@ -420,7 +433,7 @@ class Cluster:
 
 
 class Backend:
-    """`etcd_backend.py`. SIGTERM (`stop`) takes the key away first, `kill` leaves it to its lease."""
+    """Runs etcd_backend.py. `stop` deletes the server's key first, whereas `kill` leaves the key to expire."""
 
     def __init__(self, cluster, name, ttl=10, linger=2, start=True):
         self.cluster, self.name, self.port, self.program = cluster, name, free_port(), None
@@ -445,9 +458,10 @@ class Backend:
 
 
 class ControlledHAProxy(HAProxy):
-    """A HAProxy that `etcd_controller.py` writes the configuration of, starts and reloads. `config` is written by the
-    controller, from a template that differs from what a sidecar's HAProxy has by nothing but the servers. `careful`:
-    each new process takes the sockets over, without which a reload resets a connection now and then."""
+    """Runs an HAProxy that etcd_controller.py configures, starts and reloads, without a sidecar.
+
+    The controller adds the servers to the tests' usual haproxy.cfg. With `careful`, each new HAProxy process takes over
+    the listening sockets. Without it, a reload occasionally resets a connection."""
 
     def __init__(self, cluster, name="controlled", careful=True, **options):
         super().__init__(cluster.scene, name, hold=False, **options)
@@ -464,7 +478,9 @@ class ControlledHAProxy(HAProxy):
         self._empty_process = None if self.servers() else first
 
     def servers(self, pool=POOL):
-        """No rows while the first, empty process runs: it takes connections a little longer, and answers 503."""
+        """Returns HAProxy's servers, or [] while an initial HAProxy process that has no servers is still running.
+
+        That process keeps accepting connections briefly after a reload, and responds with 503."""
         return [] if self._empty_process and is_running(self._empty_process) else super().servers(pool)
 
     def start(self, wait=True):
@@ -475,12 +491,12 @@ class ControlledHAProxy(HAProxy):
 
 
 def served_ports(haproxy, pool=POOL):
-    """Of all servers in rotation, whoever put them there and however they are called."""
+    """Returns the ports of all servers in rotation, whether or not shoal added them."""
     return {server.port for server in haproxy.servers(pool) or [] if server.in_rotation}
 
 
 def wait_served(haproxy, *ports, pool=POOL, timeout=15, exactly=True):
-    """`ports`: numbers, or whoever has a `port`."""
+    """Waits until the servers at `ports` are in rotation. A port is a number or an object with a `port` attribute."""
     wanted = {getattr(port, "port", port) for port in ports}
     try:
         wait_until(lambda: (found := served_ports(haproxy, pool)) == wanted or (not exactly and found > wanted),

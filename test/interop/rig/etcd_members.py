@@ -1,4 +1,4 @@
-"""Tasks and sidecars that meet through etcd."""
+"""Provides helpers for tests in which sidecars discover tasks through etcd."""
 import http.server
 import json
 import re
@@ -7,11 +7,11 @@ import threading
 from rig import Relay, Say, etcd, free_port, hold_true, wait_until
 
 PLACE = "127.0.0.1"
-TTL_SECONDS = 2  # The least that etcd grants with elections as fast as here.
+TTL_SECONDS = 2  # This is the shortest lease that etcd grants with the tests' election timeout.
 
 
 class Place:
-    """Somebody who answers HTTP at a port of his own, and registers nowhere."""
+    """Runs an HTTP server on a free port. The server does not register in etcd, so a test writes its key."""
 
     def __init__(self):
         self.port = free_port()
@@ -43,7 +43,7 @@ class Place:
 
 
 class EtcdSidecar:
-    """One etcd, one HAProxy, one sidecar."""
+    """Runs an etcd node, an HAProxy, and a sidecar that reads its servers from etcd."""
 
     def __init__(self, scene, more=None, gossip=False, relay=False, **haproxy):
         self.scene, self.cluster = scene, etcd.Cluster(scene)
@@ -51,7 +51,7 @@ class EtcdSidecar:
         self.relay = Relay(scene, self.haproxy) if relay else None
         settings = {**self.cluster.settings(gossip), **(more or {})}
         self.proxy = scene.sidecar(self.haproxy, socket_path=self.relay.path if relay else None, more=settings)
-        # A key that comes earlier is first refused for want of HAProxy.
+        # The sidecar would temporarily refuse any key that it reads before it has connected to HAProxy.
         self.proxy.log.wait_for(Say.HAPROXY_UP, 20)
 
     def put(self, key, value, lease=None):
@@ -68,7 +68,7 @@ class EtcdSidecar:
         hold_true(lambda: etcd.served_ports(self.haproxy) == ports, seconds, f"{sorted(ports)} serve")
 
     def fill(self, count):
-        """So many keys, each with a place that answers."""
+        """Starts `count` HTTP servers, writes an etcd key for each, and returns them once they are in rotation."""
         places = [Place() for _ in range(count)]
         self.cluster.put_many((f"{etcd.PREFIX}web-{i + 1}", place.address) for i, place in enumerate(places))
         self.serves(*places)
@@ -84,7 +84,7 @@ class EtcdSidecar:
         return {s.name: s for s in self.haproxy.servers()}
 
     def changes(self):
-        """What HAProxy was told; questions are none."""
+        """Returns the sidecar's commands that modified HAProxy, leaving out read-only commands."""
         return [line for line in self.relay.commands() if re.match(rb"add |del |set |enable |disable ", line)]
 
 

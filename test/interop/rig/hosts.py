@@ -1,4 +1,4 @@
-"""Several hosts: network namespaces on one bridge, and the programs on them."""
+"""Simulates several hosts as network namespaces on one bridge, and starts programs on them."""
 import json
 import os
 import subprocess
@@ -7,7 +7,7 @@ from rig import POOL, PYTHON, WORKER, HAProxy, Say, SerfAgent, Shoal, Worker, ch
 
 
 class Hosts:
-    """h1 is 10.77.0.1 and fd77::1 and so on, without a default route."""
+    """Creates hosts 1 to `count`. Host N has the addresses 10.77.0.N and fd77::N, and no default route."""
 
     def __init__(self, count):
         need_namespaces("--net")
@@ -38,7 +38,7 @@ class Hosts:
         return [*inside(self.names[host - 1]), *words]
 
     def second_interface(self, host):
-        """eth1, 10.88.0.N, on the same wire."""
+        """Gives host N a second interface on the same bridge: eth1, with the address 10.88.0.N."""
         run("ip", "link", "add", "eth1", "netns", self.names[host - 1], "type", "veth", "peer", "name", f"q{host}",
             "netns", self._switch)
         run(*inside(self._switch), "ip", "link", "set", f"q{host}", "master", "br0", "up")
@@ -46,7 +46,9 @@ class Hosts:
         run(*self.on(host, "ip", "link", "set", "eth1", "up"))
 
     def drop(self, host, *whats):
-        """Drops what comes in and goes out; `whats` are nft matches, an empty one is everything."""
+        """Drops the host's incoming and outgoing packets that match any nftables expression in `whats`.
+
+        An empty string matches every packet."""
         run(*self.on(host, "nft", "add table inet cut; "
                                   "add chain inet cut in { type filter hook input priority 0; }; "
                                   "add chain inet cut out { type filter hook output priority 0; }; "
@@ -58,7 +60,9 @@ class Hosts:
 
 
 def inside(namespace):
-    """Not `ip -n` or `ip netns exec`: those also want `/` to be a mount, which it is not in a chroot."""
+    """Returns a command prefix that runs a program in the network namespace.
+
+    It avoids `ip -n` and `ip netns exec`, which fail in a chroot because they need `/` to be a mount point."""
     return ["nsenter", f"--net=/run/netns/{namespace}"]
 
 
@@ -77,7 +81,7 @@ def agent_on(scene, hosts, host, name, address=None, join=(), **options):
 
 
 def member_on(scene, hosts, host, name, **gossip):
-    """A shoal that is nothing but a member, on its default port unless `bind` says another."""
+    """Starts a sidecar without an HAProxy, to act as a plain gossip member. `gossip` overrides its gossip settings."""
     return shoal_on(scene, hosts, host, name, {
         "role": "sidecar", "node": {"name": name}, "gossip": {"profile": "lan", **gossip},
         "haproxy": {"socket": scene.path("no-haproxy.sock"), "backend": POOL}}).start()
@@ -95,7 +99,7 @@ def haproxy_on(scene, hosts, host, address="0.0.0.0"):
 
 
 def sidecar_on(scene, hosts, host, haproxy, **gossip):
-    """Can be joined: a stock agent tries that once, and ends."""
+    """Starts a sidecar and waits until it accepts joins, because a serf agent exits if its first join attempt fails."""
     proxy = shoal_on(scene, hosts, host, "proxy", {
         "role": "sidecar", "node": {"name": "proxy"}, "gossip": {"profile": "local", **gossip},
         "haproxy": {"socket": haproxy.socket, "backend": POOL, "grace": "10s"}}).start()
@@ -114,7 +118,7 @@ def task_on(scene, hosts, host, name, join="10.77.0.1", **gossip):
 
 
 def answers(hosts, host, count):
-    """Who answered `count` requests from that host."""
+    """Sends `count` requests from `host` to the HAProxy on host 1. Returns the names of the workers that responded."""
     names = set()
     for _ in range(count):
         out = subprocess.run(hosts.on(host, PYTHON, "-c",
@@ -126,6 +130,6 @@ def answers(hosts, host, count):
 
 
 def told(shoal):
-    """What the node says that it tells the others."""
+    """Returns the IP address that `shoal` advertises to other members, according to its log."""
     line = shoal.log.wait_for('"event":"gossip address"', 5)
     return json.loads(line)["advertise"].rsplit(":", 1)[0]

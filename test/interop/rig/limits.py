@@ -1,10 +1,14 @@
-"""shoal's own time limits, as tests need them."""
+"""Defines the timeouts of shoal that tests depend on."""
 
-HOLD_SECONDS = 5  # Of packaging/hold.lua. A request that took less was not held to the end.
-# Settings. A stop that waits for any share of this budget outlasts every wait of a test.
+# packaging/hold.lua makes a request wait up to this long for a server. A faster request did not hit that timeout.
+HOLD_SECONDS = 5
+# With these settings, every timeout in a task's shutdown is longer than any test waits. A shutdown that relies on a
+# timeout therefore fails the test.
 ENDLESS_STOP = {"task": {"stop_timeout": "1h", "drain_timeout": None}}
 
 
 def platform_limit(budget):
-    """Seconds from SIGTERM to the SIGKILL of a platform whose stop timeout gives shoal this budget."""
+    """Returns the task.stop_timeout, in seconds, that leaves shoal `budget` seconds to stop.
+
+    That setting is the platform's delay between SIGTERM and SIGKILL, of which shoal keeps 2 s in reserve."""
     return budget + 2

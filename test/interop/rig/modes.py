@@ -1,6 +1,7 @@
-"""A HAProxy and its sidecar in each mode, all following the same tasks, and what their clients see.
+"""Runs several HAProxies for the same tasks, so that one test covers each way in which a sidecar manages servers.
 
-The proxies and the test itself are on host 1."""
+These ways are called modes. "runtime" adds servers through the runtime socket, "slots" fills in servers declared by
+`server-template`, and "reload" rewrites haproxy.cfg. The HAProxies, their sidecars and the test run on host 1."""
 import collections
 import concurrent.futures
 import contextlib
@@ -19,14 +20,17 @@ from rig.workers import write_status
 
 MODES = ("runtime", "slots", "reload")
 EJECTING_MODES = ("runtime", "slots")
-# A member that hears nobody declares the others failed as soon as any other member would.
+# By default, a member that is cut off from all peers is slower to declare them failed. These settings remove that
+# delay.
 MEMBER = {"gossip.timing": {"awareness_max": 1, "suspicion_max_mult": 1}, "log": {"level": "info"}}
-STREAK, PAUSE = 30, 0.1  # Three seconds of requests, or more.
+STREAK, PAUSE = 30, 0.1  # By default, wait_answers() needs 30 expected responses in a row, 0.1 s apart.
 
 
 class Proxy:
-    """`mode` is one of MODES, or "state-file": the runtime socket with `haproxy.state_file`. `checks` replaces the
-    servers' options."""
+    """Runs one HAProxy and its sidecar.
+
+    `mode` is one of MODES, or "state-file", which is "runtime" with haproxy.state_file set. `checks`, if given,
+    replaces the servers' options, as in "check inter 10m"."""
 
     def __init__(self, site, mode, more, checks, **options):
         scene, self.mode, self._metrics_port = site.scene, mode, free_port()
@@ -58,7 +62,7 @@ class Proxy:
             return client.getresponse()
 
     def ask(self, **request):
-        """The name of the worker that has answered with 200, else the status or the error."""
+        """Sends a GET. Returns the worker's name after a 200, and otherwise the status or the exception's name."""
         try:
             response = self.request(**request)
         except (OSError, HTTPException) as error:
@@ -66,7 +70,9 @@ class Proxy:
         return response.headers["x-worker"] if response.status == 200 else str(response.status)
 
     def wait_answers(self, *wanted, streak=STREAK, timeout=30, **request):
-        """Until so many requests in a row get all of these answers and no other. The streak has to begin in time."""
+        """Sends requests until the last `streak` results of `ask` include every value in `wanted` and nothing else.
+
+        Fails on any unwanted result after `timeout` seconds. A streak in progress gets 30 s more to complete."""
         answers, end = [], time.monotonic() + timeout
         while len(answers) < streak or set(answers[-streak:]) != set(wanted):
             answers.append(self.ask(**request))
@@ -77,7 +83,7 @@ class Proxy:
 
 class Site:
     def __init__(self, scene, hosts, modes=MODES, more=None, with_etcd=False, checks=None, **haproxy_options):
-        """`more` are the sidecars' settings. With etcd there is no gossip."""
+        """`more` has extra settings for the sidecars. `with_etcd` replaces gossip with etcd."""
         self.scene, self.hosts = scene, hosts
         self.etcd = etcd.Cluster(scene, host="10.77.0.1") if with_etcd else None
         seeds = [f"10.77.0.1:{7946 + number}" for number in range(len(modes))]
@@ -103,14 +109,14 @@ class Site:
             write_status(self.scene, 100, f"{name}.mode")
 
     def block_gossip(self, host, match, verdict="drop"):
-        """Of what comes in at that host; `match` and `verdict` are nft's."""
+        """Applies the nftables `verdict` to the host's incoming gossip packets that match the expression `match`."""
         rules = [f"add rule inet cut in {match} meta l4proto {{ tcp, udp }} th {port} 7946-7999 {verdict}"
                  for port in ("sport", "dport")]
         chain = "add table inet cut; add chain inet cut in { type filter hook input priority 0; }"
         run(*self.hosts.on(host, "nft", "; ".join([chain, *rules])))
 
     def in_each_mode(self, function):
-        """Calls it with every proxy at the same time. A failure names all modes that have failed."""
+        """Calls `function` on every proxy concurrently. If any calls fail, the error lists each failing mode."""
         def failure_of(proxy):
             try:
                 function(proxy)

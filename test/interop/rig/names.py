@@ -1,4 +1,4 @@
-"""A name server in the test's own network."""
+"""Runs a DNS server in the test's private network namespace."""
 import json
 import os
 
@@ -16,7 +16,7 @@ def dns_server():
 
 
 class Names:
-    """The name server of a namespace, at these addresses, or where /etc/resolv.conf says that one is."""
+    """Runs a DNS server on the addresses `servers`, which default to the name servers in /etc/resolv.conf."""
 
     def __init__(self, scene, servers=None):
         self._path = scene.path("zone.json")

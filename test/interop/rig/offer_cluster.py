@@ -1,4 +1,6 @@
-"""What a running cluster offers to other programs, as data: HTTP routes, metrics, etcd values and stored files."""
+"""Captures the format of a running cluster's HTTP responses, metrics, etcd values and files.
+
+Compatibility tests compare the result, called an offer, with the offers recorded from earlier releases."""
 import http.client
 import json
 import pathlib
@@ -15,7 +17,7 @@ COMMANDS = (["servers"], ["explain", "plain"], ["explain", "nobody"], ["events"]
 
 
 def fields(value, path=""):
-    """"task.workers[].pid" -> "number" of each value inside."""
+    """Maps the path of each field in the JSON `value` to its type, as in {"task.workers[].pid": "number"}."""
     kind = {bool: "boolean", int: "number", float: "number", str: "text", list: "list", dict: "object"}[type(value)]
     found = {path: kind} if path else {}
     for name, inner in value.items() if isinstance(value, dict) else []:
@@ -26,14 +28,16 @@ def fields(value, path=""):
 
 
 def steady_fields(text):
-    """Of the first line. Without those of single events: which of them occur is up to chance."""
+    """Returns `fields` for the first JSON line of `text`.
+
+    For log events, only time, level and event are kept, because the other fields depend on which events happened."""
     found = fields(json.loads(text.splitlines()[0])) if text.strip() else {}
     by_chance = ("" if "event" in found else r"events\[]\.") + "(?!(time|level|event)$)"
     return {name: kind for name, kind in found.items() if not re.match(by_chance, name)}
 
 
 def metrics_in(text):
-    """Each metric's type, and each series by the names of its labels."""
+    """Parses Prometheus text into entries of two forms: "metric" -> its type, and "metric{label,...}" -> "series"."""
     found = dict(re.findall(r"(?m)^# TYPE (\S+) (\S+)$", text))
     for name, labels in re.findall(r"(?m)^(\w+)({.*})? \S+$", text):
         found[name + "{" + ",".join(sorted(re.findall(r'(\w+)="', labels))) + "}"] = "series"
@@ -41,23 +45,28 @@ def metrics_in(text):
 
 
 def documented_metrics(path):
-    """name -> type and labels, from docs/reference/metrics.md, which also has those that only a fault brings out."""
+    """Maps each metric in the manual page at `path` (docs/reference/metrics.md) to its type and labels.
+
+    Unlike a live scrape, the page includes metrics that appear only after a failure."""
     rows = re.findall(r"(?m)^\| (`[^|]+`) \| (gauge|counter|histogram) \|([^|]*)\|", Log(path).text())
     return {name: f"{kind} {labels.strip()}" for names, kind, labels in rows for name in re.findall(r"`(\w+)`", names)}
 
 
 def line_forms(lines):
-    """Without ports, times and start ids."""
+    """Returns a dict whose keys are `lines`, with placeholders for numbers and for the suffix of each server name."""
     return {re.sub(r"\b\d+\b", "N", re.sub(r"(shoal-\S+)-\w+", r"\1-START", line.strip())): "line" for line in lines}
 
 
 class FullCluster:
-    """A sidecar that writes every file it can, and two tasks in gossip and etcd, one of them with two services."""
+    """Runs a sidecar with all its optional files enabled, and two tasks that use both gossip and etcd.
+
+    One of the tasks has two services."""
 
     def __init__(self, scene, program=SHOAL):
         scene.key = KEY_TEXT
         self.scene, self.etcd = scene, etcd.Cluster(scene)
-        self.written = Written(scene, name="written", pools=(POOL, "api"), hold=False)  # A finding for doctor.
+        # hold=False omits recommended HAProxy rules, so that `shoal doctor` has something to report.
+        self.written = Written(scene, name="written", pools=(POOL, "api"), hold=False)
         self.haproxy = self.written.haproxy.start()
         self.keyring = pathlib.Path(scene.path("keyring.json"))
         self.keyring.touch(0o600)
@@ -103,14 +112,14 @@ class FullCluster:
                 "snapshot": line_forms(re.findall(r"(?m)^(?:alive|clock): .*", snapshot))}
 
     def offer(self):
-        """"where: what" -> its type or value."""
+        """Returns a flat dict from "source: field" to the field's type or value. A source is a file, URL or command."""
         parts = self.stored()
         for shoal in (self.sidecar, self.tasks[1]):
             parts.update({f"{shoal.settings['role']}, {what}": answer for what, answer in self.answers(shoal)})
         return {f"{where}: {name}": value for where, part in parts.items() for name, value in part.items()}
 
     def steady_offer(self):
-        """For a recording: what two looks at the settled cluster have in common."""
+        """Returns the entries that two calls of `offer`, 8 s apart, agree on. Use this to record a release."""
         looks = []
         for _ in range(2):
             time.sleep(8)

@@ -1,4 +1,6 @@
-"""What releases since 6494ee9 also offer, as data: the files in a proxy's proxy.dir, and its answers about routes."""
+"""Captures the format of the files in proxy.dir, and of the route list and metrics that `shoal proxy` reports.
+
+Compatibility tests compare the result with recordings of release 6494ee9 and later."""
 import json
 import pathlib
 import re
@@ -11,12 +13,14 @@ from rig.proxy.proxy import Proxy, routed_task
 from rig.released import start
 
 APP, SECURE = "app.example.com", "secure.example.com"
-TRANSIENT = r"\.sock|\.[0-9a-f]{16}$|\.last$|^\."  # Sockets, and files that are being written.
+TRANSIENT = r"\.sock|\.[0-9a-f]{16}$|\.last$|^\."  # This matches the names of sockets and temporary files.
 LINES = {"backend": "http-response set-header X-Lines kept"}
 
 
 class FullProxy:
-    """A proxy with each kind of route, a certificate and lines of its own, and its tasks, all of one program."""
+    """Runs `shoal proxy` with every kind of route, a certificate and custom HAProxy lines, plus tasks for the routes.
+
+    The proxy and the tasks all run the shoal binary `program`."""
 
     def __init__(self, scene, program=SHOAL):
         authority = Authority(scene)
@@ -36,7 +40,7 @@ class FullProxy:
         proxy.wait_state(f"{APP}/gone", "empty")
 
     def offer(self):
-        """"where: what" -> its type or value."""
+        """Returns a flat dict from "source: field" to the field's type or value. A source is a file, URL or command."""
         folder = pathlib.Path(self.proxy.dir)
         wait_until((folder / "pool.json").exists, 20, "the file of the last pool")
         routes = (folder / "routes.map").read_text(encoding="ascii").splitlines()

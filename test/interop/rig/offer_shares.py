@@ -1,4 +1,7 @@
-"""What releases since 50a9a1b also offer, as data: rules for shares wherever they are kept, and etcd's lease flags."""
+"""Captures two formats that compatibility tests compare with recordings of release 50a9a1b and later.
+
+One is how `shoal share` rules, which split requests between versions, are stored and reported. The other is lease
+flags: etcd leases with agreed IDs, which tasks and sidecars create to signal each other during a drain."""
 import json
 import re
 import signal
@@ -17,7 +20,9 @@ COMMANDS = ("share", "servers --tag version=v2", "wait --serving 2", "weight v1 
 
 
 def shares(scene):
-    """"where: what" -> its type or value, while one of two tasks is on standby."""
+    """Sets one of two versions to 0%, and captures the resulting etcd keys, files, API responses and command output.
+
+    Returns a flat dict from "source: field" to the field's type or value."""
     cluster, written = etcd.Cluster(scene, name="shares-etcd"), Written(scene, name="shares-haproxy")
     settings, state_file = cluster.settings(gossip=True), Log(scene.path("shares.json"))
     sidecar = scene.sidecar(written.haproxy.start(), "sharing",
@@ -44,15 +49,17 @@ def shares(scene):
         parts[f"shoal {words}"] = {"exit status": done.returncode, **fields(json.loads(done.stdout or "{}"))}
     wait_until(lambda: STANDBY not in cluster.get(RULE)[RULE], 30, "the cleared rule in etcd", 0.1)
     parts["etcd, cleared"] = line_forms(cluster.get(RULE).values())
-    # Whether these have any content yet is up to chance.
+    # Leave out traffic statistics and notes, because their presence depends on timing.
     return {f"{where}: {name}": value for where, part in parts.items() for name, value in part.items()
             if not re.search(r"traffic|notes\[", name)}
 
 
 def lease_flags(scene, sidecar_program=SHOAL, task_program=SHOAL):
-    """The leases of a task that is unready, then leaves, and of its sidecar: each ID XOR that of the key's lease."""
+    """Returns the lease flags that appear when a task becomes unready, and those that appear when it stops.
+
+    Each flag is given as its lease ID XOR the lease ID of the task's key, a value that is the same in every run."""
     cluster, written = etcd.Cluster(scene, name="flags-etcd"), Written(scene, name="flags-haproxy")
-    # Nothing reloads HAProxy, so the server stays in rotation.
+    # In mode `render`, the sidecar only writes haproxy.cfg and never reloads HAProxy, so the server stays in rotation.
     sidecar = start(scene.sidecar(written.haproxy, "flags-sidecar", start=False, more=merged(
         cluster.settings(), written.settings("render"))), sidecar_program)
     task = start(scene.task([], "flags-task", ["--status-file", write_status(scene, 200)], start=False, more={
@@ -62,7 +69,7 @@ def lease_flags(scene, sidecar_program=SHOAL, task_program=SHOAL):
 
     def raised(lease):
         flags = (int(other, 16) ^ lease for other in cluster.leases())
-        # These are the flags of a departure. Other leases have random IDs.
+        # Drain flags have these high bits after the XOR. Unrelated leases have random IDs.
         return sorted(f"{flag:#x}" for flag in flags if flag >> 16 == 0x5348_0000_0000)
 
     def flags_after(action, count):
@@ -73,6 +80,7 @@ def lease_flags(scene, sidecar_program=SHOAL, task_program=SHOAL):
         action()
         return wait_until(lambda: len(flags := raised(lease)) >= count and flags[:count], 30, "the flags", 0.1)
 
-    unready = flags_after(lambda: write_status(scene, 500), 1)  # The floor holds the server: only the task has a flag.
+    # Expect only the task's flag. The sidecar sets none, because it keeps a backend's last server in rotation.
+    unready = flags_after(lambda: write_status(scene, 500), 1)
     write_status(scene, 200)
     return {"unready": unready, "leaving": flags_after(lambda: task.signal(signal.SIGTERM), 2)}

@@ -1,4 +1,6 @@
-"""An HTTP server without shoal on one of the hosts. It runs in the test's process, so it takes a port at once."""
+"""Runs an HTTP server without shoal on a simulated host (a network namespace).
+
+The server is a thread of the test process, so it can bind a port with no startup delay."""
 import contextlib
 import socket
 import threading
@@ -9,7 +11,9 @@ from rig.core.processes import libc
 
 @contextlib.contextmanager
 def network_of(hosts, host):
-    """This thread is on that host meanwhile. The sockets, threads and programs that it makes stay there."""
+    """Moves the calling thread into the network namespace of `host` for the duration of the `with` block.
+
+    Sockets, threads and processes created in the block stay in that namespace afterwards."""
     with open("/proc/thread-self/ns/net", "rb") as home, open(f"/run/netns/{hosts.names[host - 1]}", "rb") as there:
         check(libc.setns(there.fileno(), 0) == 0, f"cannot enter the network of host {host}")
         try:
@@ -19,7 +23,7 @@ def network_of(hosts, host):
 
 
 class PlainServer:
-    """Listens as soon as the port is free, answers with its name, and counts the `requests`."""
+    """Binds `port` as soon as it is free, responds with `name` in X-Worker, and counts requests in `requests`."""
 
     def __init__(self, hosts, host, port, name):
         def listen():

@@ -1,4 +1,4 @@
-"""The released programs, which test/released builds."""
+"""Finds and starts the binaries of earlier shoal releases, which the script test/released builds."""
 import os
 
 from rig import Skip

@@ -1,4 +1,4 @@
-"""Things that hang: a file system whose server has stopped, and a deployment that has to succeed meanwhile."""
+"""Simulates a hung network file system, and checks that shoal reports the hang and can still replace tasks."""
 import contextlib
 import os
 import signal
@@ -15,8 +15,10 @@ RECOVERED = '"event":"a file answers again"'
 
 
 class RemoteFolder:
-    """A FUSE mount at `path`, with no caching. `behind` holds its files, and answers also during a stall. To be made
-    before any thread is started, and used in a `with`."""
+    """Mounts an uncached FUSE file system at `path`, which hangs inside a `with self.stalled()` block.
+
+    The files are stored in the directory `behind`, which stays accessible during a hang. Create this object before
+    starting any thread, and use it as a context manager."""
 
     def __init__(self, scene, name="remote"):
         self.path, self.behind = scene.path(name), scene.path(f"{name}.behind")
@@ -33,7 +35,7 @@ class RemoteFolder:
         return self
 
     def __exit__(self, *_):
-        self._server.kill()  # This ends every call that waits for it.
+        self._server.kill()  # Killing the FUSE server unblocks every system call that is waiting for it.
         subprocess.run(["umount", "--lazy", "--no-canonicalize", self.path, self.behind], check=False)
 
     @contextlib.contextmanager
@@ -46,7 +48,7 @@ class RemoteFolder:
 
 
 def replace_under_load(scene, proxy, old, name, clients=None):
-    """Replaces the task of APP by a new one, which it returns. No request may fail."""
+    """Replaces the task `old` with a new task under load, checks that no request fails, and returns the new task."""
     load = RoutedLoad(clients or [proxy.client], {APP: "web"}, threads=2)
     load.wait(20)
     new = serving_task(scene, proxy, name, APP, backend="web")

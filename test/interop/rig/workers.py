@@ -1,4 +1,4 @@
-"""Tasks whose workers fail on demand, or have several services."""
+"""Starts test tasks whose workers fail on demand or have several services."""
 import json
 import os
 
@@ -7,7 +7,7 @@ from rig.clients import Traffic
 
 NAMES = ("t1", "t2", "t3", "t4")
 EJECT = {"haproxy": {"eject": True}}
-# Quick looks, so that a test is short; what they mean together is the same as with the defaults.
+# These settings run health checks more often to keep tests short. The rise and fall counts keep their defaults.
 QUICK = {"health_interval": "200ms", "health_timeout": "1s"}
 SERVICES = [{"name": "http", "backend": [POOL, "mobile"]}, {"name": "admin", "backend": "admin"}]
 POOLS = (POOL, "mobile", "admin")
@@ -45,7 +45,7 @@ class FailingBackend:
 
 
 def write_status(scene, status, name="status"):
-    """What /status of a worker answers from now on; whole at any moment."""
+    """Atomically writes `status` to the file that controls a test worker's responses, and returns the file's path."""
     path = scene.path(name)
     with open(path + ".new", "w", encoding="ascii") as f:
         f.write(str(status))

@@ -1,4 +1,4 @@
-"""What the Python servers of the zoo serve: `app` by WSGI, `asgi` by ASGI."""
+"""Implements a minimal application for testing shoal with various Python servers: `app` for WSGI, `asgi` for ASGI."""
 BODY = b"hello\n"
 
 

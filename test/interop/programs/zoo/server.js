@@ -1,4 +1,6 @@
-// node server.js [fd|PORT [cluster]]: as most applications listen, or on the descriptor that shoal passes.
+// Usage: node server.js [fd|PORT [cluster]]
+// Serves HTTP on the given port (default: $PORT), or with `fd` on the listening socket that shoal passes. With
+// `cluster`, two child processes serve.
 'use strict';
 const cluster = require('cluster');
 const http = require('http');

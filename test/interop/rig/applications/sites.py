@@ -1,7 +1,7 @@
-"""Three ways to run a real application behind `shoal proxy`: from a shell, under systemd and with Compose.
+"""Runs a real application behind `shoal proxy` in three ways: from a shell, under systemd, or with Compose.
 
-A site's `renew` and `deploy` install a version, and return the running command.
-"""
+The methods `renew` (replace a task's worker) and `deploy` (start a new task) install a version of the application,
+start the command that activates it, and return that command's process without waiting."""
 import itertools
 import json
 import os
@@ -26,7 +26,7 @@ def start_command(scene, argv, **options):
 
 
 class ShellSite:
-    """Uses the commands of the README, with the default ports and control sockets."""
+    """Runs the application with the README's commands, using the default gossip ports and control sockets."""
     port = 8080
 
     def __init__(self, scene, application, *flags):
@@ -58,7 +58,7 @@ class ShellSite:
 
 
 class SystemdSite:
-    """Uses the shipped units as they are. Each deployed version is an instance of shoal-task@.service."""
+    """Runs the application with the shipped systemd units. Each version is an instance of shoal-task@.service."""
     port = 80
 
     def __init__(self, scene, machine, application):

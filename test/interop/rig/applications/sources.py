@@ -1,7 +1,7 @@
-"""The real applications in programs/applications, and how a version of each is put on disk.
+"""Describes the real applications in programs/applications, and installs a given version of each.
 
-Each one answers / after 80 ms with the request's body and `X-Worker: app-VERSION`, and has a websocket at /echo.
-"""
+Every application responds to / after 80 ms, echoing the request body with the header `X-Worker: app-VERSION`. It also
+serves a WebSocket at /echo."""
 import pathlib
 import shutil
 import subprocess
@@ -9,11 +9,11 @@ from typing import NamedTuple
 
 from rig import PROGRAMS
 
-# This version exits at its start, because it needs the library MISSING.
+# The version BROKEN exits at startup, because it imports the nonexistent library MISSING.
 BROKEN, MISSING = "broken", "no_such_library"
-# This version starts, and answers every request with 500.
+# The version FAILING starts normally, but responds to every request with 500.
 FAILING = "failing"
-# A Node that is not Debian's does not look for Debian's modules by itself.
+# NODE_PATH lets a Node that was not installed from Debian find Debian's Node modules.
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin", "NODE_PATH": "/usr/share/nodejs", "PYTHONDONTWRITEBYTECODE": "1"}
 JARS = ":".join(f"/usr/share/java/tomcat10-{name}.jar"
                 for name in ("embed-core", "embed-websocket", "annotations-api"))
@@ -23,13 +23,13 @@ class Application(NamedTuple):
     name: str
     source: str
     command: str
-    library: str  # The broken version asks for MISSING in place of this library.
+    library: str  # In the version BROKEN, this library name is replaced by MISSING.
     port_expression: str = ""  # The source reads $PORT with this expression.
     build: str = ""
     fixed_port: int | None = None
 
     def on_port(self, port):
-        """Returns the same application with that port written into its source."""
+        """Returns a copy of the application that has `port` hard-coded instead of reading $PORT."""
         return self._replace(fixed_port=port)
 
     def install(self, folder, version):

@@ -1,4 +1,4 @@
-"""The users of a real application. They judge each renewal and deployment by the answers that they get."""
+"""Simulates the users of a real application, and checks the responses that they get while it is being updated."""
 import contextlib
 import os
 import time
@@ -10,7 +10,7 @@ HOST = "app.localhost"
 
 
 class EchoClient(Client):
-    """Sends a body with each POST, and expects it back. It keeps the name of each version that has answered."""
+    """Sends a random body with each POST and expects it echoed. `versions` records the version of each response."""
 
     def __init__(self, port):
         super().__init__(port)
@@ -30,7 +30,9 @@ class EchoClient(Client):
 
 
 class Users:
-    """Four clients send about 40 GETs and POSTs a second, on new and kept connections, and never repeat one."""
+    """Runs four clients that together send about 40 GETs and POSTs a second.
+
+    The clients use both new and keep-alive connections, and never retry."""
 
     def __init__(self, scene, port):
         wait_until(lambda: accepts_tcp(f"127.0.0.1:{port}") and Client(port).who(HOST) == "app-v1", 90,
@@ -46,7 +48,7 @@ class Users:
 
     @contextlib.contextmanager
     def _watching(self, what):
-        """Holds two websockets open, and afterwards expects answers from `self.version` alone."""
+        """Keeps two WebSockets open during the `with` block, and then checks that only `self.version` responds."""
         websockets, began = [self.open_websocket(), self.open_websocket()], time.monotonic()
         self.client.longest_wait = 0.0
         yield websockets
@@ -60,8 +62,10 @@ class Users:
         self.scene.say(f"{what} took {took:.1f} s, and the slowest request {self.client.longest_wait:.1f} s")
 
     def expect_change(self, what, start, version, leave=False):
-        """`start(version)` returns a running command, which has to succeed. With `leave`, the users close their
-        websockets once the new version answers; those must work until then. Otherwise they never close them."""
+        """Checks that the command started by `start(version)` succeeds, and that no request fails.
+
+        With `leave`, the WebSockets must still work when the new version first responds, and the users then close them.
+        Without `leave`, the users keep them open until the command ends."""
         with self._watching(f"{what} to {version}") as websockets:
             command, self.version = start(version), version
             if leave:
@@ -72,7 +76,7 @@ class Users:
             check(command.wait(180) == 0, f"{what} to {version} has failed: {command.log.text()}")
 
     def expect_refusal(self, what, start, version, saying=""):
-        """`start(version)` returns a running command, which has to fail without any user noticing."""
+        """Checks that the command started by `start(version)` fails without affecting any request or WebSocket."""
         with self._watching(f"{what} to {version}") as websockets:
             command = start(version)
             check(command.wait(120) == 1, f"{what} to {version} did not exit with 1: {command.log.text()}")

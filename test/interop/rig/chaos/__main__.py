@@ -1,4 +1,6 @@
-"""Judges saved ledgers again, and measures the judge on them. In test/interop:
+"""Checks saved records of chaos test runs (ledgers) for violations again.
+
+It also inserts fake violations into the ledgers, and reports how many the checker detects. Run it in test/interop:
 
     python3 -m rig.chaos LEDGER...
 """

@@ -1,8 +1,8 @@
-"""What the chaos test breaks: two proxies and the tasks of two backends, each on a host of its own.
+"""Builds the cluster into which the chaos test injects faults: two proxies, and the tasks of two backends.
 
-A host is a network namespace on a bridge in the test's own. All tasks have the same ports, and there are hardly more
-addresses than tasks, as in a small subnet. Settings are the defaults, and haproxy.cfg is the shipped one.
-"""
+Each proxy and task has its own host, which is a network namespace attached to a common bridge. All tasks use the same
+ports and there are few spare IP addresses, so addresses are often reused. The cluster uses shoal's default settings and
+the shipped haproxy.cfg."""
 import base64
 import contextlib
 import itertools
@@ -17,7 +17,7 @@ from rig.haproxy.reloads import signal_reload
 
 BACKENDS = ("web", "api")
 PROXY_ADDRESSES = ("10.77.0.1", "10.77.0.2")
-OWN_ADDRESS = "10.77.0.254"  # Of the clients and of etcd.
+OWN_ADDRESS = "10.77.0.254"  # The clients and etcd use this address, which belongs to the bridge.
 SPARE_ADDRESSES = 3
 OTHER_CLUSTER = {"gossip": {"key": base64.b64encode(bytes(32)).decode()}}
 FORCED_MAINTENANCE = 1
@@ -39,7 +39,8 @@ class Host:
         namespace = f"/proc/{self._holder.pid}/ns/net"
         wait_until(lambda: os.readlink(namespace) != os.readlink("/proc/self/ns/net"), 10, "a network namespace")
         self.inside = ["nsenter", f"--net={namespace}"]
-        # The hardware address goes with the IP address, so that no ARP cache hides the next host there.
+        # Derive the MAC address from the IP address, so that ARP caches stay valid when a new host reuses the IP
+        # address.
         mac = f"02:00:00:00:00:{int(address.rsplit('.', 1)[1]):02x}"
         ip(f"link add {self._port} type veth peer name eth0 address {mac} netns {self._holder.pid}",
            f"link set {self._port} master br0 up")
@@ -52,7 +53,7 @@ class Host:
         ip(f"link set {self._port} master br0")
 
     def drop(self, table, *matches):
-        """Drops the packets that these nft expressions match, in and out, until `pass_again`."""
+        """Drops incoming and outgoing packets that match the nftables expressions, until `pass_again` is called."""
         rules = "".join(f"{match} drop; " for match in matches)
         chains = "".join(f"chain {hook} {{ type filter hook {hook} priority 0; {rules}}}; "
                          for hook in ("input", "output"))
@@ -67,7 +68,7 @@ class Host:
 
 
 class Proxy:
-    """HAProxy as master and worker, and its sidecar."""
+    """Runs HAProxy in master-worker mode, together with its sidecar."""
 
     def __init__(self, scene, name, address, binary, settings, backend_lines):
         self.name, self.host = name, Host(scene, name, address)
@@ -92,7 +93,9 @@ class Proxy:
         return [server.name for server in self.haproxy.servers(backend) or [] if server.in_rotation]
 
     def set_state(self, task, state):
-        """As an operator would. Whether HAProxy has taken it: it may be reloading, or lack the server."""
+        """Sets the state of the task's server through HAProxy's socket, as an operator would.
+
+        Returns whether the change took effect. It can fail if HAProxy is reloading or does not have the server."""
         server = self.haproxy.server_of(task.name, task.backend)
         if server:
             with contextlib.suppress(OSError):
@@ -100,7 +103,9 @@ class Proxy:
         return self.is_marked(task) == (state == "maint")
 
     def is_marked(self, task):
-        """shoal's own maintenance has weight 0. None without a server."""
+        """Returns whether an operator has put the task's server in maintenance, or None if there is no such server.
+
+        When shoal puts a server in maintenance it also sets weight 0, so a nonzero weight indicates an operator."""
         server = self.haproxy.server_of(task.name, task.backend)
         return server and bool(server.admin & FORCED_MAINTENANCE and server.weight)
 
@@ -135,7 +140,7 @@ class Task:
             os.kill(pid, number)
 
     def kill(self):
-        self.shoal.signal(signal.SIGSTOP)  # So that it sees no worker die.
+        self.shoal.signal(signal.SIGSTOP)  # Suspend the task first, so that it cannot react to its worker's death.
         self.signal_workers(signal.SIGKILL)
         self.shoal.kill()
 
@@ -146,11 +151,13 @@ def make_bridge():
 
 
 class ChaosCluster:
-    """After `make_bridge`. `store`: of chaos/etcd.py, instead of gossip."""
+    """Starts the proxies and tasks. Call `make_bridge` first.
 
-    TASKS = tuple((backend, None) for backend in BACKENDS * 4)  # Each task has a backend, and may have a version.
+    `store` is a Store from chaos/etcd.py for discovery through etcd, or None for gossip."""
+
+    TASKS = tuple((backend, None) for backend in BACKENDS * 4)  # Each entry is (backend, version or None).
     BACKEND_LINES = ()
-    LONG_RATE = 0.8  # Each backend gets so many long requests a second through each proxy.
+    LONG_RATE = 0.8  # Each backend gets this many long requests per second through each proxy.
     ETCD_VALUES = ("address", "address", "json")
 
     def __init__(self, scene, ledger, binary, sidecar_settings, store):
@@ -159,7 +166,7 @@ class ChaosCluster:
         self._values = itertools.cycle(self.ETCD_VALUES)
         self.discovery_ports = ["7946-7999", *(str(node.port) for node in (store.cluster.nodes if store else []))]
         sidecar_settings = merged(store.of_sidecars if store else {}, sidecar_settings)
-        # The one that was given up last stands last.
+        # This list is a stack, so the most recently freed address is reused first.
         self.free_addresses = [f"10.77.0.{10 + i}" for i in range(len(self.TASKS) + SPARE_ADDRESSES)]
         self.proxies = [Proxy(scene, f"proxy{i}", address, binary, sidecar_settings, self.BACKEND_LINES)
                         for i, address in enumerate(PROXY_ADDRESSES, 1)]
@@ -176,12 +183,13 @@ class ChaosCluster:
             return OTHER_CLUSTER if is_stranger else {}
         if is_stranger:
             return self._store.of_strangers
-        # A bare address names no backend, so it is of the sidecars' default one.
+        # An etcd value in the "address" format cannot name a backend, so only tasks of the sidecars' default backend
+        # can use that format.
         value = next(self._values) if backend == BACKENDS[0] else "json"
         return merged(self._store.of_tasks, {"etcd": {"value": value}})
 
     def start_task(self, backend, version=None, seconds_to_start=0, is_stranger=False):
-        """At the address that was given up last. A stranger belongs to another cluster."""
+        """Starts a task at the most recently freed address. With `is_stranger`, it belongs to another cluster."""
         self._started += 1
         name, address = f"{'stranger' if is_stranger else backend}{self._started}", self.free_addresses.pop()
         settings = self._settings_of_task(backend, is_stranger)
@@ -202,12 +210,12 @@ class ChaosCluster:
         return proxy.in_rotation(backend)
 
     def serves(self, task):
-        """In every proxy that has a sidecar, and there is one."""
+        """Returns whether the task is in rotation at every proxy whose sidecar runs. Returns False if none runs."""
         steered = [proxy for proxy in self.proxies if proxy.sidecar.running()]
         return bool(steered) and all(any(f"{task.name}-" in name for name in self._ready_servers(proxy, task.backend))
                                      for proxy in steered)
 
     def is_whole(self):
-        """Each proxy has the living tasks in rotation, and no others."""
+        """Returns whether every proxy has exactly the full set of running tasks in rotation."""
         counts = {sum(len(self._ready_servers(proxy, backend)) for backend in BACKENDS) for proxy in self.proxies}
         return counts == {len(self.TASKS)} and all(map(self.serves, self.tasks))

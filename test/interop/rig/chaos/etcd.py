@@ -1,7 +1,10 @@
-"""The chaos test's etcd: three members with users and short-lived tokens, a watch for the ledger, and its own faults.
+"""Runs the chaos test's etcd cluster, and injects faults into it.
 
-All of it asks the members' JSON gateways, with short timeouts: the other faults wait meanwhile.
-"""
+The cluster has three members, and uses authentication with short-lived tokens. Faults and key changes are written to
+the ledger, the record of the run that is checked afterwards.
+
+Requests go to etcd's JSON gateway with short timeouts, because all faults run in one thread and a slow request would
+delay the other faults."""
 import base64
 import contextlib
 import json
@@ -15,11 +18,12 @@ from rig.chaos.limits import LEASE
 from rig.shares.by_etcd import BASE
 
 TOKEN_SECONDS = 5
-PATIENCE = 0.3  # With a login, which hangs while there is no leader.
-# etcd's default timing. With pre-vote, the default since 3.5, a member that returns causes no election.
+PATIENCE = 0.3  # A login times out after this many seconds. It would otherwise hang while etcd has no leader.
+# These flags restore etcd's default timing. Pre-vote, the default since 3.5, keeps a returning member from causing an
+# election.
 OPTIONS = ("--heartbeat-interval", 100, "--election-timeout", 1000, "--pre-vote")
 OTHER_PREFIX = "/other/"
-ALL_KEYS = {"key": "AA==", "range_end": "AA=="}  # etcd takes a zero byte at both ends for "all keys".
+ALL_KEYS = {"key": "AA==", "range_end": "AA=="}  # In etcd, a range from a zero byte to a zero byte means all keys.
 
 
 def claims_of(token):
@@ -27,7 +31,10 @@ def claims_of(token):
 
 
 class Store:
-    """etcd as the only source: tasks may write, sidecars only read. Strangers have a prefix of their own."""
+    """Runs etcd with three users: a read-write user for tasks, a read-only user for sidecars, and a user with a
+    separate key prefix for strangers, which are tasks of another shoal cluster.
+
+    `sound` lists the etcd members that currently have no injected fault."""
 
     def __init__(self, scene, ledger, address):
         self.cluster = etcd.Cluster(scene, 3, host=address, options=[*etcd.jwt_options(scene, TOKEN_SECONDS), *OPTIONS])
@@ -46,7 +53,7 @@ class Store:
         self.cluster.ctl("role", "grant-permission", "sidecar", "--prefix=true", "readwrite", BASE)
 
     def token(self, node=None):
-        """A new one of root's, or None."""
+        """Logs in as root and returns the new token, or None on failure."""
         name, password = self.cluster.user
         node = node or self.sound[0]
         answer = node.ask("auth/authenticate", {"name": name, "password": password}, timeout=PATIENCE)
@@ -57,7 +64,7 @@ class Store:
         return token and (node or self.sound[0]).ask(method, fields, token)
 
     def leader(self):
-        """The sound member that calls itself so, or None."""
+        """Returns the fault-free member that reports itself as the leader, or None."""
         token = self.token()
         for node in self.sound if token else []:
             status = node.ask("maintenance/status", {}, token)
@@ -67,7 +74,9 @@ class Store:
 
 
 class Watch:
-    """Follows all keys on each member, so that no fault delays an entry. It misses no revision, or says so."""
+    """Records the changes of tasks' keys in the ledger. `check_complete` fails if a revision was missed.
+
+    It watches all three members, so that a fault in one member does not delay the recorded times."""
 
     def __init__(self, store, ledger):
         self._store, self._ledger, self._lock = store, ledger, threading.Lock()
@@ -105,13 +114,15 @@ class Watch:
 
 
 class StoreFaults:
-    """Generators, as in chaos/faults.py. Each waits until etcd shows its effect, so none can come to nothing."""
+    """Injects faults into etcd. Each fault is a generator that yields the number of seconds it wants to sleep.
+
+    Every fault waits until its effect is visible in etcd, so that it cannot silently do nothing."""
 
     def __init__(self, store, ledger, rng):
         self._store, self._ledger, self._rng = store, ledger, rng
         self._users = 0
 
-    # --- steps
+    # --- Steps that several faults share
 
     def _leader(self):
         return (yield from until(self._store.leader, 30, "a leader of etcd"))
@@ -134,7 +145,7 @@ class StoreFaults:
             node.start(wait=False)
             yield from self._wait_serves(node)
 
-    # --- of members: one at a time, so that there is always a quorum
+    # --- These faults affect one member. They run one at a time, so that etcd always has a quorum.
 
     def kill_leader(self):
         leader = yield from self._leader()
@@ -145,7 +156,9 @@ class StoreFaults:
             yield from self._start(leader)
 
     def freeze_leader(self):
-        """Longer than a task waits for an answer, and too briefly for STALE_LEADER."""
+        """Freezes the leader for longer than a task's etcd timeout (3 s).
+
+        The pause stays below STALE_LEADER (6 s, in limits.py), beyond which the resumed leader might revoke leases."""
         leader = yield from self._leader()
         with self._without(leader), self._ledger.fault("leader frozen"):
             leader.freeze()
@@ -175,10 +188,10 @@ class StoreFaults:
                 yield from until(lambda: not node.running(), 30, f"the end of {node.name}")
             yield from self._start(node)
 
-    # --- of the store: at any time
+    # --- These faults change etcd's data or tokens, and may overlap with a member's fault.
 
     def add_user(self):
-        """It has nothing to do with shoal's, but every token from before is too old."""
+        """Adds an unrelated user. This raises etcd's auth revision, which invalidates all existing tokens."""
         before = claims_of((yield from until(self._store.token, 30, "a token")))["revision"]
 
         def add():
@@ -190,10 +203,13 @@ class StoreFaults:
             yield from until(add, 30, "a new revision of the users")
 
     def compact(self):
-        """At a put of its own: an older etcd drops a deletion at that very revision from a watch that resumes there."""
+        """Writes an unrelated key, and compacts etcd's history at that write's revision.
+
+        The revision must not be a deletion, because older etcd versions omit a deletion at the compaction revision from
+        a watch that resumes there."""
         key = etcd.range_of("/unrelated")["key"]
         with self._ledger.fault("compaction"):
-            for _ in range(10):  # A request may be lost with the leader, or its answer.
+            for _ in range(10):  # Retry, because a request or its response can be lost when the leader fails.
                 put = yield from until(lambda: self._store.ask("kv/put", key=key), 30, "a put")
                 revision = int(put["header"]["revision"])
                 yield from until(lambda at=revision: self._store.watch.revision >= at, 30, "the put in the watch")
@@ -202,7 +218,7 @@ class StoreFaults:
             raise Failure("etcd does not compact")
 
     def expire_token(self):
-        """That happens to every token by itself. This only shows that it does."""
+        """Verifies that tokens really expire during the test. This injects nothing, since they expire on their own."""
         token = yield from until(self._store.token, 30, "a token")
         keys = etcd.range_of("/")
         with self._ledger.fault("token expiry"):
@@ -210,17 +226,20 @@ class StoreFaults:
             yield from until(lambda: not self._store.sound[0].ask("kv/range", keys, token) and
                              self._store.ask("kv/range", **keys), 30, "a token's end")
 
-    # --- the schedule
+    # --- Scheduling
 
     def _deal(self, faults, pause, end):
-        """Each at least once."""
+        """Runs every fault once in random order, and then random faults until the time `end`."""
         deck = self._rng.sample(faults, len(faults))
         while deck or time.monotonic() + pause[1] < end:
             yield self._rng.uniform(*pause)
             yield from (deck.pop() if deck else self._rng.choice(faults))()
 
     def series(self, seconds):
-        """To run side by side. A new leader restarts all leases, so the pauses between leaders let leases run out."""
+        """Returns two sequences of faults, as generators to be run concurrently.
+
+        A new leader resets the TTL of every lease. Member faults are therefore about one TTL apart, so that leases can
+        still expire."""
         end = time.monotonic() + seconds
         of_members = (self.kill_leader, self.freeze_leader, self.move_leader, self.restart_member)
         return [self._deal(of_members, (LEASE - 3, LEASE + 5), end),

@@ -1,7 +1,7 @@
-"""The faults of the chaos test, and their seeded schedule: three run at a time.
+"""Defines the chaos test's faults, and runs them three at a time in a seeded random order.
 
-A fault is a generator. It yields the seconds that it wants to wait, and writes into the ledger what it does and when.
-"""
+Each fault is a generator that yields the number of seconds it wants to sleep. It writes its actions and their times to
+the ledger, the record of the run that is checked afterwards."""
 import contextlib
 import random
 import signal
@@ -11,7 +11,7 @@ from rig import check
 from rig.chaos.cluster import BACKENDS, Task
 
 AT_A_TIME = 3
-TASKS_AT_A_TIME = 2  # Of one backend: half of it stays sound.
+TASKS_AT_A_TIME = 2  # At most this many of a backend's four tasks have a fault at once.
 
 
 def until(condition, seconds, what):
@@ -25,10 +25,12 @@ def until(condition, seconds, what):
 class Faults:
     def __init__(self, cluster, ledger, seed):
         self._cluster, self._ledger, self._dealer = cluster, ledger, random.Random(seed)
-        self._rng = None  # Of the fault that takes its step: what it draws does not depend on the timing of others.
-        self._busy = []  # The tasks and sidecars that a fault has to itself.
+        # This is the random generator of the fault that is currently executing. Each fault has its own, so that its
+        # choices do not depend on the timing of other faults.
+        self._rng = None
+        self._busy = []  # Running faults have reserved these tasks and proxies for their exclusive use.
 
-    # --- steps
+    # --- Steps that several faults share
 
     def _pause(self, least, most):
         yield self._rng.uniform(least, most)
@@ -60,7 +62,7 @@ class Faults:
                 fault.has_taken_effect()
         self._ledger.task_ended(task.name)
         if how == "kill":
-            yield from self._pause(0, 2)  # The host refuses connections.
+            yield from self._pause(0, 2)  # During this pause the host is still up, and refuses connections.
             with self._ledger.fault("vanish", task) as fault:
                 task.host.unplug()
                 fault.has_taken_effect()
@@ -72,7 +74,7 @@ class Faults:
             yield from until(lambda: self._cluster.serves(task), 90, f"{task.name} in rotation")
 
     def _start_in_place_of(self, old):
-        """The claim on the old task goes over to the new one."""
+        """Starts a replacement for task `old`. Meanwhile, the fault reserves the new task instead of `old`."""
         self._busy.remove(old)
         yield from self._start_like(old)
         self._busy.append(old)
@@ -101,7 +103,8 @@ class Faults:
         yield from self._pause(0, 5)
         yield from self._start_in_place_of(task)
 
-    # --- faults: each is given what its parameters name, and has that to itself
+    # --- The faults follow. The scheduler reads each method's parameter names, and reserves an argument for each:
+    # `task` is a task, `other` is a task of the other backend, and `proxy` is a proxy.
 
     def stop(self, task):
         yield from self._replace(task, "stop")
@@ -173,7 +176,9 @@ class Faults:
         yield from self._recover(task)
 
     def close_by_hand(self, task):
-        """Only a server in rotation can be marked, and a reload in progress may undo a command."""
+        """Puts the task's server in maintenance through HAProxy's socket for a while, if it is in rotation.
+
+        It first waits for any reload to finish, because a reload in progress could undo the command."""
         proxy = self._rng.choice(self._cluster.proxies)
         yield from until(lambda: not self._is_reloading(proxy), 90, "a pause between reloads")
         if not (proxy.haproxy.in_rotation(task.name, task.backend) and proxy.set_state(task, "maint")):
@@ -204,7 +209,7 @@ class Faults:
             yield from self._pause(0, 6)
         yield from self._pause(0, 3)
 
-    # Sequences that chance alone would seldom make.
+    # The remaining faults are combinations that random scheduling would rarely produce.
 
     def stop_after_reload_and_restart(self, task, proxy):
         yield from self._reload(proxy)
@@ -220,7 +225,7 @@ class Faults:
         yield from self._start_in_place_of(task)
 
     def reuse_address_while_sidecar_is_away(self, task, other, proxy):
-        """`other` is of the other backend."""
+        """While the proxy's sidecar is down, gives the address of `task` to a new task of the other backend."""
         yield from self._end(other, "kill")
         with self._sidecar_away(proxy):
             yield from self._end(task, self._rng.choice(("kill", "vanish")))
@@ -232,7 +237,7 @@ class Faults:
         yield from self._start_in_place_of(task)
 
     def swap_addresses(self, task, other):
-        """Each backend's new task gets the address that the other backend had."""
+        """Replaces one task in each backend, so that each new task gets the address of the other backend's old task."""
         for each in (task, other):
             yield from self._end(each, self._rng.choice(("stop", "kill", "vanish")))
         yield from self._pause(0, 5)
@@ -247,7 +252,9 @@ class Faults:
         stranger = self._cluster.start_task(task.backend, is_stranger=True)
         yield from self._start_in_place_of(task)
         yield from self._pause(5, 10)
-        with self._ledger.fault("vanish", stranger):  # A HAProxy without a sidecar may have it in rotation.
+        # The stranger is a task of another cluster. Record its death as a fault anyway, because an HAProxy whose
+        # sidecar is down may be sending requests to its address.
+        with self._ledger.fault("vanish", stranger):
             stranger.kill()
             self._cluster.remove_task(stranger)
         self._ledger.task_ended(stranger.name)
@@ -256,10 +263,10 @@ class Faults:
            reload, restart_sidecar, stop_after_reload_and_restart, stop_while_sidecar_is_away,
            reuse_address_while_sidecar_is_away, stranger_takes_address, swap_addresses, close_by_command, close_by_hand)
 
-    # --- the schedule
+    # --- Scheduling
 
     def _begin(self, fault, seed):
-        """None while what the fault needs is not free."""
+        """Returns a generator that runs `fault`, or None if a task or proxy that it needs is not available."""
         rng = random.Random(seed)
         backend, other_backend = rng.sample(BACKENDS, 2)
         free = {"task": self._free_tasks(backend), "other": self._free_tasks(other_backend),
@@ -280,10 +287,12 @@ class Faults:
         return run()
 
     def run(self, seconds, faults=ALL, beside=()):
-        """Deals the faults like cards, so that each has its turn. Returns when the last one is over. `beside`: further
-        generators, which take no fault's turn."""
+        """Starts faults for `seconds`, and returns when the last fault has finished.
+
+        Faults start in shuffled rounds, so that each runs once before any repeats. `beside` has extra generators that
+        run concurrently and do not count towards AT_A_TIME."""
         end, deck = time.monotonic() + seconds, []
-        running = dict.fromkeys(beside, 0)  # Of each running fault: when it goes on.
+        running = dict.fromkeys(beside, 0)  # Maps each running generator to the time at which it resumes.
         while running or time.monotonic() < end:
             deck = deck or [(fault, self._dealer.random()) for fault in self._dealer.sample(faults, len(faults))]
             if len(running.keys() - beside) < AT_A_TIME and time.monotonic() < end:

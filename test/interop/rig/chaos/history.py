@@ -1,4 +1,14 @@
-"""Questions about a ledger: who had which fault, what a sidecar could know, where requests went."""
+"""Answers queries about a ledger, the record of a chaos test's requests, injected faults and etcd key changes.
+
+The checks in laws.py use these queries to decide whether a documented limitation (a Limit) explains a bad request. The
+ledger has no reports from shoal, so whether a server was in rotation is inferred from where requests went.
+
+Times are in seconds. This file uses these terms:
+- A visit is the arrival of a request at a worker.
+- A turn is one cycle of round robin, in which every server in rotation gets a request.
+- A stall is a period in which the whole test machine was unresponsive.
+- A pause is a fault that keeps a sidecar from acting, for example because it is down or cut off from gossip.
+- The floor is the minimum number of servers that a sidecar keeps in rotation, even if they are failing."""
 import bisect
 import collections
 import functools
@@ -7,11 +17,13 @@ import math
 
 from rig.chaos.limits import CONNECT_TIMEOUT, EJECTION, FLOOR, FULL_SYNC, RECONNECT, SERVER_TIMEOUT, TAKE_OVER, Limit
 
-SLACK = 1    # On each bound, for a busy machine. Its stalls come on top.
-TURN = 4     # Requests, of round robin.
-PASSED_OVER = 4  # A server that has missed so many turns is out of rotation.
-PASSED_OVER_IN_ORDER = 2  # If each request was prompt, and so has hardly overtaken another.
-PROMPT = 0.05  # From the client to a worker.
+SLACK = 1    # This many seconds are added to every deadline to allow for a busy machine. Stalls are added separately.
+TURN = 4     # A turn has this many requests, one for each of a backend's tasks.
+PASSED_OVER = 4  # A server that gets no request for this many turns is considered out of rotation.
+# This many turns are enough if every request reached its worker within PROMPT, because such requests are hardly ever
+# reordered.
+PASSED_OVER_IN_ORDER = 2
+PROMPT = 0.05  # A request is prompt if it reaches a worker within this many seconds of being sent.
 
 UNREACHABLE = ("vanish", "silent", "partition")
 BROKEN = (*UNREACHABLE, "kill")
@@ -22,7 +34,8 @@ COMING = ("start", "recovery")
 AWAY, CUT_OFF = ("sidecar away",), ("gossip cut",)
 BLIND = (*AWAY, *CUT_OFF)
 LEADERLESS = ("leader killed", "leader frozen")
-# A sidecar may hear nothing of etcd, and a task may be late with its key. Hosts are watched as always.
+# These faults can delay a sidecar's updates from etcd, and a task's writes to etcd. They do not stop the sidecar from
+# detecting unresponsive hosts.
 ETCD_TROUBLE = (*CUT_OFF, *LEADERLESS, "member stops", "member starts")
 UNINFORMED = (*AWAY, *ETCD_TROUBLE)
 
@@ -45,7 +58,9 @@ class History:
         return sum(min(stall.end, end) - max(stall.start, start) for stall in self.faults(("stall",), start, end))
 
     def after(self, since, seconds):
-        """When a bound is over. A stall counts twice: the machine has to catch up."""
+        """Returns the deadline that is `seconds` after `since`, extended by SLACK and by any stalls.
+
+        A stall adds twice its duration, because the machine needs time to catch up afterwards."""
         end = since + seconds + SLACK
         for stall in self.faults(("stall",), since, math.inf):
             if stall.start < end:
@@ -59,24 +74,24 @@ class History:
         return min((at for request in self.ledger.requests for name, at in request.visits if name == task), default=0)
 
     def key_gone(self, task):
-        """For good."""
+        """Returns when the task's etcd key was deleted for the last time, or infinity if it did not stay deleted."""
         keys = [key for key in self.ledger.keys if key.task == task]
         return keys[-1].at if keys and keys[-1].is_deleted else math.inf
 
     def key_gaps(self, task):
-        """(deleted, put again), as for a renewal or a stop."""
+        """Returns (time deleted, time written again or infinity) for each deletion of the task's etcd key."""
         keys = [key for key in self.ledger.keys if key.task == task]
         return [(key.at, later.at if later else math.inf)
                 for key, later in itertools.zip_longest(keys, keys[1:]) if key.is_deleted]
 
     def predecessors(self, task):
-        """At its address, the latest first."""
+        """Returns the earlier tasks that had this task's address, most recent first."""
         life = self.lives[task]
         return [name for name, other in reversed(self.lives.items())
                 if other.address == life.address and other.start < life.start]
 
     def is_bound(self, request):
-        """Returns true if the request's cookie may have chosen its server, so that it took no turn of round robin."""
+        """Returns true if a sticky cookie, rather than round robin, may have chosen the request's server."""
         return bool(request.bound_to and
                     (request.retries or not request.task or self.lives[request.task].address == request.bound_to))
 
@@ -94,8 +109,10 @@ class History:
 
 
 class Route:
-    """One backend in one proxy. With `is_bound` it answers for clients with a cookie, which also reach servers that
-    have no weight. Either way, only the requests that HAProxy has balanced show which servers are in rotation."""
+    """Answers queries about the requests to one backend through one proxy. It is unrelated to shoal's URL routes.
+
+    `is_bound` is true if the queries concern requests with a sticky cookie, which can also reach servers with weight 0.
+    In both cases, only load-balanced requests count as evidence of which servers are in rotation."""
 
     def __init__(self, history, proxy, backend, is_bound):
         self.history, self.proxy, self.backend, self.is_bound = history, proxy, backend, is_bound
@@ -120,50 +137,58 @@ class Route:
     def owns(self, task):
         return self.lives[task].backend == self.backend
 
-    # --- without a rule for shares, every healthy server takes its turn
+    # --- These methods assume that all healthy servers get equal traffic. A subclass in ruled_route.py overrides them
+    # for runs in which `shoal share` splits the traffic between versions.
 
     def has_share(self, _task, _start, _end):
         return True
 
     def is_kept_idle(self, _task, _now, _reached_by):
-        """Returns true if a rule keeps requests from the task, whatever its health."""
+        """Returns true if the split between versions gives the task no requests, even when it is healthy."""
         return False
 
     def _turns(self, _task, start, end):
-        """Yields the periods in which the task's server gets requests if it is healthy, with the length of a turn."""
+        """Yields (start, end, requests per turn) for each period in which the task should get requests if healthy."""
         yield start, end, TURN
 
-    # --- where requests went
+    # --- These methods infer from the requests which servers were in rotation.
 
     def requests(self, start, end):
         return self._requests[bisect.bisect_left(self._sent, start):bisect.bisect_left(self._sent, end)]
 
     def visits(self, task, start, end):
-        """When HAProxy sent requests to the task."""
+        """Returns the times between `start` and `end` at which HAProxy sent a request to the task."""
         times = self._visits[task]
         return times[bisect.bisect_left(times, start):bisect.bisect_left(times, end)]
 
     def forwarded_by(self, request):
-        """For one that a frozen worker has read late: by then others have read a turn of later requests."""
+        """Returns the latest time at which HAProxy can have forwarded `request`.
+
+        A frozen worker reads a request late, so its own timestamp is useless. Instead, this uses the time by which
+        workers had read the next TURN requests."""
         later = bisect.bisect_right(self._served, request.sent + PROMPT)
         read = [] if request.retries else self._read[later:later + TURN]
         return min(self.after(request.sent, 0), max(read, default=math.inf))
 
     def last_visit(self, task, start, end):
-        """`start` without any."""
+        """Returns the time of the task's last visit between `start` and `end`, or `start` if there was none."""
         return max([start, *self.visits(task, start, end)[-1:]])
 
     def passed_over(self, start, end, turn=TURN):
-        """Whether a server that got no request between these times was out of rotation."""
+        """Returns true if enough requests were served in the period that any server in rotation must have got one."""
         return self._has_served(PASSED_OVER * turn, start, end)
 
     def _has_served(self, count, start, end):
-        """Sent and read between these times: a request that HAProxy holds shows nothing yet."""
+        """Returns true if at least `count` requests were both sent and read by a worker between `start` and `end`.
+
+        A request that is still waiting in HAProxy does not count, because no server has been chosen for it yet."""
         sent = range(bisect.bisect_right(self._served, start), bisect.bisect_left(self._served, end))
         return len(list(itertools.islice((i for i in sent if self._read[i] < end), count))) == count
 
     def _passed_over_in_order(self, start, end, turn):
-        """A reload starts the turns anew, and a retry takes one."""
+        """Works like `passed_over`, but needs fewer requests if they were consecutive and all prompt.
+
+        Returns false if the period had a reload or a retry, because both disturb the order of round robin."""
         if not self._has_served(PASSED_OVER_IN_ORDER * turn, start, end):
             return False
         retries = [each.visits[-1].at if each.task else each.ended
@@ -177,24 +202,28 @@ class Route:
                    for are_prompt, row in itertools.groupby(self.requests(start, end), is_prompt))
 
     def is_out(self, task, since, now, server_of=None):
-        """It has left rotation by now: no bound for noticing excuses its return. `server_of` names the earlier task
-        at its address, if requests reach it through that one's server."""
+        """Returns true if the requests between `since` and `now` prove that the task's server has left rotation.
+
+        If so, a later request to the task cannot be explained by the time that the sidecar needs to detect a fault.
+        Pass `server_of` if requests reach `task` through the server of an earlier task at the same address."""
         left = self.last_visit(task, since, now)
         return any(self.passed_over(*turns) or self._passed_over_in_order(*turns)
                    for turns in self._turns(server_of or task, left, now))
 
     def was_calm(self, task, start, end):
-        """For some turns between these times all requests went well, so this broken task was not in rotation."""
+        """Returns true if several turns between `start` and `end` had no failed, retried or delayed request.
+
+        `task` must be dead or unreachable, so that such a period proves that its server was out of rotation."""
         times = self._troubled[bisect.bisect_left(self._troubled, start):bisect.bisect_left(self._troubled, end)]
         return any(self.passed_over(*turns) for calm in zip([start, *times], [*times, end])
                    for turns in self._turns(task, *calm))
 
     def last_to_serve(self, now):
-        """The tasks that HAProxy had when it last had any."""
+        """Returns the tasks that received requests during the last few turns that were served before `now`."""
         times = self._served[:bisect.bisect_left(self._served, now)][-PASSED_OVER * TURN:]
         return [task for task in self.lives if times and self.visits(task, times[0], now)]
 
-    # --- what the sidecar could do
+    # --- These methods determine whether the sidecar was able to act.
 
     def _limit_of(self, pause):
         return Limit.NO_SIDECAR if pause.kind in AWAY else Limit.NO_ETCD if self.ledger.uses_etcd else Limit.NO_GOSSIP
@@ -203,19 +232,24 @@ class Route:
         return pause.end + (RECONNECT if pause.kind in CUT_OFF else TAKE_OVER)
 
     def pauses(self, kinds, start, end):
-        """With the time that the sidecar needs after each."""
+        """Returns the faults of `kinds` that overlap the period, counting the sidecar's recovery time after each."""
         return [pause for pause in self.faults(kinds, start - RECONNECT, end) if self._end_of(pause) > start]
 
     def paused(self, kinds, start, end):
         return next(map(self._limit_of, self.pauses(kinds, start, end)), None)
 
     def restarts(self, start, end):
-        """The absences that ended between these times. A sidecar may act before the ledger says that it runs."""
+        """Returns the sidecar's downtimes that ended between `start` and `end`.
+
+        It allows SLACK, because a restarted sidecar may act before the ledger records its start."""
         return [pause for pause in self.faults(AWAY, start, end) if pause.end - SLACK < end]
 
     def too_early(self, now, since, seconds, limit, kinds=UNINFORMED, grace=0):
-        """What excuses a sidecar that has not acted on an event: `limit` for `seconds`, then the pauses that left it
-        no such stretch, each with `grace`. None when it is late."""
+        """Returns the Limit that explains why the sidecar has not yet reacted to an event, or None if it is overdue.
+
+        The event happened at `since`, and the sidecar has `seconds` to react. During that time, the result is `limit`.
+        If a pause of `kinds` interrupts that time, the time starts again `grace` seconds after the sidecar has
+        recovered, and the result is the Limit for that pause."""
         due = self.after(since, seconds)
         if now < due:
             return limit
@@ -228,7 +262,9 @@ class Route:
         return None
 
     def floor_of_keys(self, now):
-        """A dead task's key counts beside that of its replacement."""
+        """Returns the floor with etcd, which is half of the backend's keys but at least FLOOR.
+
+        A dead task's key counts until it expires, even if the task has been replaced."""
         keys = sum(self.history.key_change(task, 0) < now + SLACK and now - SLACK < self.history.key_gone(task)
                    for task in self.lives if self.owns(task))
         return max(FLOOR, math.ceil(keys / 2))
@@ -238,7 +274,10 @@ class Route:
         return self.owns(task) and life.up < start and end < life.end and not self.faults(UNSOUND, start, end, task)
 
     def _count_sound(self, second):
-        """A task that has just come, or that a blind sidecar may have missed, counts only if it gets requests."""
+        """Returns how many of the backend's tasks had no fault during the given second.
+
+        The sidecar may not know of a task that has just started or recovered, or of any task soon after a pause. Such a
+        task counts only if it received requests."""
         was_blind = self.pauses((*BLIND, "stall"), second - FULL_SYNC, second + 1)
 
         def counts(task):
@@ -250,6 +289,8 @@ class Route:
         return self._count_sound(second) < floor
 
     def last_shortage(self, start, end, floor=FLOOR):
-        """Until when the floor may have needed a faulty server between these times; None if never."""
+        """Returns the last time between `start` and `end` with fewer than `floor` healthy tasks, or None.
+
+        Until that time, the sidecar was allowed to keep a failing server in rotation."""
         seconds = range(int(end), int(start) - 1, -1)
         return next((second + 1 for second in seconds if self._is_short(second, floor)), None)

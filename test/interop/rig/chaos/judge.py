@@ -1,4 +1,7 @@
-"""Applies the laws to a ledger, and reports breaches and exemptions. Times are printed as shoal logs them."""
+"""Checks the record of a chaos test run (the ledger) against the invariants in laws.py, and reports the result.
+
+An incident that violates an invariant (a law) is excused if a documented limitation of shoal (a Limit) explains it.
+Otherwise it is a breach. Times are printed in UTC to match shoal's logs."""
 import collections
 import math
 import re
@@ -18,13 +21,16 @@ LOST_KEY = "lost its key"
 OF_REQUESTS = {WRONG_SERVICE: laws.wrong_service, REOPENED: laws.closed_server, NOT_EJECTED: laws.failing_server,
                SILENT_HOST: laws.silent_host, CUT: laws.cut_by_a_stop, FAILED: laws.failed_request,
                UNCHOSEN: laws.unchosen_version}
-# The other laws are about servers in rotation. A cookie also leads to a drained server, or to a faulty one on standby.
+# Only these laws apply to requests with a sticky cookie. The other laws assume that requests reach only servers in
+# rotation, but a cookie can also lead to a drained server, or to a faulty server with weight 0.
 OF_BOUND_REQUESTS = (WRONG_SERVICE, CUT, FAILED, UNCHOSEN)
-CONTEXT = 15  # Seconds before a breach.
+CONTEXT = 15  # The report shows the events of this many seconds before each breach.
 
 
 def excuses(history, law, entry):
-    """For each incident in a request or a change of a key, its Limit; None for a breach."""
+    """Checks `entry`, a request or an etcd key change, against `law`.
+
+    Returns a list with one item per incident: the Limit that excuses it, or None for a breach."""
     if law == LOST_KEY:
         return list(laws.lost_key(history, entry))
     route = history.route_of(entry)
@@ -41,11 +47,12 @@ def listed(counts):
 
 class Verdict:
     def __init__(self, ledger, sidecar_logs=None):
-        """The report quotes `sidecar_logs`, whose keys are the proxies' addresses. The verdict does not use them."""
+        """`sidecar_logs` maps proxy addresses to logs. The report quotes them, but they do not affect the verdict."""
         self._ledger, history = ledger, history_of(ledger)
         self._sidecar_logs = sidecar_logs or {}
-        self.breaches = {}  # By law: the requests, or the deletions of keys.
-        self.excused = collections.defaultdict(collections.Counter)  # By law and limit.
+        self.breaches = {}  # Maps each law to the requests or key deletions that breached it.
+        # excused[law][limit] is the number of requests or key deletions that the limit excused.
+        self.excused = collections.defaultdict(collections.Counter)
         for law in (*OF_REQUESTS, LOST_KEY):
             for entry in ledger.keys if law == LOST_KEY else ledger.requests:
                 limits = excuses(history, law, entry)
@@ -58,7 +65,7 @@ class Verdict:
         return [f"excused that {sentence(law)}: {listed(counts)}" for law, counts in self.excused.items()]
 
     def report(self):
-        """A line for all laws, then the first request of each burst."""
+        """Returns a summary line, followed by details of the first request in each burst of breaches."""
         lines = ["; ".join(f"{len(cases)} times {sentence(law)}" for law, cases in self.breaches.items())]
         for law, cases in self.breaches.items():
             if law == LOST_KEY:
@@ -92,7 +99,7 @@ class Verdict:
                 fault.task in (None, *tasks) and fault.proxy in (None, proxy)]
 
     def _logged_before(self, request):
-        """The last lines that the sidecar wrote about the request's backend. They say why a server was in rotation."""
+        """Returns the sidecar's recent log lines about the request's backend, which help to explain its decisions."""
         log = self._sidecar_logs.get(request.proxy)
         seconds = {self._clock(request.sent - ago)[:8] for ago in range(-1, CONTEXT)}
         lines = re.findall(rf'(?m)^{{"time":"[^T]*T([^Z]*)Z",(.*"{request.backend}".*)}}$', log.text() if log else "")
@@ -102,7 +109,7 @@ class Verdict:
         return [f"  {loss.task} at {self._clock(loss.at)}", *self._faults(loss.at, loss.at, [loss.task], None)]
 
     def _describe(self, request):
-        """The request, and the faults and keys around it."""
+        """Returns lines that describe the request, and the faults and etcd key changes around that time."""
         reached = [visit.task for visit in request.visits]
         tasks = reached + [name for name, life in self._ledger.lives.items() if life.backend in (None, request.backend)]
         return [f"  {request.method} for {request.backend} through {request.proxy}, sent {self._clock(request.sent)}, "

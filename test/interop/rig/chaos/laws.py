@@ -1,4 +1,17 @@
-"""The laws of the chaos test. Each yields, for every incident of its kind, the Limit that excuses it, or None."""
+"""Defines the invariants (laws) that the chaos test checks against the record of a run.
+
+Each section below begins with the generator that checks one law. For every violation, the generator yields the
+documented limitation of shoal (a Limit) that excuses it, or None if nothing does, which fails the test. Helpers that
+return a Limit also return None if it does not apply.
+
+`route` is a history.Route, which has the requests and injected faults of one backend at one proxy. `now` is the time
+being judged, and `reached_by` is the latest time at which HAProxy can have forwarded the request. Other terms:
+- A visit is the arrival of a request at a worker.
+- A task withdraws when it asks to be taken out of rotation. With etcd, it does so by deleting its key.
+- A sidecar ejects a server that fails requests by taking it out of rotation for a while.
+- The floor is the minimum number of servers that a sidecar keeps in rotation, even if they are failing.
+- A standby version is set to 0% of the requests, and serves only if the active version cannot.
+- An old process is an HAProxy process from before a reload. Its servers can no longer be changed."""
 import collections
 import functools
 import math
@@ -10,7 +23,9 @@ from rig.chaos.limits import (ABORTED, AT_ONCE, CHECK_FAILS, CHECK_PASSES, CONNE
                               RECONNECT, RETRIES, SERVER_TIMEOUT, SILENCE, STALE_LEADER, STALLED, SUSPENDED, TAKE_OVER,
                               TO_EJECT, TO_EJECT_AMONG_FAILING, TO_STANDBY, TOLERATED, UNTOLD, Limit)
 
-FULL_QUEUE = 70  # Requests, of both proxies. A worker's listen queue holds 100 connections, also those of checks.
+# This many unread requests, from both proxies together, may fill a worker's listen queue. The queue holds 100
+# connections, but health checks use some of them.
+FULL_QUEUE = 70
 
 
 def first(limits):
@@ -18,7 +33,10 @@ def first(limits):
 
 
 def old_process(route, request, excuse):
-    """`excuse(now)` when the request was sent, or else when its HAProxy process took its last change."""
+    """Returns the Limit that `excuse(time)` gives for the time at which the request was sent.
+
+    If there is none, and an old process may have handled the request, returns OLD_PROCESS if `excuse` gives a Limit for
+    the time of the reload."""
     if limit := excuse(request.sent):
         return limit
     reloads = route.faults(("reload",), request.sent - KEEP_ALIVE, request.sent)
@@ -27,30 +45,37 @@ def old_process(route, request, excuse):
 
 
 def has_withdrawn(route, fault, now, seconds):
-    """A server that was out anyway may still be opened while its task takes `seconds` to withdraw."""
+    """Returns true if the faulty task's server has left rotation because the task withdrew.
+
+    Withdrawing takes up to `seconds`. A server that was already out for another reason could still enter rotation
+    during that time, so only later evidence counts for such a server."""
     was_in = route.visits(fault.task, fault.start - SLACK, now)
     return route.is_out(fault.task, fault.start + (0 if was_in else seconds), now)
 
 
 def withdrawal_unheard(route, fault, now, seconds, limit):
-    """Of a task that takes itself out. A sidecar that has missed that in etcd takes the key for lost."""
+    """Returns the Limit that explains why the sidecar has not yet acted on a task's withdrawal.
+
+    A sidecar that missed the withdrawal in etcd assumes that the key was lost, and keeps the server for KEY_GRACE."""
     if has_withdrawn(route, fault, now, seconds):
         return None
     return route.too_early(now, fault.start, seconds, limit, grace=KEY_GRACE if route.ledger.uses_etcd else 0)
 
 
 def is_idle(route, task, now, reached_by):
-    """A rule keeps requests from the task, so the time that the sidecar takes to notice its fault excuses nothing."""
+    """Returns true if the split between versions should keep all requests from the task, even when it is healthy.
+
+    A request to such a task cannot be excused by the time that the sidecar needs to detect a fault."""
     return route.is_kept_idle(task, now, reached_by) and not inherits_server(route, task, now)
 
 
 def unsteered_reloads(route, start, end):
-    """No sidecar ran, or it ended before it had restored the servers."""
+    """Returns the reloads during which the sidecar was down, or died before it could restore the servers."""
     return [reload for reload in route.faults(("reload",), start, end)
             if route.pauses(AWAY, reload.start, route.after(reload.end, AT_ONCE))]
 
 
-# --- no request reaches another service
+# --- Law: No request reaches another service that has reused a task's address.
 
 def wrong_service(route, request):
     for task, at in request.visits:
@@ -61,7 +86,9 @@ def wrong_service(route, request):
 
 
 def stopped_after_reload(route, request, new, at):
-    """The old process has kept the server, and may send it a late request or a retry."""
+    """Returns a Limit if the task that had the address before task `new` was stopped after a reload.
+
+    The old process still has the stopped task's server, and may send a late request or a retry to its address."""
     reloads = route.faults(("reload",), request.sent - KEEP_ALIVE, at) if request.in_old_process else ()
     stops = [stop for old in route.history.predecessors(new) if route.owns(old)
              for stop in route.faults(("stop",), 0, at, old)]
@@ -70,7 +97,10 @@ def stopped_after_reload(route, request, new, at):
 
 
 def reuse_unnoticed(route, new, now):
-    """The sidecar has to act on the first of these: the new member, the gap before it, the old task's end."""
+    """Returns the Limit that explains why the sidecar has not noticed that task `new` took over an address.
+
+    The sidecar must act as soon as it sees any of these: the new task joins, the address is unreachable for a while, or
+    the previous task is known to have ended."""
     life = route.lives[new]
     unseen = member_unseen(route, new, now) if life.backend else None
     if life.backend and not unseen:
@@ -81,7 +111,7 @@ def reuse_unnoticed(route, new, now):
 
 
 def may_be_open(route, old, new, now):
-    """Returns true if the old task's server may be in rotation, now that the new task has its address."""
+    """Returns true if the server of task `old` may still be in rotation after task `new` took over its address."""
     if route.is_kept_idle(old, now, route.after(now, 0)):
         return False
     since = min(route.lives[new].up + CHECK_PASSES, first_served(route, new))
@@ -89,15 +119,18 @@ def may_be_open(route, old, new, now):
 
 
 def first_served(route, task):
-    """By this proxy in the task's own backend. Unless that had the address before, the sidecar knows the task."""
+    """Returns when this proxy first sent the task a request for its own backend, proving that the sidecar knew it.
+
+    Returns infinity if there was no such request, or if it could have come through an earlier task's server."""
     backend = route.lives[task].backend
     own = route.history.route(route.proxy, backend)
     return math.inf if former_owners(own, task) else min(own.visits(task, 0, math.inf), default=math.inf)
 
 
 def former_owners(route, new):
-    """The backend's tasks that may still have a server at the address. A member that the sidecar has seen there has
-    displaced all before it."""
+    """Returns the backend's earlier tasks that may still have a server at the address of task `new`.
+
+    Once the sidecar has seen a task at an address, it has removed the servers of all earlier tasks there."""
     owners = []
     for task in route.history.predecessors(new):
         life = route.lives[task]
@@ -108,7 +141,10 @@ def former_owners(route, new):
 
 
 def key_reopens(route, old, new, now):
-    """The address accepts connections, and gets none. A key can bring its server back without a proof."""
+    """Returns true if the leftover etcd key of dead task `old` may have put its server back in rotation.
+
+    A sidecar normally waits for a lease renewal first. It may skip that just after a restart, or when etcd is
+    unavailable and too few servers remain."""
     end = route.lives[old].end
     left = route.last_visit(new, end, now)
     for absence in route.restarts(end, min(now, route.history.key_gone(old))):
@@ -119,7 +155,7 @@ def key_reopens(route, old, new, now):
 
 
 def floor_trusts_keys(route, start, end):
-    """The sidecar could not ask etcd about leases for a while, and too few servers remained."""
+    """Returns true if the sidecar could not check leases in etcd while the backend was below the floor."""
     for outage in route.pauses((*CUT_OFF, *LEADERLESS), start, end):
         since = outage.start + (ETCD_TIMEOUT if outage.kind == "leader frozen" else 0) + ETCD_AWAY
         if (since <= min(route.after(outage.end, 0), end) and
@@ -133,15 +169,17 @@ def member_unseen(route, new, now):
     if route.ledger.uses_etcd:
         since = route.history.key_change(new, 0)
         for gone, back in route.history.key_gaps(new):
-            if route.restarts(gone, min(now, back)) and gone < now:  # This sidecar has not seen its earlier key.
+            # A sidecar that restarted while the task's key was absent does not know the task until the key returns.
+            if route.restarts(gone, min(now, back)) and gone < now:
                 if now < back:
                     return Limit.NO_GAP_SEEN
                 since = back
     elif len({pause.proxy for pause in route.history.faults(BLIND, route.lives[new].start, since)}) > 1:
-        since += FULL_SYNC  # It has found no seed.
+        since += FULL_SYNC  # Both sidecars were down or cut off when the task started, so it could not join.
     for fault in () if route.ledger.uses_etcd else route.faults(("frozen task", "silent"), since, now, new):
         if route.too_early(fault.start, since, AT_ONCE, Limit.MEMBER_NOT_SEEN_YET):
-            since = fault.end  # Gossip does not introduce a member that it suspects.
+            # Gossip does not tell others about a new member while it suspects that the member has failed.
+            since = fault.end
     return route.too_early(now, since, AT_ONCE, Limit.MEMBER_NOT_SEEN_YET)
 
 
@@ -166,7 +204,8 @@ def end_unnoticed(route, old, newcomer, now):
             (Limit.HELD_BY_FLOOR if route.last_shortage(now - POLL, now) else None))
 
 
-# --- no request goes to a standby or rolled-back version, or to a backup, while better servers could take it
+# --- Law: No request goes to a standby version, a rolled-back version or a backup while preferred servers could take
+# it.
 
 def unchosen_version(route, request):
     for task, at in request.visits:
@@ -181,7 +220,7 @@ def serves_unchosen(route, request, task, at, now):
 
 
 def inherits_server(route, task, now):
-    """The task may get the requests of another version's task that had its address."""
+    """Returns a Limit if `task` may be getting requests meant for an earlier task at the same address."""
     life = route.lives[task]
     for old in filter(route.owns, route.history.predecessors(task)) if route.ledger.uses_etcd else ():
         has_key = route.too_early(now, route.history.key_gone(old), AT_ONCE, Limit.SHARED_SERVER, grace=KEY_GRACE)
@@ -190,7 +229,7 @@ def inherits_server(route, task, now):
     return reuse_unnoticed(route, task, now)
 
 
-# --- what an operator has closed stays closed
+# --- Law: A server that an operator has drained or put in maintenance gets no requests.
 
 def closed_server(route, request):
     for task, at in request.visits:
@@ -206,9 +245,10 @@ def not_closed(route, fault, reached_by, now):
     return Limit.MARK_LOST if unsteered_reloads(route, fault.start, reached_by) else None
 
 
-# --- no request goes to a failing server while enough healthy ones could take it
+# --- Law: No request goes to a failing server while enough healthy servers could take it.
 
-# A reason for a failing server to be in rotation. A request after `opens` shows that it has been used.
+# A Chance is an event that allows a failing server to be in rotation again, such as a sidecar restart. A request to the
+# server after the time `opens` shows that it did return. Its errors count towards an ejection from `counts_from`.
 Chance = collections.namedtuple("Chance", "opens counts_from limit")
 
 
@@ -216,14 +256,17 @@ def failing_server(route, request):
     for task, at in request.visits:
         for fault in route.faults(("500", *FROZEN), request.sent, request.sent, task) if route.owns(task) else ():
             if (request.retries and at > fault.end) or (request.status == 200 and fault.kind == "500"):
-                continue  # It may have come after the fault.
+                continue  # The request may have reached the worker after the fault ended.
             reached_by = at if fault.kind == "500" else route.forwarded_by(request)
             excuse = not_suspended if fault.kind == "frozen worker" else not_ejected
             yield old_process(route, request, functools.partial(excuse, route, fault, reached_by))
 
 
 def nobody_opens(route, fault, reached_by, now):
-    """The server is out though its check would pass, and no sidecar runs."""
+    """Returns true if nothing could have returned the server to rotation.
+
+    That is the case if the sidecar is down, and the server has stayed out even though it would pass its health
+    check."""
     cuts = route.faults(UNREACHABLE, 0, fault.start, fault.task)
     reachable = route.after(max([route.lives[fault.task].up, *(cut.end for cut in cuts)]), 0)
     return any(route.is_out(fault.task, max(absence.start, fault.start, reachable) + CHECK_PASSES, now)
@@ -232,14 +275,17 @@ def nobody_opens(route, fault, reached_by, now):
 
 def not_suspended(route, fault, reached_by, now):
     if has_withdrawn(route, fault, now, SUSPENDED) or is_idle(route, fault.task, now, reached_by):
-        return None  # The floor holds servers, but brings back only ejected ones.
+        # The floor is no excuse here. It can return an ejected server to rotation, but not a withdrawn server.
+        return None
     is_held = route.ledger.uses_etcd and route.last_shortage(now - POLL, reached_by)
     return (withdrawal_unheard(route, fault, now, SUSPENDED, Limit.JUST_SUSPENDED) or
             (Limit.HELD_BY_FLOOR if is_held else None))
 
 
 def not_ejected(route, fault, reached_by, now):
-    """The evidence counts from the fault's start, or from the last reason that the server had to be in rotation."""
+    """Returns the Limit that explains why a failing server has not been ejected yet.
+
+    Errors count from the start of the fault, or from the server's latest Chance."""
     if is_idle(route, fault.task, now, reached_by):
         return None
     chances = list(chances_of(route, fault, reached_by, now))
@@ -270,7 +316,9 @@ def chances_of(route, fault, reached_by, now):
 
 
 def may_be_doubted(route, task, absence):
-    """The new sidecar may close the server until it has a proof: a check has failed, or a rival has a claim."""
+    """Returns true if a restarted sidecar may keep the server out until the task confirms that it owns its address.
+
+    The sidecar does so if a health check may have failed, or if it may still know an earlier task at that address."""
     def has_claim(rival):
         end = route.history.key_gone(rival) if route.ledger.uses_etcd else route.lives[rival].end + DECLARED_FAILED
         return route.lives[rival].backend and end > absence.start
@@ -280,14 +328,18 @@ def may_be_doubted(route, task, absence):
 
 
 def has_no_chance_left(route, fault, chances, now):
-    """It has been in rotation and has left. One that may return waits for its task's answer, or for a renewal."""
+    """Returns true if the server has already been in rotation and left again since its latest Chance.
+
+    A server may take up to half a lease period to return, because the sidecar first waits for the task to respond or
+    renew its lease. During that time, a lack of requests does not prove that the server has left again."""
     since = max(chance.opens for chance in chances)
     may_wait = now < route.after(max(chance.counts_from for chance in chances), LEASE / 2)
     return route.visits(fault.task, since if may_wait else fault.start, now) and route.is_out(fault.task, since, now)
 
 
 def too_little_evidence(route, fault, since, now):
-    since = max([since, *(reload.end for reload in route.faults(("reload",), since, now))])  # It resets the counters.
+    # A reload resets HAProxy's error counters.
+    since = max([since, *(reload.end for reload in route.faults(("reload",), since, now))])
     if fault.kind == "frozen task":
         count, seconds, limit = 3, STALLED, Limit.NOT_STALLED_YET
     elif any(other.retries or (other.status != 200 and other.task != fault.task)
@@ -299,10 +351,10 @@ def too_little_evidence(route, fault, since, now):
     return route.too_early(now, visits[count - 1] if len(visits) >= count else math.inf, seconds, limit, AWAY)
 
 
-# --- no request waits for a silent host
+# --- Law: No request waits for an unresponsive (silent) host.
 
 def silent_host(route, request):
-    """A wait that ends in a retry has no other cause, unless a worker had the request meanwhile."""
+    """Blames a silent host for any request that was delayed and then retried, unless a slow worker caused the delay."""
     if request.wait < CONNECT_TIMEOUT:
         return
     was_silent = any(route.faults(UNREACHABLE, request.sent, at + request.seconds, task) for task, at in request.visits)
@@ -313,7 +365,8 @@ def silent_host(route, request):
     if request.wait - 2 * route.history.stalled(request.sent, request.ended) < CONNECT_TIMEOUT:
         return
     reached_by = route.after(request.sent, request.work)
-    if len(request.visits) == 1 and not was_silent:  # It has waited before that visit.
+    # The only worker that read the request was reachable, so the delay came from an earlier connection attempt.
+    if len(request.visits) == 1 and not was_silent:
         reached_by = min(route.after(request.sent, 0), max(request.sent, request.visits[0].at - CONNECT_TIMEOUT) + 0.1)
     limit = old_process(route, request, lambda now: silence_unnoticed(route, now, reached_by))
     limit = limit or silent_after_hold(route, request)
@@ -324,7 +377,9 @@ def silent_host(route, request):
 
 
 def silent_after_hold(route, request):
-    """HAProxy has held the request until a sidecar restored the servers, and only then has chosen one."""
+    """Returns a Limit if the request first waited in HAProxy for a restarted sidecar to restore the servers.
+
+    HAProxy chose a server only after that wait, so the request is judged at the time of the sidecar's restart."""
     absences = route.faults(AWAY, request.sent, request.sent)
     if not absences or absences[0].end > request.ended or no_servers(route, request) != Limit.NOT_RESTORED:
         return None
@@ -332,14 +387,16 @@ def silent_after_hold(route, request):
 
 
 def was_slow(route, request, task, at):
-    """Its host has answered for a worker that was frozen, or not started yet. Other laws judge that."""
+    """Returns true if the host was reachable, but its worker was frozen or still starting. Other laws cover that."""
     first_read = route.history.first_read(task)
     return (max(request.sent, at - SLACK) < first_read or
             route.faults(FROZEN, at - SLACK, at + request.seconds + SLACK, task))
 
 
 def left_unread(route, request, freeze):
-    """A frozen worker has had a full listen queue, or was killed before it could catch up."""
+    """Returns true if a frozen worker may have delayed the request without ever reading it.
+
+    That happens if its listen queue was full, or if it was killed just after it resumed."""
     queued = sum(len(each.visits(freeze.task, freeze.start, request.sent)) for each in route.history.routes())
     if queued >= FULL_QUEUE:
         return True
@@ -348,7 +405,9 @@ def left_unread(route, request, freeze):
 
 
 def breakdowns(route, start, end):
-    """Of the backend's tasks, and of others that were getting its requests, or were just about to."""
+    """Returns the faults that killed or disconnected a task to which this backend's requests may have been going.
+
+    This includes tasks of other services that had reused the address of one of the backend's tasks."""
     def was_just_opened(fault):
         return (route.ledger.uses_etcd and route.restarts(fault.start - TAKE_OVER, fault.start) and
                 reuse_unnoticed(route, fault.task, fault.start))
@@ -358,7 +417,9 @@ def breakdowns(route, start, end):
 
 
 def in_rotation(route, now, reached_by):
-    """The breakdowns that a request may still meet. Whatever the sidecar does, HAProxy's check ends that."""
+    """Returns the faults of dead or unreachable tasks whose servers may still be in rotation.
+
+    HAProxy's own health check takes such a server out within CHECK_FAILS, even if the sidecar does nothing."""
     def has_left(fault):
         since = min(fault.in_force, route.lives[fault.task].end)
         return route.was_calm(fault.task, since, now) and not route.faults(("reload",), since, now)
@@ -396,7 +457,7 @@ def not_aborted(route, request):
     return None if could_abort or is_late else Limit.NOT_ABORTED
 
 
-# --- no stop or renewal cuts a request
+# --- Law: No request is aborted when a task stops or replaces its worker (the fault "renew").
 
 def cut_by_a_stop(route, request):
     for task, at in request.cuts:
@@ -413,14 +474,19 @@ def cut_by_a_stop(route, request):
 
 
 def outlasts_drain(route, request, stop, at):
-    """The task has waited for as long as it may, for a request that a HAProxy without a sidecar sent it late."""
+    """Returns true if the drain timed out because an HAProxy whose sidecar was down kept sending requests."""
     return (route.ledger.uses_etcd and at - stop.start >= DRAIN and request.sent < route.after(stop.start, UNTOLD) and
             route.paused(AWAY, request.sent, request.sent))
 
 
 def renewed_in_rotation(route, request, fault, at):
-    """The old worker is stopped when the time is up, or in a gap between requests, just as one may come. With gossip
-    that takes a time without any sidecar; with etcd a task cannot know of one that has missed its withdrawal."""
+    """Returns a Limit if the task had to replace its worker while its server was still in rotation.
+
+    With gossip, this happens only if both sidecars were unavailable at once. With etcd, one unavailable sidecar is
+    enough, because the task cannot tell that a sidecar has missed its withdrawal.
+
+    The task then stops the old worker when the drain times out, or when the worker is idle. So the aborted request must
+    either have outlasted the drain, or have arrived just as the worker was stopped."""
     if route.is_out(fault.task, fault.start, request.sent):
         return None
     is_overdue, has_just_come = at - fault.start >= DRAIN, at < route.after(request.sent, 0)
@@ -435,14 +501,15 @@ def renewed_in_rotation(route, request, fault, at):
     return Limit.RENEWED_IN_ROTATION if is_excused else None
 
 
-# --- no request fails
+# --- Law: No request fails.
 
 def failed_request(route, request):
     if request.status == 200 or (request.status == 500 and request.task):
         return
     if request.cuts or not all(route.owns(task) for task, _ in request.visits):
-        return  # Other laws judge these.
-    is_final = request.method == "POST" and request.status != 503  # A failed connect is always repeated.
+        return  # Other laws cover aborted and misrouted requests.
+    # HAProxy does not retry a POST that it has sent. A 503 means that it could not connect, which it always retries.
+    is_final = request.method == "POST" and request.status != 503
     yield ((is_final and not_repeatable(route, request)) or timed_out(route, request) or
            out_of_retries(route, request) or no_servers(route, request))
 
@@ -460,7 +527,8 @@ def not_repeatable(route, request):
     def was_tried(fault):
         return request.last_address in (None, route.lives[fault.task].address)
     for fault in filter(was_tried, breakdowns(route, request.sent - SERVER_TIMEOUT, request.ended)):
-        # HAProxy keeps idle connections to a silent host until their keep-alive fails, whoever has the address next.
+        # HAProxy may reuse idle connections to a vanished host until TCP keep-alive fails, even if a new host has the
+        # address by then.
         if request.sent < route.after(fault.in_force, KEEP_ALIVE if fault.kind == "vanish" else CHECK_FAILS):
             return Limit.NOT_REPEATABLE
     return first(renewed_in_rotation(route, request, fault, request.ended)
@@ -469,7 +537,9 @@ def not_repeatable(route, request):
 
 
 def out_of_retries(route, request):
-    """Each retry goes to another server than the last, so that takes two that do not answer."""
+    """Returns a Limit if retries could not save the request.
+
+    Each retry goes to a different server than the previous attempt, so at least two servers must have been faulty."""
     since = request.sent - CHECK_FAILS - SLACK
     faults = in_rotation(route, request.sent, request.ended)
     if request.in_old_process or route.paused(UNINFORMED, since - KEY_GRACE, request.ended):
@@ -482,7 +552,9 @@ def out_of_retries(route, request):
 
 
 def no_servers(route, request):
-    """Before the sidecar could open any, HAProxy was reloaded or lost the last of those that it had."""
+    """Returns a Limit if the backend had no working server, and the sidecar could not yet have added one.
+
+    That happens after a reload without a sidecar, or when the last servers in rotation fail."""
     for reload in unsteered_reloads(route, 0, request.ended):
         if (not route.passed_over(reload.end, request.sent) and
                 route.too_early(request.sent, reload.end, AT_ONCE, Limit.NOT_RESTORED)):
@@ -490,7 +562,8 @@ def no_servers(route, request):
     if route.ledger.rules and last_active_fell_silent(route, request):
         return Limit.STANDBY_NOT_OPEN
     last = route.last_to_serve(request.sent)
-    # Beside these, a standby may close any time.
+    # Ignore standby servers if active ones were serving too, because the sidecar may then take a standby out at any
+    # time.
     active = [task for task in last if route.has_share(task, request.sent, request.ended)]
     if any(route.is_sound(task, request.sent, request.ended) for task in active or last):
         return None
@@ -501,20 +574,23 @@ def no_servers(route, request):
 
 
 def last_active_fell_silent(route, request):
-    """The request's connect has timed out, and meanwhile no other server has taken any."""
+    """Returns true if the request's connection attempt timed out while no other server was receiving requests."""
     start, end = request.ended - CONNECT_TIMEOUT / 2, request.ended - CONNECT_TIMEOUT / 4
     is_new = any(request.sent < route.after(fault.in_force, SILENCE) for fault in in_rotation(route, request.sent, end))
-    # A frozen task's host falls silent only when the listen queue is full.
+    # A frozen task's host keeps accepting connections until the listen queue is full.
     is_full = any(route.owns(fault.task) and request.sent < route.after(fault.in_force, STALLED)
                   for fault in route.faults(("frozen task",), request.sent, end))
     return (request.ended - request.sent >= CONNECT_TIMEOUT and (is_new or is_full) and
             not any(start < at < end for other in route.requests(request.sent, end) for _, at in other.visits))
 
 
-# --- no healthy task loses its key
+# --- Law: No healthy task loses its etcd key.
 
 def lost_key(history, change):
-    """Two members always answer, so etcd is no excuse, except when a stale leader lets the lease expire."""
+    """Checks a deletion of a task's key.
+
+    etcd always has a quorum in this test, so its faults are no excuse. The exception is a frozen leader, which may
+    revoke leases when it resumes."""
     if not change.is_deleted:
         return
     task, at, since = change.task, change.at, change.at - LEASE - SLACK

@@ -1,4 +1,4 @@
-// An embedded Tomcat, as in Spring Boot. Tomcat opens its port before it has started the application.
+// This test application embeds Tomcat, as Spring Boot does. Tomcat opens its port before the application has started.
 import jakarta.servlet.http.HttpServlet;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;

@@ -1,4 +1,4 @@
-// Express with ws. Like most Node applications, it has no handler for SIGTERM.
+// This test application serves HTTP and WebSockets. Like most Node applications, it does not handle SIGTERM.
 'use strict';
 const express = require('express');
 const {WebSocketServer} = require('ws');

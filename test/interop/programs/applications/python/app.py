@@ -1,4 +1,7 @@
-"""aiohttp under gunicorn, which takes descriptor 3. Its master runs before the application has been imported."""
+"""Implements an aiohttp test application that runs under gunicorn, on the listening socket that shoal passes.
+
+gunicorn's master process starts before this module is imported, so a running master does not prove that the application
+works."""
 import asyncio
 
 from aiohttp import WSCloseCode, web

@@ -1,4 +1,4 @@
-# A Rack application with websocket-driver, which Rails' Action Cable also uses.
+# This Rack test application serves WebSockets with websocket-driver, the library behind Rails' Action Cable.
 require 'websocket/driver'
 
 Connection = Struct.new(:env, :url, :io) do
