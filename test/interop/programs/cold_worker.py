@@ -21,8 +21,8 @@ import threading
 import time
 
 WARM_SECONDS = 0.04
-WORDS = {name: float(value) for name, value in (word.split("=") for word in sys.argv[1:])}
-THREADS = int(WORDS.get("threads", 4))
+OPTIONS = {name: float(value) for name, value in (word.split("=") for word in sys.argv[1:])}
+THREADS = int(OPTIONS.get("threads", 4))
 
 
 def respond(connection, status):
@@ -38,17 +38,17 @@ class Worker:
     def _coldness(self):
         """Returns a number from 0 (warm) to 1 (completely cold)."""
         now = time.monotonic()
-        if "start" in WORDS:
-            return max(0, 1 - (now - self._started_at) / WORDS["start"])
-        if "requests" in WORDS:
-            return max(0, 1 - self._served / WORDS["requests"])
-        if "count" in WORDS:
-            return int(self._served < WORDS["count"])
-        return int(now - self._first_at < WORDS.get("first", 0))
+        if "start" in OPTIONS:
+            return max(0, 1 - (now - self._started_at) / OPTIONS["start"])
+        if "requests" in OPTIONS:
+            return max(0, 1 - self._served / OPTIONS["requests"])
+        if "count" in OPTIONS:
+            return int(self._served < OPTIONS["count"])
+        return int(now - self._first_at < OPTIONS.get("first", 0))
 
     def work(self):
         while connection := self._requests.get():
-            time.sleep(WARM_SECONDS + self._coldness() * (WORDS.get("cold", 0.5) - WARM_SECONDS))
+            time.sleep(WARM_SECONDS + self._coldness() * (OPTIONS.get("cold", 0.5) - WARM_SECONDS))
             self._served += 1
             self._requests.task_done()
             respond(connection, 200)
@@ -57,8 +57,8 @@ class Worker:
         with contextlib.suppress(OSError), connection, connection.makefile("rb") as lines:
             while list(itertools.takewhile(bytes.strip, lines)):
                 self._first_at = self._first_at or time.monotonic()
-                if "refuse" in WORDS and self._coldness() > 0 and self._requests.unfinished_tasks >= THREADS:
-                    respond(connection, WORDS["refuse"])
+                if "refuse" in OPTIONS and self._coldness() > 0 and self._requests.unfinished_tasks >= THREADS:
+                    respond(connection, OPTIONS["refuse"])
                 else:
                     self._requests.put(connection)
 

@@ -9,12 +9,12 @@ import botocore.session
 from botocore.validate import ParamValidator
 
 
-def of_enumerations(value, shape):
+def enum_errors(value, shape):
     """Returns a message for each invalid enum value in `value`. botocore's own validator does not check enums."""
     if shape.type_name == "structure":
-        return [found for name, entry in value.items() for found in of_enumerations(entry, shape.members[name])]
+        return [found for name, entry in value.items() for found in enum_errors(entry, shape.members[name])]
     if shape.type_name == "list":
-        return [found for entry in value for found in of_enumerations(entry, shape.member)]
+        return [found for entry in value for found in enum_errors(entry, shape.member)]
     allowed = getattr(shape, "enum", None)
     return [f"{value!r} is none of {allowed}"] if allowed and value not in allowed else []
 
@@ -22,7 +22,7 @@ def of_enumerations(value, shape):
 def main():
     model = botocore.session.get_session().get_service_model("ecs")
     shape = model.operation_model("RegisterTaskDefinition").input_shape
-    json.dump([ParamValidator().validate(task, shape).generate_report().splitlines() or of_enumerations(task, shape)
+    json.dump([ParamValidator().validate(task, shape).generate_report().splitlines() or enum_errors(task, shape)
                for task in json.load(sys.stdin)], sys.stdout)
 
 
