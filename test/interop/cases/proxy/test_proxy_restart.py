@@ -13,8 +13,7 @@ from rig.proxy.proxy import Proxy, serving_task
 from rig.proxy.restarts import idle_http1, idle_http2, replace, start_beside
 
 APP, SECURE = "app.example.com", "secure.example.com"
-# A stop must end within this many seconds. It would take 25 s if the proxy waited for an idle keep-alive client, and
-# 10 s if the proxy waited for a client that has sent nothing.
+# A stop must end within this many seconds. It would take up to 25 s if the proxy waited for idle clients.
 SOON = 8
 
 
