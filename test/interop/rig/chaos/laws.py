@@ -204,8 +204,7 @@ def end_unnoticed(route, old, newcomer, now):
             (Limit.HELD_BY_FLOOR if route.last_shortage(now - POLL, now) else None))
 
 
-# --- Law: No request goes to a standby version, a rolled-back version or a backup while preferred servers could take
-# it.
+# --- Law: No request goes to a standby or rolled-back version, or to a backup, while preferred servers could take it.
 
 def unchosen_version(route, request):
     for task, at in request.visits:
