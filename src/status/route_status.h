@@ -18,7 +18,7 @@ namespace shoal::status {
 /// Describes the progress of the HAProxy reload that `shoal proxy` performs in order to add a backend.
 struct BackendReload {
   bool is_loading = false;
-  bool is_wanted = false;  // The generated haproxy.cfg has the backend, or is about to get it.
+  bool is_wanted = false;  // True if the generated haproxy.cfg has the backend, or is about to get it.
   std::string_view fault{};
 };
 

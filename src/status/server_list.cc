@@ -143,8 +143,8 @@ ServerCondition condition_of(const sidecar::Core& core, const sidecar::ServerVie
   out.by_hand = server.observed.is_operators() || (!serves && has_task && is_task_out_by_hand(core, server.fact));
   out.missing = sidecar::wants_rotation(server.row->decision().goal) && !server.row->decision().is_kept() && !serves &&
                 !out.by_hand && !server.is_ejected && !server.is_standby;
-  // `drain.in_flight()` is polled only while the server is finishing its requests in maintenance. The count is stale if
-  // the server is in HAProxy's DRAIN state or back in rotation.
+  // `drain.in_flight()` is updated only while `is_draining()` is true, and is stale otherwise. `is_draining()` means
+  // that the server is finishing its requests in maintenance, and not that it is in HAProxy's DRAIN state.
   const std::uint64_t polled = server.observed.is_draining() ? server.row->drain.in_flight() : 0;
   const std::uint64_t counted = has_counts && server.observed.present ? server.row->traffic().in_flight() : 0;
   out.requests = std::max(polled, counted) + server.row->old.in_flight();

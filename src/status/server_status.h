@@ -43,7 +43,7 @@ struct ProxyTally {
 struct OwnerFacts {
   announce::Standing standing{};  // This is the status that the sidecar reports to the task.
   bool is_ready = false;
-  bool departs = false;  // The task has asked to leave rotation, perhaps only for a while.
+  bool departs = false;  // True if the task has asked to leave rotation, perhaps only for a while.
   bool has_ended = false;
   bool has_lost_lifeline = false;
   bool is_etcd_key = false;
@@ -51,7 +51,8 @@ struct OwnerFacts {
   bool is_being_probed = false;
   // True if the setting task.backup, task.warm_up or health.any_of currently affects the server.
   bool has_role = false;
-  bool awaits_tags = false;  // A traffic-splitting rule uses tags that the task has yet to fetch from Amazon ECS.
+  // True if a traffic-splitting rule uses tags that the task has yet to fetch from Amazon ECS.
+  bool awaits_tags = false;
 };
 
 struct ServerFacts {

@@ -59,8 +59,8 @@ class ShareReport {
       const sidecar::HaproxyInstance& proxy = core_.instance(i);
       const std::string at = "HAProxy at " + std::string(options.sockets[i].view());
       if (proxy.status().visibility() != sidecar::Visibility::kRead) {
-        // Do not wait for a HAProxy that is not running, because it gets the weights when it starts. Do not wait for a
-        // HAProxy without a runtime socket either, because it gets the weights from its configuration file.
+        // Report the rule as not applied yet (`waits_for`), with two exceptions. A HAProxy that is not running gets the
+        // weights when it starts, and a HAProxy without a runtime socket gets them from its configuration file.
         const bool is_in_doubt = proxy.status().visibility() != sidecar::Visibility::kGone;
         if (is_in_doubt && (proxy.session().was_up() || !options.reads_only)) out_.waits_for = at + " does not answer";
         continue;

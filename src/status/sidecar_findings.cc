@@ -78,7 +78,8 @@ void find_wrongly_failed(const sidecar::Registry& registry, Instant now, std::ve
 
 /// Reports the tasks that can reach this sidecar but that the sidecar cannot reach, and returns their number.
 std::size_t find_unreachable(const sidecar::Registry& registry, Instant now, std::vector<admin::Finding>& out) {
-  // A task that gets no response repeats its announcement at least twice in this time, so its finding stays visible.
+  // The finding is shown for this long after the task's last announcement. A task that gets no response announces
+  // itself at least twice in this time, so the finding does not flicker.
   constexpr Duration kShownFor = 1min;
   std::size_t count = 0;
   for (std::uint32_t i = 0; i < registry.size(); ++i) {

@@ -92,7 +92,7 @@ void log_event(Log& log, const sidecar::Event& e, std::string_view socket, std::
     case Kind::kHaproxyReplaced:
       return log.warn("HAProxy was replaced; building the pool anew",
                       {at, {"version", e.text}, {"reason", "HAProxy restarted or reloaded; restoring its servers"}});
-    // This event recurs with every connection attempt, so the caller logs it once per outage.
+    // This event recurs with every connection attempt, so it is not logged here. The caller logs each outage once.
     case Kind::kHaproxyDown: return;
     case Kind::kHaproxyFault:
       return log.warn("known faults of this HAProxy", {at, {"version", version}, {"fault", e.text}});

@@ -37,7 +37,6 @@ admin::WorkerPhase worker_phase_of(task::Supervisor::State state, bool runs) {
     // kChanging is the last step in replacing a worker, when the new worker is already ready.
     case State::kChanging: return Phase::kReady;
     case State::kUnhealthy: return Phase::kUnhealthy;
-    // A worker in a crash loop spends nearly all its time in the next two states.
     case State::kEnding:
     case State::kBackingOff: return Phase::kGone;
     case State::kDraining:

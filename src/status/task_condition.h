@@ -14,12 +14,12 @@ namespace shoal::status {
 /// views are valid until the next iteration.
 struct TaskCondition {
   admin::WorkerPhase worker = admin::WorkerPhase::kNone;
-  bool stopping = false;  // Somebody has asked the task to stop.
+  bool stopping = false;  // True if the task has been asked to stop.
   admin::Registered registered = admin::Registered::kUnasked;
   std::string_view etcd_trouble{};
   std::string_view worker_fault{};  // This says why the worker is unhealthy or not ready, if that is known.
   std::string_view worker_fix{};    // This says how to bring back a worker that is stopped or absent.
-  bool has_wish = false;            // An operator has run `shoal drain` or `shoal maint`.
+  bool has_wish = false;            // True if an operator has run `shoal drain` or `shoal maint`.
   std::uint64_t drains_cut = 0;
   std::uint64_t requests_cut = 0;
   std::string_view name{};  // The cluster knows the task by this name.

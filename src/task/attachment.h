@@ -25,7 +25,7 @@ class Attachment final {
   /// CPU time, because each poll queries the kernel.
   static constexpr Duration kLookEvery = 200ms;
   /// A replacement listener that has not passed the readiness check leaves rotation at the first poll after this time.
-  /// The value lies between one and two polling intervals, so the listener gets about 400 ms.
+  /// Polls are 200 ms apart, so that is the second poll, 400 ms after the listener was found.
   static constexpr Duration kRecheckWithin = 300ms;
   /// With SO_REUSEPORT, a server has one listener per process. Tracking a subset is enough, because any listener that
   /// survives between polls shows that the server is the same.

@@ -16,11 +16,14 @@ constexpr Duration kDecisiveCheckInterval = 25ms;
 // The task waits this long for the sidecars before it blocks connections. Each sidecar has been asked three times by
 // then, so a single lost datagram cannot cause a block, which would delay requests.
 constexpr Duration kBlockAfter = 2s;
-// With a plain (not JSON) etcd value, the task waits at least this long before it blocks connections. A plain value
-// cannot say "draining", so a sidecar that misses the separate flag for a stop, as older releases do, mistakes the stop
-// for a failure. If most tasks stop at once, such a sidecar keeps the last servers in rotation until the first tasks
-// have exited. With a wait of 3 s, requests to those servers failed unless HAProxy had `option redispatch`. The default
-// drain time of 20 s still leaves kCheckFailsWithin, plus 5 s for requests to finish.
+// With a plain (not JSON) etcd value, the task waits at least this long before it blocks connections.
+//
+// A plain value cannot say "draining", so the task deletes its key and reports the stop in a separate flag. A sidecar
+// that misses the flag, as older releases do, takes the stop for a failure. If most tasks seem to fail at once, that
+// sidecar deliberately keeps some of them in rotation until the others have exited. Blocking during that time fails
+// requests unless HAProxy has `option redispatch`, as was seen with a wait of 3 s.
+//
+// The value is the default drain time (20 s), minus kCheckFailsWithin, minus 5 s for requests to finish.
 constexpr Duration kBlockHeldAfter = 9s;
 // HAProxy marks a blocked server down within this time. With the default server options, it takes up to 2 s until the
 // next check, and then three checks time out after 1 s each.
@@ -128,8 +131,8 @@ std::optional<Drain::Outcome> Drain::poll(Instant now, const Witnesses& witnesse
   follow_senders(now);
   const std::optional<Outcome> verdict = judge(now);
   traffic_.reset();
-  // Only kWithdraw can report more than one outcome, because that phase continues if a planned replacement of the
-  // worker turns into a restart.
+  // An outcome normally ends its phase, so no second outcome is reported. kWithdraw is the exception. If a planned
+  // replacement of the worker turns into a restart, the phase stays the same, and the restart needs an outcome too.
   is_judged_ = verdict.has_value() && phase_ != Phase::kWithdraw;
   return verdict;
 }
@@ -150,8 +153,9 @@ std::optional<Drain::Outcome> Drain::judge(Instant now) const {
   }
   if (phase_ == Phase::kWithdraw) {
     if (has_lasted(only_short_since_, kBusyWithdrawnFor, now)) return Outcome::kStillBusy;
-    // No client is connected and the block keeps new clients out, so the worker can be replaced. A permanent stop does
-    // not take this shortcut, so that the task can still notify a sidecar that comes back.
+    // No client is connected and the block keeps new clients out, so the worker can be replaced without the sidecars'
+    // confirmation. A permanent stop keeps waiting instead, because once the task has exited, it cannot tell a
+    // returning sidecar to remove its server.
     if (has_check_failed(now) && !block_failed_ && !traffic_->has_connection) return Outcome::kUnconfirmed;
   }
   if (phase_ == Phase::kLeaveFirst && has_lasted(unconnected_since_, kUnconnectedFor, now)) return Outcome::kPortsIdle;

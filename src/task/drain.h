@@ -48,7 +48,8 @@ class Drain final {
 
   /// Holds what the task currently knows about the sidecars and etcd.
   struct Witnesses {
-    // True if every live sidecar has taken the task out of rotation. False if all sidecars have disappeared.
+    // True if every live sidecar has taken the task out of rotation. If all sidecars have disappeared, the value is
+    // false, because their HAProxies may still send requests.
     bool sidecars_aside = false;
     // True if the drain is waiting for some sidecar, possibly one that joined after `on_sidecars_drained` was called.
     bool sidecar_awaited = false;
@@ -60,7 +61,7 @@ class Drain final {
     // True if the task's etcd value is JSON, and so can carry the state "draining". Sidecars take a draining task out
     // of rotation even if too few servers remain.
     bool etcd_says_draining = false;
-    bool etcd_aside = false;  // The readers of etcd have had time to send requests elsewhere.
+    bool etcd_aside = false;  // True if the readers of etcd have had time to send requests elsewhere.
     bool etcd_left = false;   // True if the task's etcd keys are deleted, or the deletion has timed out.
   };
   /// Specifies how much evidence makes a connection count as a request, depending on the connection's source host.

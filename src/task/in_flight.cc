@@ -10,12 +10,14 @@ namespace {
 /// A connection counts as busy for this long after a response, because the client may be about to send another request.
 /// A much shorter time would stop the worker between two such requests, and a longer time would delay drains.
 constexpr Duration kPause = 400ms;
-/// If both sides last sent data in the same kernel clock tick, the connection counts as busy for this long. Either the
-/// worker has finished a multi-packet response, which the client acknowledges at once, or a new request has arrived
-/// right behind a response. The two cases look alike, so wait long enough for most requests to finish.
+/// If the client's last data, the worker's last data and the last ACK all fall in one tick of the kernel's clock, the
+/// connection counts as busy for this long, which is enough for most requests. Two sequences give such timestamps:
+///   - A request, its response, and an immediate ACK. The connection is idle. TCP usually acknowledges at once only if
+///     the response has several packets, and otherwise delays the ACK to a later tick.
+///   - A response, and then the next request, which carries the ACK. The connection is busy.
 constexpr Duration kUnclearMost = 3s;
-/// Replaces kUnclearMost if the worker has sent no more packets than it received. Multi-packet responses are rare on
-/// such a connection, so a pending request is more likely.
+/// Replaces kUnclearMost if the worker has sent no more packets than it received. Its responses then mostly fit in one
+/// packet and get a delayed ACK, so an ACK in the same tick probably came with a new request.
 constexpr Duration kLikelyMost = 6s;
 /// An HTTP/2 client sends control frames within this time after a response, so only later data is clearly a new
 /// request.

@@ -4,11 +4,12 @@
 //   - If the worker has unread bytes, or the client has not acknowledged all bytes, a request is in flight.
 //   - If the client sent data last, a request is in flight. The worker is preparing a response or receiving an upload.
 //   - If the worker sent data last, the response is either complete or a stream that has paused. It counts as in
-//     flight until the pause is longer than the response had lasted. The response's duration is measured from the
-//     request, or from the last time that the client was seen waiting if that is later.
-//   - If both sides last sent data within one tick of the kernel's clock (1 to 10 ms), the order is unknown. An ACK
-//     that arrived after the request shows that the worker has responded. If the worker has never sent anything, the
-//     request is in flight. Otherwise the connection counts as in flight for a few seconds.
+//     flight until the pause is longer than the response had lasted, so a stream that has run for 10 s may pause for
+//     10 s. The response is assumed to have begun when the client was last seen waiting, or else with the request.
+//   - If both sides last sent data within one tick of the kernel's clock (1 to 10 ms), the timestamps do not show who
+//     was last. If an ACK arrived in a later tick, the worker was last, because a new request would itself have
+//     acknowledged the worker's data. If the worker has never sent anything, the client was last. Otherwise the
+//     connection counts as in flight for a few seconds.
 //
 // So an idle keep-alive connection from HAProxy counts as in flight only briefly after its last response. These rules
 // do not work for HTTP/2, where a request may be pending behind any number of responses, and the client sends frames
@@ -36,7 +37,7 @@ struct Conversation {
   Duration since_waiting = Duration::max();
   bool is_accepted = true;
   bool client_closed = false;
-  bool is_multiplexed = false;  // The worker speaks HTTP/2.
+  bool is_multiplexed = false;  // True if the worker speaks HTTP/2.
 };
 
 /// Selects how much evidence is needed to count a connection as having a request in flight.

@@ -16,8 +16,9 @@ constexpr Duration kFirstPatience = 1s;
 constexpr Duration kLaterPatience = 3s;
 // A task departs at least this long before it deletes its keys, so that sidecars can read in etcd that it is stopping.
 constexpr Duration kLeadForEtcd = 750ms;
-// The task leaves rotation this long before the drain's deadline, so that short requests can finish. The margin is
-// smaller for a stop, because a stopping task spends another second leaving the cluster.
+// The task leaves rotation this long before the drain's deadline, so that short requests can finish. In a restart, the
+// worker is signalled at the deadline. In a stop, the worker runs for another second while the task leaves the cluster.
+// Requests can finish in that second too, so a smaller margin is enough.
 constexpr Duration kLastMomentOfRestart = 1s;
 constexpr Duration kLastMomentOfStop = 250ms;
 // The task returns to rotation only if it can serve for longer than this. A shorter return would not be worth two more
@@ -70,9 +71,9 @@ std::optional<LastResort::Statement> LastResort::poll_withdrawn(Instant now, con
     ++returns_;
     return enter(now, Stage::kReturning, Statement::kReady);
   }
-  // A task that has already returned to rotation once postpones its final departure while it has requests, because the
-  // task that took over may be stopping too. A task that uses only etcd also postpones it, because only gossip sidecars
-  // need to be told that a departure is final.
+  // A stopping task normally departs here. It stays withdrawn, and so able to return, in two cases. If there is no
+  // gossip sidecar, nobody needs to be told that the stop is final. If the task has had to return before and still has
+  // requests, it may be needed again, because the task that took over may be stopping too.
   const bool stays_at_hand = !is_stop_ || !facts.has_sidecars || (returns_ > 0 && facts.has_requests);
   return stays_at_hand ? std::nullopt : end();
 }

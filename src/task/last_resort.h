@@ -1,13 +1,14 @@
 // LastResort lets a draining task keep serving while its backend has no other server. Without it, one open websocket
-// would leave the backend empty for the whole drain, although the worker is healthy.
+// would prolong the drain to its time limit, and the backend would be empty all that time although the worker is
+// healthy.
 //
 // A task can leave rotation by "withdrawing", which is reversible, or by "departing", which is final. This is how a
 // backend's only task stops, with the default drain time of 20 s:
 //
 //   0 s       The task withdraws, so that it can still return. New requests wait in HAProxy. Most drains end here.
 //   1 s       A request is still in flight, and a sidecar reports that the backend has no other server. The task
-//             announces `ready` to return to rotation, and then `unready`. Sidecars keep an unready server in
-//             rotation until another task can serve (haproxy.removal_floor).
+//             announces `ready` to return to rotation. It then announces `unready`, so that it serves no longer than
+//             needed: sidecars take an unready server out only once another task can serve (haproxy.removal_floor).
 //   ...       If another task serves, or the long requests seem to have ended, the task withdraws again.
 //   19.75 s   The task departs, so that short requests finish before the worker gets its stop signal.
 #pragma once
@@ -24,8 +25,8 @@ class LastResort final {
   /// A Statement is a state that the task must announce to the sidecars and in etcd.
   enum class Statement : std::uint8_t { kReady, kUnready, kWithdraw, kDepart };
   struct Facts {
-    bool is_last_server = false;  // Some backend of the task has no other server.
-    bool has_requests = false;    // The drain is waiting for requests in flight.
+    bool is_last_server = false;  // True if some backend of the task has no other server.
+    bool has_requests = false;    // True if the drain is waiting for requests in flight.
     bool has_sidecars = false;    // True if the gossip cluster has a live sidecar.
     bool is_accepted = false;     // True if all live sidecars have applied the task's last Statement.
     bool uses_etcd = false;

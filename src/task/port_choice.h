@@ -41,14 +41,16 @@ struct OpenPort {
   PortHint hint = PortHint::kNone;
   bool is_ephemeral = false;
   bool is_reachable = true;  // True if HAProxy's connections to this port would reach the worker and no other program.
-  bool has_socket = true;    // The listening process also holds the passed socket, and might still accept on it.
+  // True if the listening process also holds the passed socket, and so might still accept on it.
+  bool has_socket = true;
   int pid = 0;
 };
 
 struct PortLook {
   std::vector<OpenPort> ports{};
-  Duration processor_time{};        // This is the total CPU time of the worker's processes so far.
-  bool has_touched_socket = false;  // The worker has changed the options of the passed socket.
+  Duration processor_time{};  // This is the total CPU time of the worker's processes so far.
+  // True if the worker has changed the passed socket's options, a sign that it will use it.
+  bool has_touched_socket = false;
 };
 
 struct PortVerdict {

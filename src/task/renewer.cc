@@ -132,8 +132,9 @@ void Renewer::judge_move(Instant now, Check move, SupervisorOutbox& out) {
 }
 
 void Renewer::judge_change(Instant now, bool holds_requests, SupervisorOutbox& out) {
-  // If the task stayed in rotation, HAProxy could lose a request by sending it on a connection that the old worker is
-  // closing. So if HAProxy can make requests wait for a server, even a backend's only task leaves rotation.
+  // A backend's only task normally stays in rotation during the switch, and HAProxy can then lose a request by sending
+  // it on a connection that the old worker is closing. If HAProxy can make requests wait for a server, leaving rotation
+  // is safer. Reporting kAside makes the Supervisor take the task out even if the backend becomes empty.
   if (holds_requests && supervisor_.drain_phase() == Drain::Phase::kStepAside)
     return supervisor_.on_verdict(now, Drain::Outcome::kAside, out);
   if (generation_ != supervisor_.generation()) return;

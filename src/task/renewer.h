@@ -40,7 +40,7 @@ class Renewer final {
     Check health = Check::kPassed;             // Tells whether the worker on trial has passed worker.health.
     Check move = Check::kPassed;               // Tells whether every HAProxy has switched to the announced port.
     bool is_former_port_idle = false;  // True if no request is in flight on the port that the HAProxies used before.
-    bool holds_requests = false;       // Every HAProxy lets requests wait while their backend is empty.
+    bool holds_requests = false;       // True if every HAProxy lets requests wait while their backend is empty.
   };
 
   explicit Renewer(Supervisor& supervisor) : supervisor_(supervisor) {}

@@ -17,8 +17,8 @@ inline constexpr std::string_view kUsableKeys = "RSA or ECDSA (P-256, P-384, P-5
 enum class Origin : std::uint8_t {
   kTrusted,  // A certificate in the CA file may have name constraints, which ChainVerifier enforces.
   kOwn,      // The client's own certificate may have any extension, because the server verifies it.
-  // A server's certificate may have no additional critical extension, because Mbed TLS itself parses it during the
-  // handshake.
+  // A server's certificate may have only critical extensions that Mbed TLS supports, because Mbed TLS parses it during
+  // the handshake, where shoal cannot allow others.
   kServer,
 };
 

@@ -95,8 +95,8 @@ class RotationState {
   [[nodiscard]] Standby standby() const { return standby_; }
   /// Returns the server's last known address, for use when neither HAProxy nor a task can supply an address.
   [[nodiscard]] const Endpoint& address() const { return address_; }
-  /// Returns true if an operator set the server to drain, and shoal has temporarily turned that drain into maintenance
-  /// (see Mark::kClosedDrain).
+  /// Returns true if an operator set the server to drain, and shoal has temporarily put it into maintenance instead,
+  /// which also keeps away clients with sticky sessions.
   [[nodiscard]] bool has_closed_drain() const { return has_closed_drain_; }
   [[nodiscard]] bool was_open() const { return was_open_; }
   /// Returns true if the sidecar has lost contact with the server's task, and counts a server that has since joined the
@@ -108,7 +108,8 @@ class RotationState {
   friend class Server;
   Decision decision_;
   Endpoint address_;
-  // Backup servers get no requests while this server is expected to enter rotation. That wait began at this time.
+  // This server has been about to enter rotation since this time, or the value is kNever. For a limited time, the
+  // sidecar waits for such a server instead of sending requests to the backend's backup servers.
   Instant expected_since_ = kNever;
   Standby standby_ = Standby::kNo;
   bool is_held_ = false;
@@ -134,8 +135,8 @@ class OldRequests {
     kNone,      // The old process never had the server, or has exited.
     kUnpolled,  // Polling has not begun, because the server is in rotation or other servers are being polled first.
     kPolled,
-    // The last poll found no requests. A client's keep-alive connection may bring another request, so this result is
-    // valid only while the server's goal equals `goal_`.
+    // The last poll found no requests, so polling has paused. It resumes when the server's goal changes, because a
+    // client's keep-alive connection to the old process may have brought another request in the meantime.
     kIdle,
   };
   static constexpr std::uint32_t kNoSlot = 0xffffffff;
@@ -145,7 +146,7 @@ class OldRequests {
     std::uint32_t slot_number = kNoSlot;
     std::uint16_t in_flight = 0;  // The count saturates instead of overflowing.
     State state = State::kNone;
-    bool was_idle = false;  // The last count was 0, and the server's goal has not changed since.
+    bool was_idle = false;  // True if the last poll found no requests, and the server's goal has not changed since.
 
     [[nodiscard]] bool may_have_requests() const { return state == State::kUnpolled || state == State::kPolled; }
   };
@@ -199,10 +200,11 @@ class SavedState {
 /// Tracks the server's progress through the `slowstart` weight ramp.
 class RampState {
   friend class SlowStart;
-  Instant up_since_ = kNever;  // The value is kNever while the server is not up.
+  Instant up_since_ = kNever;  // The server came up at this time. The value is kNever while it is not up.
   bool is_warm_ = false;       // True if the server was up and past its ramp when first seen.
   bool is_shoals_ = false;     // True if the server was added without `slowstart`, so shoal ramps its weight.
-  // The next two fields detect a server that an earlier sidecar added without `slowstart`.
+  // The next two fields detect a server that an earlier sidecar added without `slowstart`. For example, if a server was
+  // down 2 s ago and is fully up already, HAProxy cannot have applied a 30 s ramp.
   Instant down_at_ = kNever;                 // The server was last known to be down at this time.
   Duration longest_ramp_ = Duration::max();  // This is an observed upper bound on the length of HAProxy's own ramp.
 };
@@ -218,8 +220,9 @@ class GapState {
  private:
   friend class CheckGaps;
   LocalEvidence evidence_;
-  // True if the server was already in HAProxy when this sidecar started. The flag stays false if HAProxy had only just
-  // loaded the server from a configuration file that shoal wrote.
+  // True if the server was already in HAProxy when this sidecar started, so an earlier sidecar has presumably watched
+  // its address. The flag stays false if HAProxy booted together with this sidecar and loaded the server from a file
+  // that shoal wrote, because that file may be old.
   bool was_inherited_ = false;
   bool is_check_stopped_ = false;
   // The following fields reflect the last read of HAProxy's table.

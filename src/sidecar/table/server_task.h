@@ -15,8 +15,9 @@ struct Startup {
   Instant started;
   Instant cluster_ready_at = kNever;  // The sidecar joined the gossip cluster at this time.
   Instant keys_read_at = kNever;      // The first full read of etcd's keys ended at this time.
-  // After startup, tasks claim their servers in a burst, which counts as over at this time. The first claim sets this
-  // deadline. Until it passes, each claim of a server that HAProxy already has extends it.
+  // Just after startup, live tasks claim their servers in quick succession. This is the time at which the sidecar stops
+  // expecting more claims. The first claim sets it a few seconds ahead, and each further claim of a server that is
+  // already in HAProxy postpones it, unless it has passed.
   Instant claims_end_at = kNever;
 
   /// Records that a task has confirmed that it is alive. `was_awaited` is true if HAProxy already had the task's

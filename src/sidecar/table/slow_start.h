@@ -1,9 +1,9 @@
 // SlowStart preserves the progress of `slowstart` across a HAProxy reload.
 //
-// HAProxy ramps up every server that is added with `slowstart`, and no command shortens the ramp. So if a server was up
-// before the reload, shoal adds it to the new process without the option. shoal then emulates the option by adjusting
-// the server's weight and `maxconn`: it finishes an interrupted ramp, and starts a new ramp whenever the server returns
-// to rotation.
+// A reload discards the servers that were added at run time, so shoal adds them again. With `slowstart`, each would
+// ramp up from the beginning, and no command shortens the ramp. So if a server was up before the reload, shoal adds it
+// without the option. shoal then emulates the option by adjusting the server's weight and `maxconn`: it finishes an
+// interrupted ramp, and starts a new ramp whenever the server returns to rotation.
 //
 // HAProxy does not report whether a server has the option, so a restarted sidecar infers it the next time the server
 // comes up. A server with `slowstart` passes through the STARTING state, and a server without it goes straight to

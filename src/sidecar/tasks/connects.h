@@ -27,8 +27,8 @@ enum class ConnectResult : std::uint8_t { kConnected, kRefused, kTimedOut, kUnre
 /// Instructs the I/O layer to connect once to `place` and to close the connection without sending data. The I/O layer
 /// must pass the result and `id` to Core::on_connect_result within `kDeadline`.
 struct Connect {
-  // Linux retransmits a SYN after 1 s, so a single lost packet makes a probe time out. A longer deadline would let
-  // unresponsive addresses delay other probes.
+  // A probe times out after this long. Linux retransmits a SYN only after 1 s, so a single lost packet causes a
+  // timeout. That is accepted, because a longer deadline would let unresponsive addresses delay other probes.
   static constexpr Duration kDeadline = 1s;
   enum class Before : std::uint8_t { kComing, kLeaving };
 
@@ -44,8 +44,8 @@ struct ProbeHistory {
   // An address that stays silent for this long counts as dead. With a much shorter limit, a brief network partition
   // would remove healthy servers.
   static constexpr Duration kSilenceMax = 5min;
-  // After this many consecutive silences, the task must prove that it still owns the address. Fewer silences could be
-  // mere packet loss.
+  // After this many consecutive silences, another host may have taken the address, so the task must prove that it is
+  // still there. Fewer silences could be mere packet loss.
   static constexpr std::uint32_t kSilencesForDoubt = 3;
 
   std::uint64_t connect = 0;  // This is the id of the pending probe, or 0 if there is none.

@@ -20,8 +20,9 @@ constexpr Duration kPutTogetherWithin = 500ms;
 // If the keys of two tasks name the same endpoint, one task may be dead, and its key will expire with its lease. If
 // both keys still exist after this time, which is three times the default etcd.ttl, both are accepted as valid.
 constexpr Duration kLeaseEndsWithin = 30s;
-// Some claims cannot be asked for a proof. If such a claim still exists this long after a doubt, the doubt is dropped,
-// because gossip or the expiry of a lease (10 s by default) would have revealed a dead task sooner.
+// Some claims cannot be asked for a proof. If such a claim still exists this long after a doubt, its task must have
+// survived, so the doubt is dropped. A dead task's claim would have ended sooner, through gossip or through the expiry
+// of its lease (10 s by default).
 constexpr Duration kOutlivesDoubtAfter = 60s;
 // etcd counts as unreachable after this long, so that one failed call or a leader election is not taken for an outage.
 constexpr Duration kEtcdAwayAfter = 3s;
@@ -82,8 +83,8 @@ void Endpoints::update(Instant now, std::uint32_t index, const Claim& claim) {
   if (is_new) {
     state.arrived_at_ = state.queued_at_ = now;
     state.is_displaced_ = state.is_displaced_ && before.order == claim.order;
-    // If a key was deleted and has been created again, count that as a lease renewal. This is done here because `prove`
-    // cannot tell a new key from an update of the old key.
+    // A key that was deleted and created again shows that its task is alive, so count that as a lease renewal. `prove`
+    // is also called for the write, but cannot tell it from a mere update, which is not always accepted as a proof.
     if (claim.is_key && before.order != claim.order && state.is_live()) on_renewal(now, index);
     state.unexcused_until_ = state.barred_until_ = state.successor_due_ = {};
   }
@@ -112,8 +113,8 @@ void Endpoints::compare_gossip_addresses(Instant now, std::uint32_t index) {
     const Claim& claim = states_[gone].claim_;
     const ClaimState& newcomer = states_[gone == index ? other : index];
     if (claim.stage > ClaimStage::kFailed || !newcomer.is_live() || newcomer.claim_.node == claim.node) return;
-    // An attached worker (--attach) outlives its task, so the newcomer may be a restarted task for the same worker. The
-    // newcomer's response will settle that.
+    // An attached worker (--attach) outlives its task, so the newcomer may be a restarted task for the same worker.
+    // Only raise a doubt about the old claim, whose server may still be good, until the newcomer responds.
     if (claim.worker == announce::WorkerKind::kAttached) return doubt(now, gone, Doubt::kEverywhere);
     set_displaced(now, gone, true);
   });
@@ -297,8 +298,8 @@ void Endpoints::add_doubt(Instant now, std::uint32_t index, Doubt doubt) {
     if (states_[next].is_queued_) ask(now, next);
   });
   const Instant closes_at = doubt == Doubt::kLocal ? kNever : doubt == Doubt::kCertain ? now : answer_due(now);
-  // Report a change only if the doubt is new or its deadline is earlier. Each report starts a test connection, whose
-  // result may call this function again.
+  // Report a change only if the doubt is new or its deadline is earlier. Otherwise there could be an endless loop,
+  // because each report starts a test connection, whose result may call this function again.
   if (state.needs_proof(now) && (!needed_proof || closes_at < state.closes_at_)) changed_.insert(index);
   state.closes_at_ = earlier(state.closes_at_, closes_at);
 }
@@ -306,8 +307,9 @@ void Endpoints::add_doubt(Instant now, std::uint32_t index, Doubt doubt) {
 void Endpoints::clear_doubt(Instant now, std::uint32_t index) {
   ClaimState& state = states_[index];
   if (!state.has_doubt()) return;
-  // Force a new test connection. The server may have been put into maintenance, and HAProxy treats a server that leaves
-  // maintenance as up, regardless of its last health check.
+  // Increase the epoch, which makes the sidecar test the port again before the server returns to rotation. The doubt
+  // may have put the server into maintenance, and HAProxy treats a server that leaves maintenance as up even if its
+  // port is closed.
   if (state.is_asked() && (state.claim_.is_key || now >= answer_due(state.doubted_since_))) ++state.epoch_;
   state.doubted_since_ = state.closes_at_ = kNever;
   state.is_unproven_ = false;
@@ -316,8 +318,8 @@ void Endpoints::clear_doubt(Instant now, std::uint32_t index) {
 
 void Endpoints::prove(Instant now, std::uint32_t index, Instant asked_at) {
   ClaimState& state = states_[index];
-  // While another task's key names the same endpoint, a write to this key is no proof, because the writer may have died
-  // just afterwards.
+  // While another task's key names the same endpoint, only a lease renewal counts as a proof (see `on_renewal`). An
+  // update of this key may have been its task's last act before it died and the other task took the port.
   if (now < state.unexcused_until_) return;
   if (state.has_doubt() && asked_at < state.doubted_at_) return ask(now, index);
   clear_doubt(now, index);
@@ -380,8 +382,9 @@ void Endpoints::ask(Instant now, std::uint32_t index) {
   if (state.has_doubt()) changed_.insert(index);
 }
 
-/// Stops waiting for the key's lease renewal, but keeps the doubt. If the key later disappears, the doubt takes the
-/// server out of rotation even if the backend is short of servers.
+/// Stops waiting for the key's lease renewal, so that its server can serve without a proof. The doubt stays on record
+/// in case the key disappears. A backend that is short of servers normally keeps the server of a vanished key in
+/// rotation, but not if there is a doubt.
 void Endpoints::excuse(Instant now, std::uint32_t index) {
   ClaimState& state = states_[index];
   if (!state.awaits_renewal()) return;

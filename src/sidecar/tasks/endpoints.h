@@ -131,9 +131,10 @@ class ClaimState {
   [[nodiscard]] bool is_asked() const { return asked_since_ != kNever; }
   [[nodiscard]] Instant asked_since() const { return asked_since_; }
   [[nodiscard]] bool awaits_renewal() const { return claim_.is_key && is_asked() && is_live(); }
-  /// Returns true if the sidecar stopped waiting for this key's lease renewal less than `within` ago. If the endpoint
-  /// starts to accept connections again that soon, the same outage has ended, so callers do not demand a second
-  /// renewal. With a much larger `within`, a second outage could pass without a proof.
+  /// Returns true if the sidecar stopped waiting for this key's lease renewal less than `within` ago. Callers normally
+  /// raise one doubt when an endpoint stops accepting connections, and another when it recovers. They skip the second
+  /// doubt if this returns true, so that one outage does not cost two waits. With a much larger `within`, a separate
+  /// outage could pass without a proof.
   [[nodiscard]] bool has_just_waited(Instant now, Duration within = 2s) const {
     return wait_ended_at_ != kNever && now - wait_ended_at_ < within;
   }
@@ -176,7 +177,7 @@ class ClaimState {
   bool is_only_found_ = false;
   // The following flags are derived from the other claims to the same endpoint.
   bool is_taken_ = false;
-  bool is_duplicate_ = false;  // True if this key is redundant because a member's claim covers it.
+  bool is_duplicate_ = false;  // True if this key is ignored because a gossip member claims the same endpoint.
   bool is_queued_ = false;     // True if this key is only waiting behind another key of its backend.
   bool has_key_ = false;
   bool is_excused_by_key_ = false;
@@ -201,7 +202,8 @@ class Endpoints {
   void doubt(Instant now, std::uint32_t index, Doubt doubt);
   /// Records that the task has responded to a query sent at `asked_at`. A doubt raised after `asked_at` remains.
   void prove(Instant now, std::uint32_t index, Instant asked_at);
-  /// Reinstates a doubt that arose before the sidecar first read this key (see ClaimState::is_only_found).
+  /// Raises a doubt again that was cleared only because the sidecar found this key at startup. Finding the key is too
+  /// weak a proof, because a dead task's key also exists until its lease expires.
   void restore_doubt(Instant now, std::uint32_t index);
   void on_renewal(Instant now, std::uint32_t index);
   /// Records that the member has responded from its gossip address, and marks other members with that address as

@@ -32,8 +32,8 @@ Freshness StartHistory::freshness_of_start(Instant now, const TaskRecord& record
     if (generation.seq < tombstone.seq) return Freshness::kStale;
     is_known = is_known || generation.seq == tombstone.seq;
   }
-  // Start ids are timestamps, so a newer run has a lower id if the clock was set back. A lower id is therefore accepted
-  // as new once the known run has left or failed.
+  // Start ids are timestamps, so a lower id usually means a delayed message from an earlier run. It can also mean a new
+  // run after the clock was set back. So a lower id is distrusted only while the known run is still present.
   if (record.announcement.exists() && generation.start_id < record.announcement->generation.start_id &&
       record.is_present() && !record.announcement.is_outdated()) {
     return Freshness::kEarlierStart;

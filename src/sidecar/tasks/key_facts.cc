@@ -182,8 +182,9 @@ const KeyTags& KeyFacts::tags_of(std::string_view node) const {
 std::optional<std::string_view> KeyFacts::tag_of(std::string_view node, std::string_view name) const {
   const auto known = nodes_.find(node);
   if (known == nodes_.end()) return std::nullopt;
-  // `lives` increases both when the node's key is written and when the node fails. So a node that is not live and has a
-  // count below 2 was only restored from the sidecar's state file, and its tags are unknown.
+  // A node restored from the sidecar's state file has unknown tags until its key is seen. `lives` identifies that case:
+  // it increases when the key appears and again when the node fails, so a failed node that ever had a key has at least
+  // 2.
   if (!known->second.is_live && known->second.lives < 2) return std::nullopt;
   for (const auto& [tag, value] : known->second.tags) {
     if (tag == name) return value;

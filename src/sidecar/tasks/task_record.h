@@ -187,7 +187,7 @@ struct GossipPeer {
 /// Records which of a task's crashes the class ShareRules has already counted.
 struct CrashCount {
   std::optional<std::uint32_t> of_worker;  // This is the worker's crash count, from the tag share::kCrashesTag.
-  bool has_died = false;                   // The task has ended without a drain.
+  bool has_died = false;                   // True if the task has ended without a drain.
   bool is_death_counted = false;
 };
 
@@ -209,7 +209,9 @@ struct TaskRecord {
   Silence silence;
 
   std::optional<TagMarks> tags;  // The value is nullopt until gossip has delivered the member's tags.
-  share::Group group;  // The group is derived from the task's tags while traffic-splitting rules or zones are in use.
+  // Records which share of a traffic-splitting rule the task's tags match, and whether the task is in the sidecar's
+  // zone.
+  share::Group group;
   std::uint32_t version = 0;  // This is the task's share::VersionId while its backend has a traffic-splitting rule.
   CrashCount crashes;
   // This is the admin state (drain or maintenance) that an operator has set. The task publishes it in a tag.
