@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Every interop test is run by some part of CI or of test/long, and no test imports another. Prints each breach."""
+"""Checks that CI or test/long runs every interop test, and that no test imports another. Prints each violation."""
 import collections
 import os
 import pathlib
@@ -44,7 +44,7 @@ def homeless_tests():
 
 
 def conditional_tests():
-    """One that exists only with a variable is missing unseen where that is not set."""
+    """Reports tests whose definition depends on an environment variable. Such tests can go missing without notice."""
     variables = dict.fromkeys(re.findall(r"SHOAL_TEST_(?!ONLY)\w+", "".join(SOURCES.values())), "1")
     command = [sys.executable, INTEROP / "run.py", "--list", *(f"--suite={name}" for name in suites.SUITES)]
     plain, varied = (set(subprocess.check_output(command, env={"PATH": os.environ["PATH"], **more}, text=True).split())

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Tests tidy.py's notes about long files and classes on planted sources."""
+"""Tests the notes that tidy.py prints about overly long files and classes, using generated source files."""
 import contextlib
 import io
 import tempfile
@@ -12,7 +12,7 @@ HEADER = "#pragma once\nnamespace shoal {\nclass Big final : public Base {\n  vo
 
 
 def functions(head, count):
-    """Returns so many functions of 50 lines each."""
+    """Returns the source of `count` functions with the signature `head`, each 50 lines long."""
     return (f"{head} {{\n" + "  step();\n" * 48 + "}\n") * count
 
 

@@ -13,7 +13,7 @@ def modules():
 
 
 def all_tests():
-    """name -> function, in the order of the files and of the lines in them."""
+    """Returns a dictionary that maps each test's name to its function, ordered by file and line."""
     return {name: test for module in modules() for name, test in tests_of(module).items()}
 
 

@@ -1,7 +1,6 @@
-"""Runs jobs side by side while the processors have time to spare.
+"""Runs jobs concurrently, and starts more of them as long as the CPUs have spare capacity.
 
-Most tests wait for timers, and a few keep a processor busy. No fixed number of jobs suits both.
-"""
+A fixed number of jobs would not work well, because most tests wait for timers while a few keep a CPU busy."""
 import os
 import threading
 import time
@@ -9,12 +8,12 @@ import time
 PROCESSORS = os.sched_getaffinity(0)
 JOBS_MIN = 2
 JOBS_MAX = min(8 * len(PROCESSORS), 32)
-BUSY_MAX = 0.7  # The rest is for the bursts of the jobs that are running.
+BUSY_MAX = 0.7  # No extra job starts above this CPU utilization, which leaves room for bursts of the running jobs.
 SAMPLE_SECONDS = 0.2
 
 
 def ticks():
-    """(spare, all) of our processors since boot. Work at low priority, such as a build, counts as spare."""
+    """Returns the (spare, total) ticks of our CPUs since boot. Low-priority work, such as a build, counts as spare."""
     spare = total = 0
     names = {f"cpu{number}" for number in PROCESSORS}
     with open("/proc/stat", encoding="ascii") as f:
@@ -34,7 +33,7 @@ def sample_busy_share():
 
 
 def side_by_side(work, items, jobs_max=JOBS_MAX):
-    """Calls `work` for each item, started in their order, and waits for all."""
+    """Calls `work` for each item in its own thread, starting them in order, and waits for all of them."""
     threads, busy = [], 0.0
     for item in items:
         while (running := sum(thread.is_alive() for thread in threads)) >= min(JOBS_MIN, jobs_max):

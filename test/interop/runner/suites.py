@@ -1,57 +1,60 @@
-"""Which interop tests run where. A subject is the name of a file of tests without `test_` and `.py`.
+"""Assigns the interop tests to suites.
 
-Each test has one home: the suite that runs it on the build and the versions that suit it. In CI only ZERO_FAILURE,
-EXPERIMENTAL_AGAIN and SANITIZED_AGAIN run a second time. test/long has all other repeats.
-"""
+A test's subject is the name of its file without `test_` and `.py`. Each test belongs to one primary suite, its home,
+which determines the build of shoal and the versions of HAProxy, serf and etcd that it runs with. CI runs each test
+once, except that it repeats ZERO_FAILURE, EXPERIMENTAL_AGAIN and SANITIZED_AGAIN in other setups. The script test/long
+runs the remaining combinations."""
 
-# A test's home is the one that its `@test` names, else that of its subject, else that of its folder.
+# A test's home comes from `@test(home=...)` if that is given, otherwise from SUBJECTS, and otherwise from FOLDERS.
 FOLDERS = {"main": "cli etcd gossip haproxy process proxy rotation shares worker", "extra": "manual upgrade"}
 SUBJECTS = {
-    # test/run --release: the release, with Debian 12's HAProxy, serf and etcd, which are the oldest.
+    # `test/run --release` runs these on the release build, with the oldest HAProxy, serf and etcd (Debian 12's).
     "main": "ecs_tags install released",
-    # The same, but they need large packages or the released programs, or take long.
+    # These use the same setup as "main", but are slow, or need large packages or the binaries of earlier releases.
     "extra": """acme background chaos cut ecs examples first_https floor gvisor launchers look many_services
         mixed_cluster packaging page pairs passed_socket reference route_limits services sidecar_killed
         twin_whole_file worker_environment zoo""",
-    # With sid's programs: newer ones have more for these to look at, and no quirk of the oldest is their point.
+    # These run with Debian sid's programs, which have more features to test. They do not target quirks of old versions.
     "newest": """address_reuse config_advice config_reading cookies eject etcd_auth etcd_faults etcd_modes etcd_proxy
         etcd_shares etcd_tls hold operator refusals releases reload_state reports retries server_options shares slots
         sorry storm twin""",
-    # With experimental's HAProxy, which alone has what they try.
+    # These test features that only the HAProxy in Debian experimental has.
     "experimental": "haproxy_3_4",
-    # With ASan, UBSan and Debian 13's programs: bytes of other programs come in.
+    # These make shoal parse data from other programs, so they run with ASan and UBSan. They use Debian 13's programs.
     "sanitized": "events gossip_rules hostile serf_rules snapshot",
-    # With the static programs for both architectures.
+    # These need the static binaries for both architectures.
     "release": "crash hardening image pid1",
-    # With the platforms' own tools, which need root and test/tools.
+    # These run deployment platforms' own tools, which need root and are installed by test/tools.
     "platforms": "compose platform_files terraform",
     "long-platforms": "compose_long kubernetes nomad terraform_apply",
 }
-# What `test/run --all` runs, with whatever is installed.
+# `test/run --all` runs these suites, with whichever versions of the programs are installed.
 ORDINARY_HOMES = ("main", "extra", "newest", "sanitized", "release")
 CI_HOMES = (*ORDINARY_HOMES, "experimental", "platforms")
 LONG_HOMES = ("long-deploys", "long-pairs", "long-platforms", "long-rollouts", "long-twin", "long-variations",
               "long-zoo")
 
-# test/run runs these on the quick build. They cover shoal's main job: a server enters HAProxy's rotation when it is
-# ready, and leaves it without a failed request, by gossip and by etcd, behind a sidecar and behind `shoal proxy`.
+# By default, test/run runs these tests on the unoptimised build. They cover shoal's main job: a server enters rotation
+# when it is ready, and leaves without a failed request. They do so for gossip and etcd, and for sidecars and proxies.
 QUICK = """accept attach churn drained etcd_walk first_steps hand_over leave local minimal_task proxy_start recorded
     reload restart rotation routes serf_agent share_status share_stops status stop stop_signals wait worker_restart
     zero_drop""".split()
-# These measure the release's memory or allocations, or rely on its size.
+# These tests measure the release build's memory or allocations, or depend on its size.
 MEASURING = "footprint idle process_limits".split()
-# No request fails while tasks come and go, or HAProxy reloads: on the oldest versions, and again on the newest.
+# These tests check that no request fails while tasks start and stop or HAProxy reloads. They run with both the oldest
+# and the newest versions of HAProxy, serf and etcd.
 ZERO_FAILURE = "churn etcd_walk hand_over many_services old_process reload zero_drop".split()
-# The few that run on experimental's HAProxy, too.
+# These tests also run with the HAProxy in Debian experimental.
 EXPERIMENTAL_AGAIN = "first_https hand_over many_services reference zero_drop".split()
-# Between them they pass through most of src/app, which unit tests do not reach.
+# These tests also run with sanitizers, because together they cover most of src/app, which unit tests do not reach.
 SANITIZED_AGAIN = "attach certificates etcd_sidecar reread rotation route_peers share_stops status".split()
-# Worth the sanitizers however long they take.
+# These tests make shoal parse data from other programs, so they are worth running with sanitizers even if they are
+# slow.
 FOREIGN_INPUT = [*SUBJECTS["sanitized"].split(), "network", "serf_agent"]
-# About other programs than shoal, or about the release build.
+# These tests never run with sanitizers, because they test other programs or properties of the release build.
 NOT_SANITIZED = """crash examples gvisor hardening idle image process_limits reference released share_upgrade upgrade
     zoo""".split()
-# A variable makes them longer; test/long sets it.
+# These tests run for longer when test/long sets an environment variable.
 WITH_LONG_PROFILE = "churn config_file cut cycles logs reload sidecar_killed".split()
 
 
@@ -60,7 +63,7 @@ def subject(test):
 
 
 def home(test):
-    """None if no part would run it."""
+    """Returns the name of the test's primary suite, or None if it has none."""
     def find(table, name):
         return next((suite for suite, names in table.items() if name in names.split()), None)
     return test.shoal_test["home"] or find(SUBJECTS, subject(test)) or find(FOLDERS, test.__module__.split(".")[1])
@@ -71,20 +74,22 @@ def is_ordinary(test):
 
 
 def can_be_sanitized(test):
-    """That program is slow and large: not the tests that measure, nor the long ones."""
+    """Returns true if the test suits the sanitized build, which is too slow and large for measurements or long
+    tests."""
     marks = test.shoal_test
     return (is_ordinary(test) and not marks["alone"] and subject(test) not in NOT_SANITIZED and
             (marks["seconds"] <= 60 or subject(test) in FOREIGN_INPUT))
 
 
 def can_be_unoptimised(test):
-    """The quick build is slow, large and not static, so it does not suit the tests that measure the release."""
+    """Returns true if the test suits the unoptimised build, which is slow, large and not static."""
     measures = test.shoal_test["alone"] or home(test) == "release" or subject(test) in MEASURING
     return is_ordinary(test) and not measures
 
 
 def is_quick(test):
-    """Tests with another home than `main` would need large packages, or a build of each released program."""
+    """Returns true if test/run runs the test by default. Tests outside "main" are excluded, because they may need large
+    packages or builds of earlier releases."""
     return subject(test) in QUICK and home(test) == "main" and can_be_unoptimised(test)
 
 

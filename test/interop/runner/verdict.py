@@ -1,9 +1,8 @@
-"""Runs one test in this process and judges it.
+"""Runs one test in this process and determines its result.
 
-A crash or a sanitizer report fails a test even if its own checks held. A failure may be retried only when a busy
-machine can explain it: a wait ran out, nothing crashed, and no client request was sent that could have been lost or
-misrouted.
-"""
+A crash or a sanitizer report fails a test even if its own checks passed. A failed test may be retried only if a busy
+machine can explain the failure. That requires that a wait timed out, that nothing crashed, and that the test sent no
+client request, which might have been lost or misrouted."""
 import enum
 import glob
 import os
@@ -18,7 +17,8 @@ import traceback
 import rig
 
 CRASH_SIGNALS = (signal.SIGABRT, signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE)
-# Of a process that is not the test's child, such as a supervised sidecar, only the log tells.
+# Logs are searched for these signs of a crash, because we cannot get the exit status of a process that is not our
+# child, such as a supervised sidecar.
 CRASH_MARKS = (b"shoal crashed", b"shoal: bug:", b"ERROR: AddressSanitizer", b"ERROR: LeakSanitizer",
                b": runtime error: ")
 CLIENTS = re.compile(r"load\.py|\bcurl\b|urlopen")
@@ -33,7 +33,8 @@ class Verdict(enum.IntEnum):
 
 
 class Requests:
-    """Whether the test has sent client requests. It knows the usual clients, and asks HAProxy about all others."""
+    """Detects whether the test has sent client requests. An audit hook notices the usual clients, and HAProxy's session
+    counters reveal any others."""
 
     def __init__(self):
         self._seen = False
@@ -44,7 +45,8 @@ class Requests:
             self._seen = True
 
     def were_sent(self, scene):
-        """True in doubt, too: a HAProxy that has ended or does not answer may have had some."""
+        """Returns true if requests were sent, or if that is unknown because a HAProxy has exited or does not
+        respond."""
         if self._seen:
             return True
         for program in scene.programs:
@@ -60,7 +62,8 @@ class Requests:
 
 
 class SanitizerReports:
-    """A folder for this test's reports, wherever the stderr of the process goes and whichever user it runs as."""
+    """Collects the test's sanitizer reports in a world-writable directory, so that they are found even if a process
+    redirects its stderr or runs as another user."""
 
     def __init__(self):
         self._folder = tempfile.mkdtemp(prefix="shoal-reports-")
@@ -68,7 +71,8 @@ class SanitizerReports:
         for name in ("ASAN_OPTIONS", "UBSAN_OPTIONS"):
             if name in os.environ:
                 os.environ[name] += f":log_path={self._folder}/report"
-        if "ASAN_OPTIONS" in os.environ and "LSAN_OPTIONS" in os.environ:  # Programs are given only the former.
+        # Copy LSAN_OPTIONS into ASAN_OPTIONS, because the tests do not pass LSAN_OPTIONS to the programs they start.
+        if "ASAN_OPTIONS" in os.environ and "LSAN_OPTIONS" in os.environ:
             os.environ["ASAN_OPTIONS"] += ":" + os.environ["LSAN_OPTIONS"]
 
     def take(self):
@@ -99,7 +103,8 @@ def describe(failure):
 
 
 def brief_reason(output):
-    """One line for the summary, out of what `judge` has printed: often only the end of a long log is kept."""
+    """Condenses the output of `judge` into one line for the final summary, which survives if a long log is
+    truncated."""
     before_logs = re.split(r"(?m)^  --- ", output, maxsplit=1)[0]
     lines = [line.strip()[:200] for line in before_logs.splitlines()
              if re.search(r"\w", line) and not line.startswith("note ")]
@@ -107,7 +112,7 @@ def brief_reason(output):
 
 
 def attempt(function, scene):
-    """The verdict by the test's own checks, and its reason."""
+    """Runs the test and returns (verdict, reason). The caller still has to check for crashes."""
     def out_of_time(*_):
         raise rig.Failure(f"not done after {function.shoal_test['seconds']} s")
     signal.signal(signal.SIGTERM, out_of_time)
@@ -122,13 +127,14 @@ def attempt(function, scene):
         return Verdict.FAILED if agent_died or requests.were_sent(scene) else Verdict.MAY_RETRY, describe(failure)
     except rig.Failure as failure:
         return Verdict.FAILED, describe(failure)
-    except Exception:  # A test that falls over has failed; say where.
+    except Exception:  # An unexpected exception fails the test, with the traceback as the reason.
         return Verdict.FAILED, traceback.format_exc()
     return Verdict.PASSED, ""
 
 
 def judge(function):
-    """Runs the test, ends all that it started, and prints why it did not pass."""
+    """Runs the test, kills the processes that it started, prints the reason unless it passed, and returns its
+    Verdict."""
     random.seed(f"{rig.SEED} {function.__name__}")
     rig.own_host()
     scene, reports = rig.Scene(), SanitizerReports()

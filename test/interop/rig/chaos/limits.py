@@ -11,22 +11,22 @@ AT_ONCE = 1        # The time allowed for a change that should reach HAProxy imm
 SILENCE = 2        # The servers of an unresponsive host leave rotation within this time.
 CHECK_FAILS = 5    # HAProxy marks a dead server down after up to 2 s until its next check, plus three timeouts.
 CHECK_PASSES = 1.2  # HAProxy marks a server up after a pending check has timed out and the next check has passed.
-ABORTED = 5
+ABORTED = 5        # A request that is stuck at an unresponsive host is aborted and retried within this time.
 SUSPENDED = 3      # A suspended worker is detected after 1.5 s. The rest is for the task's next poll and its report.
 STALLED = 6        # A hung server is detected after ten times the response time, which slow requests may have raised.
 POLL = 2           # The sidecar reads HAProxy's counters at this interval.
-EJECTION, LONGEST_EJECTION = 10, 300
+EJECTION, LONGEST_EJECTION = 10, 300  # A failing server is ejected (taken out) for 10 s at first, and 300 s at most.
 # Standby servers (those of a version at 0%) replace an ejected server, and keep serving this long after its return.
 ON_TRIAL = 5
 # A failing server is ejected within 10 requests, or within 40 if other servers fail too.
 TO_EJECT, TO_EJECT_AMONG_FAILING = 10, 40
 FLOOR = 2          # The sidecar keeps at least this many servers in rotation, which is half of a backend's four.
-DECLARED_FAILED = 60
-LEASE = 10
+DECLARED_FAILED = 60  # Gossip declares a dead task failed within this time.
+LEASE = 10         # This is the default of etcd.ttl.
 TOLERATED = 3      # A task that is frozen or disconnected for less than this can still renew its etcd lease in time.
 # A frozen etcd leader may revoke a lease if it resumes this long after a renewal was due. etcd 3.5.16 also does so.
 STALE_LEADER = 6
-KEY_GRACE = 8
+KEY_GRACE = 8      # If a key expired while etcd was unreachable, its server stays for this much longer.
 ETCD_TIMEOUT = 3   # A call to a frozen etcd member times out after this long.
 # A server that was unreachable normally returns only when its lease is renewed. Once etcd has been unavailable for this
 # long, a passing health check is enough if the backend has too few servers.
@@ -37,7 +37,7 @@ TO_STANDBY = 3     # A restarted sidecar waits this long for missing tasks befor
 # attempt that began during the partition.
 RECONNECT = 5
 FULL_SYNC = 30     # Gossip's periodic full sync delivers the updates that a member has missed within this time.
-DRAIN = 20
+DRAIN = 20         # A stopping task waits at least this long for its requests in flight.
 # With etcd, if no sidecar takes a stopping task out, HAProxy sends it requests for this long, until its check fails.
 UNTOLD = 15
 # These values match the shipped haproxy.cfg.

@@ -33,7 +33,7 @@ def heal():
 
 
 def until_all_answer(command):
-    """Calls `command` up to three times, until all members have responded. In clusters of this test's size, gossip
+    """Calls `command` up to three times, until all members have responded. In the larger test clusters, gossip
     randomly fails to deliver about one query in a few hundred to some member."""
     for attempt in (1, 2, 3):
         try:

@@ -1,4 +1,4 @@
-"""Where certificates come from: an authority made of openssl, and Pebble, the ACME server for tests."""
+"""Provides two certificate authorities for tests: a local CA based on openssl, and the ACME test server Pebble."""
 import json
 import pathlib
 import re
@@ -16,7 +16,7 @@ class Authority:
         self._root, self._count = Certificate.existing(self.ca_file), 0
 
     def issue(self, *hosts, kind=P256, days=30):
-        """(the certificate's text, the key's)"""
+        """Issues a certificate for `hosts`, and returns (certificate, private key) as PEM text."""
         self._count += 1
         names = ",".join(f"DNS:{host}" for host in hosts)
         made = self._root.issue(f"leaf-{self._count}", f"subjectAltName={names}", kind, ["-days", str(days)])
@@ -24,7 +24,8 @@ class Authority:
 
 
 class Pebble:
-    """In a network of the test's own, where every name leads to 127.0.0.1. To be made before any thread is started."""
+    """Runs Pebble with a DNS server that resolves every name to 127.0.0.1. Create this object before starting any
+    thread, because it moves the test into a new network namespace."""
 
     def __init__(self, scene, valid_seconds=3600, http_port=None):
         own_network()
@@ -50,13 +51,14 @@ class Pebble:
             pathlib.Path(self.ca_file).write_bytes(f.read())
 
     def settings(self, domain="example.com", is_asked=True, **acme):
-        """Of a proxy. `is_asked`: Pebble sends its challenges to this one."""
+        """Returns the settings for a proxy that orders from Pebble. With `is_asked`, the proxy listens on the port to
+        which Pebble sends its HTTP challenges."""
         return {"proxy": {"domains": [domain], **({"http": f"127.0.0.1:{self.http_port}"} if is_asked else {})},
                 "acme": {"email": "ops@example.com", "accept_terms": True, "server": self.url,
                          "ca_file": self.own_ca_file, **acme}}
 
     def point(self, host, address):
-        """From now on, the host's name leads there."""
+        """Makes Pebble's DNS server resolve `host` to `address`."""
         for path, fields in (("clear-a", {}), ("add-a", {"addresses": [address]})):
             body = json.dumps({"host": host, **fields}).encode()
             urllib.request.urlopen(f"http://127.0.0.1:{self._dns_management}/{path}", body, timeout=20).close()

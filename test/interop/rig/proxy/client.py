@@ -1,4 +1,4 @@
-"""Clients that name a host: single requests, websockets, and a load whose every answer is judged."""
+"""Provides clients for testing routes: single requests, WebSockets, and a load generator that checks each response."""
 import collections
 import http.client
 import importlib.util
@@ -27,18 +27,20 @@ def split(url):
 
 
 class Client:
-    """Of one port on loopback. With `ca_file` it speaks TLS, and verifies the host. A URL has no scheme."""
+    """An HTTP client for one port on 127.0.0.1. With `ca_file`, it uses TLS and verifies the host name. URLs are
+    written without a scheme, as in "app.test/path"."""
 
     def __init__(self, port, ca_file=None):
         self.port, self._context = port, ssl.create_default_context(cafile=ca_file) if ca_file else None
 
     def ignoring_time(self):
-        """For certificates that live for seconds: how long an order takes is up to the machine."""
+        """Disables the check of validity dates. Some test certificates last only seconds, and may expire before a slow
+        machine has renewed them."""
         self._context.verify_flags |= X509_V_FLAG_NO_CHECK_TIME
         return self
 
     def socket_to(self, host):
-        sys.audit("shoal.request")  # runner/verdict.py
+        sys.audit("shoal.request")  # runner/verdict.py uses this event to detect that the test sends requests.
         plain = socket.create_connection(("127.0.0.1", self.port), 30)
         return self._context.wrap_socket(plain, server_hostname=host) if self._context else plain
 
@@ -48,7 +50,7 @@ class Client:
         return connection
 
     def get(self, url, headers=(), method="GET", connection=None):
-        """`headers`: pairs. Without `connection`, on a new one."""
+        """Sends a request on `connection`, or else on a new connection. `headers` is a list of (name, value)."""
         host, path = split(url)
         used = connection or self.connect(host)
         try:
@@ -63,18 +65,18 @@ class Client:
                 used.close()
 
     def who(self, url):
-        """The worker's name, else the status."""
+        """Requests the URL, and returns the name of the worker that responded, or the HTTP status if none did."""
         answer = self.get(url)
         return answer.worker or answer.status
 
     def expect(self, wanted):
-        """`wanted`: URL -> a worker's name or a status."""
+        """Requests each URL in `wanted`, which maps URLs to the expected worker name or HTTP status."""
         found = {url: self.who(url) for url in wanted}
         wrong = {url: who for url, who in found.items() if who != wanted[url]}
         check(not wrong, f"answered by {wrong}, not {[wanted[url] for url in wrong]}")
 
     def seen_by_worker(self, url, headers=()):
-        """(the target, name -> values), as the worker has got them."""
+        """Sends a request, and returns (request target, {header name: values}) as the worker received them."""
         answer = self.get("".join(split(url)) + ("&echo" if "?" in url else "?echo"), headers)
         check(answer.worker, f"{url}: {answer}")
         first, *lines = answer.body.split("\r\n")
@@ -85,7 +87,7 @@ class Client:
         return first.split()[1][:-len("?echo")], dict(seen)
 
     def serial(self, host):
-        """Of the certificate that is served and verifies; None if none does."""
+        """Returns the serial number of the certificate served for `host`, or None if the TLS handshake fails."""
         try:
             with self.socket_to(host) as s:
                 return s.getpeercert()["serialNumber"]
@@ -121,11 +123,11 @@ class Websocket:
 
 
 class RoutedLoad:
-    """GETs and POSTs to the URLs that are watched, on new and on kept connections. Each has to be answered by a worker
-    whose name begins with that URL's service. No request is repeated."""
+    """Sends GETs and POSTs to the watched URLs in the background, on new and keep-alive connections, without retries.
+    Each response must come from a worker whose name begins with the service name given for the URL."""
 
     def __init__(self, clients, watched=None, threads=4, seconds=240):
-        """`clients`: a list that the test may change. `watched`: URL -> service."""
+        """Starts the load. `watched` maps URLs to service names. The test may change the list `clients` later."""
         self.clients, self.answered, self.faults = clients, collections.Counter(), []
         self._watched, self._flying = dict(watched or {}), collections.Counter()
         self._lock, self._stop, self._end = threading.Lock(), threading.Event(), time.monotonic() + seconds
@@ -187,7 +189,7 @@ class RoutedLoad:
         wait_until(lambda: self.answered.total() >= goal, 60, f"{count} more answers")
 
     def finish(self):
-        """Fails if a request has. Returns how many there were."""
+        """Stops the load, checks that no request failed, and returns the number of requests."""
         self.wait(20)
         self._stop.set()
         for thread in self._threads:
@@ -197,7 +199,8 @@ class RoutedLoad:
 
 
 def is_readable(idle):
-    """The other side has closed it: every HTTP client looks before it sends."""
+    """Returns true if the idle socket is readable, which means that the server has closed it. Real HTTP clients make
+    the same check before they reuse a connection."""
     poll = select.poll()
     poll.register(idle, select.POLLIN)
     return bool(poll.poll(0))

@@ -1,4 +1,4 @@
-"""A running `shoal proxy`, and tasks with routes."""
+"""Runs `shoal proxy`, and starts tasks that declare routes."""
 import contextlib
 import json
 import os
@@ -45,7 +45,7 @@ class Proxy(Shoal):
         return self
 
     def change(self, more):
-        """Edits its file; a proxy that runs is told."""
+        """Merges `more` into the settings file, and sends SIGHUP if the proxy is running."""
         self.settings = merged(self.settings, more)
         with open(self.config, "w", encoding="utf-8") as f:
             f.write(toml_text(self.settings))
@@ -53,7 +53,7 @@ class Proxy(Shoal):
             self.signal(signal.SIGHUP)
 
     def kill(self):
-        """With HAProxy, as when the host loses power."""
+        """Kills shoal and all its descendants, including HAProxy, to simulate a power failure."""
         def below(pid):
             return [pid, *(one for child in children_of(pid) for one in below(child))]
         self.signal(signal.SIGSTOP)
@@ -73,10 +73,11 @@ class Proxy(Shoal):
 
     @contextlib.contextmanager
     def socket_hidden(self):
-        """Closes the sidecar's connections to the runtime socket, and refuses new ones. HAProxy goes on serving."""
+        """Disconnects the sidecar from HAProxy's runtime socket during the `with` block. HAProxy keeps serving."""
         path, hidden = f"{self.dir}/admin.sock", f"{self.dir}/hidden.sock"
         os.rename(path, hidden)
-        # The pattern leaves out the connection that asks, because a client's request soon reuses its id.
+        # Skip sessions with age 0 to exclude our own `show sess` connection. Its ID is soon reused for a client's
+        # request, which we must not shut down.
         lasting = re.compile(r"(?m)^(0x\w+): .* fe=GLOBAL .* age=(?!0s)")
         for session in wait_until(lambda: lasting.findall(runtime(hidden, "show sess")), 10, "the sidecar's session"):
             runtime(hidden, f"shutdown session {session}")
@@ -84,15 +85,15 @@ class Proxy(Shoal):
         os.rename(hidden, path)
 
     def haproxy_pid(self):
-        """Changes with each reload."""
+        """Returns the PID of the current HAProxy process, which changes with each reload."""
         return wait_until(lambda: re.search(r"(?m)^Pid: (\d+)", self.tell("show info")), 10, "HAProxy's answer")[1]
 
     def routes(self):
-        """route -> its row in `shoal routes`."""
+        """Returns a dictionary that maps each route to its row in `shoal routes`."""
         return {row["route"]: row for row in self.get("/v1/routes")["routes"]}
 
     def owners(self):
-        """route -> backend, of those that HAProxy has."""
+        """Returns a dictionary that maps each route to its backend, omitting routes that are still being added."""
         try:
             return {route: row["backend"] for route, row in self.routes().items() if row["state"] != "adding"}
         except OSError:
@@ -102,7 +103,7 @@ class Proxy(Shoal):
         wait_until(lambda: self.routes().get(route, {}).get("state") == state, timeout, f"{route} to be {state}")
 
     def remove(self, route):
-        """A proxy that has just started refuses for a moment."""
+        """Removes the route. Retries if needed, because a proxy refuses removals for a moment after it starts."""
         def attempt():
             try:
                 return self.command("routes", "--remove", route)
@@ -112,12 +113,13 @@ class Proxy(Shoal):
         wait_until(attempt, 30, f"the removal of {route}", every=0.3)
 
     def server_row(self, task):
-        """In `shoal servers`; {} without one."""
+        """Returns the task's row in `shoal servers`, or {} if it has none."""
         rows = json.loads(self.command("servers", "-o", "json"))["servers"]
         return next((row for row in rows if is_of(row, task)), {})
 
     def wait_serving(self, *tasks, timeout=30):
-        """By shoal's own word, so that the requests that follow put that word to the test."""
+        """Waits until shoal reports the tasks as serving, and returns the first task. It deliberately does not ask
+        HAProxy, so that the test's next requests verify shoal's report."""
         def missing():
             rows = self.get("/v1/servers")["servers"]
             return [task.name for task in tasks
@@ -126,13 +128,14 @@ class Proxy(Shoal):
         return tasks[0]
 
     def wait_refused(self, task, *words, timeout=30):
-        """The task is told why, and so is whoever asks the proxy."""
+        """Waits until the proxy has refused the task with a reason that contains all of `words`. A task that uses
+        gossip must show the reason in its own status too."""
         def says_why(text):
             return all(word in text for word in words)
         wait_until(lambda: says_why(self.server_row(task).get("reason", "")), timeout,
                    f"{self.name} to refuse {task.name} with {words}", every=0.1)
         if task.gossips:
-            # The task was started with a file, so it names the key instead of the flag.
+            # The task was started with a settings file, so its message says task.backend instead of --backend.
             words = [re.sub(r"--backend (\S+)", r'--backend = \\"\1\\"', word).replace("--backend", "task.backend")
                      for word in words]
             wait_until(lambda: says_why(json.dumps(task.get("/v1/status"))), timeout, f"{task.name} to be told {words}")
@@ -142,7 +145,7 @@ class Proxy(Shoal):
 
 
 def routed_task(scene, proxies, name, *routes, backend=None, worker=(), more=None, start=True, **task):
-    """`task`: further keys of [task]."""
+    """Creates a task with these routes. Extra keyword arguments become settings in its [task] table."""
     seeds = [proxy.gossip for proxy in (proxies if isinstance(proxies, list) else [proxies])]
     own = {"task": {"backend": backend, "route": list(routes) or None, **task}}
     return scene.task(seeds, name, worker, {**(more or {}), **own}, start)

@@ -1,10 +1,10 @@
-"""What the tests of a proxy's stop, restart and update share: idle clients, and a proxy that replaces another."""
+"""Provides idle clients and `--replace` helpers for the tests that stop, restart or upgrade a proxy."""
 import socket
 import ssl
 
 from rig import SHOAL, check, wait_until
 
-# The preface, empty SETTINGS, and the HEADERS of `GET https://a/`.
+# These bytes are the HTTP/2 preface, an empty SETTINGS frame, and a HEADERS frame for `GET https://a/`.
 H2_REQUEST = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0\0\0\6\1\5\0\0\0\1\x82\x84\x87\x01\x01a"
 
 
@@ -24,7 +24,8 @@ def idle_http2(port, host, ca_file):
 
 
 def start_beside(proxy, *flags):
-    """Starts another shoal with the proxy's settings, which `proxy` stands for from now on. Returns the earlier one."""
+    """Starts a second shoal process with the proxy's settings, and makes `proxy` refer to it. Returns the old
+    process."""
     earlier, proxy.binary = proxy.program, SHOAL
     command = [SHOAL, "-c", proxy.config, *flags]
     proxy.program = proxy.scene.run(proxy.name, command, env={"PATH": "/usr/sbin:/usr/bin"})
@@ -32,7 +33,7 @@ def start_beside(proxy, *flags):
 
 
 def replace(proxy):
-    """Returns the earlier shoal's exit status, once the new one has reloaded HAProxy."""
+    """Replaces the proxy using `--replace`, waits for HAProxy's reload, and returns the old shoal's exit status."""
     worker = proxy.haproxy_pid()
     status = start_beside(proxy, "--replace").wait(20)
     wait_until(lambda: proxy.haproxy_pid() != worker, 30, "the reload of the adopted HAProxy", every=0.05)

@@ -1,9 +1,10 @@
-"""Removes from an answer what differs between two runs, builds, hosts or versions of HAProxy."""
+"""Masks the parts of shoal's output that vary between runs, builds, hosts or HAProxy versions, so that the output can
+be compared with a recording. A "question" is the command line or HTTP request that produced the output."""
 import re
 
 AGE = r"(?:\d+(?:ms|s|m))+"
 EVENT_TIME = r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z"
-# Timing decides which other events occur, and in which order.
+# Only these log events are kept, because the presence and order of the others depend on timing.
 STEADY_EVENTS = "(?:control socket listens|sidecar started|task started|member joined|backend found in etcd)"
 JSON_FIELDS = r'(?:[^"{}]|"(?:[^"\\]|\\.)*")*'
 VARYING_NUMBERS = """age_ms answered_ms commands compared_ms counting_id elapsed_ms highest next pid reconnects
@@ -13,10 +14,10 @@ VARYING_METRICS = r"""process_\w+ \w+_seconds_(?:bucket|sum|count) \w+_timestamp
 VARYING_COLUMNS = {"ANSWERED": f"{AGE} ago", "HAPROXY": r"\d\S+", "PID": r"\d+", "RECONCILED": AGE,
                    "RTT": r"-|[\d.]+ms", "SENT": r"\d+"}
 
-# Each row has a pattern for the questions that it applies to, a pattern for the answer, and the replacement.
+# Each row is (pattern that selects questions, pattern to find in their output, replacement).
 MASKS = [
     ("", rf'("(?:{"|".join(VARYING_NUMBERS)})":)\d+', r"\1<n>"),
-    ("", r'("version":)\d{13}', r"\1<n>"),  # The version of a rule is the time at which it was set.
+    ("", r'("version":)\d{13}', r"\1<n>"),  # A traffic rule's version is the timestamp at which it was set.
     ("", r'(shoal |"version":"|version="|`haproxy -c` of )\d+\.\d+\.\d+[^\s"]*', r"\1<version>"),
     ("", r"\b(shoal-[\w-]+-)[0-9a-z]{8}\b(?!-)", r"\1<start>"),
     ("events|explain", rf"^{EVENT_TIME} \w+ (?!{STEADY_EVENTS} ).*\n", ""),
@@ -26,23 +27,24 @@ MASKS = [
     ("events|explain", EVENT_TIME, "<time>"),
     ("status", r"(process +|, peak )\d+", r"\1<n>"),
     ("status", f", up {AGE}", ", up <age>"),
-    ("members", r'"rtt_us":[1-9]\d*,', ""),  # Another member has this field only once it has been probed.
+    ("members", r'"rtt_us":[1-9]\d*,', ""),  # This field appears only after the member has been probed.
     ("members", r"(,rules=.)\S+", r"\1<digest>"),
     ("metrics", rf"^((?:{'|'.join(VARYING_METRICS)})(?:{{.*}})?) \S+$", r"\1 <n>"),
-    # A rollout reports its progress each second, for as long as a step happens to take.
+    # A rollout prints its progress every second, so the number of these lines varies.
     ("rollout", r'^({"event":"progress".*|.*% +new .*; old .* requests: (?!passed).*)\n', ""),
     ("rollout", r"^ \d:\d\d ", " <m:ss> "),
     ("keygen", r"[\w+/]{43}=", "<key>"),
     ("shoal (-v|(--)?version)", r"^(compiler|architecture|commit|build id|tls): .*", r"\1: <build>"),
     ("shoal version", r'"(compiler|architecture|commit|build_id|tls)":"[^"]*"', r'"\1":"<build>"'),
     ("config print", r"(<dir>\S*) +#", r"\1  #"),
-    # The page is src/admin/page.html, which has its own tests. Its policy has the digests of its script and style.
+    # The status page, src/admin/page.html, has its own tests. Its Content-Security-Policy header contains hashes of its
+    # script and style, so those are masked too.
     ("GET /$", r"(?is)\A<!doctype html>.*", "<page>"),
     ("", r"'sha256-[\w+/]{43}='", "'sha256-<digest>'"),
 ]
 
-# Members are listed in the order in which they were heard of, or have answered. Each row has a pattern for the
-# questions, a pattern for one member's item, and the text between two items.
+# These lists are sorted before the comparison, because shoal lists members in the order in which they joined or
+# responded. Each row is (pattern that selects questions, pattern for one list item, separator between items).
 UNORDERED = [
     ("members", r"^\S+ +127\.0\.0\.1:.*", "\n"),
     ("members", r'{"name":"[^"]*","addr":.*?}}}', ","),
@@ -52,7 +54,7 @@ UNORDERED = [
 
 
 def with_masked_columns(text):
-    """Masks the cells of VARYING_COLUMNS. Such a table also loses its padding, which depends on those cells."""
+    """Masks the table cells in VARYING_COLUMNS. It also removes those tables' padding, which depends on the cells."""
     lines, header = [], []
     for line in text.split("\n"):
         cells = re.split("  +", line)
@@ -74,12 +76,13 @@ def with_sorted_items(text, item, separator):
 
 
 def masked(question, text, placeholders):
-    """`placeholders` has the test's folder and ports, each under the name that replaces it."""
+    """Returns `text` with its varying parts masked. `placeholders` maps names such as "<dir>" to the test's actual
+    directory and ports."""
     text = with_masked_columns(text.replace(placeholders["<dir>"], "<dir>"))
     for questions, pattern, replacement in MASKS:
         if re.search(questions, question):
             text = re.sub(pattern, replacement, text, flags=re.M)
-    # Ports come after the masks, because a process id or a time may be the same number as a port.
+    # Replace ports only after applying MASKS, because a PID or a duration may happen to equal a port number.
     names = {value: name for name, value in placeholders.items()}
     text = re.sub(r"\b\d{5}\b", lambda number: names.get(number[0], number[0]), text)
     for questions, item, separator in UNORDERED:

@@ -1,4 +1,7 @@
-"""Asks the questions of a file in test/vectors/recorded, and compares the answers or records them."""
+"""Replays a transcript from test/vectors/recorded, and compares shoal's output with it or records the output anew.
+
+A transcript lists questions (commands or HTTP requests) with their expected answers. Each question begins with a
+prompt, such as `NAME$`, that selects the shoal process to ask."""
 import difflib
 import itertools
 import os
@@ -14,14 +17,14 @@ from rig.recorded import masks, transcript
 
 FOLDER = pathlib.Path(ROOT, "test", "vectors", "recorded")
 IS_RECORDING = bool(os.environ.get("SHOAL_TEST_RECORD"))
-SETTLE_SECONDS = 40  # A cluster has this long to reach the state in which it was recorded.
+SETTLE_SECONDS = 40  # The cluster has this long to reach the state that the transcript expects.
 STEADY_SECONDS = 3  # An answer is recorded once it has stayed the same for this long.
 USUAL_HEADERS = ("Content-Type: application/json", "Cache-Control: no-store", "X-Content-Type-Options: nosniff",
                  "Connection: close")
 
 
 def exchange(address, request):
-    """Returns the head and the body of the answer from a Unix socket's path or from HOST:PORT."""
+    """Sends a raw HTTP request to a UNIX socket path or to HOST:PORT, and returns the response's (head, body)."""
     host, _, port = address.rpartition(":")
     is_unix = address.startswith("/")
     with socket.socket(socket.AF_UNIX if is_unix else socket.AF_INET) as peer, peer.makefile("rb") as answer:
@@ -45,8 +48,8 @@ class Player:
         self._scene = scene
         inherited = {name: os.environ[name] for name in ("ASAN_OPTIONS", "UBSAN_OPTIONS") if name in os.environ}
         self._environment = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", **inherited, **(environment or {})}
-        self._flags = {"": []}  # For each prompt, the flags that are added to a command.
-        self._addresses = {}  # For each prompt, where an HTTP request goes.
+        self._flags = {"": []}  # Maps each prompt to the flags that are appended to its commands.
+        self._addresses = {}  # Maps each prompt to the address for its HTTP requests.
         self._placeholders = {"<dir>": scene.dir}
 
     def add_prompt(self, name, *flags):
@@ -56,7 +59,8 @@ class Player:
         self._placeholders[f"<{name}>"] = str(address).rpartition(":")[2]
 
     def add(self, shoal):
-        """Gives a shoal its prompts, and its ports their placeholders. Returns the shoal."""
+        """Registers prompts for this shoal process, and placeholders such as <NAME.gossip> for its ports. Returns
+        `shoal`."""
         self.add_prompt(shoal.name, "--control-socket", shoal.control_socket)
         self._addresses[shoal.name] = shoal.control_socket
         for table, key in (("gossip", "bind"), ("task", "listen"), ("proxy", "http"), ("http", "bind")):

@@ -1,4 +1,4 @@
-"""Reads and writes the files in test/vectors/recorded. The README.md there describes their format."""
+"""Reads and writes the transcripts in test/vectors/recorded. The README.md there describes their format."""
 import dataclasses
 import re
 
@@ -8,7 +8,8 @@ READING_COMMANDS = "doctor events explain health members routes servers status w
 
 @dataclasses.dataclass
 class Entry:
-    """A command or an HTTP request, with the comments and empty lines before it, and its answer."""
+    """A question (a command or HTTP request) with its expected output. `preamble` holds the comments and empty lines
+    that precede it."""
     preamble: list
     target: str
     is_http: bool
@@ -21,7 +22,7 @@ class Entry:
 
     @property
     def only_reads(self):
-        """Returns true if this asks a running shoal and changes nothing, so that it may be asked again."""
+        """Returns true if the entry only queries a running shoal process, so that it is safe to repeat."""
         if self.is_http:
             return self.text.startswith("GET ")
         reading = rf"shoal (({'|'.join(READING_COMMANDS)}|keys list)\b(?!.*--remove).*|share( \w+)?( -o json)?)"
@@ -32,7 +33,7 @@ def parse(text):
     entries, preamble = [], []
     for line in text.splitlines():
         if question := QUESTION.fullmatch(line):
-            # Questions that follow each other directly share the answer below them.
+            # Consecutive questions with no output between them share the output that follows the last of them.
             answer = entries[-1].answer if entries and not entries[-1].answer else []
             entries.append(Entry(preamble, question[1], question[2] == ">", question[3], answer))
             preamble = []
@@ -53,7 +54,8 @@ def to_text(entries):
 
 
 def quoted(mark, output):
-    """Returns the lines of an output, each behind `mark`. JSON is broken before each object of a list."""
+    """Returns the lines of `output`, each prefixed with `mark`. In a JSON array, each object begins a continuation line
+    that is prefixed with "+"."""
     lines = []
     for line in output.removesuffix("\n").split("\n") if output else []:
         first, *rest = re.split(r'(?<=[\[,])(?={")', line)

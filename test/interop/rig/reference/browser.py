@@ -1,4 +1,6 @@
-"""Exchanges with Chromium, which speaks HTTP/2, splits cookies into fields, and repeats requests by itself."""
+"""Defines the Chromium scenarios ("exchanges") that compare `shoal proxy` with nginx and Caddy.
+
+Chromium uses HTTP/2, sends each cookie as a separate header field, and retries requests on its own."""
 import json
 
 from rig import check
@@ -10,7 +12,7 @@ HTML = [("Content-Type", "text/html")]
 
 
 def visit(front, service="app"):
-    """Opens a page of the service, without the cookies of earlier exchanges."""
+    """Clears the browser's cookies and opens a page of the service through the proxy `front`."""
     page = Script(lambda request: request.answer(headers=HTML))
     front.browser.tell("Network.clearBrowserCookies")
     front.browser.tell("Page.navigate", url=f"https://{service}.tls.test:{front.https}{page.path}", timeout=60)
@@ -62,7 +64,7 @@ def refused_upload(front):
 
 @exchange("Chromium: 40 files from `python3 -m http.server`", group="browser")
 def burst(front):
-    """That server's listen queue has room for five connections."""
+    """Sends 40 parallel requests to Python's http.server, whose listen backlog is only five."""
     statuses = visit(front, "small").look("""Promise.all(Array.from({length: 40}, (_, number) =>
         fetch(`/?${number}`).then(r => r.status, e => 0)))""")
     check(set(statuses) == {200}, f"{sum(status != 200 for status in statuses)} fail")

@@ -1,4 +1,5 @@
-"""Real clients with one way to call them. Each sends a request through a front, and returns a Reply."""
+"""Wraps curl and Node.js in a common interface. `fetch` sends a request through the proxy under test (`front`) and
+returns a Reply."""
 import collections
 import http.client
 import json
@@ -9,7 +10,7 @@ import tempfile
 from rig import PROGRAMS
 
 Reply = collections.namedtuple("Reply", "status headers body error")
-PATIENCE = 110  # Seconds. It is longer than the longest pause.
+PATIENCE = 110  # The clients' timeout in seconds. It exceeds the longest deliberate pause in any test.
 
 
 def pairs_of(lines):
@@ -42,7 +43,7 @@ class Node:
         self.name, self._version = f"Node/{version}", version
 
     def fetch(self, front, path, method="GET", headers=(), body=None, service="app", give_up_after=PATIENCE, **pauses):
-        """`pauses`: see programs/reference_client.js."""
+        """Sends the request. `pauses` are extra options, which programs/reference_client.js describes."""
         order = {"version": self._version, "host": f"{service}.tls.test", "port": front.https, "caFile": front.ca_file,
                  "path": path, "method": method, "headers": list(headers), "giveUpAfter": give_up_after, **pauses}
         done = subprocess.run(["node", f"{PROGRAMS}/reference_client.js", json.dumps(order)], input=body or b"",
@@ -53,7 +54,8 @@ class Node:
 
 
 def raw(front, text="", service="app"):
-    """A plain connection on which `text` has been sent. HOST in it stands for the service's."""
+    """Opens a connection without TLS, sends `text` and returns the socket. "HOST" in `text` is replaced with the
+    service's host name."""
     connection = front.plain.socket_to("")
     connection.settimeout(PATIENCE)
     connection.sendall(text.replace("HOST", f"{service}.plain.test").encode("latin-1"))

@@ -1,4 +1,6 @@
-"""Sends exchanges through the three fronts, prints where they differ, and judges shoal by the better of the others."""
+"""Runs HTTP scenarios ("exchanges") through three proxies ("fronts"): shoal, nginx and Caddy.
+
+shoal must pass every scenario that nginx or Caddy passes, unless the manual documents the difference."""
 import http.client
 import os
 import pathlib
@@ -6,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from rig import PROGRAMS, PYTHON, Failure, accepts_tcp, check, free_port, own_network, wait_until
 from rig.proxy.authorities import Authority
-from rig.reference import browser, endings, pauses, sizes  # noqa: F401  They add their exchanges.
+from rig.reference import browser, endings, pauses, sizes  # noqa: F401  Importing them registers their exchanges.
 from rig.reference.differences import is_excused
 from rig.reference.exchange import EXCHANGES
 from rig.reference.fronts import GRPC, Caddy, Nginx, Shoal
@@ -20,7 +22,7 @@ def start_program(scene, name, argv, port, env=None):
 
 
 def start_service(scene, name):
-    """The ports of its workers."""
+    """Starts the workers of the service `name` and returns their ports."""
     port = free_port()
     if name == GRPC:
         env = {"SHOAL_PORT_GRPC": str(port), "SHOAL_PORT_HTTP": str(free_port())}
@@ -32,7 +34,7 @@ def start_service(scene, name):
 
 
 def start_fronts(scene, *services):
-    own_network()  # Caddy and Chromium must not reach anything else.
+    own_network()  # Keep Caddy and Chromium from contacting anything outside the test.
     authority, pem = Authority(scene), pathlib.Path(scene.path("site.pem"))
     pem.write_text("".join(authority.issue("*.tls.test")), encoding="ascii")
     ports = {name: start_service(scene, name) for name in services}
@@ -40,7 +42,7 @@ def start_fronts(scene, *services):
 
 
 def fault_of(exchange, front):
-    """Empty if client and worker fare well."""
+    """Runs the scenario through one proxy, and returns the error message, or "" if it passes."""
     try:
         exchange.run(front)
         return ""

@@ -1,11 +1,14 @@
-"""Where shoal may do worse than nginx or Caddy. Each row excuses one fault of one exchange, and quotes the manual."""
+"""Lists the documented cases in which `shoal proxy` may do worse than nginx or Caddy.
+
+Each row allows one error message (`fault`) in one test scenario (`exchange`), as long as the manual contains the row's
+quotation (`words`)."""
 import collections
 import re
 
 from rig.chaos.limits import is_stated
 
 SECTION = "reference/requests.md#differences-from-nginx-and-caddy"
-# `before`: the first release of HAProxy that was seen to do better.
+# A row applies only to HAProxy versions below `before`, which is the first version that was seen to pass.
 Difference = collections.namedtuple("Difference", "exchange client fault words before", defaults=[(99, 0)])
 DIFFERENCES = [
     Difference("a query in UTF-8", "curl/1.1", "400", "a URL has bytes above 127"),
@@ -19,7 +22,7 @@ DIFFERENCES = [
 
 
 def is_excused(exchange, fault, haproxy):
-    """`haproxy`: its version, as text."""
+    """Returns true if a row of DIFFERENCES allows this error. `haproxy` is HAProxy's version string."""
     version = tuple(map(int, re.match(r"(\d+)\.(\d+)", haproxy).groups()))
     return any((row.exchange, row.fault) == (exchange.name, fault) and row.client in (None, exchange.client) and
                version < row.before and is_stated(SECTION, row.words) for row in DIFFERENCES)

@@ -1,4 +1,4 @@
-"""Exchanges that the client or the worker ends early."""
+"""Defines scenarios in which the client or the worker ends a request early, to compare shoal with nginx and Caddy."""
 import socket
 import threading
 import time
@@ -15,11 +15,12 @@ _ONE_AT_A_TIME = threading.Lock()
 
 @exchange("an upload that is refused unread, and the next client", CURLS + NODES, is_promised=True)
 def refused_upload(front, client):
-    """The worker discards the rest of the body after its answer, as Node and Go do."""
+    """Checks that an upload that is rejected early does not swallow the next client's request. The worker responds
+    first and then discards the rest of the body, as Node and Go do."""
     def refuse(request):
         request.answer(413)
         request.read()
-    with _ONE_AT_A_TIME:  # Only these requests use the service's connections.
+    with _ONE_AT_A_TIME:  # No other request may use the proxy's connections to this worker in the meantime.
         for _ in range(3):
             upload, later = Script(refuse), Script()
             status = client.fetch(front, upload.path, "POST", body=LARGE[:300_000], service="upload").status
@@ -40,7 +41,8 @@ def deadly_request(front, client, method, most):
 
 
 @exchange("a GET whose first worker dies", CURLS, size=1)
-@exchange("a GET with 7 kB of cookies whose first worker dies", CURLS, size=7000)  # It exceeds tune.bufsize.small.
+# A request of 7 kB exceeds HAProxy's tune.bufsize.small.
+@exchange("a GET with 7 kB of cookies whose first worker dies", CURLS, size=7000)
 def one_death(front, client, size):
     cookie = "s=" + "x" * size
     script = Script(lambda request: request.close() if len(script.requests) == 1 else request.answer())

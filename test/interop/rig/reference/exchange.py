@@ -1,4 +1,7 @@
-"""The list of exchanges. One is a function of a front, which raises Failure if client or worker fares badly."""
+"""Registers the scenarios ("exchanges") that compare `shoal proxy` with nginx and Caddy.
+
+An exchange is a function that takes the proxy under test. It raises Failure if the client or the worker sees a wrong
+result."""
 import collections
 import functools
 
@@ -9,8 +12,8 @@ EXCHANGES = []
 
 
 def exchange(name, clients=(None,), group="quick", is_promised=False, **arguments):
-    """Adds the function once for each client, which it gets after the front. `is_promised`: shoal has to pass even if
-    nginx and Caddy both fail."""
+    """Returns a decorator that registers a function once for each of `clients`, which it receives as `client`. If
+    `is_promised` is true, shoal must pass even if nginx and Caddy both fail."""
     def add(function):
         for client in clients:
             run = functools.partial(function, **arguments, **({"client": client} if client else {}))

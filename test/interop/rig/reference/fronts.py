@@ -1,15 +1,14 @@
-"""`shoal proxy`, nginx and Caddy before the same kinds of workers, each set up as its own documents advise.
+"""Runs `shoal proxy`, nginx and Caddy in front of the same workers, each configured as its documentation recommends.
 
-A service NAME has the hosts NAME.plain.test, with HTTP, and NAME.tls.test, with HTTPS.
-"""
+A service called NAME is reachable at http://NAME.plain.test and https://NAME.tls.test."""
 import pathlib
 
 from rig import accepts_tcp, free_port, wait_until
 from rig.proxy.client import Client
 from rig.proxy.proxy import Proxy, routed_task
 
-GRPC = "rpc"  # The one service whose worker speaks HTTP/2.
-# Without `user root`, which others than root ignore, it would need CAP_CHOWN.
+GRPC = "rpc"  # This is the only service whose worker uses HTTP/2.
+# Without `user root`, an nginx that root starts would need CAP_CHOWN. For other users, nginx ignores the directive.
 NGINX = """user root; daemon off; master_process off; pid nginx.pid; error_log stderr;
 events { worker_connections 4096; }
 http {
@@ -48,7 +47,8 @@ https://%(name)s.tls.test:%(https)d {
 
 
 class Front:
-    """`services`: name -> its workers' ports. `pem`: the file of the certificate and its key."""
+    """A proxy under test. `services` maps each service's name to its workers' ports. `pem` is the path of a file with
+    the certificate and its key."""
 
     def __init__(self, scene, services, pem, ca_file):
         self.scene, self.ca_file, self.name = scene, ca_file, type(self).__name__.lower()

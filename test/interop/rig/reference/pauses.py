@@ -1,4 +1,5 @@
-"""Exchanges in which one side is silent for longer than the usual timeouts. They all run side by side."""
+"""Defines scenarios in which the client or the worker pauses for longer than common timeouts allow. They all run
+concurrently, and compare shoal with nginx and Caddy."""
 import pathlib
 import queue
 import time
@@ -11,8 +12,8 @@ from rig.reference.exchange import exchange, expect, expect_deliveries
 from rig.reference.sizes import LARGE
 from rig.reference.worker import Script, echo_websocket
 
-PAUSE = 63
-WORKER_IDLE_SECONDS = 2  # gunicorn's. Node and uvicorn have 5.
+PAUSE = 63  # This is just above the common timeout of 60 s.
+WORKER_IDLE_SECONDS = 2  # This is gunicorn's default keep-alive timeout. Node and uvicorn use 5 s.
 
 
 @exchange("a slow GET", CURLS, "slow", is_promised=True, method="GET")
@@ -46,7 +47,7 @@ def paused_upload(front, client):
 
 @exchange("a pause in a download", NODES, "slow")
 def paused_download(front, client):
-    body = LARGE * 3  # More than the kernel buffers.
+    body = LARGE * 3  # The body must be too large for the kernel's socket buffers.
     expect(client.fetch(front, Script(lambda r: r.answer(body=body)).path, pauseDownload=PAUSE), body=body)
 
 
@@ -98,7 +99,7 @@ def idle_worker(front):
         request.answer()
     clients = [front.plain.connect("idle.plain.test") for _ in range(16)]
     with ThreadPoolExecutor(len(clients)) as pool:
-        for _ in range(3):  # Only a client's later requests reuse a connection to the worker.
+        for _ in range(3):  # Repeat, because HAProxy never sends a client's first request on a reused connection.
             path = f"idle.plain.test{Script(busy).path}"
             answers = pool.map(lambda kept: front.plain.get(path, method="POST", connection=kept), clients)
             check(all(answer.status == 200 for answer in answers), "502")

@@ -1,4 +1,4 @@
-"""Exchanges of unusual sizes and forms, which both sides finish."""
+"""Defines scenarios with requests and responses of unusual size or syntax, to compare shoal with nginx and Caddy."""
 import contextlib
 import random
 import threading
@@ -16,7 +16,7 @@ FINAL_HEAD = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n"
 
 
 def cookies(count, size):
-    chance = random.Random(size)  # HTTP/2 compresses repetitions.
+    chance = random.Random(size)  # Use random values, because HTTP/2 would compress repetitive ones.
     return [f"c{number}={chance.randbytes(size // 2).hex()}" for number in range(count)]
 
 

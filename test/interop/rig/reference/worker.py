@@ -1,4 +1,4 @@
-"""A worker whose answers each exchange writes itself. It speaks HTTP/1.1, and records what it is sent."""
+"""Provides an HTTP/1.1 worker that records each request and passes it to a handler that the test supplies."""
 import base64
 import contextlib
 import hashlib
@@ -13,7 +13,7 @@ import time
 from rig.proxy.client import frames
 
 _NUMBERS = itertools.count()
-_SCRIPTS = {}  # By the number in their path.
+_SCRIPTS = {}  # Maps the N of the path /script/N/ to its Script.
 
 
 class Request:
@@ -34,7 +34,7 @@ class Request:
             raise ConnectionAbortedError
 
     def parts(self):
-        """The body as it arrives. Raises an OSError if it is cut short."""
+        """Yields the parts of the body as they arrive. Raises OSError if the body is truncated."""
         if self.header("expect"):
             self.send("HTTP/1.1 100 Continue\r\n\r\n")
         if not self.header("transfer-encoding"):
@@ -102,7 +102,7 @@ def echo_websocket(request):
 
 
 class Script:
-    """What any worker does with the requests for one path."""
+    """Registers the handler `act` under a unique `path` on all workers, and collects the requests for that path."""
 
     def __init__(self, act=plain_answer):
         number = next(_NUMBERS)
@@ -111,8 +111,11 @@ class Script:
 
 
 class ScriptedWorker(socketserver.ThreadingTCPServer):
-    """With `idle_seconds`, a request on a connection that was idle for so long meets the worker's close. A real worker
-    closes a moment before the request arrives, and the proxy learns of it too late."""
+    """A worker that dispatches each request to its Script.
+
+    If a request arrives on a connection that was idle for more than `idle_seconds`, the worker closes the connection
+    without responding. This reproduces the race in which a real worker's keep-alive timeout expires just as the proxy
+    sends a request."""
     daemon_threads, request_queue_size = True, 512
 
     def __init__(self, idle_seconds=None):

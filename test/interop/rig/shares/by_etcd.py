@@ -1,4 +1,4 @@
-"""Rules for shares with etcd as the source."""
+"""Provides helpers for testing traffic splits between versions (`shoal share`) in a cluster that uses etcd."""
 import collections
 
 from rig import POOL, check, etcd, http_get, merged, wait_until
@@ -36,7 +36,7 @@ def answers(sidecar, requests):
 
 
 def check_share(percent, *sidecars):
-    """As clients see it."""
+    """Sends 100 requests through each sidecar's HAProxy, and checks that about `percent` of them reach v2."""
     for sidecar in sidecars:
         found = answers(sidecar, 100)
         slack = 2 if 0 < percent < 100 else 0

@@ -1,4 +1,4 @@
-"""Rules for shares between members."""
+"""Provides helpers for testing how gossip spreads the rules of `shoal share`, which split traffic between versions."""
 import http.client
 import json
 import signal
@@ -13,7 +13,7 @@ SWITCHED = "version=v2 100%"
 
 
 def post(member, **request):
-    """(status, answer) of the request that `shoal share` makes."""
+    """Sends the control request that `shoal share` would send, and returns (status, parsed JSON)."""
     connection = http.client.HTTPConnection("localhost")
     with socket.socket(socket.AF_UNIX) as connection.sock:
         connection.sock.settimeout(20)
@@ -24,7 +24,7 @@ def post(member, **request):
 
 
 def share(member, *words):
-    """The ended `shoal share`."""
+    """Runs `shoal share` against the member and returns the CompletedProcess."""
     argv = [*member.inside, member.binary, "share", *words, "--control-socket", member.settings["control"]["socket"]]
     return subprocess.run(argv, capture_output=True, timeout=40, check=False, text=True)
 
@@ -65,7 +65,7 @@ def replace_all_sidecars(scene, start_serving_task):
     first.signal(signal.SIGQUIT)
     first.wait(10)
     old.wait_status("first", "left", 20)
-    # It can hear the rule from a task alone, and then it is the only one that knows it.
+    # No sidecar is running, so `new` must learn the rule from the task `old`. Once `old` is killed, only `new` has it.
     new = tagged_task(scene, old, "new", "v2")
     wait_heard(new, STANDBY)
     old.kill()
@@ -88,7 +88,8 @@ def replace_all_sidecars(scene, start_serving_task):
 
 
 def restart_with_state_file(scene, haproxy):
-    """After a switch, HAProxy starts again. Returns its next sidecar, which has another port and no seed."""
+    """Switches all traffic to v2, kills the sidecar and restarts HAProxy. Returns a new, unstarted sidecar that has the
+    same state file, but a different gossip port and no address to join."""
     kept = {"haproxy": {"state_file": scene.path("pool.json")}}
     proxy = scene.sidecar(haproxy, more=kept)
     tagged_task(scene, proxy, "old", "v1")
@@ -107,7 +108,8 @@ def versioned(scene, join, name, version, more=None, **options):
 
 
 def check_rotation(haproxies, nodes, wanted):
-    """At once: the command has returned."""
+    """Checks which of `nodes` are in rotation. It does not wait, because a change must be in effect by the time that
+    `shoal share` returns."""
     for haproxy in haproxies:
         found = [node for node in nodes if haproxy.in_rotation(node)]
         check(found == wanted, f"{haproxy.name} has {found} in rotation, not {wanted}: {haproxy.servers()}")

@@ -1,4 +1,4 @@
-"""Two versions of one service."""
+"""Sets up clusters that run several versions of one service, for the tests of traffic splits and rollouts."""
 import collections
 import json
 import os
@@ -11,7 +11,8 @@ from rig.clients import Traffic
 
 
 class Release:
-    """Two tasks of v1. `bare`: HAProxy repeats no request."""
+    """A cluster with two HAProxies, their sidecars, and two tasks of version v1. HAProxy's retries of requests are
+    turned off, so that they cannot hide a failure."""
 
     def __init__(self, scene, second=None):
         self.scene = scene
@@ -27,14 +28,15 @@ class Release:
         scene.settle(self.sidecar, self.second, *self.tasks.values())
 
     def start(self, name, mode=0):
-        """Its version is the first part of its name."""
+        """Starts a task whose version is the prefix of its name, such as v1 for "v1-a". `mode` is the percentage of
+        requests that its worker fails, or "hang" or "reset"."""
         self.fail(name, mode)
         worker = [PYTHON, os.path.join(PROGRAMS, "failing_worker.py"), name, self.scene.path(f"{name}.mode")]
         more = {"node": {"tags": {"version": name.split("-")[0]}}, "worker": {"command": worker}}
         self.tasks[name] = self.scene.task(self.sidecar, name, more=more)
 
     def stage(self, name, mode=0):
-        """One more version, on standby."""
+        """Gives a new version 0% of the traffic, starts a task of that version, and waits until it is healthy."""
         tag = "version=" + name.split("-")[0]
         self.sidecar.command("share", POOL, tag, "0%")
         self.start(name, mode)
@@ -58,12 +60,12 @@ class Release:
         return {side["tag"]: side for side in self.look()["backends"][0]["sides"]}
 
     def rollout(self, version, *words):
-        """(exit code, its events, stderr)"""
+        """Runs `shoal rollout` to its end, and returns (exit code, JSON events, stderr)."""
         done = self.run("rollout", POOL, f"version={version}", *words, "-o", "json")
         return done.returncode, [json.loads(line) for line in done.stdout.splitlines()], done.stderr
 
     def begin(self, version, *words, at=None, before=()):
-        """A rollout that has set its first step."""
+        """Starts `shoal rollout`, and returns the process once it has begun its first step."""
         program = subprocess.Popen([*before, *self.argv("rollout", POOL, f"version={version}", *words, at=at)],
                                    stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         line = program.stdout.readline()
@@ -80,7 +82,8 @@ class Release:
 
 
 class BadCanary:
-    """A sidecar with a rule in its settings, a task `old`, and a task `new` that fails every request."""
+    """A cluster with a healthy task `old` and a task `new` that fails every request. `rule` is the traffic split
+    between their versions, and goes into the sidecar's settings."""
 
     def __init__(self, scene, rule, version="v2"):
         self.port, self.task_port = free_port(), free_port()
@@ -106,7 +109,7 @@ class BadCanary:
             f.write(toml_text(merged(self.sidecar.settings, more)))
 
     def rules(self):
-        """In force, by backend, and whether each is from the settings."""
+        """Returns the traffic splits in effect, as {backend: (rule, whether it comes from the settings)}."""
         rules = json.loads(self.sidecar.command("status", "-o", "json"))["sidecar"]["rules"]
         return {rule["backend"]: (rule["rule"], rule["is_from_settings"]) for rule in rules}
 

@@ -1,4 +1,4 @@
-"""A running `shoal rollout -o json`."""
+"""Runs `shoal rollout -o json` in the background and reads the events that it prints."""
 import itertools
 import json
 import subprocess
@@ -26,7 +26,7 @@ class Rollout:
         return "\n".join(event["message"] for event in self.events("note"))
 
     def wait_watching(self, percent):
-        """Until it has counted requests of the new tasks in that step."""
+        """Waits until the rollout sends `percent` of the traffic to the new version and has counted requests to it."""
         def is_watching():
             check(self.process.poll() is None, f"it has ended before {percent}% was watched: {self}")
             return any(event["share"] == 100 * percent and event["new_requests"] for event in self.events("progress"))
@@ -34,7 +34,7 @@ class Rollout:
         return self
 
     def check_ends(self, code, result, serving=None):
-        """Returns the last event."""
+        """Waits for the rollout to exit, checks its outcome, and returns its "end" event."""
         wait_until(lambda: self.process.poll() is not None, 120, "the end of the rollout", every=0.2)
         end = (self.events("end") or [{}])[0]
         check((self.process.returncode, end.get("result")) == (code, result), f"not {result}: {self}")

@@ -1,4 +1,4 @@
-"""Independent cases side by side: each has a backend of its own, behind the same HAProxy and sidecar."""
+"""Runs independent rollout test cases concurrently. Each case has its own backend in a shared HAProxy and sidecar."""
 import concurrent.futures
 import itertools
 import json
@@ -15,12 +15,13 @@ from rig.shares.rollout import Rollout
 from rig.shares.visitors import Visitors, versions_of, visit
 
 LONG = "long-rollouts"
-# With the profile `local`, a busy machine makes members fail, which a rollout would count as crashes.
+# With the short timeouts of the gossip profile `local`, members would be declared failed on a busy machine, and a
+# rollout would count that as a crash.
 CALM = {"gossip": {"profile": "lan"}, "log": {"level": "info"}}
 
 
 class Service:
-    """One backend and its tasks, which run release_worker.py. `mode` is the text of that worker's file."""
+    """One backend and its tasks. In the methods, `mode` holds options for release_worker.py, such as "status=500"."""
 
     def __init__(self, site, name):
         self.site, self.scene, self.name = site, site.scene, name
@@ -31,7 +32,7 @@ class Service:
         self.scene.say(f"{self.name}: {text}")
 
     def start(self, version, count=1, mode="", more=None):
-        """Returns the new tasks when they serve or stand by."""
+        """Starts `count` tasks of the version, waits until the sidecar reports them healthy, and returns them."""
         tasks = []
         for number in itertools.islice(self._numbers, count):
             name = f"{version}-{self.name}-{number}"
@@ -40,7 +41,8 @@ class Service:
             own = {"node": {"tags": {"version": version, **zone}}, "task": {"backend": self.name},
                    "worker": {"command": worker}}
             for table, entries in (more or {}).items():
-                own[table] = {**own.get(table, {}), **entries}  # Unlike `merged`, this keeps a None for the scene.
+                # Unlike merged(), this keeps None values, which tell scene.task() to remove a default setting.
+                own[table] = {**own.get(table, {}), **entries}
             task = self.scene.task(self.site.sidecar, name, more={**self.site.of_tasks, **own}, start=False)
             tasks.append(start(task, self.site.program))
         for task in tasks:
@@ -53,7 +55,7 @@ class Service:
                    for row in self.site.sidecar.get("/v1/servers")["servers"] if row["pool"] == self.name)
 
     def stage(self, version, count=1, mode="", more=None):
-        """Starts a version on standby."""
+        """Gives the version 0% of the traffic, and then starts its tasks."""
         self.share(version, "0%")
         return self.start(version, count, mode, more)
 
@@ -78,7 +80,7 @@ class Service:
         return visit(haproxy.tcp_ports.get(self.name, haproxy.http_port), self.name, path, **options)
 
     def visitors(self, rate=16, paths=("/",), **options):
-        """They come until the case ends."""
+        """Starts sending `rate` requests per second in the background, until the test case ends."""
         self._visitors.append(Visitors(lambda path: self.visit(path, **options), rate, paths))
         return self._visitors[-1]
 
@@ -105,7 +107,7 @@ class Service:
         self.check_served_by(version)
 
     def check_rolled_back(self, rollout, *reasons, percent=50, to="v1"):
-        """For one of these reasons, and without a step above `percent`."""
+        """Checks that the rollout rolled back for one of `reasons`, and that its highest step was `percent`."""
         end = rollout.check_ends(1, "rolled_back", to)
         reached = max(event["share"] for event in rollout.events())
         check(end["reason"] in reasons and reached == 100 * percent, f"not for {reasons} at {percent}%: {rollout}")
@@ -121,8 +123,15 @@ class Service:
 
 
 def _haproxy_for(scene, mode, **options):
-    """With its sidecar's [haproxy]. "runtime" and "slots" are single processes. "master", "file" (a written file beside
-    the runtime socket) and "reload" have a master, and can be reloaded."""
+    """Returns a HAProxy and the [haproxy] settings for its sidecar. The modes are:
+
+        runtime   The sidecar adds servers through the runtime socket.
+        slots     The sidecar fills the servers of a `server-template`.
+        master    The sidecar adds servers through the master socket.
+        file      The sidecar adds servers through the master socket, and also writes them to haproxy.cfg.
+        reload    The sidecar writes haproxy.cfg and reloads HAProxy.
+
+    Only the last three modes have a master process and support reloads."""
     if mode == "runtime":
         return HAProxy(scene, **options), {}
     if mode == "slots":
@@ -135,10 +144,15 @@ def _haproxy_for(scene, mode, **options):
 class Site:
     def __init__(self, scene, names, by_etcd=False, tcp=(), lines="", more=None, modes=("runtime",), zones=(),
                  program=SHOAL):
-        """`tcp`: the backends in that mode. `lines`: for the end of haproxy.cfg, which is in the last backend's
-        section. `more`: the sidecars' settings. `modes`: a HAProxy and a sidecar for each, see `_haproxy_for`; clients
-        take them in turn. `zones`: the tasks take them in turn, and so do the sidecars. Sidecars, tasks and commands
-        run `program`, which a test may change later."""
+        """Starts the HAProxies and sidecars for the backends in `names`.
+
+        - `tcp` lists the backends that use TCP mode.
+        - `lines` is appended to haproxy.cfg, and so becomes part of the last backend.
+        - `more` has extra settings for the sidecars.
+        - Each entry of `modes` (see `_haproxy_for`) gets one HAProxy and one sidecar. Requests alternate between the
+          HAProxies.
+        - `zones` are assigned round-robin to the tasks and to the sidecars.
+        - `program` is the shoal binary for sidecars, tasks and commands. A test may change it later."""
         self.program = program
         self.scene, self.zones, self.haproxies, self.sidecars = scene, zones, [], []
         common = merged(CALM, etcd.Cluster(scene).settings() if by_etcd else None)
@@ -164,9 +178,10 @@ class Site:
 
 
 def side_by_side(scene, cases, **options):
-    """`cases`: backend -> function of a Service. Returns their results, or fails naming each case that did."""
+    """Runs the cases concurrently. `cases` maps backend names to functions that take a Service. Returns their results
+    by name, or raises a Failure that lists every failed case."""
     site = Site(scene, list(cases), **options)
-    # A task dies with the thread that has started it, and a pool keeps its threads.
+    # Do not shut the pool down. Tasks are killed when the thread that started them exits (PR_SET_PDEATHSIG).
     pool = concurrent.futures.ThreadPoolExecutor(len(cases))
     runs = {name: pool.submit(Service(site, name).run, case) for name, case in cases.items()}
     failures = [f"{name}: {_describe(run.exception())}" for name, run in runs.items() if run.exception()]

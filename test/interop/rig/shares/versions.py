@@ -1,8 +1,9 @@
-"""Cases in which tasks restart or leave under a rule, and what clients must see. Each takes a Service of services.py.
+"""Defines test cases that check which version serves when tasks restart or stop under a rule of `shoal share`.
 
-A case calls `meanwhile` once, when its rule is set. At that point the running tasks and their start times suggest the
-wrong version, so a sidecar that starts then is right only if the rule's memory reaches it.
-"""
+A rule splits a backend's traffic between versions, and also records which versions were running when it was set. Each
+case takes a Service (see services.py), and calls `meanwhile` once after setting its rule. A test can replace the
+sidecar in that callback. The new sidecar then needs the rule's record, because it would pick the wrong version if it
+judged by the running tasks and their start times."""
 import functools
 import json
 import os
@@ -14,11 +15,12 @@ from rig import check, wait_until
 from rig.shares.visitors import failed, versions_of
 
 REQUESTS = 20
-TO_FIND_TASKS = 3.5  # A new sidecar opens no standby server in its first 3 s.
+TO_FIND_TASKS = 3.5  # In its first 3 s, a new sidecar never falls back to a version at 0%, so tests wait longer.
 
 
 def answers(service):
-    """Sends one request at a time, so that no pause of the machine looks like an overload."""
+    """Sends REQUESTS requests one at a time. Parallel requests could pile up on a busy machine and look like
+    overload."""
     return [service.visit() for _ in range(REQUESTS)]
 
 
@@ -33,12 +35,12 @@ def wait_served_by(service, *versions):
 
 
 def start(service, version, count=1):
-    """Starts tasks that log the rules which they hear, for `set_share`."""
+    """Starts tasks with debug logging, so that `set_share` can see when they receive a rule."""
     return service.start(version, count, more={"log": {"level": "debug"}})
 
 
 def set_share(service, version, percent):
-    """Returns when the tasks know the rule too, since they may have to pass it on to the next sidecar."""
+    """Sets the version's percentage, and waits until the tasks have the rule, so they can pass it to a new sidecar."""
     service.share(version, percent)
     for tasks in service.tasks.values():
         for task in tasks:
@@ -100,7 +102,8 @@ CASES = {"restart": all_restart_and_standby_comes_first, "vacancy": restarted_st
 
 
 def interrupted_by(event, cases):
-    """Returns cases for `side_by_side` that wait for each other in `meanwhile`. There `event(site)` runs once."""
+    """Returns the cases wrapped for services.side_by_side. When all of them have reached their `meanwhile` call,
+    `event(site)` runs once, and then they all continue."""
     barrier = threading.Barrier(len(cases), timeout=90)
 
     def run(case, service):
@@ -113,7 +116,8 @@ def interrupted_by(event, cases):
 
 
 def replace_sidecar(site):
-    """HAProxy restarts too, so its weights tell the next sidecar nothing. That one runs `site.program`."""
+    """Replaces the sidecar with one that runs `site.program`. HAProxy is restarted too, so that the new sidecar cannot
+    infer the traffic split from the servers' weights."""
     def ready():
         return sum(row["state"] in ("serving", "standby") for row in site.sidecar.get("/v1/servers")["servers"])
     tasks = sum(shoal.settings["role"] == "task" and shoal.running() for shoal in site.scene.shoals)

@@ -1,4 +1,4 @@
-"""Clients of one backend that give up after a while, and need the whole answer."""
+"""Sends requests to one backend, singly or at a fixed rate. A request fails if it times out or gets no body."""
 import collections
 import contextlib
 import random
@@ -10,7 +10,8 @@ import time
 from rig import SEED, wait_until
 
 SECONDS_MAX = 300
-Visit = collections.namedtuple("Visit", "sent seconds status worker cookie")  # The status is 0 without a whole answer.
+# A Visit is the result of one request. Its status is 0 if no response body arrived.
+Visit = collections.namedtuple("Visit", "sent seconds status worker cookie")
 
 
 def visit(port, backend, path="/", patience=20, cookie=""):
@@ -28,7 +29,7 @@ def visit(port, backend, path="/", patience=20, cookie=""):
 
 
 def versions_of(visits):
-    """A worker's name begins with its version."""
+    """Counts the responses by version, which is the prefix of the worker's name."""
     return collections.Counter(one.worker.partition("-")[0] for one in visits)
 
 
@@ -37,7 +38,7 @@ def failed(visits):
 
 
 class Visitors:
-    """Calls `ask(path)` so many times a second, whatever becomes of the earlier calls."""
+    """Calls `ask(path)` in the background `rate` times per second, without waiting for earlier calls to finish."""
 
     def __init__(self, ask, rate, paths):
         self.visits, self._sent, self._stop = [], 0, threading.Event()
@@ -50,10 +51,11 @@ class Visitors:
             self._sent += 1
             threading.Thread(target=lambda path: self.visits.append(ask(path)), args=(chance.choice(paths),),
                              daemon=True).start()
-            due = max(due + 1 / rate, time.monotonic())  # A pause of the machine must not overload the workers.
+            # Do not catch up after a delay, because the burst would overload the workers.
+            due = max(due + 1 / rate, time.monotonic())
 
     def next(self, count):
-        """Waits for at least so many that are sent from now on, and returns them."""
+        """Waits until at least `count` requests that were sent after this call have finished, and returns them."""
         begun, before = time.monotonic(), len(self.visits)
 
         def later():
@@ -66,7 +68,7 @@ class Visitors:
         self._thread.join()
 
     def finish(self):
-        """All visits, including those that are in flight now."""
+        """Stops sending, waits for the requests in flight, and returns the results of all requests."""
         self.stop()
         wait_until(lambda: len(self.visits) == self._sent, 60, "the last answers")
         return self.visits

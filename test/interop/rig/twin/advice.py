@@ -1,4 +1,7 @@
-"""What `shoal doctor` says about shoal's side of the twin test, and its patch, applied as an operator would."""
+"""Checks the findings of `shoal doctor` and applies its patch, as part of the twin test.
+
+The twin test compares a HAProxy whose servers shoal manages with one that has static `server` lines. This module acts
+only on the HAProxy that shoal manages."""
 import collections
 import json
 import pathlib
@@ -13,7 +16,7 @@ from rig.twin.table import REPORTED, SAME, SECOND, TASKS, WRITTEN
 
 
 def names(text, keywords):
-    """Whether one of the keywords is quoted in it: in backticks by shoal, in other quotes by HAProxy or a refusal."""
+    """Returns true if any of the keywords appears in `text` within backticks, single quotes or double quotes."""
     quoted = re.findall(r"`([^`]*)`", text) + re.findall(r"""(?<!\w)['"]([\w -]+)\\?['"]""", text)
     return any(re.search(rf"(?<![\w-]){re.escape(keyword)}(?![\w-])", span) for keyword in keywords for span in quoted)
 
@@ -23,7 +26,9 @@ def changes_in(diff):
 
 
 class Advice:
-    """The public methods return faults. `spoil` stands for a wrong patch: it is called when one has been applied."""
+    """Runs `shoal doctor` for one test. Each public method returns a list of error messages.
+
+    The optional callback `spoil` runs after each patch, so that a test can simulate a wrong patch."""
 
     def __init__(self, pair, patience, spoil=None):
         self.pair, self.example, self.patience, self._spoil = pair, pair.example, patience, spoil
@@ -39,7 +44,8 @@ class Advice:
         return done
 
     def _warnings(self):
-        """Without their numbers, and without what the state file does to a server."""
+        """Counts the warnings of `haproxy -c` by their text without digits. Warnings about the state file are
+        omitted."""
         done = self._run("haproxy", "-c", "-f", self._config)
         said = done.stdout + done.stderr
         check(done.returncode == 0, f"HAProxy refuses the file: {said}")
@@ -60,7 +66,7 @@ class Advice:
             eventually(lambda: pair.tasks_known() >= len(pair.tasks), self.patience)
         if pair.way in WRITTEN:
             eventually(lambda: self._config.read_bytes() != before and pair.has_written_template(), self.patience)
-            # The change may have been the old sidecar's last write.
+            # The write that we just saw may have come from the old sidecar, so wait for the new options too.
             eventually(lambda: all(words in self._config.read_text("utf-8") for words in new_options), self.patience)
             eventually(pair.has_loaded_file, self.patience)
         return [f"a new warning: {line}" for line in self._warnings() - warnings]
@@ -70,7 +76,8 @@ class Advice:
         return [f"a second diff: {changes_in(diff)}"] if diff else []
 
     def patch_plain_file(self, keeps_lines=False):
-        """Before anything runs. Then the `server` lines go, whose place the tasks take, unless it `keeps_lines`."""
+        """Patches a haproxy.cfg that was written without shoal, before any process starts. Unless `keeps_lines` is set,
+        it then removes the `server` lines that tasks will replace."""
         words = ("--backend", POOL, "--backend", SECOND, self._config.name)
         faults = self._apply(self._doctor("--diff", *words)) + self._second_diff(*words)
         if not keeps_lines:
@@ -79,7 +86,7 @@ class Advice:
         return faults
 
     def check_findings(self, verdict):
-        """A finding excuses nothing. But it has to be there, or not, as the table says."""
+        """Checks that doctor reports the keyword under test if `verdict` is REPORTED, and does not if it is SAME."""
         example, faults = self.example, []
 
         def is_as_in_the_table():
@@ -97,7 +104,8 @@ class Advice:
         return faults
 
     def patch_running(self, verdict, settle):
-        """`settle` waits for the servers."""
+        """Applies doctor's patch while shoal runs, reloads HAProxy, and checks that nothing is left to fix. `settle` is
+        a function that waits for the servers after the reload."""
         pair, diff = self.pair, self._doctor("--diff")
         is_by_hand = self.example.is_by_hand(pair.way)
         faults = [] if is_by_hand else [f"left to a person: {x}" for x in re.findall(r"by hand: (.*)", diff.stderr)]

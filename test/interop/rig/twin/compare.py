@@ -1,9 +1,12 @@
-"""The twin test: clients cannot tell a server that shoal added from the same server written in haproxy.cfg.
+"""Implements the twin test, which checks that servers added by shoal behave like servers written in haproxy.cfg.
 
-The patch of `shoal doctor --diff` is applied to shoal's side of a `Pair`. Then a script of events runs on both sides,
-and what clients and workers see during and after each event is compared. Every difference is a fault, unless it is the
-very one that a limit of the row describes.
-"""
+A `Pair` has two HAProxies, called sides. The static side has `server` lines. shoal's side gets its servers from shoal,
+and is patched with `shoal doctor --diff`. The same events, such as drains and reloads, run on both sides, and the test
+compares what clients and workers see. Any difference fails the test, unless it matches a documented limitation that the
+example in table.py lists.
+
+A request's outcome is the name of the worker that served it, or else its error status. A key is a number that
+identifies a client, and is the input for hash-based balancing."""
 import collections
 import contextlib
 
@@ -17,22 +20,24 @@ from rig.twin.limits import NO_START, NO_TASKS
 from rig.twin.pair import DRAINING, OUT, SERVING, eventually
 from rig.twin.table import PLAIN, RELOAD, SAME, TASKS
 
-SHARE_TOLERANCE = 4  # Requests of 36. Round robin is off by one or two after a change of weights.
+# A worker's count may differ between the sides by this many of the 36 requests. On each side, round robin is off by one
+# or two after a change of weights.
+SHARE_TOLERANCE = 4
 
 
 def shares_differ(spread, static, shoal):
-    """Of two lists of outcomes."""
+    """Returns true if two lists of outcomes differ by more than the balancing method `spread` allows."""
     ours, theirs = collections.Counter(static), collections.Counter(shoal)
     if spread == "exact":
         return static != shoal
-    if spread == "first":  # Which server is the first depends on the order of the lines.
+    if spread == "first":  # `balance first` depends on the servers' order, so compare only the counts.
         return sorted(ours.values()) != sorted(theirs.values())
     return set(ours) != set(theirs) or spread == "even" and any(
         abs(ours[outcome] - theirs[outcome]) > SHARE_TOLERANCE for outcome in ours)
 
 
 def needless_moves(before, now):
-    """How many keys have moved between two workers that serve both times."""
+    """Counts the keys that changed workers although both their old and their new worker serve in both samples."""
     both = set(before) & set(now)
     return sum(old != new and old in both and new in both for old, new in zip(before, now))
 
@@ -42,9 +47,9 @@ class Twin:
         self.pair, self.example, self.events = pair, pair.example, Events(pair, patience)
         self.advice = Advice(pair, patience, spoil)
         self.bound = {side: observe.BoundClients(side) for side in self.pair.sides}
-        self.history = []  # (step, the static side's outcomes by key, shoal's)
-        self.static_now = {}  # Its last observations.
-        self.idle = []  # Keep-alive clients of shoal's side.
+        self.history = []  # Each entry is (step, the static side's outcomes, the outcomes of shoal's side).
+        self.static_now = {}  # The latest observations of the static side.
+        self.idle = []  # The idle keep-alive clients that are connected to shoal's side.
         self.faults, self.has_differed = [], False
 
     def note(self, difference):
@@ -59,7 +64,7 @@ class Twin:
         self.note(f"{step}: {what}: static {static}, shoal {shoal}")
 
     def note_outcomes(self, step, further):
-        """Those that only shoal's side has, each by itself."""
+        """Records a separate difference for each outcome in `further`, which occurred only on shoal's side."""
         for outcome in sorted(further):
             event = self.events.last.get(outcome)
             self.note(f"{step}: requests " + (f"reach {outcome} after `{event}`" if event else f"get {outcome}"))
@@ -70,12 +75,14 @@ class Twin:
                 self.differ(step, what, sorted(static[what] - shoal[what]), sorted(shoal[what] - static[what]))
 
     def _can_measure_capacity(self):
-        """A full backend of newer HAProxys may give requests to the server that was idle last, even if it drains."""
+        """Returns true if the example uses parallel requests and the result is predictable. From HAProxy 3.0 on, a full
+        backend may send requests to the server that was most recently idle, even if that server is draining."""
         return self.example.parallel and (VERSION < (3, 0) or DRAINING not in self.events.expected.values())
 
     def _observe(self, side):
-        """Again if shoal has reloaded its HAProxy meanwhile."""
-        if SERVING not in side.states().values():  # Each request would wait in the hold.
+        """Returns (observations, outcomes of new clients). Starts over if HAProxy was reloaded in the meantime."""
+        # If no server is up, send only one request, because shoal makes each request wait for a server.
+        if SERVING not in side.states().values():
             outcome = observe.ask(side).outcome
             return collections.defaultdict(set, status={outcome}), [outcome]
         for _ in range(5):
@@ -110,13 +117,14 @@ class Twin:
         self.compare(step, *({"affinity of new clients": bound.observe()} for bound in self.bound.values()))
 
     def _compare_keys(self, step, static, shoal):
-        """The sides may hash differently, but no key may move for shoal in a way in which none does for the twin."""
+        """Checks that keys keep their worker on shoal's side if they all did on the static side. The assignments
+        themselves are not compared, because the two sides may hash differently."""
         for earlier, static_then, shoal_then in self.history[-1:]:
             if not needless_moves(static_then, static) and (moved := needless_moves(shoal_then, shoal)):
                 self.differ(step, f"keys moved since `{earlier}`", 0, f"{moved} of {len(shoal)}")
 
     def _reached(self, side):
-        """The tasks' workers that get new clients on that side."""
+        """Returns the names of the tasks that served new clients on this side in the latest sample."""
         return set(self.history[-1][1 + self.pair.sides.index(side)]) & set(TASKS)
 
     def _connect_lasting_clients(self):
@@ -125,11 +133,16 @@ class Twin:
         self.idle = idle_clients(self.pair.shoal, self.bound[self.pair.shoal].clients.values())
 
     def _wake(self, step, clients):
-        """Idle clients must be served like the static side's new ones. Its idle ones are no measure: an old process
-        knows nothing of later events. Nor does it check, so a worker that has died since is met by chance."""
+        """Sends a request on each idle connection to shoal's side, and expects the service that new clients get on the
+        static side.
+
+        The static side's own idle clients would be a bad reference, because they stay with an old HAProxy process that
+        misses all events after the reload. No requests are sent while a worker is dead, because an old process runs no
+        health checks and might pick that worker."""
         pair, answers = self.pair, {}
         has_dead = self.example.sick_state == "closed" and any(worker.is_sick for worker in pair.farm.workers.values())
-        if not has_dead and SERVING in pair.shoal.states().values():  # Without servers each would wait in the hold.
+        # If no server were up, each request would wait for one.
+        if not has_dead and SERVING in pair.shoal.states().values():
             with pair.farm.without(set(TASKS) - set(pair.tasks)):
                 answers = {client: client.ask() for client in clients}
         for client in clients:
@@ -143,20 +156,22 @@ class Twin:
                 self.differ(step, "worker of an idle client", workers[client.key], answer.outcome)
 
     def _apply(self, side, event, name):
-        """What is seen while it happens: (the watch, observations right at a reload)."""
+        """Applies the event to one side. Returns a Watch with the requests sent during the event, and the observations
+        made immediately after a reload."""
         at_once = {}
         clients = {worker: client for worker, client in self.bound[side].clients.items() if worker != name}
-        # Where load has a say, which key moves among so many clients is chance.
+        # Track keys only if the hash alone picks the server. If load also matters, keys move at random.
         is_by_key = self.example.spread in ("hash", "exact") and not self.example.parallel
         if is_by_key and event in ("reload", "restart-sidecar", "cut", "heal"):
             outcomes = self.history[-1][1 + self.pair.sides.index(side)]
             clients = {worker: (2 + key, None) for key, worker in enumerate(outcomes)}
         if self.example.sticky == "table" and (event == "reload" or self.pair.way == RELOAD):
-            clients = {}  # The new process learns the table a moment after its start.
+            clients = {}  # Sticky clients may move, because a new process gets the stick table only after a moment.
         if event in ("stop", "restart"):
             self.events.is_awaited = name in self._reached(side) and self.events.streams[side].begin_request(name)
         watch = observe.Watch(side, clients)
-        # Requests would count against the capacity; and which of them meet a worker that has just failed is chance.
+        # Send no background requests if they would distort the capacity measurement, or if they could randomly hit a
+        # worker that has just failed.
         is_quiet = event in ("fail", "wait") or event == "reload" and self.example.parallel
         with contextlib.nullcontext() if is_quiet else watch:
             self.events.apply(side, event, name)
@@ -177,11 +192,13 @@ class Twin:
         self.compare(text, *(streams.observe() for streams in self.events.streams.values()))
         if name in self.events.ended_early:
             self.note(f"{text}: the worker was stopped with a request in flight")
-        # An old process closes a connection after one answer, so some clients are kept for later.
+        # An old HAProxy process closes a connection after one response, so save some idle clients for later steps.
         self._wake(text, earlier + ([self.idle.pop()] if sum(client.key == 1 for client in self.idle) > 2 else []))
-        # Which of the possible outcomes a request gets during an event is chance, so only further ones count.
+        # During an event, a request may get any outcome seen before or after it. Only other outcomes are errors.
         possible = {*self.history[-2][1], *self.history[-1][1]}
-        if event != "start-sick":  # The static line was there before, and known to be down.
+        # Also allow what the static side saw, except when a task starts unhealthy. The static side has had that server
+        # all along, so it is no reference for a new server.
+        if event != "start-sick":
             possible |= ours.outcomes
         if self.example.spread == "first":
             possible |= {worker for worker, state in self.events.expected.items() if state != OUT} | {name}
@@ -199,7 +216,7 @@ class Twin:
             self.faults.append(f"of {' or '.join(self.example.causes)} the sidecar says: {said}")
 
     def stages(self, script):
-        """Runs it, and pauses after each stage with the stage's name, so that the caller can look at `faults`."""
+        """Runs the script, and yields each stage's name when it is done, so that the caller can inspect `faults`."""
         pair, events, verdict = self.pair, self.events, self.example.verdict(self.pair.way)
         if pair.way == PLAIN:
             self.faults += self.advice.patch_plain_file()
@@ -211,7 +228,7 @@ class Twin:
         events.settle(pair.shoal) if verdict == SAME else eventually(pair.has_answered_tasks, events.patience)
         self.faults += self.advice.check_findings(verdict)
         yield "findings"
-        if pair.sidecar.binary == SHOAL:  # The released programs write no patch.
+        if pair.sidecar.binary == SHOAL:  # The binaries of earlier releases cannot write a patch.
             self.faults += self.advice.patch_running(verdict, lambda: events.settle(pair.shoal))
         if self.example.is_by_hand(pair.way) and not pair.shoal.servers():
             self.note(NO_TASKS)

@@ -1,7 +1,7 @@
-"""The events of the twin test: what each means for either HAProxy, and scripts of them from a seed.
+"""Generates the events of the twin test and applies them to its two HAProxies, which are called sides.
 
-A script is text: `drain a, reload, ready a`. It begins with the tasks of FIRST_TASKS running.
-"""
+The static side has `server` lines, and shoal manages the servers of the other side. Both should react alike to each
+event. A script lists events, as in `drain a, reload, ready a`, and begins with the tasks in FIRST_TASKS running."""
 import random
 import signal
 import time
@@ -12,16 +12,17 @@ from rig.twin.pair import DRAINING, OUT, SERVING, eventually, state_of
 from rig.twin.table import RELOAD, TASKS
 
 FIRST_TASKS = "abc"
-# Event -> the state in which it leaves the worker's server, and the event that undoes it.
+# Maps each event that takes a server out to (the server's resulting state, the event that undoes it).
 TAKES_OUT = {"stop": (OUT, "start"), "drain": (DRAINING, "ready"), "maint": (OUT, "ready"), "fail": (OUT, "recover"),
              "hand-maint": (OUT, "hand-ready"), "hand-drain": (DRAINING, "hand-ready")}
 
 
 def random_script(seed, count, first="", never=()):
-    """The events of `first`, and so many more. In these two workers always serve, each other one is out for one reason
-    only, and every third event is a reload."""
+    """Returns the script `first` followed by `count` random events, of which every third is a reload. The random events
+    leave at least two workers serving, and never take out a worker that is already out."""
     chance, events = random.Random(seed), list(filter(None, first.split(", ")))
-    undo = {name: "start" for name in TASKS if name not in FIRST_TASKS}  # Worker -> the event that brings it back.
+    # `undo` maps each worker that is out to the event that brings it back.
+    undo = {name: "start" for name in TASKS if name not in FIRST_TASKS}
 
     def note(event, name):
         if event in TAKES_OUT or event == "start-sick":
@@ -43,18 +44,18 @@ def random_script(seed, count, first="", never=()):
 
 
 class Events:
-    """Applies events to one side after the other, and knows the state that the static servers are to have."""
+    """Applies events to either side, and tracks the expected state of each server."""
 
     def __init__(self, pair, patience):
-        self.pair, self.patience = pair, patience  # Seconds that shoal has to follow an event.
+        self.pair, self.patience = pair, patience  # `patience` is how many seconds shoal may take to react to an event.
         self.expected = {name: SERVING if name in FIRST_TASKS else OUT for name in TASKS}
-        self.last = {}  # Worker -> its last event.
+        self.last = {}  # Maps each worker to its latest event.
         self.streams = {side: Streams(side) for side in pair.sides}
-        self.is_awaited = False  # The task that is to stop has a request in flight.
-        self.ended_early = set()  # Tasks that did not wait for it.
+        self.is_awaited = False  # True if the task that is about to stop has a request in flight.
+        self.ended_early = set()  # The tasks that stopped their worker while a request was in flight.
 
     def apply(self, side, event, name=""):
-        """The static side comes first."""
+        """Applies one event to one side. Call this for the static side first, because that updates `expected`."""
         pair = self.pair
         if event == "restart":
             self.apply(side, "stop", name)
@@ -65,7 +66,7 @@ class Events:
                 draining = [name for name, state in self.expected.items() if state == DRAINING]
                 eventually(lambda: pair.is_file_current(serving, draining), self.patience)
             side.reload()
-        elif event == "wait":  # So many seconds, for a timer of HAProxy's.
+        elif event == "wait":  # `wait N` sleeps for N seconds, to let one of HAProxy's timers expire.
             time.sleep(int(name) if side is pair.shoal else 0)
         elif side is pair.static:
             self._on_static(event, name)
@@ -77,7 +78,7 @@ class Events:
         if not name:
             return
         worker, self.last[name] = pair.farm.workers[name], event
-        if event == "stop":  # Gracefully.
+        if event == "stop":  # Imitate a graceful stop by draining the server first.
             pair.static.by_hand("set server {} state drain", name)
             self.streams[pair.static].finish({name})
         if event in ("fail", "recover"):
@@ -96,7 +97,8 @@ class Events:
         pair = self.pair
         if event in ("start", "start-sick"):
             pair.start_task(name)
-            if event == "start-sick":  # Out is also what a server is that has not been added yet.
+            # Wait until the server has been added and enabled, because a missing server would also count as OUT.
+            if event == "start-sick":
                 eventually(lambda: any(not row.admin & 1 for row in pair.shoal.rows_of(name)), self.patience)
         elif event == "stop":
             self._stop_task(name)
@@ -106,16 +108,17 @@ class Events:
             if event == "maint":
                 eventually(lambda: all(state_of(row) == OUT for row in pair.shoal.rows_of(name)), self.patience)
         elif event.startswith("hand-"):
-            eventually(pair.has_loaded_file, self.patience)  # A reload that is under way would undo it.
-            if not pair.shoal.state_file or pair.way == RELOAD:  # Only the file keeps it, or shoal reloads for it.
+            eventually(pair.has_loaded_file, self.patience)  # A pending reload would undo the command.
+            # In these setups, a manual state must reach the generated haproxy.cfg to survive the next reload.
+            if not pair.shoal.state_file or pair.way == RELOAD:
                 pair.withdrawn.add(name) if event == "hand-maint" else pair.withdrawn.discard(name)
-            # Of a restarted task's servers, the one that is not waiting to be deleted.
+            # A restarted task has two servers. Pick the new one by its weight, as the old one only awaits deletion.
             for row in sorted(pair.shoal.rows_of(name), key=lambda row: -row.weight)[:1]:
                 pair.shoal.by_hand(f"set server {{}} state {event.removeprefix('hand-')}", row.name)
         elif event == "restart-sidecar":
             pair.restart_sidecar()
             self._wait_for_tasks()
-        elif event == "cut":  # The new sidecar hears from no task.
+        elif event == "cut":  # Simulate a gossip outage by freezing all tasks before a new sidecar starts.
             pair.restart_sidecar(meanwhile=lambda: self._signal_tasks(signal.SIGSTOP))
         elif event == "heal":
             self._signal_tasks(signal.SIGCONT)
@@ -145,7 +148,8 @@ class Events:
                    for name, state in side.states().items()) and side.serves_second()
 
     def settle(self, side):
-        """The static side has to get there. If shoal's does not, the comparison will say what that does to clients."""
+        """Waits until the side's servers have their expected states. A timeout is an error only on the static side. On
+        shoal's side, the comparison that follows reports the effect on clients."""
         try:
             wait_until(lambda: self._has_settled(side), 30 if side is self.pair.static else self.patience,
                        f"{side.name}'s servers to be {self.expected}", every=0.02)

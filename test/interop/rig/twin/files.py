@@ -1,23 +1,23 @@
-"""The haproxy.cfg of either side of the twin test. A seed orders its lines and chooses what `default-server` supplies,
-for both alike.
+"""Generates haproxy.cfg for the twin test, which compares a HAProxy that has static `server` lines with one that shoal
+manages. A random seed picks the order of the lines and the options that go on `default-server`, equally for both.
 
-The static side has nothing else of shoal's and is never patched. Where a patch changes the behaviour on purpose, that
-side has the change from the start: RETRIES, GUARD and LAST_TRY here, and a row's `intended`.
-"""
+Only the managed HAProxy's file is patched by `shoal doctor`. Where the patch deliberately changes behaviour, the static
+file has the same change from the start. Those changes are RETRIES, GUARD, LAST_TRY and `Example.intended`."""
 import random
 import re
 
 from rig import POOL, ROOT, check
 from rig.twin.table import DEFAULT_SERVER, FILE, INHERIT, PLAIN, RELOAD, SECOND, SLOTS, TASKS
 
-SECOND_TASK = "o"  # The one task of the second backend.
-# Quick checks, and the pool that shoal's default options ask for. An example's own words replace them.
+SECOND_TASK = "o"  # This is the name of the second backend's only task.
+# These options give fast health checks, and the same connection pool as shoal's default options. The example under test
+# can override each of them.
 BASE_OPTIONS = ("check", "inter 300ms", "fastinter 100ms", "downinter 100ms", "rise 1", "fall 3",
                 "pool-max-conn -1", "pool-purge-delay 5s")
-# No timer may decide a comparison on a busy machine.
+# The timeouts are long so that none expires on a busy machine and causes a false difference.
 TIMEOUTS = ("timeout queue 30s", "timeout check 10s", "timeout connect 10s")
 IDLE_TIMERS = r"(?m)^( *(hard-stop-after|timeout (client|http-keep-alive|http-request))) \S+"
-# Workers and clients see how often they have run, and in which order.
+# These rules add headers, from which workers and clients can see how often and in which order the rules ran.
 RULES = ("http-request add-header x-rule first", "http-request add-header x-rule second",
          "http-response add-header x-rule third")
 PLAIN_RULES = (*RULES, "http-request allow unless { path_beg /admin }", "option forwardfor")
@@ -70,10 +70,12 @@ class Files:
         self.example, self.way, self.farm = example, way, farm
         chance, own = random.Random(seed), example.server.split()
         base = [option for option in BASE_OPTIONS if option.split()[0] not in own + example.without.split()]
-        if "ssl" in own or "check-ssl" in own:  # A check has only `inter` for its handshake, whatever the timeouts are.
+        # A check's TLS handshake must finish within `inter`, whatever the timeouts are.
+        if "ssl" in own or "check-ssl" in own:
             base = [option.replace("inter 300ms", "inter 2s") for option in base]
         self.base = " ".join(base)
-        # Place -> words: on each server's line, or on a `default-server` line in `defaults` or in the backend.
+        # Maps each location to the server options that go there. "line" is each `server` line. The others are
+        # `default-server` lines at the top or bottom of the backend, or in the `defaults` section.
         self.words = {"line": [], "top": [], "bottom": [], "defaults": []}
         places = ["top", "bottom", "defaults"] if example.mode == "http" else ["top", "bottom"]
         for words in filter(None, [*base, example.server]):
@@ -88,13 +90,14 @@ class Files:
         if example.mode == "http":
             self.rules += PLAIN_RULES if way == PLAIN else RULES
         chance.shuffle(self.rules)
-        self.order = chance.sample(range(3), 3) if way == PLAIN else None  # Of rules, the row's lines and servers.
+        # This is the order of the backend's three blocks: its rules, the example's own lines, and its servers.
+        self.order = chance.sample(range(3), 3) if way == PLAIN else None
 
     def _default_server(self, place):
         return [f"default-server {' '.join(self.words[place])}"] if self.words[place] else []
 
     def _servers(self, is_static):
-        """Those of the first backend, and those of the second."""
+        """Returns the lines that declare servers, as one list for each of the two backends."""
         example, workers = self.example, self.farm.workers
         if is_static or self.way == PLAIN:
             weights = [f"weight {weight}" for weight in example.weights] or [""] * len(TASKS)
@@ -114,7 +117,8 @@ class Files:
         return f"{text}{own}\ndefaults rest{PLAIN_DEFAULTS}"
 
     def text(self, shipped, is_static, state_file):
-        """`shipped`: packaging/haproxy.cfg with both backends."""
+        """Returns one HAProxy's configuration. `shipped` is the text of packaging/haproxy.cfg with both backends
+        added."""
         example = self.example
         text = re.sub(IDLE_TIMERS, r"\1 5m", self._plain() if self.way == PLAIN else shipped)
         global_lines, top = ["nbthread 1", "localpeer local"], [*TIMEOUTS, *self._default_server("top")]

@@ -1,4 +1,4 @@
-"""The keywords of the installed HAProxy, from its own lists."""
+"""Lists the configuration keywords of the installed HAProxy, using `haproxy -dKcfg` and HAProxy's manual."""
 import gzip
 import os
 import re
@@ -12,7 +12,7 @@ def haproxy(*words):
 
 
 def _version():
-    """(0, 0) without a HAProxy."""
+    """Returns HAProxy's (major, minor) version, or (0, 0) if it is not installed."""
     try:
         return tuple(map(int, re.search(r"(\d+)\.(\d+)", haproxy("-v")).groups()))
     except FileNotFoundError:
@@ -27,21 +27,22 @@ def _dump():
 
 
 def of_servers():
-    """The program lists them all."""
+    """Returns all keywords of a `server` line."""
     return set(re.findall(r"(?m)^\s+server <name> <addr> (\S+)", _dump()))
 
 
 def of_backends():
-    """The program lists only some options, and none of the older keywords such as `balance` or `retries`. These come
-    from the manual in the same package, where that is installed."""
+    """Returns the keywords of a backend. `haproxy -dKcfg` omits some options and all older keywords, such as `balance`
+    and `retries`, so those are read from the manual if it is installed."""
     found = set(re.findall(r"(?m)^\s+(option \S+) \[.* BE ", _dump()))
     if not os.path.exists(MANUAL):
         return found
     with gzip.open(MANUAL, "rt", encoding="utf-8", errors="replace") as f:
         matrix, _, reference = f.read().rpartition("4.1. Proxy keywords matrix")[2].partition("4.2. Alphabetically")
-    # The keyword, remarks in parentheses, and a mark each for defaults, frontend, listen and backend.
+    # A row of the manual's keyword matrix has the keyword, optional remarks in parentheses, and an X or a dash for each
+    # of defaults, frontend, listen and backend.
     found.update(re.findall(r"(?m)^([a-z][a-z0-9 -]*?)\s*(?:\(.*\))?\s+[X-](?: \(!\))?\s+[X-]\s+[X-]\s+X\s*$", matrix))
-    # The matrix forgets a few that have an entry.
+    # The matrix omits a few keywords, so also scan the manual's alphabetical reference.
     heading = ""
     for line in reference.partition("\n5. Bind and server options")[0].splitlines():
         if re.match(r"[a-z]", line):

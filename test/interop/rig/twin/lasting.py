@@ -1,4 +1,7 @@
-"""Connections of the twin test that last across events: websockets, requests in flight and idle keep-alive clients."""
+"""Keeps WebSockets, requests in flight and idle keep-alive connections open across events such as drains and reloads.
+
+The twin test checks that they survive equally well on two HAProxies ("sides"), of which one has static servers and the
+other is managed by shoal."""
 import contextlib
 import select
 import threading
@@ -13,13 +16,14 @@ IDLE_CLIENTS = 4
 
 
 class Websocket:
-    """`worker` is None if it did not come about."""
+    """A WebSocket through HAProxy. `worker` names the worker that accepted it, or is None if the upgrade failed."""
 
     def __init__(self, side):
         self._client = Client(side, new_key())
         self._client.send("echo", headers=UPGRADE)
         self.worker = None
-        # These workers have no websockets over HTTP/2. HAProxy 3.0 then closes, where others answer with an error.
+        # The test workers do not support WebSockets over HTTP/2. HAProxy 3.0 then closes the connection, whereas other
+        # versions return an error status.
         with contextlib.suppress(*([ConnectionError] if "h2" in side.example.server else [])):
             response = self._client.http.getresponse()
             self.worker = response.getheader("x-worker") if response.status == 101 else None
@@ -35,7 +39,7 @@ class Websocket:
 
 
 class Post:
-    """A request that its worker holds, and that no retry may save."""
+    """A request that the worker does not answer until `close`. It is a POST so that no retry can hide its failure."""
 
     def __init__(self, side):
         key, self._outcome = new_key(), None
@@ -70,19 +74,21 @@ def one_for_each(kind, side, workers):
 
 
 class Streams:
-    """The websockets and the requests in flight of one side."""
+    """Tracks the open WebSockets and the requests in flight on one HAProxy."""
 
     def __init__(self, side):
         self.side, self._open, self._cut = side, [], []
 
     def renew_websockets(self, workers):
-        """All in one process of HAProxy: the sidecar follows only four old ones."""
+        """Closes all connections and opens a new WebSocket to each of `workers`. This keeps them in a single HAProxy
+        process, because the sidecar tracks at most four old processes."""
         self.finish(self.side.farm.workers)
         if not self.side.example.counts_connections:
             self._open = one_for_each(Websocket, self.side, workers)
 
     def begin_request(self, worker):
-        """Whether it is in flight. A worker takes those of an HTTP/2 connection one by one, so none is held there."""
+        """Tries to leave a POST in flight at the worker, and returns true on success. It does nothing with HTTP/2,
+        where a waiting request would block the others on the test worker's connection."""
         posts = [] if "h2" in self.side.example.server else one_for_each(Post, self.side, {worker})
         self._open += posts
         return bool(posts)
@@ -95,7 +101,7 @@ class Streams:
             self._open.remove(connection)
 
     def observe(self):
-        """The workers whose connections were cut since the last call."""
+        """Returns the workers whose WebSockets or requests were broken since the previous call."""
         self.finish({one.worker for one in self._open if not one.works()})
         cut, self._cut = self._cut, []
         return {f"{what} that were cut": {one.worker for one in cut if isinstance(one, kind)}
@@ -103,7 +109,8 @@ class Streams:
 
 
 def idle_clients(side, bound):
-    """Each has had one answer. In TCP mode it would be tied to its worker, as a websocket is."""
+    """Returns keep-alive clients that have each completed one request. Returns none in TCP mode, where a connection is
+    tied to its worker just as a WebSocket is."""
     if side.example.mode != "http":
         return []
     clients = [Client(side, *client) for client in bound] + [Client(side) for _ in range(IDLE_CLIENTS)]

@@ -1,4 +1,7 @@
-"""All that excuses a difference in the twin test: limits that the manual states. A row of the table names its own."""
+"""Lists the documented ways in which servers that shoal manages differ from static `server` lines.
+
+The twin test compares the two kinds of server. It tolerates a difference only if the example in table.py lists the
+matching Limit."""
 import enum
 import re
 
@@ -12,8 +15,12 @@ NO_TASKS = "start: the sidecar refuses the tasks"
 
 @enum.unique
 class Limit(enum.Enum):
-    """The section, words in it, and the whole text of the difference. If a worker stays in rotation by it, also the
-    event that should have taken it out."""
+    """A documented limitation. Each value consists of:
+
+    - the section of the manual that describes the limitation,
+    - a quotation from that section,
+    - a regular expression for the whole message with which the test reports the difference,
+    - optionally, an event that fails to take a server out of rotation because of the limitation."""
     RESERVED_OPTION = OPTIONS, "and refuses: - `weight`, `id`", NO_START
     FILE_ONLY_OPTION = OPTIONS, "Keywords that `add server` rejects", NO_START
     NEEDS_SLOTS = "reference/slots.md", "Without slots its tasks are refused", NO_TASKS

@@ -1,8 +1,8 @@
-"""What clients and workers see of one HAProxy of the twin test.
+"""Measures what clients and workers see through one HAProxy, which is called a side.
 
-Each observation is a plain value that is equal on both sides if they behave alike, whatever the speed of the machine.
-An outcome is the name of the worker that answered with 200, or else the status.
-"""
+The twin test compares a side that has static servers with a side that shoal manages. Each observation is a plain value
+that is equal on both sides if they behave alike, however slow the machine is. A request's outcome is the name of the
+worker that responded with 200, or else the status."""
 import collections
 import http.client
 import itertools
@@ -14,14 +14,15 @@ from rig import wait_until
 from rig.twin.pair import OUT, eventually
 from rig.twin.table import SECOND
 
-CLIENTS, ROUNDS = 5, 6  # More clients than workers, so that some worker gets two new connections.
-KEYS = 72               # That one of four workers gets none of them by chance: once in a thousand million.
+CLIENTS, ROUNDS = 5, 6  # There are more clients than workers, so at least two clients start at the same worker.
+KEYS = 72  # With 72 distinct clients, the chance that any of four workers gets none is about 4 in a billion.
 Answer = collections.namedtuple("Answer", "outcome cookie body")
 _ids = itertools.count()
 
 
 class Client:
-    """One kept connection. The key is in the path, a parameter, a header and the source address."""
+    """A client with one keep-alive connection. `key` identifies the client in the path, a query parameter, a header and
+    the source address, so that HAProxy can hash or stick on any of them."""
 
     def __init__(self, side, key=1, cookie=None, port=None):
         self.key, self.cookie, self.request_id = key, cookie, None
@@ -61,7 +62,7 @@ class Client:
 
 
 def ask(side, key=1, cookie=None, **more):
-    """On a connection of its own."""
+    """Sends one request on a new connection."""
     with Client(side, key, cookie) as client:
         return client.ask(**more)
 
@@ -71,7 +72,7 @@ def new_key():
 
 
 def described(answers):
-    """Their statuses, and their connections and headers as the workers saw them."""
+    """Returns the responses' statuses, and the connection properties and headers that the workers reported."""
     return {"status": {"200" if answer.outcome == answer.body.get("worker") else answer.outcome for answer in answers},
             "connection": {f"{name}={value}" for one in answers for name, value in one.body.get("seen", {}).items()}}
 
@@ -87,17 +88,20 @@ def second_backend(side):
 
 
 def traffic(side, is_fresh):
-    """Clients that keep their connections, one after the other: the connections as workers see them, and their reuse.
-    Whether a connection that suits one client alone is kept depends on what is in the pool, unless that `is_fresh`."""
+    """Runs several keep-alive clients in sequence. Returns what the workers saw, and how HAProxy reused connections.
+
+    `is_fresh` means that HAProxy's connection pool is still empty. Some kinds of reuse are reported only then, because
+    whether HAProxy keeps a client-specific connection depends on what the pool already contains."""
     answers, is_shared = [], False
     for _ in range(CLIENTS):
-        own_requests = collections.Counter()  # On each connection to a worker.
+        own_requests = collections.Counter()  # Counts this client's requests on each connection to a worker.
         with Client(side) as client:
             for _ in range(ROUNDS):
                 answers.append(client.ask())
                 if link := answers[-1].body:
                     own_requests[link["connection"]] += 1
-                    # Earlier clients count too: HAProxy 3.2 goes through a large pool before it repeats a connection.
+                    # Any earlier use of the connection counts as sharing, even from before this call, because HAProxy
+                    # 3.2 cycles through a large pool before it uses a connection again.
                     is_shared |= link["requests"] > own_requests[link["connection"]]
     found = described(answers)
     is_even = side.example.spread == "even"
@@ -105,20 +109,22 @@ def traffic(side, is_fresh):
     reuse = {"of connections": is_fresh and any(answer.body.get("requests", 0) > 1 for answer in answers),
              "by another client": is_even and is_for_all and is_shared,
              "of a client's worker": is_even and len({answer.outcome for answer in answers[-ROUNDS:]}) == 1}
-    if {"http=1", "tickets=True"} <= found["connection"]:  # Without a ticket it would depend on the worker's cache.
+    # Test TLS resumption only with session tickets. Without them, the result would depend on the worker's cache.
+    if {"http=1", "tickets=True"} <= found["connection"]:
         reuse["of TLS sessions"] = any(ask(side, action="close").body.get("resumed") for _ in range(CLIENTS * ROUNDS))
     return {**found, "reuse": {what for what, is_so in reuse.items() if is_so}}
 
 
 def new_clients(side):
-    """The outcome for each key. The keys are the same each time, unless HAProxy would remember them."""
+    """Sends one request for each of many keys, and returns the outcomes. Every call uses the same keys, unless a stick
+    table would remember them."""
     count = KEYS // 2 if side.example.spread == "even" else KEYS
     keys = [new_key() if side.example.sticky == "table" else key for key in range(2, 2 + count)]
     return [ask(side, key).outcome for key in keys]
 
 
 def checks(side, patience):
-    """What the HTTP checks look like to the workers that get any."""
+    """Returns the properties of HAProxy's HTTP health checks, as the workers saw them."""
     if "/health/" not in side.example.backend or "check_port" in side.example.server:
         return set()
     wanted = [(side.name, name) for name, state in side.states().items() if state != OUT]
@@ -127,13 +133,15 @@ def checks(side, patience):
 
 
 def retries(side):
-    """For requests that workers drop or refuse: the status, how often each ran, and whether on several workers."""
+    """Sends requests that the workers drop or answer with 503. Returns, for each request, its final status, the number
+    of attempts, and whether they reached different workers."""
     found = set()
     for action, method in itertools.product(("drop", "busy"), ("GET", "POST")):
         request_id = f"r{next(_ids)}"
         outcome = ask(side, action=action, method=method, request_id=request_id).outcome
         if outcome == "no answer" and side.example.mode == "http":
-            outcome = "502"  # HAProxy hangs up instead if the connection to the worker happened to come from its pool.
+            # HAProxy closes the client's connection instead of sending 502 if the failed connection was a reused one.
+            outcome = "502"
         runs = side.farm.runs[request_id]
         where = " on several workers" if side.example.spread == "even" and len(set(runs)) > 1 else ""
         found.add(f"{method} {action}: {outcome} after {len(runs)} runs{where}")
@@ -141,7 +149,8 @@ def retries(side):
 
 
 def capacity(side):
-    """Parallel requests that workers hold: how many run at once, how many wait in a queue, how all of them end."""
+    """Sends parallel requests that block in the workers. Returns how many ran at once, how many were queued, and their
+    final statuses."""
     key, request_id = new_key(), f"r{next(_ids)}"
     gate = side.farm.gates[f"k{key}"] = threading.Event()
     clients = [Client(side, key) for _ in range(side.example.parallel)]
@@ -149,7 +158,7 @@ def capacity(side):
         client.send("hold", request_id=request_id)
 
     def count():
-        # A request moves from the queue to a worker or to its answer, so in this order none is counted twice.
+        # Read the queue last, so that a request that leaves the queue meanwhile is not counted twice.
         running = len(side.farm.runs[request_id])
         answered = len(select.select([client.http.sock for client in clients], [], [], 0)[0])
         queued = side.queued()
@@ -165,10 +174,10 @@ def capacity(side):
 
 
 class BoundClients:
-    """For each worker a client that a cookie or a stick table binds to it."""
+    """Keeps one sticky client for each worker, bound to it by a cookie or a stick table."""
 
     def __init__(self, side):
-        self.side, self.clients = side, {}  # Worker -> (key, cookie)
+        self.side, self.clients = side, {}  # `clients` maps each worker to its client's (key, cookie).
 
     def bind(self, workers):
         for _ in range(KEYS):
@@ -182,11 +191,11 @@ class BoundClients:
                 self.clients[answer.outcome] = key, answer.cookie
 
     def observe(self):
-        """Who is still with their worker. The others are forgotten."""
+        """Reports for each client whether it still reaches its worker, and forgets the clients that have moved."""
         found = set()
         for worker, (key, cookie) in list(self.clients.items()):
             outcomes = {ask(self.side, key, cookie).outcome}
-            if outcomes == {worker}:  # Not by chance?
+            if outcomes == {worker}:  # Repeat the request to rule out a coincidence.
                 outcomes = {ask(self.side, key, cookie).outcome for _ in range(3)}
             failures = sorted(outcomes - set(self.side.farm.workers))
             found.add(" ".join([f"{worker}'s client", "stays" if outcomes == {worker} else "moves", *failures]))
@@ -196,10 +205,10 @@ class BoundClients:
 
 
 class Watch:
-    """Requests all through an event, and what became of them."""
+    """Sends requests in the background during a `with` block, and records their outcomes."""
 
     def __init__(self, side, bound):
-        """`bound`: worker -> (key, cookie) of clients that have no reason to move."""
+        """`bound` maps workers to the (key, cookie) of a sticky client that is expected to stay with that worker."""
         self.outcomes, self.of_second, self.moved, self._done = set(), set(), set(), threading.Event()
         self._threads = [threading.Thread(target=self._run, args=(side, worker, client), daemon=True)
                          for worker, client in [(None, None), *bound.items()]]

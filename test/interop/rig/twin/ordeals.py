@@ -1,8 +1,8 @@
-"""The twin test's rule that the patched file is nowhere worse than the original.
+"""Checks that the patch from `shoal doctor --diff` never makes a haproxy.cfg behave worse than the original.
 
-Each ordeal puts one side of a `Pair` with a `WholeFile` into trouble, and returns the harms that its clients or its
-operator see. A harm that only shoal's side has is a fault, and nothing excuses it.
-"""
+Two HAProxies, called sides, share the same workers. The static side runs the original file, and shoal's side runs the
+patched file. An ordeal is a method of Trial that stresses one side and returns the problems ("harms") that clients or
+operators would see. The test fails on any problem that occurs only on shoal's side."""
 import contextlib
 import csv
 import pathlib
@@ -30,7 +30,7 @@ class Visitor(Client):
         self._host, self._uses_tls = host, uses_tls
 
     def visit(self):
-        """Returns the outcome, and what the worker and the client saw."""
+        """Sends a request. Returns the worker's name or the error status, and what the worker and the client saw."""
         if self.http.sock and select.select([self.http.sock], [], [], 0)[0]:
             self.http.close()
         if not self.http.sock and self._uses_tls:
@@ -43,10 +43,10 @@ class Visitor(Client):
 
 
 class Trial:
-    """Both HAProxies with one whole file, and the ordeals. Each leaves the tasks of the first backend serving."""
+    """Runs ordeals against both HAProxies. Each ordeal must leave the tasks a, b and c serving when it ends."""
 
     def __init__(self, scene, traits, binary, keeps_lines=False):
-        """With `keeps_lines`, shoal's side also keeps its `server` lines, and no task starts."""
+        """Starts both sides. With `keeps_lines`, shoal's side keeps its `server` lines and no task is started."""
         self.file = WholeFile(traits)
         self.pair = pair = Pair(scene, EXAMPLES["shipped"], PLAIN, binary, self.file)
         self.farm = pair.farm
@@ -60,7 +60,7 @@ class Trial:
             self._wait_until_serving(side)
 
     def run(self, ordeals):
-        """Returns the faults."""
+        """Runs the named ordeals on both sides, and returns the error messages."""
         for ordeal in ordeals:
             original, patched = (self._undergo(ordeal, side) for side in self.pair.sides)
             self.pair.scene.say(f"{ordeal}: original {sorted(original)}, patched {sorted(patched)}")
@@ -68,7 +68,8 @@ class Trial:
         return self.faults
 
     def _undergo(self, ordeal, side):
-        """The sides share their workers, so this side may have noticed what the other one has gone through."""
+        """Runs one ordeal on one side. It first waits for the side's servers to recover, because an ordeal on the other
+        side may have made the shared workers fail their checks."""
         self._wait_until_serving(side)
         wait_until(lambda: all(row.in_rotation for row in side.servers(LEGACY) or []), 40, f"{side.name}'s {LEGACY}")
         return getattr(self, ordeal)(side)
@@ -83,7 +84,7 @@ class Trial:
         self._wait_until_serving(side)
 
     def _take_out(self, side, name):
-        """Returns the harms of a task's stop. The static side has no task to wait for."""
+        """Stops the task and returns any problems. The static side has no tasks, so it sets the server to `maint`."""
         if side is self.pair.static:
             side.tell(f"set server {SECOND if name == SECOND_TASK else POOL}/{name} state maint")
             return set()
@@ -110,7 +111,8 @@ class Trial:
         return [Visitor(side, host, key, self.file.has("ssl crt")) for host in hosts for key in range(2, 8)]
 
     def _harms_of_idle(self, side, visitors, chosen):
-        """Each chosen visitor must be served like a new client with the same request."""
+        """Checks that the idle clients in the slice `chosen` are served like new clients, and returns the
+        differences."""
         harms = set()
         for visitor, newcomer in list(zip(visitors, self._visitors(side)))[chosen]:
             with visitor, newcomer:
@@ -123,7 +125,7 @@ class Trial:
 
     @contextlib.contextmanager
     def _moved(self, side, old, new):
-        """Within it, the file has a `server` line at the address of another worker."""
+        """Points the `server` line of the worker `old` to the worker `new` for the duration of the `with` block."""
         config, workers = pathlib.Path(side.config), self.farm.workers
         before = config.read_text("utf-8")
         config.write_text(before.replace(f" {workers[old].address} ", f" {workers[new].address} "), "utf-8")
@@ -132,8 +134,11 @@ class Trial:
         self._reload(side)
 
     def idle_clients(self, side):
-        """A reload moves the server of the backend without tasks. Later a task stops, which ends the old process's
-        use of its own servers."""
+        """Checks idle keep-alive clients after a reload that changes the address of a server that shoal does not
+        manage.
+
+        Half of the clients are checked at once. The rest are checked after a task has stopped, which makes the old
+        HAProxy process forward requests to the new process instead of using its own servers."""
         visitors = self._visitors(side)
         for visitor in visitors:
             check(visitor.visit()[1]["status"] == {"200"}, f"{side.name} does not serve")
@@ -147,7 +152,7 @@ class Trial:
         return harms
 
     def replaced_line(self, side):
-        """Before any task has come, a reload replaces the only `server` line of the second backend."""
+        """Checks idle clients after a reload that replaces the second backend's only `server` line, with no tasks."""
         visitors = self._visitors(side)
         for visitor in visitors:
             visitor.visit()
@@ -158,12 +163,13 @@ class Trial:
             self._reload(side)
             if side is self.pair.shoal:
                 self.pair.sidecar.log.wait_for('"event":"an old HAProxy process goes on', 20, mark)
-                time.sleep(1)  # The sidecar writes the old process's lease four times in a second.
+                # Give the sidecar time to update proc.shoal_serve_until in the old process, which it does every 250 ms.
+                time.sleep(1)
             with self.farm.without(SECOND_TASK):
                 return self._harms_of_idle(side, visitors, slice(None))
 
     def many_reloads(self, side):
-        """Each of six old processes has an idle client when a task stops."""
+        """Stops a task while six old HAProxy processes each have an idle client."""
         with contextlib.ExitStack() as idle:
             for _ in range(6):
                 idle.enter_context(Client(side)).ask()
@@ -173,7 +179,8 @@ class Trial:
         return harms
 
     def empty_backend(self, side):
-        """While the second backend has no server, more clients ask for it than fit into a small `maxconn`."""
+        """Checks that the first backend stays responsive while the second has no server and gets more requests than a
+        small `maxconn` allows."""
         self._reload(side)
         harms = self._take_out(side, SECOND_TASK)
         with contextlib.ExitStack() as crowd:
@@ -182,13 +189,14 @@ class Trial:
                 client.sendall(f"GET / HTTP/1.0\r\nHost: {SECOND}\r\n\r\n".encode())
             with Client(side) as healthy:
                 healthy.send()
-                if not select.select([healthy.http.sock], [], [], 3)[0]:  # The hold lasts 5 s.
+                # With the patch, requests wait 5 s for a server, so a blocked client gets no response within 3 s.
+                if not select.select([healthy.http.sock], [], [], 3)[0]:
                     harms.add("a request for a healthy backend waits")
         self._bring_back(side, SECOND_TASK)
         return harms
 
     def some_errors(self, side):
-        """After a reload, each worker answers nine requests in a row with an error."""
+        """Checks that no server goes down when each worker returns nine consecutive errors after a reload."""
         self._reload(side)
         wait_until(lambda: side.tell(f"show stat {POOL} 4 -1").count(",UP,") >= 3, 30, "the servers' full health")
         before = self._times_down(side)
@@ -196,17 +204,17 @@ class Trial:
             with Client(side) as client:
                 client.ask("busy")
         harms = {"a server goes down"} if self._times_down(side) > before else set()
-        for key in range(2, 32):  # These end the run of errors.
+        for key in range(2, 32):  # These successful requests reset HAProxy's count of consecutive errors.
             with Client(side, key) as client:
                 client.ask()
         self._wait_until_serving(side)
         return harms
 
     def failing_check(self, side):
-        """A worker fails its check for a shorter time than `inter` and `fall` allow."""
+        """Checks that a server stays up if its health check fails for less time than `inter` and `fall` allow."""
         if not (self.file.has("httpchk") and self.file.has("fall 5")):
             return set()
-        # Both sides check all workers, so each side's turn makes another one sick.
+        # Use a different worker for each side, because both HAProxies count the failed checks of every worker.
         worker = self.farm.workers["a" if side is self.pair.static else "b"]
         worker.is_sick = True
         harms = {"a server goes down"} if eventually(lambda: side.states()[worker.name] == OUT, 6) else set()
@@ -215,7 +223,7 @@ class Trial:
         return harms
 
     def two_dead_workers(self, side):
-        """Two of three workers refuse connections before any check has noticed."""
+        """Checks that requests succeed when two of three workers refuse connections but are still marked up."""
         if not self.file.has("option redispatch 1") or self.file.has("balance hash"):
             return set()
         with self.farm.without("ab"):
@@ -227,7 +235,7 @@ class Trial:
         return {f"a request gets {outcome}" for outcome in outcomes - set("abc")}
 
     def long_queue(self, side):
-        """More requests come than the servers take at once, and the workers need five seconds."""
+        """Checks that requests succeed after waiting for five seconds in the queue of a full backend."""
         if not self.file.has("maxconn 2"):
             return set()
         key = new_key()

@@ -1,5 +1,5 @@
-"""The two HAProxies of the twin test, from one configuration: one has `server` lines and a state file, the other gets
-its servers from shoal."""
+"""Runs the two HAProxies ("sides") that the twin test compares. They have the same configuration, except that the
+static side has `server` lines and a state file, whereas the other side gets its servers from shoal."""
 import contextlib
 import os
 import pathlib
@@ -13,9 +13,9 @@ from rig.twin.files import SECOND_TASK, Files
 from rig.twin.table import INHERIT, OPTIONS, PLAIN, RELOAD, SECOND, SLOTS, TASKS, WRITTEN
 from rig.twin.workers import Farm
 
-NEIGHBOUR = "s"  # A worker without a task: it has a `server` line on both sides, where the example writes one.
+NEIGHBOUR = "s"  # This worker has no task. An example can give it a static `server` line on both sides.
 SERVING, WARMING, DRAINING, OUT = "serving", "warming", "draining", "out"
-# No member may be called failed on a busy machine, or while gossip is cut.
+# The high suspicion_mult keeps members from being declared failed on a busy machine or during a gossip outage.
 GOSSIP = {"gossip.timing": {"suspicion_mult": 100, "gossip_interval": "50ms", "push_pull_interval": "2s"}}
 
 
@@ -28,7 +28,7 @@ def state_of(row):
 
 
 class Side(ReloadedHAProxy):
-    """One HAProxy, with a master."""
+    """One of the two HAProxies, in master-worker mode."""
 
     def __init__(self, scene, name, example, farm):
         pools = {"pools": (SECOND,), "tcp_pools": (POOL,)} if example.mode == "tcp" else {"pools": (POOL, SECOND)}
@@ -44,7 +44,8 @@ class Side(ReloadedHAProxy):
                         "socket": self.socket, "http_port": self.http_port, "own_port": self.port}
 
     def fill(self, text):
-        """Behind the marker, {id} is shoal's to fill in."""
+        """Replaces the {name} placeholders in `text`. An {id} on a `# shoal: servers` line is left for shoal to
+        expand."""
         return re.sub(r"(# shoal: servers .*\{id\})|\{(\w+)\}",
                       lambda found: found[1] or str(self._values[found[2]]), text)
 
@@ -64,13 +65,13 @@ class Side(ReloadedHAProxy):
         return [row for row in rows[0] if f"{row.address}:{row.port}" == self.farm.workers[worker].address]
 
     def states(self):
-        """Worker -> the best state of the servers at its address."""
+        """Returns each worker's state by name. If several servers have its address, the most available one counts."""
         rows, order = self.servers() or [], [SERVING, WARMING, DRAINING, OUT]
         return {name: min((state_of(row) for row in rows if f"{row.address}:{row.port}" == worker.address),
                           key=order.index, default=OUT) for name, worker in self.farm.workers.items() if name in TASKS}
 
     def by_hand(self, command, server):
-        """An operator's command, with {} for the server."""
+        """Sends a command to the runtime socket, with {} replaced by BACKEND/SERVER, and checks that it succeeds."""
         answer = self.tell(command.format(f"{POOL}/{server}"))
         check(not answer or "changed" in answer, f"{self.name} answers `{command}` with: {answer}")
 
@@ -85,8 +86,8 @@ class Side(ReloadedHAProxy):
         return ["sh", "-c", f"{dump if self.state_file else ''}{send.format('reload', self.master_socket)}; true"]
 
     def wait_for_stick_tables(self):
-        """Until the process has learnt them from its predecessor, or has given up after some seconds. Before that it
-        would not pass them on either."""
+        """Waits until HAProxy has received its stick tables from the previous process, or has given up on them. An
+        earlier reload would lose the tables."""
         def has_learnt():
             with contextlib.suppress(OSError):
                 flags = re.search(r"flags=(0x[0-9a-f]+)", self.tell("show peers"))
@@ -95,7 +96,7 @@ class Side(ReloadedHAProxy):
             wait_until(has_learnt, 40, f"{self.name} to learn its stick tables", every=0.1)
 
     def reload(self):
-        """As an init script does it. Done when the old process accepts no client any more."""
+        """Saves the server state and reloads, as an init script would. Waits until the old process stops accepting."""
         if self.state_file:
             with open(self.state_file + "~", "w", encoding="utf-8") as f:
                 f.write(runtime(self.socket, "show servers state"))
@@ -118,14 +119,15 @@ class Side(ReloadedHAProxy):
 
 
 class Pair:
-    """Both HAProxies, the workers, the sidecar and the tasks, for one example and one way."""
+    """Holds both HAProxies, the workers, the sidecar and the tasks. `example` is a configuration from table.py, and
+    `way` selects how shoal adds its servers."""
 
     def __init__(self, scene, example, way, binary=SHOAL, files=Files):
         self.scene, self.example, self.way = scene, example, way
         self.farm = Farm(scene, example, TASKS + NEIGHBOUR + SECOND_TASK)
         self.static, self.shoal = (Side(scene, name, example, self.farm) for name in ("static", "shoal"))
         self.sides, self.tasks = (self.static, self.shoal), {}
-        self.withdrawn = set()  # Running tasks that the written file has to keep out of rotation.
+        self.withdrawn = set()  # The running tasks that a generated haproxy.cfg must keep out of rotation.
         self.files = files(example, way, self.farm, f"{SEED} {example.name} {way}")
         self.static.write(self.files, has_state_file=True)
         self.shoal.write(self.files, way in example.state_file_in)
@@ -150,7 +152,7 @@ class Pair:
         return self.scene.sidecar(self.shoal, more=more, start=False)
 
     def start(self, names):
-        """With these tasks. False if the sidecar refuses its settings."""
+        """Starts both HAProxies, the sidecar and the named tasks. Returns False if the sidecar rejects its settings."""
         for side in self.sides:
             side.start()
         for name in set(TASKS) - set(names):
@@ -164,7 +166,8 @@ class Pair:
         return True
 
     def start_task(self, name):
-        """It announces the worker's address. Its own child only has to listen."""
+        """Starts a task that advertises the address of the worker `name`. That worker runs inside the test's process,
+        so the task's own child is a dummy that only listens."""
         worker, weights = self.farm.workers[name], dict(zip(TASKS, self.example.weights))
         task = self.tasks[name] = self.scene.task(self.sidecar, name, start=False, more=merged(GOSSIP, {
             "gossip": {"bind": f"{worker.host}:{free_port()}"}, "log": {"level": "info"},
@@ -183,20 +186,21 @@ class Pair:
         self.sidecar.start().log.wait_for('"event":"HAProxy connected"', 20, mark)
 
     def tasks_known(self):
-        """How many of the running tasks the sidecar has heard from."""
+        """Returns the number of tasks that the sidecar knows, or 0 if it does not respond."""
         with contextlib.suppress(OSError):
             return self.sidecar.get("/v1/status")["sidecar"]["tasks"]
         return 0
 
     def has_answered_tasks(self):
-        """Each has a server, in whatever state, or is refused for more than the time until a reload."""
+        """Returns true if every task has a server, in any state, or has been refused. Refusals do not count in RELOAD
+        mode, where they may last only until the next reload."""
         hosts = {row.address for pool in (POOL, SECOND) for row in self.shoal.servers(pool) or []}
         return all(self.farm.workers[name].host in hosts or self.way != RELOAD and task.log.find('"event":"refused"')
                    for name, task in self.tasks.items()) and self.has_loaded_file()
 
     def is_file_current(self, expected, draining=()):
-        """Whether the written file has these workers in rotation, a line for those that drain, and no task that has
-        stopped or is withdrawn."""
+        """Returns true if the generated haproxy.cfg is up to date. It must enable the `expected` workers, list the
+        `draining` workers, and enable no task that has stopped or is in `withdrawn`."""
         with open(self.shoal.config, encoding="utf-8") as f:
             text = f.read()
         addresses = re.findall(r"(?m)^ *server \S+ (\S+)(?!.* (?:weight 0|disabled)\b) ", text)
@@ -217,7 +221,7 @@ class Pair:
 
 
 def eventually(question, seconds, every=0.02):
-    """As `wait_until`, but without failing: what follows from a no is up to the comparison."""
+    """Works like `wait_until`, but returns None on a timeout instead of failing the test."""
     with contextlib.suppress(TimedOut):
         return wait_until(question, seconds, "", every)
     return None

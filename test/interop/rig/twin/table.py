@@ -1,15 +1,16 @@
-"""Every keyword of a `server` line and of a backend in HAProxy 2.6 to 3.4, and what it means for shoal's servers.
+"""Classifies every server and backend keyword of HAProxy 2.6 to 3.4 by how it works with servers that shoal adds.
 
-same        Clients and workers cannot tell shoal's servers from static ones, and `shoal doctor` says nothing about it.
-reported    `shoal doctor` names the keyword, and after its patch the same holds.
-refused     The same, but the sidecar does not start with it in its server options, and names it.
-irrelevant  It does not depend on how a server got into the backend. The twin test does not run these.
+The twin test runs each Example in this file on two HAProxies, called sides. The static side has `server` lines, and
+shoal manages the servers of the other side. A keyword is in one of four classes:
 
-A few rows have `limits`: each is one difference that docs/haproxy.md states.
+  same        Both sides behave alike, and `shoal doctor` does not mention the keyword.
+  reported    `shoal doctor` names the keyword in a finding. After its patch, both sides behave alike.
+  refused     As for "reported", but the sidecar also refuses to start if its server options contain the keyword.
+  irrelevant  The keyword works alike however a server was added, so it is not tested.
 
-Every other row is an example that the twin test runs. In its text `; ` separates lines, and names in
-braces are filled in by twin/pair.py.
-"""
+A few examples have `limits`, which are tolerated differences. limits.py names the page of the manual for each.
+
+In an example's text, `; ` separates lines, and pair.py replaces the names in braces."""
 import dataclasses
 
 from rig.twin.keywords import VERSION
@@ -17,78 +18,86 @@ from rig.twin.limits import Limit
 
 SAME, REPORTED, EITHER = "same", "reported", "same or reported"
 TASKS = "abcd"
-SECOND = "db.example"  # Another backend, which no event and no patch for the first may disturb.
+SECOND = "db.example"  # The second backend must be unaffected by events and patches for the first.
 
-# The ways in which a server and its options get into shoal's HAProxy.
-OPTIONS = "options"                # Added at run time, with haproxy.server_options.
-DEFAULT_SERVER = "default_server"  # Added at run time; the words are on a `default-server` line, which does not apply.
-INHERIT = "inherit"                # The same with haproxy.inherit_default_server.
-SLOTS = "slots"                    # The words are on the `server-template` line.
-FILE = "file"                      # Added at run time and written into haproxy.cfg, with haproxy.server_options.
-RELOAD = "reload"                  # Written into haproxy.cfg and reloaded; the words are behind the marker.
-PLAIN = "plain"                    # As the patch has it, for a file with `server` lines and nothing of shoal's.
+# A "way" is a method by which shoal's side gets its servers and their options.
+OPTIONS = "options"                # Servers are added at runtime, with the options in haproxy.server_options.
+DEFAULT_SERVER = "default_server"  # The options are on `default-server`, which servers added at runtime ignore.
+INHERIT = "inherit"                # shoal copies the options from `default-server` (haproxy.inherit_default_server).
+SLOTS = "slots"                    # shoal fills the servers of a `server-template` line, which has the options.
+FILE = "file"                      # This is like OPTIONS, but shoal also writes the servers into haproxy.cfg.
+RELOAD = "reload"                  # shoal writes haproxy.cfg and reloads. The options follow `# shoal: servers`.
+PLAIN = "plain"                    # doctor's patch converts an ordinary file with `server` lines for use with shoal.
 ADDED = (OPTIONS, DEFAULT_SERVER, INHERIT, FILE)
 WRITTEN = (FILE, RELOAD)
-SHIPPED = (*ADDED, SLOTS, RELOAD)  # These begin with packaging/haproxy.cfg.
+SHIPPED = (*ADDED, SLOTS, RELOAD)  # In these ways, the configuration is based on packaging/haproxy.cfg.
 WAYS = (*SHIPPED, PLAIN)
 
 
 @dataclasses.dataclass(frozen=True)
 class Example:
     name: str
-    keywords: str = ""         # Those that it stands for, separated by commas.
-    server: str = ""           # Words for every server.
-    backend: str = ""          # Lines for the backend.
-    reported: tuple = ()       # The ways in which it is reported. In all others it is the same.
-    by_hand: tuple = ()        # The ways in which a finding is left to a person, who does nothing here.
-    intended: tuple = ()       # A line that the patch changes on purpose, and what the static side has in its place.
-    cause: str = ""            # What the finding names, if not one of the keywords.
-    since: tuple = (2, 6)      # The first HAProxy that has it.
-    only: tuple = WAYS         # The ways in which it can be written at all.
-    is_missed: bool = True     # Where `default-server` has the words and shoal's servers do not, that must be reported.
-    script: str = ""           # Events that always run, before those of the seed.
+    keywords: str = ""         # The keywords that this example covers, separated by commas.
+    server: str = ""           # The options for every server.
+    backend: str = ""          # The lines to add to the backend.
+    reported: tuple = ()       # The ways in which doctor must report the keyword.
+    by_hand: tuple = ()        # The ways in which doctor asks for a manual fix. The test does not make that fix.
+    # If the patch deliberately changes a line's behaviour, this is (the line, its replacement on the static side).
+    intended: tuple = ()
+    cause: str = ""            # The keywords that doctor's finding may name, if they differ from `keywords`.
+    since: tuple = (2, 6)      # The oldest HAProxy version that supports the example.
+    only: tuple = WAYS         # The ways in which the example can be configured.
+    is_missed: bool = True     # If true, doctor must report that shoal's servers lack these `default-server` options.
+    script: str = ""           # The events, such as "drain a, reload", that run before the random events.
     has_random_events: bool = True
-    never: tuple = ()          # Events that make no sense here.
-    limits: dict = dataclasses.field(default_factory=dict)  # Limit -> the ways in which it applies.
-    reloads_at_once: bool = False  # Without waiting for the written file.
-    # The rest of the configuration.
+    never: tuple = ()          # The events to exclude from the random events.
+    limits: dict = dataclasses.field(default_factory=dict)  # Maps each Limit to the ways in which it applies.
+    reloads_at_once: bool = False  # If true, a reload does not wait until shoal has updated haproxy.cfg.
+    # These fields describe the rest of the configuration.
     global_lines: str = ""
     frontend: str = ""
-    rules: str = ""            # Of the backend, in any order.
-    second: str = ""           # Lines for the second backend.
-    second_has_slots: bool = True  # Where the first begins with slots.
+    rules: str = ""            # The backend's rules, which the test shuffles.
+    second: str = ""           # The lines to add to the second backend.
+    second_has_slots: bool = True  # If true, SLOTS gives the second backend a `server-template` too.
     sections: str = ""
-    edits: tuple = ()          # (expression, replacement) for the file of shoal's side.
-    # Way -> where `server` is: in "defaults", or at the "top" or "bottom" of the backend. Otherwise the seed chooses.
+    edits: tuple = ()          # Pairs of (regular expression, replacement) to apply to the file of shoal's side.
+    # Maps a way to the position of the `default-server` line that has the `server` options: in "defaults", or at the
+    # "top" or "bottom" of the backend. For other ways, the position is random.
     default_server_at: dict = dataclasses.field(default_factory=dict)
     mode: str = "http"
-    without: str = ""          # Of files.BASE_OPTIONS.
-    weights: tuple = (100, 100, 100, 100)  # Of the tasks and the static lines. Empty: neither has one.
-    verify: str = "connect"    # haproxy.verify
-    static_words: str = ""     # Only for the static lines.
+    without: str = ""          # The keywords to omit from files.BASE_OPTIONS.
+    weights: tuple = (100, 100, 100, 100)  # The servers' weights on both sides. If empty, no weights are set.
+    verify: str = "connect"    # The value of the sidecar's setting haproxy.verify.
+    static_words: str = ""     # Extra options for static `server` lines only.
     slot_address: str = "127.0.0.1:1"
-    state_file_in: tuple = WRITTEN  # The ways in which shoal's side has a state file, too.
-    is_healthy: bool = False   # There may be no finding at all.
-    # The workers.
-    worker_needs: str = ""     # "tls" or "proxy": it hangs up on a connection without.
-    sick_state: str = "closed"  # A sick worker refuses connections; or it serves, and checks make it "out", "draining".
-    sick_status: int = 503     # Its answer to an HTTP check.
-    check_answers: tuple = (b"HTTP/1.0 200 OK\r\n\r\n", b"HTTP/1.0 503 Sick\r\n\r\n")  # On {check_port}: well, sick.
-    # What is compared, beside statuses, connections and checks.
-    spread: str = "even"       # Of new clients: "even", "random", "first", by "hash", or "exact" key for key.
-    sticky: str = ""           # "cookie" or "table": bound clients.
-    parallel: int = 0          # So many requests at once.
+    state_file_in: tuple = WRITTEN  # The ways in which shoal's side also has a `server-state-file`.
+    is_healthy: bool = False   # If true, doctor must have no findings at all, even about other keywords.
+    # These fields describe the workers. A worker is sick between the events `fail` and `recover`.
+    worker_needs: str = ""     # If "tls" or "proxy", workers close connections that lack TLS or a PROXY header.
+    # With "closed", a sick worker refuses connections. With "out" or "draining", it keeps serving, but health checks
+    # put its server into that state.
+    sick_state: str = "closed"
+    sick_status: int = 503     # A sick worker responds to HTTP checks with this status.
+    # A worker sends the first response on {check_port} while it is healthy, and the second while it is sick.
+    check_answers: tuple = (b"HTTP/1.0 200 OK\r\n\r\n", b"HTTP/1.0 503 Sick\r\n\r\n")
+    # These fields select what is compared in addition to statuses, connections and checks.
+    # The expected distribution of new clients is "even", "random", "first" (as with `balance first`), "hash", or
+    # "exact" (each client reaches the same worker on both sides).
+    spread: str = "even"
+    sticky: str = ""           # If "cookie" or "table", the test compares clients that are sticky by that method.
+    parallel: int = 0          # The number of simultaneous requests with which to measure capacity, or 0 to skip that.
     retries: bool = False
 
     @property
     def causes(self):
-        """What a finding may name. Of a row about the backend, also the word that it needs on the servers."""
+        """Returns the keywords of which a finding must name one. If none of them is among the example's server options,
+        the first server option is accepted too."""
         causes = (self.cause or self.keywords).split(", ")
         return causes if any(cause in self.server for cause in causes) else causes + self.server.split()[:1]
 
     @property
     def counts_connections(self):
-        """An open websocket would change where requests go, or how many fit."""
+        """Returns true if an open WebSocket would affect load balancing or connection limits."""
         return self.spread in ("random", "first") or "maxconn" in self.server or "hash-balance" in self.backend
 
     def limits_in(self, way):
@@ -100,11 +109,13 @@ class Example:
         return tuple(way for way in self.only if self.server or way not in (DEFAULT_SERVER, INHERIT))
 
     def random_events_without(self, way):
-        """A drain by hand before a reload from the written file has the row `by_hand`; it would hide all else."""
+        """Returns the events to exclude from the random events. With FILE, a reload briefly undoes a manual drain. The
+        example `by_hand` covers that difference, which would mask other differences elsewhere."""
         return self.never + (("hand-drain",) if way == FILE else ())
 
     def starts_unchecked(self, way):
-        """The finding of the row `httpchk`, which every row with such a check gets."""
+        """Returns true if the example relies on health checks, but a new server is up before its first check. doctor
+        reports that for every such example, and the example `httpchk` tests the finding."""
         selects_by_check = self.verify == "check" or "port" in self.server.split()
         return way == RELOAD and selects_by_check and "init-state" not in self.server
 
@@ -112,7 +123,8 @@ class Example:
         return way in self.by_hand or way in STARTS_UP and self.starts_unchecked(way)
 
     def verdict(self, way):
-        """Of the running sidecar. A plain file has been patched by then."""
+        """Returns whether doctor should report the keyword once the sidecar runs (REPORTED, SAME or EITHER). With
+        PLAIN, the file has already been patched by then."""
         if way == PLAIN:
             return EITHER if way in self.by_hand else SAME
         if way in self.reported:
@@ -141,7 +153,7 @@ def file_only(name, keywords, server, **more):
 
 
 def undoes(name, keywords, server, **more):
-    """Words that take others back, so that nothing may be left to miss."""
+    """Returns an example whose options cancel each other, so doctor need not report that shoal's servers lack them."""
     return Example(name, keywords, server, is_missed=False, **more)
 
 
@@ -151,11 +163,11 @@ def lines(*texts):
 
 TLS = "ssl verify none"
 H2_NOT_SHARED = {"limits": {Limit.H2_NOT_SHARED: (*ADDED, PLAIN) if VERSION < (3, 0) else ()}}
-# The hand-over's server inherits the words.
+# These positions make `server next`, which forwards requests to the new process after a reload, inherit the options.
 ALSO_FOR_NEXT = {"default_server_at": {DEFAULT_SERVER: "defaults", INHERIT: "top", PLAIN: "bottom"}}
 WITHOUT_AGENT = (DEFAULT_SERVER, INHERIT, PLAIN)
 RAMPS_AGAIN = {"ways": (SLOTS,), "by_hand": (SLOTS,), "limits": {Limit.SLOTS_RAMP_AGAIN: (SLOTS,)}}
-STARTS_UP = (RELOAD,) if VERSION < (3, 1) else ()  # There is no `init-state` yet.
+STARTS_UP = (RELOAD,) if VERSION < (3, 1) else ()  # Without `init-state` (3.1), a new server is UP until checked.
 NO_CHECKS = {"never": ("fail", "hand-drain"), "without": "check", "state_file_in": (FILE,)}
 HTTP_CHECK = {"backend": "option httpchk GET /health/{side}/0,", "verify": "check", "sick_state": "out"}
 NAMED_CHECK = {**HTTP_CHECK, "backend": lines(HTTP_CHECK["backend"], "http-check send hdr host twin.test")}
@@ -172,25 +184,26 @@ BOUND = "drain a, reload, ready a, restart b"
 ACROSS_RELOADS = "reload, stop a, reload, start d"
 CONSISTENT = "hash-type consistent"
 KEYED = {"spread": "hash", "script": "restart a, stop a, start d, start a, reload, stop b, reload"}
-# Where HAProxy derives a position from all bits of an id, a written file needs `hash-key`.
+# HAProxy 3.0 and 3.1 derive a server's position on the hash ring from all bits of its ID, so doctor must report that a
+# generated file needs `hash-key`.
 ON_RING = {**KEYED, "reported": (FILE,) if (3, 0) <= VERSION < (3, 2) else ()}
 SLOWSTART = {"server": "slowstart 3s maxconn 14", "parallel": 28, "script": "reload"}
 SLOTS_WITH_STATE_FILE = {"only": (SLOTS,), "state_file_in": WAYS,
                          "slot_address": "slot.invalid:1 init-addr last,127.0.0.1"}
 AGENT = "agent-check agent-port {check_port} agent-inter 100ms"
-# A stopping HAProxy 2.6 counts no servers, even if they are in its file.
+# In a stopping HAProxy 2.6 process, `nbsrv` is 0 even for servers that are in haproxy.cfg.
 SORRY = {"sections": "backend sorry; http-request return status 418", "script": "reload, reload, restart a",
          "cause": "nbsrv", "ways": SHIPPED if VERSION < (2, 7) else (OPTIONS, SLOTS)}
 
 
 def check_of(name, line, answer, sick=b"sick\r\n" * 9, **more):
-    """A check that speaks the protocol of some service."""
+    """Returns an example for a protocol-specific health check. `answer` and `sick` are the worker's responses."""
     return same(name, " ".join(line.split()[:2]), backend=line, check_answers=(answer, sick),
                 **CHECK_PORT, **more)
 
 
 SERVER_ROWS = [
-    # Checks.
+    # Health checks.
     same("check", "check, inter, fastinter, downinter, rise, fall",
          "check inter 200ms fastinter 50ms downinter 150ms rise 2 fall 2", script="fail a, reload, recover a"),
     same("check_port", "port", **{**CHECK_PORT, "backend": "option httpchk"}),
@@ -218,12 +231,12 @@ SERVER_ROWS = [
     refused("agent_addr", "agent-addr", AGENT + " agent-addr 127.0.1.5", cause="agent-check, agent-addr",
             check_answers=(b"up\n", b"down\n"), by_hand=WITHOUT_AGENT),
     refused("init_state", "init-state", "init-state fully-down", since=(3, 1), **ALSO_FOR_NEXT),
-    # Load.
+    # Connection limits and load balancing.
     same("maxconn", "maxconn", "maxconn 3", parallel=16),
     same("minconn", "minconn", "minconn 2 maxconn 20", backend="fullconn 1000", parallel=16),
     same("maxqueue", "maxqueue", "maxconn 2 maxqueue 1", parallel=16),
     same("strict_maxconn", "strict-maxconn", "maxconn 50 strict-maxconn", since=(3, 2),
-         **NO_CHECKS),  # With checks, 3.2 soon refuses all requests on both sides.
+         **NO_CHECKS),  # With health checks, HAProxy 3.2 soon refuses all requests on both sides.
     reported("slowstart", "slowstart", **SLOWSTART, **RAMPS_AGAIN),
     reported("slowstart_with_state_file", "slowstart", **RAMPS_AGAIN, **SLOWSTART, **SLOTS_WITH_STATE_FILE),
     same("backup", "backup", "backup", backend="option allbackups", only=SHIPPED),
@@ -231,11 +244,12 @@ SERVER_ROWS = [
     refused("id", "id", "id {id}", only=(OPTIONS, FILE)),
     refused("disabled", "disabled, enabled", "disabled enabled", only=(OPTIONS, FILE)),
     same("hash_key", "hash-key", "hash-key addr-port", since=(3, 0), backend=lines("balance uri", CONSISTENT),
-         **{**KEYED, "spread": "exact"},  # HAProxy does not start if the shipped `server next` inherits it.
+         **{**KEYED, "spread": "exact"},  # HAProxy does not start if `server next` inherits `hash-key`.
          default_server_at={DEFAULT_SERVER: "bottom", INHERIT: "bottom", PLAIN: "top"}),
     # Persistence.
     refused("cookie", "cookie", "cookie {id}", ways=(*ADDED, SLOTS), backend="cookie SRV insert indirect",
-            sticky="cookie", script=BOUND, only=(OPTIONS, FILE, SLOTS, RELOAD, PLAIN)),  # Each needs its own value.
+            # Each server needs its own cookie value, so `default-server` cannot supply it.
+            sticky="cookie", script=BOUND, only=(OPTIONS, FILE, SLOTS, RELOAD, PLAIN)),
     file_only("non_stick", "non-stick", "non-stick", backend="stick-table type ip size 10k; stick on src"),
     file_only("redir", "redir", "redir http://twin.test"),
     # Connections.
@@ -281,11 +295,12 @@ SERVER_ROWS = [
     same("renegotiate", "renegotiate", TLS + " renegotiate", since=(3, 3)),
     same("no_renegotiate", "no-renegotiate", TLS + " no-renegotiate", since=(3, 3)),
     same("ktls", "ktls", TLS + " ktls on", since=(3, 3), global_lines="expose-experimental-directives",
-         sections=f"backend tried; server s 127.0.0.1:1 disabled {TLS} ktls on"),  # Unused, the global line warns.
+         # This backend uses `ktls`, because HAProxy warns if experimental directives are exposed but unused.
+         sections=f"backend tried; server s 127.0.0.1:1 disabled {TLS} ktls on"),
     same("resolvers", "resolvers, resolve-opts, resolve-prefer, resolve-net, init-addr", is_missed=False,
          server="resolvers dns resolve-opts allow-dup-ip resolve-prefer ipv4 resolve-net 10.0.0.0/8 init-addr none",
          sections="resolvers dns; nameserver none 127.0.0.1:1"),
-    # Words that take another one back.
+    # Options that cancel another option.
     undoes("no_ssl", "no-ssl", TLS + " no-ssl"),
     undoes("no_check", "no-check", "check no-check", **NO_CHECKS),
     undoes("no_check_ssl", "no-check-ssl", TLS + " no-check-ssl", cause="no-check-ssl, ssl", **HTTP_CHECK),
@@ -309,7 +324,7 @@ BACKEND_ROWS = [
     same("unchecked", "check", **NO_CHECKS),
     reported("unchecked_with_state_file", "load-server-state-from-file", ways=(RELOAD,), only=WRITTEN, without="check",
              never=("fail",), script="maint a, ready a"),
-    # Selection.
+    # Load balancing.
     same("weights", "balance", weights=(50, 100, 150, 200)),
     same("leastconn", "balance", backend="balance leastconn", spread="random"),
     same("random", "balance", backend="balance random", spread="random"),
@@ -340,14 +355,16 @@ BACKEND_ROWS = [
     reported("static_cookie", "cookie", backend="cookie SRV insert indirect", static_words="cookie {id}",
              ways=(SLOTS, *WRITTEN), sticky="cookie", script=BOUND),
     reported("cookie_neighbour", "server", backend=lines(COOKIE, "server s {neighbour} weight 100"), sticky="cookie",
-             ways=(OPTIONS, SLOTS), script="reload, reload", only=SHIPPED),  # A file does not say which lines stay.
+             # PLAIN is excluded, because doctor cannot tell from a file which `server` lines will remain.
+             ways=(OPTIONS, SLOTS), script="reload, reload", only=SHIPPED),
     reported("stick_on", "stick on, stick-table", ways=WAYS, **STICK_ON, never=("restart", "stop"),
              script="drain a, reload, ready a, start d, reload"),
     reported("stick_restart", "stick on", cause="stick, stick-table", ways=WAYS, **STICK_ON,
              script="restart a, reload, restart b", limits={Limit.STICKS_TO_ONE_START: (*ADDED, RELOAD, PLAIN)}),
     reported("stick_by_address", "stick match, stick store-request, stick store-response", cause="stick-table",
              ways=WAYS, **STICK_BY_ADDRESS, never=("restart", "start"),
-             script="drain a, reload, ready a, stop a, start d, reload, wait 2"),  # The old process empties its table.
+             # The final wait gives the old process time to empty its stick table.
+             script="drain a, reload, ready a, stop a, start d, reload, wait 2"),
     reported("stick_by_address_restart", "stick match", cause="stick-table", ways=WAYS, **STICK_BY_ADDRESS,
              script="restart a", has_random_events=False,
              limits=dict.fromkeys((Limit.STICKS_TO_ONE_START, Limit.STICKS_TO_OLD_SERVER), (*ADDED, PLAIN))),
@@ -371,7 +388,7 @@ BACKEND_ROWS = [
     same("state_file_name", "server-state-file-name", state_file_in=WAYS, script="hand-maint a, reload",
          slot_address=SLOTS_WITH_STATE_FILE["slot_address"],
          backend="load-server-state-from-file local; server-state-file-name {dir}/{side}.state"),
-    # Checks.
+    # Health checks.
     reported("httpchk", "option httpchk", cause="option httpchk, haproxy.mode", ways=(RELOAD,), **HTTP_CHECK,
              script="start-sick d, fail a, reload, recover d", limits={Limit.NEW_SERVER_IS_UP: STARTS_UP}),
     same("httpchk_with_init_state", "option httpchk", "init-state down", cause="haproxy.mode", only=(RELOAD,),
@@ -429,7 +446,7 @@ BACKEND_ROWS = [
     same("global_tls", "ssl", "ssl", global_lines=lines(
         "ssl-server-verify none", "ssl-default-server-options ssl-max-ver TLSv1.2 no-tls-tickets",
         "ssl-default-server-ciphers ECDHE-ECDSA-AES128-GCM-SHA256")),
-    # Commands on the socket that a state file keeps.
+    # Server states that must survive a reload.
     same("by_hand", "server", script="hand-maint a, reload, hand-drain b, reload, restart-sidecar, reload",
          limits={Limit.FILE_IS_LATE: (FILE,)}),
     same("drain_before_the_write", "server", only=(FILE,), reloads_at_once=True, script="drain a, reload",
@@ -437,7 +454,7 @@ BACKEND_ROWS = [
     same("cut", "server", script="cut, reload, heal"),
     same("cut_with_state", "server", backend=COOKIE, sticky="cookie",
          script="drain a, hand-maint b, cut, reload, heal"),
-    # Rules.
+    # ACLs and HTTP rules.
     reported("nbsrv", "acl", frontend="acl empty nbsrv(web) lt 1; use_backend sorry if empty", **SORRY),
     reported("nbsrv_converter", "acl", frontend="use_backend sorry if { str(web),nbsrv lt 1 }", **SORRY),
     reported("nbsrv_variable", "http-request", **SORRY, frontend=lines(
@@ -450,7 +467,7 @@ BACKEND_ROWS = [
     # The second backend.
     reported("second_with_options", "default-server", ways=(OPTIONS, FILE), second="default-server send-proxy"),
     reported("second_without_slots", "server-template", ways=(SLOTS,), only=(SLOTS,), second_has_slots=False),
-    # Old processes.
+    # Old HAProxy processes after a reload.
     same("replaced", "server", script="reload, start d, stop a, stop b, stop c", has_random_events=False),
     reported("hard_stop", "timeout tunnel", cause="hard-stop-after", only=(OPTIONS,), backend="timeout tunnel 60000s",
              edits=((r" *hard-stop-after .*\n", ""),), script="reload, wait 62"),
@@ -462,7 +479,7 @@ BACKEND_ROWS = [
 
 EXAMPLES = {row.name: row for row in SERVER_ROWS + BACKEND_ROWS}
 
-# Reason -> keywords.
+# These two tables map a reason for not testing to the keywords that it covers.
 IRRELEVANT_SERVER = {
     "only for log servers and peers": "log-proto, log-bufsize, shard",
     "a name for statistics; shoal refuses one for all servers": "guid",

@@ -1,8 +1,7 @@
-"""Whole files for the twin test's rule that the patched file is nowhere worse than the original.
+"""Generates complete haproxy.cfg files, to test that the patch from `shoal doctor --diff` makes nothing worse.
 
-A file is a plain one with some TRAITS. The static side runs it as it is. shoal's side runs it after
-`shoal doctor --diff`, with tasks in place of the `server` lines of two backends.
-"""
+Each file is BASE with some of the variations in TRAITS. One HAProxy runs the file unchanged. A second HAProxy runs the
+patched file, with tasks in place of the `server` lines of two backends."""
 import random
 import re
 
@@ -10,8 +9,8 @@ from rig import POOL
 from rig.twin.files import SECOND_TASK, add_lines, split
 from rig.twin.table import SECOND
 
-LEGACY = "legacy"  # This backend has a `server` line on both sides, and never a task.
-LIMIT = 48  # Every small `maxconn` has this value.
+LEGACY = "legacy"  # This backend has no tasks, and keeps its `server` line in both HAProxies.
+LIMIT = 48  # The traits that limit client connections set `maxconn` to this value.
 BASE = f"""global
     nbthread 1
     httpclient.ssl.verify none
@@ -38,24 +37,25 @@ backend {POOL}
 LEGACY_BACKEND = f"backend {LEGACY}; server s {{neighbour}} check"
 SORRY = f"backend sorry; http-request return status 418; {LEGACY_BACKEND}"
 
-# Name -> lines for "global", "defaults", "frontend" and "backend", further "sections", and an "edit" of the text.
+# A trait can add lines to "global", "defaults", "frontend" or "backend", append whole "sections", and "edit" the file
+# with a (pattern, replacement).
 TRAITS = {
-    # Small limits.
+    # These traits set low connection limits.
     "small_process": {"global": f"maxconn {LIMIT}"},
     "small_defaults": {"defaults": f"maxconn {LIMIT}"},
     "small_frontend": {"frontend": f"maxconn {LIMIT}"},
     "small_bind": {"edit": (r"bind \S+\{http_port\}", rf"\g<0> maxconn {LIMIT}")},
     "small_servers": {"backend": "default-server maxconn 2"},
-    # Long timeouts, or none.
+    # These traits lengthen or remove a timeout.
     "long_client": {"edit": ("timeout client 4m", "timeout client 15m")},
     "no_connect_timeout": {"edit": (r" +timeout connect .*\n", "")},
-    # Backends without tasks.
+    # These traits add backends that have no tasks.
     "legacy": {"frontend": f"use_backend {LEGACY} if {{ req.hdr(host) {LEGACY} }}", "sections": LEGACY_BACKEND},
     "legacy_by_name": {"frontend": f"use_backend %[req.hdr(host)] if {{ req.hdr(host) {LEGACY} }}",
                        "sections": LEGACY_BACKEND},
     "sorry": {"frontend": f"use_backend sorry if {{ nbsrv({LEGACY}) lt 1 }}", "sections": SORRY},
     "sorry_by_acl": {"frontend": f"acl up srv_is_up({LEGACY}/s); use_backend sorry unless up", "sections": SORRY},
-    # Options that one section sets and another overrides.
+    # These traits add options and rules, mostly in `defaults`, where a backend inherits or overrides them.
     "observe": {"defaults": "default-server observe layer7"},
     "patient_check": {"defaults": "default-server fall 9", "backend": "default-server fall 5"},
     "http_check": {"defaults": "option httpchk GET /health/{side}/0,"},
@@ -65,7 +65,7 @@ TRAITS = {
     "forwardfor": {"defaults": "option forwardfor", "backend": "option forwardfor header X-Rule"},
     "statistics": {"defaults": "stats uri /statistics"},
     "rules": {"backend": "http-request add-header x-rule first; http-response add-header x-rule second"},
-    # What depends on the client's own connection.
+    # These traits make the backend depend on data from the client's original connection.
     "client_tls": {"edit": (r"bind \S+\{http_port\}.*", r"\g<0>\n    bind 127.0.0.1:{peer_port} ssl crt {pem}"),
                    "backend": "default-server ssl verify none sni ssl_fc_sni"},
     "frontend_variable": {"frontend": "http-request set-var(txn.key) req.hdr(x-key)",
@@ -74,7 +74,7 @@ TRAITS = {
 
 
 def random_traits(seed, count):
-    """Two traits never bring the same section."""
+    """Returns `count` random trait names. At most one of them has "sections", so that no backend is defined twice."""
     chance, chosen = random.Random(seed), []
     for name in chance.sample(sorted(TRAITS), len(TRAITS)):
         if "sections" not in TRAITS[name] or not any("sections" in TRAITS[other] for other in chosen):
@@ -83,7 +83,7 @@ def random_traits(seed, count):
 
 
 class WholeFile:
-    """It stands in for `Files` in a `Pair`."""
+    """Builds a haproxy.cfg from trait names. An instance can be passed to `Pair` in place of the class `Files`."""
 
     def __init__(self, traits):
         self.traits = traits

@@ -1,9 +1,15 @@
-"""The workers of the twin test. Both HAProxies send to the same ones, which are threads of the test's process.
+"""Runs the workers of the twin test, which compares two HAProxies. The workers are threads that both HAProxies share.
 
-A worker takes whatever comes (SOCKS4, a PROXY header, TLS, HTTP/1 or HTTP/2) and answers with a description of the
-connection. The path says what to do: `/ACTION/KEY/ID,`. The actions are `get`, `close` (after the answer), `hold`
-(answer when released), `drop` (close without an answer), `busy` (503), `echo` (a websocket) and `health` (a check; KEY
-is its side).
+A worker accepts SOCKS4, a PROXY header, TLS, HTTP/1 and HTTP/2, and responds with a description of the connection.
+Request paths have the form `/ACTION/KEY/ID,` where KEY identifies the client and ID the request. The actions are:
+
+    get      Respond normally.
+    close    Respond with `Connection: close`.
+    hold     Respond only when the test releases the request.
+    drop     Close the connection without a response.
+    busy     Respond with 503.
+    echo     Accept a WebSocket and echo its data.
+    health   Respond to a health check. KEY names the HAProxy that sent it.
 """
 import collections
 import contextlib
@@ -21,19 +27,20 @@ from rig import free_port
 from rig.twin.table import TASKS
 
 HOSTNAME = "twin.test"
-# HAProxy's HPACK has no Huffman coding.
+# This pattern also matches in raw HTTP/2 frames, because HAProxy's HPACK encoder does not use Huffman coding.
 PATH = re.compile(rb"/(get|close|hold|drop|busy|echo|health)/([\w.-]+)/([\w.-]+),")
 PROXY_V2 = b"\r\n\r\n\0\r\nQUIT\n"
 H2_PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 HEADERS_OF_INTEREST = (b"x-server", b"x-haproxy-server-state", b"upgrade")
 ADDED_HEADERS = re.compile(rb"(?im)^(?:x-rule|x-forwarded-for|shoal-\w+):[^\r]*")
 UPGRADED = (b"HTTP/1.1 101 X\r\nconnection: upgrade\r\nupgrade: websocket\r\nx-worker: %s\r\n"
-            b"sec-websocket-accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=\r\n\r\n")  # For the sample key of RFC 6455.
+            b"sec-websocket-accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=\r\n\r\n")  # This value matches RFC 6455's sample key.
 WAIT_SECONDS = 60
 
 
 def make_certificate(scene):
-    """One file with a key and a certificate for HOSTNAME that is its own authority, and a revocation list."""
+    """Writes a self-signed certificate for HOSTNAME and its key to one file, and returns its path. Also writes an empty
+    revocation list to twin.crl."""
     pem, config = scene.path("twin.pem"), scene.path("ca.cnf")
     with open(config, "w", encoding="ascii") as f:
         f.write("[ca]\ndefault_ca=own\n[own]\ndatabase=/dev/null\ndefault_md=sha256\ndefault_crl_days=2\n")
@@ -55,7 +62,8 @@ def receive(connection, count):
 
 
 def read_proxy_header(connection):
-    """Version, client address and TLVs; None if the connection has no header."""
+    """Reads the PROXY header, and returns its version, client address and TLVs as text, or None if there is no
+    header."""
     start = connection.recv(5, socket.MSG_PEEK | socket.MSG_WAITALL)
     if start == b"PROXY":
         line = b""
@@ -77,7 +85,7 @@ def read_proxy_header(connection):
 
 
 def peek_client_hello(connection):
-    """What a TLS client offers, without the parts that change from one connection to the next."""
+    """Returns what the TLS ClientHello offers, without the parts that vary between connections."""
     length = struct.unpack("!3xH", connection.recv(5, socket.MSG_PEEK | socket.MSG_WAITALL))[0]
     hello = connection.recv(5 + length, socket.MSG_PEEK | socket.MSG_WAITALL)[43:]
     hello = hello[1 + hello[0]:]
@@ -94,7 +102,7 @@ def peek_client_hello(connection):
 
 
 class Listener:
-    """Gives each connection to `serve`, in a thread of its own."""
+    """Accepts connections, and calls `serve` for each in a new thread."""
 
     def __init__(self, address, serve):
         self._socket, self._serve = socket.create_server(address, backlog=256), serve
@@ -116,7 +124,8 @@ class Listener:
 
 
 class Worker:
-    """`port` has the service; `check_port` speaks first, as an agent or a database does."""
+    """A worker that serves requests on `farm.port`. On `farm.check_port`, it sends a health check response as soon as a
+    client connects, as an `agent-check` agent or a database does."""
 
     def __init__(self, farm, name, host):
         self.farm, self.name, self.host, self.is_sick = farm, name, host, False
@@ -186,7 +195,7 @@ class Worker:
             head = receive(connection, 9)
             kind, flags, stream = struct.unpack("!3xBBI", head)
             payload = receive(connection, int.from_bytes(head[:3], "big"))
-            if kind in (4, 6) and not flags & 1:  # SETTINGS and PING are acknowledged.
+            if kind in (4, 6) and not flags & 1:  # Acknowledge SETTINGS and PING frames.
                 connection.sendall(frame(kind, 1, 0, payload if kind == 6 else b""))
             elif kind == 1:
                 status, body = self._handle(payload, seen, link)
@@ -202,7 +211,7 @@ class Worker:
             farm.checks[key, self.name] = seen
             if not self.is_sick:
                 return 200, b""
-            time.sleep(0.4)  # A server that is in rotation before its first check gets requests meanwhile.
+            time.sleep(0.4)  # Fail slowly, to expose a server that gets requests before its first check has finished.
             return farm.example.sick_status, b""
         farm.runs[request].append(self.name)
         link["requests"] += 1
@@ -214,14 +223,14 @@ class Worker:
 
 
 class Farm:
-    """All workers of one test, each on an address of its own with the same ports."""
+    """Holds all workers of one test. Each worker has its own IP address, and all use the same ports."""
 
     def __init__(self, scene, example, names):
         self.example, self.numbers = example, itertools.count()
         self.port, self.check_port, self.socks_port = free_port(), free_port(), free_port()
-        self.runs = collections.defaultdict(list)  # Request id -> the workers that have run it.
-        self.checks = {}                           # (side, worker) -> what its last HTTP check looked like.
-        self.gates = {}                            # Key -> the event that releases its held requests.
+        self.runs = collections.defaultdict(list)  # Maps each request ID to the workers that received the request.
+        self.checks = {}                           # Maps (HAProxy, worker) to the properties of the last HTTP check.
+        self.gates = {}                            # Maps each KEY to the Event that releases its `hold` requests.
         self.pem = make_certificate(scene)
         self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self.tls.load_cert_chain(self.pem)
@@ -233,7 +242,8 @@ class Farm:
 
     @contextlib.contextmanager
     def without(self, names):
-        """At other times the worker of a stopped task answers, so that no retry hides a request that is sent to it."""
+        """Makes the named workers refuse connections during the `with` block. Normally even a stopped task's worker
+        keeps responding, so that a retry cannot hide a request that was wrongly sent to it."""
         for name in names:
             self.workers[name].refuse_connections()
         yield

@@ -1,13 +1,20 @@
-"""The zoo's servers: each as people really start it, with what has to become of it."""
+"""Lists real server programs, with their usual command lines, that the zoo test runs as workers of `shoal task`."""
 
 CERTIFICATE = ("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=localhost "
                "-days 2 -keyout key.pem -out cert.pem 2>openssl.log")
 
 
 class Server:
-    """`command`, `prepare` (a shell's words before it) and the files of zoo/ may hold @PORT@ (task.listen's), @OWN@
-    (a port of the server's own) and @DIR@ (the folder it runs in). `speaks`: what HAProxy may speak to it. `posts`: it
-    takes POST. `refused`: it cannot serve so, and the task has to say what this regular expression finds."""
+    """One server program, and the result that is expected when shoal runs it.
+
+    - `prepare` is a shell command that runs before `command`.
+    - `speaks` lists the protocols that the server supports.
+    - `posts` is true if the server accepts POST requests.
+    - `refused` is set if this command cannot work under shoal. It is a regular expression for the error that the task
+      must report.
+
+    Both commands, and the servers' files in zoo/, may contain @PORT@ (the port of task.listen), @OWN@ (a port that
+    shoal was not told about) and @DIR@ (the working directory)."""
 
     def __init__(self, name, command, speaks=("http",), refused=None, posts=True, prepare=None, **worker):
         self.name, self.speaks, self.refused, self.posts, self.prepare = name, speaks, refused, posts, prepare
@@ -15,7 +22,7 @@ class Server:
 
 
 def reserve(name, command, **more):
-    """One that takes a port."""
+    """Returns a Server that binds a port that shoal has reserved, instead of inheriting a listening socket."""
     return Server(name, command, socket="reserve", **more)
 
 
@@ -23,14 +30,15 @@ def shell(text):
     return ["/bin/sh", "-c", text]
 
 
-# It closes after each answer, and says so only when told: HAProxy would send the next request there.
+# uWSGI closes the connection after each response without announcing it. We add `Connection: close` so that HAProxy does
+# not try to reuse the connection.
 UWSGI = ["uwsgi", "--plugin", "python3", "--wsgi-file", "app.py", "--callable", "app", "--master", "--die-on-term",
          "--add-header", "Connection: close"]
-# What names the port on which the worker listens by itself, and the ways out.
+# This pattern matches the task's error for a worker that listens on a different port than shoal expects.
 ELSEWHERE = r"listens_on.*@OWN@"
 
 SERVERS = [
-    # On the socket that shoal passes.
+    # These servers inherit a listening socket from shoal.
     Server("gunicorn", "gunicorn -w 2 app:app", signal_scope="leader"),
     Server("gunicorn_exec", shell("exec gunicorn -w 1 app:app")),
     Server("uvicorn_dumb_init", "dumb-init uvicorn --fd {fd} app:asgi"),
@@ -44,7 +52,7 @@ SERVERS = [
     Server("gunicorn_tls", "gunicorn --certfile cert.pem --keyfile key.pem app:app", speaks=["https"],
            prepare=CERTIFICATE),
     Server("gunicorn_proxy_protocol", "gunicorn --proxy-protocol --proxy-allow-from * app:app", speaks=["proxy"]),
-    # On the port that shoal keeps for them.
+    # These servers bind a port that shoal has reserved for them.
     reserve("http_server", "python3 -m http.server {port}", posts=False),
     reserve("gunicorn_tini", "tini -- gunicorn -b 0.0.0.0:{port} app:app"),
     reserve("gunicorn_no_exec", shell("gunicorn -b 0.0.0.0:$SHOAL_PORT app:app; echo ended")),
@@ -63,7 +71,7 @@ SERVERS = [
             "apache2ctl -f @DIR@/apache2.conf -DFOREGROUND", stop_signal="SIGWINCH"),
     reserve("lighttpd", "lighttpd -D -f lighttpd.conf", stop_signal="SIGINT"),
     reserve("php_fpm_nginx_supervisord", "supervisord -n -c supervisord.conf", signal_scope="leader",
-            ready="http:/"),  # nginx accepts before php-fpm does.
+            ready="http:/"),  # Readiness needs an HTTP check, because nginx accepts connections before php-fpm does.
     reserve("php_fpm", "php-fpm8.2 -F -y php-fpm.conf", speaks=["fcgi"], signal_scope="leader", stop_signal="SIGQUIT"),
     reserve("php_own", "php -S 0.0.0.0:{port} index.php"),
     reserve("uwsgi", [*UWSGI, "--http-socket", ":{port}"]),
@@ -74,7 +82,7 @@ SERVERS = [
             signal_scope="leader",
             prepare="/usr/lib/postgresql/15/bin/initdb -U postgres -N -A trust -D data && "
             "echo host all all all trust >>data/pg_hba.conf"),
-    # Those that cannot serve so.
+    # These commands cannot work, and the task must explain why.
     Server("gunicorn_no_exec_passed", shell("gunicorn -b 127.0.0.1:@OWN@ app:app; echo ended"), refused=ELSEWHERE),
     Server("gunicorn_tini_passed", "tini -- gunicorn -b 127.0.0.1:@OWN@ app:app", refused=ELSEWHERE),
     Server("node_own_port", "node server.js @OWN@", refused=ELSEWHERE),
@@ -88,9 +96,9 @@ SERVERS = [
     reserve("other_port", "node server.js @OWN@", refused=r"SHOAL_PORT.*@OWN@"),
 ]
 
-# These run with neither worker.socket nor task.listen, so @PORT@ is a port of their own too.
+# These servers run without the settings worker.socket and task.listen, so shoal is not told about @PORT@ either.
 WITHOUT_FLAGS = [
-    # uWSGI takes a passed socket without being asked, and speaks its own protocol there.
+    # "uwsgi" is excluded, because it adopts any inherited socket and serves the uwsgi protocol on it instead of HTTP.
     *(server for server in SERVERS if not server.refused and server.name != "uwsgi"),
     Server("npm_reads_port", "npm start"),
     Server("node_inspected", "node --inspect -e http.createServer((_,a)=>a.end('hello')).listen(@OWN@)"),
