@@ -1,5 +1,5 @@
-# shellcheck shell=bash disable=SC2154,SC2034  # $root is the caller's, who also uses the variables.
-# Sourced by .ci/run and test/long: the builds that their parts need. `need NAME...` makes each once in a run.
+# shellcheck shell=bash disable=SC2154,SC2034  # The calling script sets $root and uses the variables set here.
+# Defines the builds that the tests need. .ci/run and test/long source this file and call `need NAME...`.
 base=$(realpath -m "${BUILD_DIR:-$root/build-ci}")
 gcc=${BUILD_DIR:+$base/gcc}
 gcc=${gcc:-$root/build}
@@ -8,16 +8,18 @@ sanitizers=print_stacktrace=1:halt_on_error=1
 tarball=$base/tarball/shoal
 debian13=$TEST_CACHE/debian/trixie
 cross=packaging/aarch64-linux-gnu.cross
-# The static builds are the release, with Debian 13's Mbed TLS. Debian 12's own is tested in clang's build.
+# The static builds use Debian 13's Mbed TLS, as a release does. The clang build tests Debian 12's Mbed TLS.
 mbedtls=$TEST_CACHE/mbedtls
 as_released=-Dmbedtls_source=$mbedtls
 
-# What looks at the gossip cores besides the simulator, which reaches much and checks little of each line.
+# These unit tests and fuzz targets cover the gossip code. The simulator is left out, because it executes many lines
+# without checking them closely.
 gossip_units=(wire swim serf)
 gossip_decoders=(compound coordinates keys lzw messages msgpack node packet serf_state snapshot stream tags user_events)
-# The cores of the two roles.
+# These unit tests cover the logic of the task and the sidecar.
 role_units=(announce etcd haproxy proxy route share sidecar task)
-# For arm64 the gossip's, and who else sees the processor or the kernel; on Debian 13 both, and who else sees a library.
+# On arm64, test gossip and the code that depends on the processor or kernel. On Debian 13, test gossip, the task, the
+# sidecar and the code that depends on a library.
 arm64_units=("${gossip_units[@]}" base reactor share)
 debian13_units=("${gossip_units[@]}" "${role_units[@]}" config reactor tls)
 
@@ -29,7 +31,8 @@ prepare_builds() {
     $ENGINE_PACKAGES $QUICK_PACKAGES
 }
 
-# Whoever comes while a build is under way waits for it. Its output is in $base/done/NAME.log.
+# Runs build_NAME for each argument, at most once per test run. A concurrent caller waits for the build in progress. The
+# build's output goes to $base/done/NAME.log.
 need() {
   local name
   for name in "$@"; do
@@ -41,25 +44,27 @@ need() {
   done
 }
 
-interop_with() {  # interop_with DEBIAN PROGRAM ARGUMENT...: with the HAProxy, the serf and the etcd of that Debian.
+# Usage: interop_with DEBIAN_SUITE PROGRAM ARGUMENT...
+# Runs the interop tests against the HAProxy, serf and etcd of that Debian suite.
+interop_with() {
   local with=()
   [ "$1" = bookworm ] || { with=("$root/test/with" "$1") && need partners; } || return 1
   SHOAL_BIN=$2 "${with[@]}" /usr/bin/python3 "$root/test/interop/run.py" "${@:3}"
 }
 
-sanitized_interop_of() {  # sanitized_interop_of ARGUMENT...
+sanitized_interop_of() {  # The arguments go to test/interop/run.py.
   need clang && ASAN_OPTIONS=$sanitizers:detect_leaks=1 UBSAN_OPTIONS=$sanitizers \
     interop_with trixie "$(shoal_in "$base/clang")" "$@"
 }
 
-sanitized_tests_of() {  # sanitized_tests_of MESON-TEST-ARGUMENT...
+sanitized_tests_of() {  # The arguments go to `meson test`.
   need clang && UBSAN_OPTIONS=$sanitizers meson_tests "$base/clang" -t 5 "$@"
 }
 
-# The tests of TLS 1.3 would also pass with a program that says that it lacks it.
+# This check is needed because the TLS 1.3 tests also pass if shoal reports that it was built without TLS 1.3.
 has_tls13() { "$1" version | grep '^tls: 1.2 and 1.3' || { echo "$1 has no TLS 1.3" && false; }; }
 
-unit_targets() {  # unit_targets FOLDER...
+unit_targets() {  # Usage: unit_targets DIRECTORY...
   local name
   for name in "$@"; do echo "test/unit/$name/unit-$name"; done
 }
@@ -70,7 +75,7 @@ build_released() { "$root/test/released"; }
 build_tidy() { "$root/test/lint" --tidy ${CI_CHANGED_ONLY:+--changed}; }
 build_partners() { "$root/test/with" sid true && "$root/test/with" trixie true && "$root/test/with" experimental true; }
 
-# A part of test/long needs only one of these two portions of the gcc build.
+# These two functions each build a subset of the gcc targets, because no job of test/long needs both subsets.
 build_program() { BUILD_TARGETS="src/app/shoal src/app/LICENSE.third-party test/shoal-counted" build_gcc; }
 build_simulators() {
   local folder targets="test/sim/sim test/sim/sim-sidecar test/sim/sim-tests"
@@ -84,22 +89,23 @@ build_platform_tools() {
   "$root/test/base-images" debian python
 }
 
-# The second compiler as well. The first report ends the process, so there is no code to go on after it.
+# The sanitizer build uses clang, so it also tests a second compiler. The first sanitizer report ends the process, so
+# the code to recover from a report is left out.
 build_clang() {
   CC="ccache clang-14" CXX="ccache clang++-14" need_build "$base/clang" -Dtests=true -Dwerror=true \
     -Db_sanitize=address,undefined -Db_lundef=false -Ddebug=false -Doptimization=1 \
     -Dcpp_args="-gline-tables-only -fno-sanitize-recover=all"
 }
 
-# A cross file names its compilers itself; Debian's ccache stands in for them by this folder.
+# A cross file names its own compilers, so ccache is enabled by putting Debian's compiler wrappers first in PATH.
 cross_build() {
   PATH=/usr/lib/ccache:$PATH CROSS_FILE=$root/$cross need_build "$@" -Dstatic=true -Dwerror=true "$as_released"
 }
 
 build_arm64() { need mbedtls && cross_build "$base/arm64" -Dtests=false; }
 
-# The same again out of the tarball, elsewhere, with its tests. The two programs are compared, so they must not share
-# what ccache has kept.
+# Builds for arm64 a second time, from the source tarball, in another directory and with tests. The two executables are
+# compared to check reproducibility, so the builds must not share ccache entries.
 build_arm64_tests() {
   need tarball mbedtls || return 1
   local commit targets
@@ -109,7 +115,8 @@ build_arm64_tests() {
     cross_build "$tarball/build-arm64" -Dtests=true
 }
 
-# As somebody gets it who has the tarball alone: a commit of what is here, whatever is said to git about this folder.
+# Creates and unpacks a source tarball of the working tree. `meson dist` packs only committed files, so the tree is
+# first committed to a temporary repository, which is independent of this checkout's git state.
 build_tarball() {
   local copy=$base/tarball/copy
   rm -rf "$base/tarball"
@@ -122,21 +129,21 @@ build_tarball() {
     tar -C "$base/tarball" -xzf "$copy"/build/meson-dist/shoal-*.tar.gz && mv "$base"/tarball/shoal-* "$tarball"
 }
 
-in_debian13() {  # in_debian13 COMMAND...: in the tarball's folder, which is /mnt there.
-  # shellcheck disable=SC2016  # For the inner shell.
+in_debian13() {  # Runs a command in the Debian 13 chroot, from the unpacked tarball, which is mounted at /mnt.
+  # shellcheck disable=SC2016  # The inner shell expands these variables.
   unshare --mount --propagation private sh -c 'mount -t proc proc "$0/proc" && mount --bind "$1" "$0/mnt" && shift &&
     exec chroot "$0" env -C /mnt CCACHE_DIR=/var/cache/ccache "$@"' "$debian13" "$tarball" "$@"
 }
 
-# Debian 13 in a folder, and a build of the tarball there. Its warnings are of other compilers and libraries, and stop
-# nobody. It counts which lines run: the one build without optimisation is the one to ask.
+# Creates a Debian 13 chroot and builds the source tarball in it. Warnings are not errors there, because the compilers
+# and libraries differ from Debian 12's. This build also measures line coverage, as it is the only unoptimised one.
 build_debian13() {
   need tarball || return 1
   if [ ! -d "$debian13" ]; then
     rm -rf "$debian13.new"
     debootstrap --variant=minbase trixie "$debian13.new" && mv "$debian13.new" "$debian13" || return 1
   fi
-  # shellcheck disable=SC2016  # For the inner shell.
+  # shellcheck disable=SC2016  # The inner shell expands these variables.
   in_debian13 env BUILD_TARGETS="src/app/shoal $(unit_targets "${debian13_units[@]}")
     ${gossip_decoders[*]/#/test/fuzz/replay-}" root=/mnt bash -c '. test/packages.sh &&
     need_packages $BUILD_PACKAGES $UNIT_PACKAGES procps && need_build build -Dbuildtype=plain -Db_coverage=true'

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A green run hides nothing: the interop runner, the parts and the summary, tried on planted tests."""
+"""Tests that the interop runner and CI's scripts hide no failure, retry or skip, by giving them faulty tests."""
 import json
 import os
 import shutil
@@ -10,7 +10,7 @@ import unittest
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-# `planted` goes wrong the first time only, so a retry would turn it green.
+# test_planted runs the injected statement only on its first attempt, so a retry would make it pass.
 PLANTED = """
 import os, socket
 from rig import *
@@ -32,7 +32,7 @@ TIMED_OUT = "waited 0 s in vain for: nothing; at test_planted.py:16, test_plante
 
 
 def summary(command, **variables):
-    """(exit status, the lines of the output)."""
+    """Runs the command, and returns its exit status and its lines of output."""
     env = {name: value for name, value in os.environ.items() if name not in ("CI", "SHOAL_TEST_ONLY", "PASSED_TESTS")}
     done = subprocess.run(command, env={**env, **variables}, capture_output=True, text=True, timeout=60, check=False)
     return done.returncode, done.stdout.splitlines()
@@ -122,7 +122,7 @@ class Plan(unittest.TestCase):
 
 
 class Inputs(unittest.TestCase):
-    """In a small repository, whose first commit is the one that has passed."""
+    """Tests which CI steps ("parts") a change triggers, in a small repository whose first commit has passed CI."""
 
     def setUp(self):
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -152,7 +152,7 @@ class Inputs(unittest.TestCase):
         self.git("commit", "--message", "change")
 
     def runs(self, part, command="true"):
-        """Whether the part is run as CI would run it. One that is not run must be named in the summary."""
+        """Returns whether CI would run the part. Also checks that the summary names the part if it is skipped."""
         script = f"""
             . "$root/test/parts.sh"
             stamp=$("$root/test/inputs.py" {part}) || exit 3

@@ -1,12 +1,12 @@
 #!/usr/bin/python3
-"""Decides whether CI has to run a part that few changes can break.
+"""Decides whether CI can skip one of its steps (a "part") because the files that the step depends on are unchanged.
 
-    test/inputs.py PART      prints nothing if the part has passed with today's inputs. Otherwise it prints the name
-                             of a file, which the caller creates once the part has passed
-    test/inputs.py --check   fails if a path of the table names no file, as after a move
+    test/inputs.py PART      prints nothing if the part has passed with its current inputs. Otherwise it prints the name
+                             of a stamp file, which the caller creates once the part has passed
+    test/inputs.py --check   fails if a path in COMMON or INPUTS matches no file, for example after a rename
 
-A part has passed with today's inputs if TEST_CACHE remembers so, or if they are those of the commit in .ci/passed.
-"""
+A part counts as passed if its stamp file exists in TEST_CACHE, or if its inputs are the same as in the commit that
+.ci/passed names."""
 import hashlib
 import os
 import subprocess
@@ -14,7 +14,7 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
-# Paths as git takes them. Every part depends on how the program is linked, and on the scripts that run the part.
+# The paths are git pathspecs. Every part depends on how shoal is linked, and on the scripts that run the part.
 COMMON = """meson.build meson.options src/app/meson.build .ci/run test/builds.sh test/inputs.py test/packages.sh
     test/parts.sh"""
 INPUTS = {
@@ -50,7 +50,7 @@ def changed_since_passed(paths=()):
 
 
 def changed_since(commit, paths=()):
-    """Returns the files that differ from the commit, committed or not, or None if the history lacks it."""
+    """Returns the files in the working tree that differ from `commit`, or None if the history lacks that commit."""
     differing = git("diff", "-z", "--name-only", "--no-renames", commit, "--", *paths)
     if differing.returncode != 0:
         return None
@@ -59,7 +59,7 @@ def changed_since(commit, paths=()):
 
 
 def missing_stamp(part):
-    """Returns the file that is to record a pass with today's inputs, or None if the part has passed with them."""
+    """Returns the stamp file to create when the part passes, or None if it has passed with its current inputs."""
     paths = f"{COMMON} {INPUTS[part]}".split()
     if changed_since_passed(paths) == set():
         return None

@@ -1,8 +1,8 @@
-"""Chooses the parts that test/long runs. It takes the arguments of test/long, which explains them.
+"""Chooses which of the slow tests test/long runs. It takes the same arguments as test/long.
 
-A group of tests is divided into equal shares, and a part runs one share. `zoo-3` is the third of the zoo's usual six
-shares, and `zoo-3of24` is the third of 24. For each part this prints a line `NAME GROUP NUMBER SHARES [ARGUMENT...]`.
-"""
+A group of tests is divided into equal shards ("shares"), and a "part" is a job that runs one share. For example,
+`fuzz-3` is the third of the ten default shares of the group `fuzz`, and `fuzz-3of24` is the third of 24. For each
+chosen part, the script prints a line `NAME GROUP NUMBER SHARES [ARGUMENT...]`."""
 import collections
 import fnmatch
 import math
@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from inputs import ROOT, changed_since, git
 
-# All minutes are estimates for two cores.
+# All durations are estimates for a machine with two cores.
 BUDGET_MINUTES = 60
 PART_MINUTES = 20
 BUILD_MINUTES = {"program": 8, "simulators": 6, "sanitized": 15, "fuzzers": 6, "arm64": 20, "debian13": 10}
@@ -23,11 +23,12 @@ SECONDS_A_WEEK = 7 * 24 * 3600
 
 
 class Group(NamedTuple):
-    parts: int  # The number of parts in a full run. Each takes about PART_MINUTES.
-    paths: str  # A change suits the group if it has a path that begins with one of these patterns.
-    build: str = "program"  # A key of BUILD_MINUTES. It is empty if the group's own minutes include its build.
-    weekly: int | None = None  # The weekly run takes so many parts, in turn. None stands for all.
-    minutes_min: int = 4  # A shorter share is not worth starting. A group that cannot be divided has PART_MINUTES.
+    parts: int  # A full run has this many parts, each of which takes about PART_MINUTES.
+    paths: str  # The group is relevant to a change if a changed path starts with one of these glob patterns.
+    build: str = "program"  # This is a key of BUILD_MINUTES, or "" if the group's run time includes its build.
+    weekly: int | None = None  # Each weekly run takes this many parts, rotating through them. None means all parts.
+    # This is the shortest run that is worth starting. It is PART_MINUTES for a group that cannot be divided.
+    minutes_min: int = 4
 
 
 class Part(NamedTuple):
@@ -75,7 +76,7 @@ GROUPS = {
     "diffs": Group(1, f"{ADVICE} src/base/edited_text"),
     "experimental": Group(2, VERSIONS),
     "twin-experimental": Group(4, f"{VERSIONS} src/haproxy/advice/"),
-    # paths_suiting() narrows the paths of these two to the files that they can check.
+    # For "analyzer" and "fuzz", paths_suiting() keeps only the files that the group can check.
     "analyzer": Group(4, "src/ test/", "", weekly=1),
     "fuzz": Group(10, "src/ test/fuzz/", "fuzzers", weekly=3),
     "laws": Group(1, "src/sidecar/policy/ src/sidecar/tasks/ test/sim/laws/", "simulators", minutes_min=PART_MINUTES),
@@ -86,7 +87,7 @@ GROUPS = {
     "release": Group(1, "meson src/release/ packaging/release/ test/bench/order", "", minutes_min=PART_MINUTES),
     "quick": Group(1, "test/run test/quick test/packages.sh test/parts.sh", "", minutes_min=PART_MINUTES),
 }
-# A change that suits more than half of the groups gets these first. Each is another kind of test.
+# If more than half of the groups are relevant to a change, these are chosen first, as each is a different kind of test.
 FOR_A_WIDE_CHANGE = ("sidecar-seeds", "other-seeds", "sid", "twin-bookworm", "pairs", "zoo", "chaos", "fuzz")
 
 
@@ -118,8 +119,10 @@ def fuzz_targets():
 
 
 def fuzzed_paths(target, changed, whole_folders):
-    """Returns the changed paths among the target's source, the headers that it includes and their sources, or the
-    whole folders of those headers. Every target includes src/base, so that folder tells none from another."""
+    """Returns the changed paths that affect a fuzz target.
+
+    A target is affected by its own source, the headers that it includes, and their .cc files. With `whole_folders`, any
+    file in those headers' directories counts. src/base is ignored, because every target includes it."""
     source = f"test/fuzz/{target}_fuzz.cc"
     headers = re.findall(r'#include "(?!base/)(.+)/(\w+)\.h"', (ROOT / source).read_text(encoding="utf-8"))
     patterns = [f"src/{folder}/" if whole_folders else f"src/{folder}/{name}." for folder, name in headers]
@@ -127,14 +130,15 @@ def fuzzed_paths(target, changed, whole_folders):
 
 
 def weekly_parts(week, changed):
-    """Returns the parts whose turn it is in this week, and those with a fuzz target whose decoder has changed."""
+    """Returns the parts that are due this week, plus the fuzz parts that cover changed code."""
     chosen = set()
     for name, group in GROUPS.items():
         count = group.weekly or group.parts
         chosen |= {parts_of(name)[turn % group.parts] for turn in range(week * count, (week + 1) * count)}
     for index, target in enumerate(fuzz_targets()):
         if fuzzed_paths(target, changed, whole_folders=False):
-            chosen.add(parts_of("fuzz")[index % GROUPS["fuzz"].parts])  # long_fuzz deals the targets out in this way.
+            # This must match how long_fuzz in test/long assigns targets to parts.
+            chosen.add(parts_of("fuzz")[index % GROUPS["fuzz"].parts])
     return [part for part in all_parts() if part in chosen]
 
 
@@ -152,11 +156,12 @@ def build_minutes(groups):
 
 
 class Selection:
-    """Divides BUDGET_MINUTES among the groups that suit a change, and the builds that they need."""
+    """Divides BUDGET_MINUTES among the groups that are relevant to a change, and the builds that they need."""
 
     def __init__(self, changed):
         self._paths = {group: paths for group in GROUPS if (paths := paths_suiting(group, changed))}
-        # A change gets the same shares each time, so that a failure can be repeated. Other changes get other shares.
+        # Pick shares by a hash of the changed paths, so that a failure is repeatable but different changes run
+        # different shares.
         self._draw = zlib.crc32(repr(sorted(changed)).encode())
         self.minutes = {}
         if len(self._paths) > len(GROUPS) / 2:
@@ -174,8 +179,10 @@ class Selection:
         return sum(self.minutes.values()) + build_minutes(self.minutes)
 
     def _choose_groups(self):
-        """Adds the group with the most value for a minute until no more fits. A path counts for less with each chosen
-        group that suits it, so that the largest area of a change does not get all the tests."""
+        """Greedily adds the group that covers the most changed paths per minute, until no more groups fit the budget.
+
+        A path's weight drops with each chosen group that covers it, so that the largest area of a change does not get
+        all the tests."""
         covered = collections.Counter(path for group in self.minutes for path in self._paths[group])
 
         def value_a_minute(group):
@@ -213,7 +220,7 @@ class Selection:
         return Part(f"{group}-{index + 1}of{shares}" if shares > 1 else group, group, index + 1, shares)
 
     def _fuzz_part(self):
-        """Gives at least a minute each to the targets that are nearest to the change."""
+        """Returns a part that fuzzes the targets most affected by the change, each for at least a minute."""
         nearness = {target: [len(fuzzed_paths(target, self._paths["fuzz"], whole)) for whole in (False, True)]
                     for target in fuzz_targets()}
         affected = [target for target, counts in nearness.items() if any(counts)]
@@ -242,7 +249,7 @@ def chosen_parts(arguments):
             return parts_since(commit)
         case ["--weekly"]:
             changed = git("log", "--since=8 days ago", "--name-only", "--no-renames", "--format=").stdout.splitlines()
-            # Weeks are counted from 1970, because a calendar week would skip a turn at the end of a year.
+            # Count weeks from 1970. Calendar week numbers restart each year, which would make the rotation skip parts.
             return weekly_parts(int(time.time()) // SECONDS_A_WEEK, changed)
     return [part for word in arguments for part in parts_named(word)] or all_parts()
 

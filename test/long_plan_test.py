@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Tests which parts test/long chooses for a change, for a week and for a release."""
+"""Tests how test/long chooses which slow tests to run for a change, in the weekly run and for a release."""
 import re
 import shutil
 import subprocess
@@ -102,7 +102,7 @@ class ForAChange(unittest.TestCase):
 
 class Weekly(unittest.TestCase):
     def test_any_four_weeks_in_a_row_reach_every_part(self):
-        weeks = [set(weekly_parts(week, [])) for week in range(64)]  # The turns repeat after 60 weeks.
+        weeks = [set(weekly_parts(week, [])) for week in range(64)]  # The weekly schedule repeats after 60 weeks.
         for first in range(60):
             self.assertEqual(set().union(*weeks[first:first + 4]), set(all_parts()))
 

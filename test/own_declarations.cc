@@ -1,7 +1,10 @@
-// Loaded into clang-tidy by test/lint. The checks walk through all that a file includes, most of it the standard
-// library, and report nothing there. With this they walk through our own declarations alone: the same findings in a
-// fifth of the time. One kind is lost: a class declared in our namespace that only a library defines, in its own.
-// Whoever uses it so does not compile. The analyzer is as it was.
+// Speeds up clang-tidy by hiding system headers from its checks. test/lint loads this plugin.
+//
+// The checks normally traverse everything that a file includes, mostly the standard library, where they report nothing.
+// Traversing only our own declarations takes a fifth of the time. The static analyzer is not affected.
+//
+// Only one kind of finding is lost: a library's class that is forward-declared in our namespace by mistake. Code that
+// uses such a declaration fails to compile anyway.
 #include <clang/AST/ASTConsumer.h>
 #include <clang/AST/ASTContext.h>
 #include <clang/Frontend/FrontendPluginRegistry.h>
@@ -12,7 +15,7 @@ class OwnDeclarations : public clang::ASTConsumer {
   bool HandleTopLevelDecl(clang::DeclGroupRef group) override {
     for (clang::Decl* each : group) {
       const bool is_own = !each->getASTContext().getSourceManager().isInSystemHeader(each->getLocation());
-      // What a template was made into comes here, too, and is looked at within the template.
+      // Template instantiations are passed here too. The checks already visit those through their templates.
       if (is_own && each->getLexicalDeclContext()->isTranslationUnit()) own_.push_back(each);
     }
     return true;

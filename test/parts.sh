@@ -1,18 +1,20 @@
-# shellcheck shell=bash disable=SC2154  # $root is the caller's.
-# Sourced by test/run, test/quick, test/long and .ci/run: each is a list of parts with one summary.
+# shellcheck shell=bash disable=SC2154  # The calling script sets $root.
+# Runs named test steps ("parts") and prints one summary for all of them. test/run, test/quick, test/long and .ci/run
+# source this file.
 # shellcheck source=/dev/null
 . "$root/test/packages.sh"
 export PYTHONDONTWRITEBYTECODE=1
 logs=$(mktemp -d)
-export PASSED_TESTS=${PASSED_TESTS:-$logs/.passed}  # For count.py. A list within a list shares it.
+# count.py records passed tests in this file, to count each test only once. Nested scripts share the file.
+export PASSED_TESTS=${PASSED_TESTS:-$logs/.passed}
 touch "$PASSED_TESTS"
-idle_work=  # The process that start_in_idle_time has started.
+idle_work=  # This holds the PID of the command that start_in_idle_time has started.
 trap 'stop_idle_work; rm -rf "$logs"' EXIT
 
-# Starts a command in the background that gets only the processor time which the tests leave over. Where Linux shares
-# the processors by session, a low priority counts only as that of a whole session.
-start_in_idle_time() {  # start_in_idle_time COMMAND...
-  # shellcheck disable=SC2016  # For the inner shell.
+# Starts a background command that gets only the CPU time that the tests leave unused. With autogroup scheduling, Linux
+# divides CPU time between sessions, so the command gets its own session, whose priority is lowered too.
+start_in_idle_time() {
+  # shellcheck disable=SC2016  # The inner shell expands the variables.
   setsid nice -n 19 chrt --idle 0 sh -c '[ ! -w /proc/self/autogroup ] || echo 19 >/proc/self/autogroup; exec "$@"' \
     sh "$@" >/dev/null 2>&1 &
   idle_work=$!
@@ -25,9 +27,9 @@ stop_idle_work() {
   idle_work=
 }
 
-# Runs a command and keeps its output. It counts as its last line says, `N passed, N failed`; without such a line, as
-# one test. A command that fails always counts as a failure.
-part() {  # part NAME COMMAND...
+# Runs a command and saves its output for the summary. If the last line is `N passed, N failed`, those counts are used.
+# Otherwise the command counts as one test. A non-zero exit status always counts as a failure.
+part() {  # Usage: part NAME COMMAND...
   local log=$logs/$1 began=$SECONDS status last
   echo "=== $1"
   "${@:2}" 2>&1 | tee "$log"
@@ -42,14 +44,14 @@ part() {  # part NAME COMMAND...
   return "$status"
 }
 
-# A part that the others depend on, and that is no test: it ends the run if it fails, and is not counted otherwise.
-prepare() {  # prepare NAME COMMAND...
+# Runs a setup step. If the step fails, the whole run ends. If it succeeds, it is not counted as a test.
+prepare() {  # Usage: prepare NAME COMMAND...
   part "$@" || finish
   rm "$logs/$1"
 }
 
-# Runs a part, and creates the file STAMP if it passes. An empty STAMP means that the part's inputs have not changed.
-part_if_due() {  # part_if_due STAMP NAME COMMAND...
+# Runs a part, and creates the file STAMP if it passes. If STAMP is "", the part is skipped and reported as unchanged.
+part_if_due() {  # Usage: part_if_due STAMP NAME COMMAND...
   if [ -n "$1" ]; then
     part "${@:2}" && : >"$1"
   else
@@ -64,17 +66,17 @@ finish() {
   exit
 }
 
-usage() {  # The comment at the top of the script.
+usage() {  # Prints the calling script's opening comment, and exits.
   sed -n '2,/^[^#]/s/^# \?//p' "$0" >&2
   exit 2
 }
 
-meson_test_names() {  # meson_test_names DIR [MESON-TEST-ARGUMENT...]
+meson_test_names() {  # Usage: meson_test_names DIR [MESON-TEST-ARGUMENT...]
   meson test -C "$@" --no-rebuild --list 2>/dev/null | sed 's/.* \/ //'
 }
 
 # Prints the targets that have to be built for these tests. A test that is a script has none.
-meson_test_programs() {  # meson_test_programs DIR NAME...
+meson_test_programs() {  # Usage: meson_test_programs DIR NAME...
   meson introspect --tests "$1" | /usr/bin/python3 -c '
 import json, pathlib, sys
 build, *names = sys.argv[1:]
@@ -82,9 +84,9 @@ programs = {pathlib.Path(test["cmd"][0]) for test in json.load(sys.stdin) if tes
 print(*sorted(program.relative_to(build) for program in programs if program.is_relative_to(build)))' "$@"
 }
 
-within=()  # The words in front of `meson test`.
-meson_tests() {  # meson_tests DIR [MESON-TEST-ARGUMENT...]
-  rm -f "$1"/meson-logs/all*.json  # So that nothing old is counted.
+within=()  # A caller can set this to a command that wraps `meson test`, such as `unshare --net`.
+meson_tests() {  # Usage: meson_tests DIR [MESON-TEST-ARGUMENT...]
+  rm -f "$1"/meson-logs/all*.json  # Do not count the results of an earlier run.
   "${within[@]}" meson test -C "$@" --no-rebuild --logbase all --print-errorlogs
   local status=$?
   /usr/bin/python3 "$root/test/count.py" meson "$1/meson-logs/all.json" && return $status

@@ -1,5 +1,5 @@
-# .ci/run for each push and pull request, and `.ci/run --all` once a week. For a release's tag release.yml calls this,
-# and waits for it.
+# Runs .ci/run for each push and pull request, and `.ci/run --all` once a week. For a release tag, release.yml calls
+# this workflow and waits for the result.
 name: ci
 
 on:
@@ -22,8 +22,8 @@ jobs:
     runs-on: ubuntu-24.04
     container:
       image: debian:bookworm
-      # The tests make namespaces and mounts, and leave orphans to be reaped. The cache is a volume because they lay
-      # overlay file systems over parts of it.
+      # The tests need --privileged to create namespaces and mounts, and --init to reap orphaned processes. The cache is
+      # a volume because the tests use some of its directories as layers of overlay file systems.
       options: --privileged --init --volume /var/cache/shoal-tests
     timeout-minutes: 90
     env:
@@ -44,7 +44,7 @@ jobs:
             /var/cache/shoal-tests/released
           key: ci-${{ github.sha }}
           restore-keys: ci-
-      - uses: mamba-org/setup-micromamba@v2  # For test/tools.
+      - uses: mamba-org/setup-micromamba@v2  # test/tools installs programs with micromamba.
         with:
           init-shell: none
           micromamba-binary-path: /usr/local/bin/micromamba

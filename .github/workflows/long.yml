@@ -1,5 +1,6 @@
-# Runs each part of test/long as a job of its own. The weekly run takes the parts whose turn it is. A run by hand takes
-# all, and so does a release's tag, for which release.yml calls this and waits for it.
+# Runs each part of the long test suite (test/long) as a separate job. The weekly run selects only the parts that are
+# due. A manual run selects all parts. So does a release tag, for which release.yml calls this workflow and waits for
+# the result.
 name: long
 
 on:
@@ -19,7 +20,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0  # The weekly run looks at what has changed.
+          fetch-depth: 0  # The weekly run needs the history to find out which files have changed.
       - id: list
         shell: bash
         run: |

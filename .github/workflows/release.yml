@@ -1,5 +1,5 @@
-# Makes a release of a tag, as packaging/release/build does anywhere: the page with its files, and the image in the
-# forge's registry. Run by hand it does the same without publishing.
+# Builds a release from a tag with packaging/release/build. It publishes the files as a GitHub release and pushes the
+# image to ghcr.io. A manual run on a branch builds the same files without publishing them.
 name: release
 
 on:
@@ -17,13 +17,13 @@ jobs:
       command: .ci/run --all
 
   long:
-    needs: ci  # Which fills the caches.
+    needs: ci  # The ci job fills the caches that these tests use.
     uses: ./.github/workflows/long.yml
 
   build:
     needs: [ci, long]
     runs-on: ubuntu-24.04
-    # The program is made of Debian 12's libraries, and of Debian 13's Mbed TLS, which packaging/release/build fetches.
+    # shoal is linked with Debian 12's libraries, except for Mbed TLS, which the build script fetches from Debian 13.
     container: debian:bookworm
     timeout-minutes: 60
     steps:

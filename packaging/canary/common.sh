@@ -1,15 +1,16 @@
 # shellcheck shell=bash
-# What a canary release does on any platform. The recipe sets `backend` and `tag`, and defines `stop_canary`.
+# Defines the steps of a canary release that are the same on every platform. The script that sources this file must set
+# `backend` and `tag` (which identifies the new tasks), and define `stop_canary`.
 declare backend tag
 
-# finish EXIT_CODE MESSAGE
+# Usage: finish EXIT_CODE MESSAGE
 finish() {
   echo "canary: $2" >&2
   exit "$1"
 }
 
-# Whether every sidecar gives the new tasks this percentage, in its rule and in HAProxy, and has healthy tasks for the
-# rest. The rule alone does not tell: tasks at 0% serve when no others are left.
+# Succeeds if every sidecar gives the new tasks $1 percent of the requests and has healthy tasks for the rest. It checks
+# both the configured percentage and the one in effect, because tasks set to 0% still serve when no others are left.
 has_share() {
   shoal share "$backend" -o json | jq -e --arg backend "$backend" --arg tag "$tag" --argjson share $(($1 * 100)) '
     all(.sidecars[]; (.error // "") == "") and (
@@ -22,7 +23,8 @@ wait_for_new_tasks() {
   shoal wait --backend "$backend" --tag "$tag" --serving "$1" --timeout "${CANARY_START_TIMEOUT:-5m}"
 }
 
-# roll_out TASKS [FLAG...] returns only if the new tasks have passed and get all requests.
+# Usage: roll_out TASK_COUNT [FLAG...]
+# Returns if the new tasks have passed `shoal rollout` and get all requests. Otherwise it exits the script.
 roll_out() {
   local code=0
   wait_for_new_tasks "$1" || code=$?

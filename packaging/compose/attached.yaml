@@ -1,5 +1,5 @@
-# An unchanged image, with shoal in a container beside it. After ../compose.yaml, whose HAProxy it joins
-# with the same SHOAL_GOSSIP_KEY in your shell:
+# Runs an unmodified application image, with shoal in a second container. The application joins the HAProxy of
+# ../compose.yaml, so start that file first, and keep the same SHOAL_GOSSIP_KEY in your shell:
 #   docker compose -f packaging/compose/attached.yaml -p app-1 up --detach
 #   docker compose -f packaging/compose/attached.yaml -p app-1 down
 # Compose cannot scale a pair of containers, so each pair is a project: app-1, app-2 and so on.
@@ -7,7 +7,7 @@ services:
   app:
     image: python:3-slim
     command: [python3, -m, http.server, "8000"]
-    stop_signal: SIGINT  # As process 1 this server ignores SIGTERM.
+    stop_signal: SIGINT  # This server ignores SIGTERM when it runs as PID 1.
 
   shoal:
     image: shoal
@@ -16,10 +16,11 @@ services:
     command: [task, --attach, "8000"]
     environment:
       SHOAL_GOSSIP_JOIN: haproxy
-      SHOAL_GOSSIP_KEY:  # From your shell, if set: another one for each environment.
+      SHOAL_GOSSIP_KEY:  # The value comes from your shell, if set. Use a different key in each environment.
       SHOAL_LOG_FORMAT: text
     network_mode: service:app
-    # Stopped first, so the server runs until the drain is over. Restarted with it, since its network is new then.
+    # Compose stops shoal before the app, so the app keeps running until it is drained. When Compose restarts the app,
+    # it must restart shoal too, because the app gets a new network namespace.
     depends_on:
       app: {condition: service_started, restart: true}
     restart: on-failure

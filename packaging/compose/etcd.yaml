@@ -1,8 +1,8 @@
-# Tasks and sidecars that meet in etcd alone: three nodes of it, two HAProxies with shoal inside, and workers.
+# Runs shoal with etcd instead of gossip. It starts three etcd nodes, two HAProxies with their sidecars, and workers:
 #   docker compose -f packaging/compose/etcd.yaml up --detach --scale worker=3
 #   curl -i http://localhost:8081/; curl -i http://localhost:8082/
 #   docker compose -f packaging/compose/etcd.yaml exec etcd1 etcdctl get --prefix /services/backend/
-# docs/etcd.md has the rest.
+# See docs/etcd.md for details.
 name: shoal-etcd
 
 services:
@@ -41,17 +41,18 @@ services:
       SHOAL_ETCD_ENDPOINTS: &endpoints etcd1:2379,etcd2:2379,etcd3:2379
       SHOAL_GOSSIP_ENABLED: "false"
       SHOAL_HAPROXY_EJECT: "true"
-      # These are the default options, except that HAProxy closes an idle connection before its worker does.
+      # These are shoal's default options, except for a shorter pool-purge-delay. It makes HAProxy close an idle
+      # connection before the worker does, so that no request is sent on a closing connection.
       SHOAL_HAPROXY_SERVER_OPTIONS: >-
         check inter 2s fastinter 200 downinter 200 rise 1 fall 3 pool-max-conn -1 pool-purge-delay 100ms
         observe layer4 error-limit 5 on-error mark-down
       SHOAL_LOG_FORMAT: text
-    ports: ["127.0.0.1:8082:8080"]  # For this machine alone.
+    ports: ["127.0.0.1:8082:8080"]  # Only this machine can connect.
     depends_on: [etcd1, etcd2, etcd3]
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
-    # As long as the stop may take: task.stop_timeout.
+    # This matches task.stop_timeout, the longest time that shoal takes to stop.
     stop_grace_period: 30s
 
   haproxy1:
@@ -67,12 +68,12 @@ services:
       SHOAL_ETCD_ENDPOINTS: *endpoints
       SHOAL_GOSSIP_ENABLED: "false"
       SHOAL_LOG_FORMAT: text
-    # Stopped before both, which answer it then.
+    # Compose stops the workers first, so both sidecars are still running and can confirm the drain.
     depends_on: [haproxy1, haproxy2]
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
-    # Whatever the image has inherited.
+    # Override any STOPSIGNAL that the image has inherited, because shoal drains on SIGTERM.
     stop_signal: SIGTERM
     stop_grace_period: 30s
 

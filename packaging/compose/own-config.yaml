@@ -1,8 +1,8 @@
-# HAProxy with a haproxy.cfg of your own and the sidecar as its parent, and three workers:
+# Runs three workers behind a HAProxy that uses your own haproxy.cfg. The sidecar is HAProxy's parent process.
 #   export SHOAL_GOSSIP_KEY=$(head -c 32 /dev/urandom | base64)
 #   docker compose -f packaging/compose/own-config.yaml up --detach
 #   curl -i http://localhost:8080/
-#   docker compose -f packaging/compose/own-config.yaml kill -s HUP haproxy      # reloads the file
+#   docker compose -f packaging/compose/own-config.yaml kill -s HUP haproxy      # reloads haproxy.cfg
 name: shoal-own-config
 
 services:
@@ -12,20 +12,21 @@ services:
     build: {context: ../.., dockerfile: packaging/Dockerfile, target: haproxy, args: {SHOAL: "${SHOAL:-compiled}"}}
     environment:
       SHOAL_HAPROXY_EJECT: "true"
-      # These are the default options, except that HAProxy closes an idle connection before its worker does.
+      # These are shoal's default options, except for a shorter pool-purge-delay. It makes HAProxy close an idle
+      # connection before the worker does, so that no request is sent on a closing connection.
       SHOAL_HAPROXY_SERVER_OPTIONS: >-
         check inter 2s fastinter 200 downinter 200 rise 1 fall 3 pool-max-conn -1 pool-purge-delay 100ms
         observe layer4 error-limit 5 on-error mark-down
-      SHOAL_GOSSIP_KEY:  # From your shell, if set: another one for each environment.
+      SHOAL_GOSSIP_KEY:  # The value comes from your shell, if set. Use a different key in each environment.
       SHOAL_LOG_FORMAT: text
-    ports: ["127.0.0.1:8080:8080"]  # For this machine alone.
+    ports: ["127.0.0.1:8080:8080"]  # Only this machine can connect.
     volumes:
-      - ../haproxy.cfg:/etc/haproxy/haproxy.cfg:ro  # Yours.
-      - /var/lib/shoal  # The snapshot, by which a sidecar that crashed finds its cluster again.
+      - ../haproxy.cfg:/etc/haproxy/haproxy.cfg:ro  # Mount your own file here.
+      - /var/lib/shoal  # The sidecar saves the list of members here, to rejoin its cluster after a crash.
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
-    # As long as the stop may take: task.stop_timeout.
+    # This matches task.stop_timeout, the longest time that shoal takes to stop.
     stop_grace_period: 30s
 
   worker:
@@ -35,13 +36,14 @@ services:
     scale: 3
     environment:
       SHOAL_GOSSIP_JOIN: haproxy
-      SHOAL_GOSSIP_KEY:  # From your shell, if set: another one for each environment.
+      SHOAL_GOSSIP_KEY:  # The value comes from your shell, if set. Use a different key in each environment.
       SHOAL_LOG_FORMAT: text
-    # Stopped before HAProxy, which answers it then: a `down` of all takes a second or two.
+    # Compose stops the workers first, so the sidecar is still running and can confirm the drain. With this order,
+    # `docker compose down` takes only a second or two.
     depends_on: [haproxy]
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
-    # Whatever the image has inherited.
+    # Override any STOPSIGNAL that the image has inherited, because shoal drains on SIGTERM.
     stop_signal: SIGTERM
     stop_grace_period: 30s

@@ -1,6 +1,7 @@
-# One version of a service, for `shoal deploy`. Each version is a Compose project of its own, so that starting the new
-# one leaves the old one running. It joins the proxy of ../compose.yaml, with the same SHOAL_GOSSIP_KEY in your shell.
-# docs/containers.md has the commands. `shoal deploy` sets DEPLOY_VERSION for the command that it runs.
+# Runs one version of a service, for use with `shoal deploy`. Each version is a separate Compose project, so that
+# starting the new version leaves the old one running. `shoal deploy` sets DEPLOY_VERSION for the command that it runs.
+# The service joins the proxy of ../compose.yaml, so keep the same SHOAL_GOSSIP_KEY in your shell. See
+# docs/reference/compose.md for the commands.
 name: app-${DEPLOY_VERSION:-v1}
 
 services:
@@ -14,7 +15,8 @@ services:
       SHOAL_LOG_FORMAT: text
       SHOAL_NODE_TAGS: version=${DEPLOY_VERSION:-v1}
       SHOAL_TASK_ROUTE: app.localhost
-    # A task that `shoal deploy` stops exits with 0. With `always` or `unless-stopped`, it would come back on standby.
+    # When `shoal deploy` stops an old task, the task exits with status 0. With `always` or `unless-stopped`, Docker
+    # would restart it, and the old version would keep running without getting requests.
     restart: on-failure
     read_only: true
     cap_drop: [ALL]

@@ -1,5 +1,5 @@
-# An unchanged image that starts with shoal from a volume. After ../compose.yaml, whose HAProxy it joins
-# with the same SHOAL_GOSSIP_KEY in your shell:
+# Runs an unmodified application image under shoal, whose executable is mounted from a volume. The application joins the
+# HAProxy of ../compose.yaml, so start that file first, and keep the same SHOAL_GOSSIP_KEY in your shell:
 #   docker compose -f packaging/compose/volume.yaml up --detach --scale app=3
 name: shoal-volume
 
@@ -18,18 +18,18 @@ services:
 
   app:
     image: python:3-slim
-    # A new entry point discards the image's command too: write both of them after --.
+    # Setting `entrypoint` discards both the image's ENTRYPOINT and its CMD, so repeat both in `command`.
     entrypoint: [/shoal/shoal, task, --]
     command: [python3, -m, http.server, "8000"]
     environment:
       SHOAL_GOSSIP_JOIN: haproxy
-      SHOAL_GOSSIP_KEY:  # From your shell, if set: another one for each environment.
+      SHOAL_GOSSIP_KEY:  # The value comes from your shell, if set. Use a different key in each environment.
       SHOAL_LOG_FORMAT: text
     volumes: ["program:/shoal:ro"]
     depends_on:
       install: {condition: service_completed_successfully}
     healthcheck: {test: [CMD, /shoal/shoal, health], interval: 10s, timeout: 3s, start_period: 60s}
-    # Whatever the image has inherited.
+    # Override any STOPSIGNAL that the image has inherited, because shoal drains on SIGTERM.
     stop_signal: SIGTERM
     stop_grace_period: 30s
 

@@ -1,4 +1,4 @@
-# An unchanged image that listens on port 8000, with shoal in a container beside it. After haproxy.yaml:
+# Runs an unmodified image that listens on port 8000, with shoal in a second container. Apply haproxy.yaml first, then:
 #   kubectl apply -f packaging/kubernetes/attached.yaml
 apiVersion: apps/v1
 kind: Deployment
@@ -13,14 +13,14 @@ spec:
       labels: {app: app}
     spec:
       enableServiceLinks: false  # A Service named shoal would set variables that look like shoal's settings.
-      terminationGracePeriodSeconds: 40  # task.stop_timeout for the drain, then 10 s for the server.
+      terminationGracePeriodSeconds: 40  # Allow 30 s (task.stop_timeout) to drain, and 10 s for the app to stop.
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
         seccompProfile: {type: RuntimeDefault}
       initContainers:
-        # With this restartPolicy it runs for the pod's whole life, and is stopped only after shoal has drained and
-        # exited. As an ordinary container it would get SIGTERM at the same time as shoal.
+        # With `restartPolicy: Always`, this init container runs for the pod's whole life, and is stopped only after
+        # shoal has drained it and exited. An ordinary container would get SIGTERM at the same time as shoal.
         - name: app
           image: registry.example/app:1
           restartPolicy: Always
@@ -34,7 +34,8 @@ spec:
           env:
             - {name: SHOAL_GOSSIP_JOIN, value: haproxy-seeds}
             - {name: SHOAL_GOSSIP_KEY, valueFrom: {secretKeyRef: {name: shoal, key: gossip-key}}}
-          # A rollout waits until the pod is in rotation. No livenessProbe: restarting shoal cannot mend the server.
+          # This probe makes a rollout wait until the pod is in rotation. There is no livenessProbe, because restarting
+          # shoal's container cannot fix the app.
           readinessProbe:
             exec: {command: [/usr/bin/shoal, health]}
             periodSeconds: 2

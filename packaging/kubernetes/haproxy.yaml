@@ -1,7 +1,8 @@
-# HAProxy with shoal as its parent (packaging/haproxy.Dockerfile). Put in your own registry, then:
-#   kubectl create secret generic shoal --from-literal=gossip-key="$(shoal keygen)"     # a new one in each environment
+# Runs HAProxy with shoal as its parent process (see packaging/haproxy.Dockerfile). Replace registry.example with your
+# registry, then run these commands. Generate a new key for each environment.
+#   kubectl create secret generic shoal --from-literal=gossip-key="$(shoal keygen)"
 #   kubectl apply -f packaging/kubernetes/haproxy.yaml
-# For Kubernetes 1.30 or newer. An API server has validated these files; no cluster has run them.
+# These manifests need Kubernetes 1.30 or newer. They have been validated by an API server, but never run in a cluster.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -17,7 +18,7 @@ spec:
       labels: {app: haproxy}
     spec:
       enableServiceLinks: false  # A Service named shoal would set variables that look like shoal's settings.
-      terminationGracePeriodSeconds: 35  # The preStop pause, and task.stop_timeout.
+      terminationGracePeriodSeconds: 35  # Allow 5 s for preStop, and 30 s (task.stop_timeout) for shoal to stop.
       securityContext:
         runAsNonRoot: true
         runAsUser: 99
@@ -30,16 +31,17 @@ spec:
             - {name: SHOAL_GOSSIP_JOIN, value: haproxy-seeds}
             - {name: SHOAL_GOSSIP_KEY, valueFrom: {secretKeyRef: {name: shoal, key: gossip-key}}}
             - {name: SHOAL_HAPROXY_EJECT, value: "true"}
-            # These are the default options, except that HAProxy closes an idle connection before its worker does.
+            # These are shoal's default options, except for a shorter pool-purge-delay. It makes HAProxy close an idle
+            # connection before the worker does, so that no request is sent on a closing connection.
             - name: SHOAL_HAPROXY_SERVER_OPTIONS
               value: >-
                 check inter 2s fastinter 200 downinter 200 rise 1 fall 3 pool-max-conn -1 pool-purge-delay 100ms
                 observe layer4 error-limit 5 on-error mark-down
-            - {name: SHOAL_HTTP_BIND, value: "0.0.0.0:7980"}  # In an IPv6-only cluster: "[::]:7980".
+            - {name: SHOAL_HTTP_BIND, value: "0.0.0.0:7980"}  # In an IPv6-only cluster, use "[::]:7980".
           ports:
             - {name: http, containerPort: 8080}
             - {name: admin, containerPort: 7980}
-          # A pod that cannot join the others gets no requests, and the rollout stops at it.
+          # A pod that cannot join the gossip cluster stays unready, so it gets no requests and the rollout pauses.
           readinessProbe:
             httpGet: {port: admin, path: /joinedz}
             periodSeconds: 2
@@ -49,7 +51,7 @@ spec:
             failureThreshold: 30
           livenessProbe:
             httpGet: {port: admin, path: /livez}
-          # HAProxy goes on accepting until every node has dropped the pod from the Service.
+          # Keep HAProxy accepting connections until every node has removed the pod from the Service.
           lifecycle:
             preStop: {sleep: {seconds: 5}}
           securityContext:
@@ -63,7 +65,7 @@ spec:
         - {name: admin-socket, emptyDir: {medium: Memory}}
         - {name: snapshot, emptyDir: {}}
 ---
-# For clients.
+# Clients connect to this Service.
 apiVersion: v1
 kind: Service
 metadata:
@@ -73,7 +75,7 @@ spec:
   ports:
     - {name: http, port: 80, targetPort: http}
 ---
-# For gossip: the name resolves to the address of every HAProxy pod.
+# shoal joins the gossip cluster through this Service, whose name resolves to the addresses of all HAProxy pods.
 apiVersion: v1
 kind: Service
 metadata:

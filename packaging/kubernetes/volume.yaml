@@ -1,4 +1,5 @@
-# An unchanged image that listens on port 8000, and starts with shoal from a volume. After haproxy.yaml:
+# Runs an unmodified image that listens on port 8000. Its server is started by shoal, whose executable is mounted from a
+# volume. Apply haproxy.yaml first, then:
 #   kubectl apply -f packaging/kubernetes/volume.yaml
 apiVersion: apps/v1
 kind: Deployment
@@ -13,7 +14,7 @@ spec:
       labels: {app: app}
     spec:
       enableServiceLinks: false  # A Service named shoal would set variables that look like shoal's settings.
-      terminationGracePeriodSeconds: 30  # task.stop_timeout
+      terminationGracePeriodSeconds: 30  # This matches task.stop_timeout, the longest that shoal takes to stop.
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -32,13 +33,13 @@ spec:
         # The pod is stopped with the image's STOPSIGNAL. If that is not SIGTERM, name it in SHOAL_TASK_DRAIN_ON.
         - name: app
           image: python:3-slim
-          # A command discards the image's entry point and its command: write both of them as args.
+          # Setting `command` discards both the image's ENTRYPOINT and its CMD, so repeat both in `args`.
           command: [/shoal/shoal, task, --worker-socket, reserve, --listen, "0.0.0.0:8000", --]
           args: [python3, -m, http.server, "8000"]
           env:
             - {name: SHOAL_GOSSIP_JOIN, value: haproxy-seeds}
             - {name: SHOAL_GOSSIP_KEY, valueFrom: {secretKeyRef: {name: shoal, key: gossip-key}}}
-          # A rollout waits until the pod is in rotation.
+          # This probe makes a rollout wait until the pod is in rotation.
           startupProbe:
             exec: {command: [/shoal/shoal, health]}
             periodSeconds: 2

@@ -1,5 +1,6 @@
-# A server with shoal beside it, on Nomad. The hosts have `shoal` on their PATH; HAProxy and its sidecar run already.
-#   nomad var put nomad/jobs gossip_key=THE-SIDECARS-KEY     # another key for each environment
+# Runs a server and shoal as two separate Nomad tasks. The hosts need `shoal` on their PATH, and HAProxy and its sidecar
+# must already be running.
+#   nomad var put nomad/jobs gossip_key=THE-SIDECARS-KEY     # Use a different key in each environment.
 #   nomad job run -var join=haproxy.internal packaging/nomad/attached.nomad.hcl
 
 variable "join" {
@@ -23,14 +24,14 @@ job "app" {
   group "app" {
     count = 3
 
-    # Dynamic ports: open 20000 to 32000 for UDP and TCP between all hosts with shoal.
+    # Nomad picks these ports from 20000 to 32000. Open that range for UDP and TCP between all hosts that run shoal.
     network {
       port "http" {}
       port "gossip" {}
       port "admin" {}
     }
 
-    # /livez is green once the task has been in rotation, and stays so while HAProxy is redeployed.
+    # The /livez check passes once the server has been in rotation, and keeps passing while HAProxy is redeployed.
     service {
       name     = "app"
       provider = "nomad"
@@ -49,7 +50,7 @@ job "app" {
       driver = "raw_exec"
       user   = "nobody"
 
-      # Nomad stops such a task only after the main one has ended, so the server runs until the drain is over.
+      # With this lifecycle, Nomad stops the server only after the "shoal" task has drained it and exited.
       lifecycle {
         hook    = "prestart"
         sidecar = true
@@ -64,7 +65,7 @@ job "app" {
     task "shoal" {
       driver = "raw_exec"
       user   = "nobody"
-      # As long as task.stop_timeout. Nomad's default of 5 s cuts the drain.
+      # This matches shoal's task.stop_timeout. Nomad's default of 5 s would cut the drain short.
       kill_timeout = "30s"
       kill_signal  = "SIGTERM"
 

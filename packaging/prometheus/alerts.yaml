@@ -1,4 +1,5 @@
-# Prometheus alerting rules for shoal. Adjust durations and thresholds as needed. Runbook: docs/troubleshooting.md.
+# Defines Prometheus alerts for shoal. Adjust the durations and thresholds as needed. When an alert fires, see
+# docs/troubleshooting.md.
 groups:
   - name: shoal
     rules:
@@ -96,7 +97,8 @@ groups:
           description: "`shoal servers` and the log show HAProxy's response."
   - name: shoal-proxy
     rules:
-      # Overdue is when a sixth of its life is left, and at most 14 days. So this suits six-day certificates too.
+      # A renewal is overdue when the certificate has a sixth of its lifetime left, or 14 days if that is less. This
+      # alert therefore works for six-day certificates too.
       - alert: ShoalCertificateExpiresSoon
         expr: >-
           shoal_certificate_expiry_timestamp_seconds - time() > 0
@@ -112,7 +114,7 @@ groups:
         annotations:
           summary: "The certificate for {{ $labels.host }} has expired at {{ $labels.instance }}"
           description: "Clients refuse it. `shoal doctor` names the file or the failed order."
-      # The first three retries take about 21 minutes.
+      # The delay of 30 minutes leaves time for the first three retries of an order, which take about 21 minutes.
       - alert: ShoalCertificateOrdersFail
         expr: shoal_acme_hosts_failing > 0
         for: 30m

@@ -1,8 +1,8 @@
-# What Prometheus needs to know of shoal: where http.bind listens. A part of prometheus.yml.
+# Add this to prometheus.yml to scrape shoal. Each target is the address in a shoal process's http.bind setting.
 scrape_configs:
   - job_name: shoal
-    # Every sidecar tells of all servers in its HAProxies. Tasks tell of their workers; they come and go, so let your
-    # platform's own discovery find them (ecs_sd, dns_sd_configs, file_sd_configs).
+    # A sidecar exports metrics for all servers in its HAProxies, and a task exports metrics for its worker. Tasks come
+    # and go, so find them with your platform's service discovery (ecs_sd, dns_sd_configs, file_sd_configs).
     static_configs:
       - targets: ["haproxy.internal:7980"]
 

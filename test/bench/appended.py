@@ -1,5 +1,4 @@
-"""Waits for a line of a log. The kernel tells of each write: who asks again and again takes a processor from those who
-are measured."""
+"""Waits for a line in a log file. It uses inotify, because polling would take CPU time from the measured programs."""
 import ctypes
 import os
 import select
@@ -12,7 +11,7 @@ IN_MODIFY = 0x2
 
 
 def seen_at(log, pattern, limit):
-    """The monotonic time at which the first such line was there."""
+    """Waits up to `limit` seconds for a line that matches `pattern`, and returns the monotonic time when it is seen."""
     end = time.monotonic() + limit
     told = LIBC.inotify_init1(os.O_NONBLOCK | os.O_CLOEXEC)
     try:

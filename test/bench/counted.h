@@ -1,4 +1,5 @@
-// Marks what `instructions` counts: everything that happens inside `counted`, whose name callgrind is told.
+// counted(f) marks the code whose instructions test/bench/instructions counts. It calls f through shoal_counted, and
+// callgrind counts only while that function runs.
 #pragma once
 
 extern "C" void shoal_counted(void (*call)(const void*), const void* with);

@@ -1,14 +1,15 @@
-"""How soon a change in etcd is felt by who sends requests: the sidecar, and beside it a controller that writes
-haproxy.cfg and reloads, and Traefik.
+"""Measures how soon a change in etcd affects clients' requests. It compares shoal's sidecar, Traefik, and a controller
+that rewrites haproxy.cfg and reloads HAProxy.
 
-One etcd, three proxies in front of the same three servers, and a client at each that asks for ever, each time on a
-fresh connection. In each round a fourth server's keys are put, and deleted two seconds later. Of each:
+The three proxies share one etcd and three servers. Each proxy has a client that keeps sending requests, each on a new
+connection. In each round, the keys of a fourth server are put into etcd and deleted two seconds later. Two times are
+measured:
 
-    put       from etcd's answer to the put until the first answer from the new server
-    delete    from etcd's answer to the delete until the last answer from the old one; 0 where that came before
+    put       from etcd's confirmation of the put until the fourth server's first response
+    delete    from etcd's confirmation of the delete until that server's last response, or 0 if that came earlier
 
-interop/programs/etcd_controller.py is the controller: haproxy -c, rename, -sf. Its own work is a millisecond or two.
-"""
+The controller is interop/programs/etcd_controller.py. It checks the new file with `haproxy -c`, renames it into place,
+and reloads with `haproxy -sf`. Its own code takes only a millisecond or two."""
 import base64
 import http.client
 import json
@@ -29,7 +30,7 @@ PAUSE = 0.0005
 
 
 def ask_for_ever(port, name, ended, found):
-    """Each time that `name` answers."""
+    """Sends requests until `ended` is set, then writes the times of server `name`'s responses to the pipe `found`."""
     times = []
     request = b"GET / HTTP/1.1\r\nHost: bench\r\nConnection: close\r\n\r\n"
     wanted = f"x-worker: {name}\r\n".encode()
@@ -63,13 +64,15 @@ class Client:
 
 
 class Gateway:
-    """One connection to etcd, so that nothing is measured but the change."""
+    """Keeps one connection to etcd open, so that the measurements do not include connecting."""
 
     def __init__(self, cluster):
         self._connection = http.client.HTTPConnection("127.0.0.1", cluster.nodes[0].port, timeout=5)
 
     def do(self, what, entries):
-        """`put` or `delete_range` of all (key, value) in one transaction. When the answer was there."""
+        """Applies `what` ("put" or "delete_range") to all (key, value) entries in one transaction.
+
+        Returns the monotonic time of etcd's response."""
         names = ("key", "value") if what == "put" else ("key",)
         changes = [{f"request_{what}": {name: base64.b64encode(text.encode()).decode()
                                         for name, text in zip(names, entry)}} for entry in entries]
@@ -87,7 +90,7 @@ def row(name, ms):
 
 
 def felt(client, changes):
-    """([ms from each put to the first answer], [ms from each delete to the last one])."""
+    """Returns two lists of milliseconds: from each put to the first response, and from each delete to the last."""
     times, coming, going = client.times(), [], []
     for (put, deleted), end in zip(changes, [put for put, _ in changes[1:]] + [float("inf")]):
         answers = [t for t in times if put <= t < end]
@@ -98,7 +101,7 @@ def felt(client, changes):
 
 
 def measured(rounds):
-    """A table's head and rows."""
+    """Runs the benchmark, and returns the header and the rows of its table."""
     scene = Scene()
     try:
         cluster = etcd.Cluster(scene)
@@ -118,14 +121,14 @@ def measured(rounds):
             entries.append(proxy.entry(fourth.name, fourth.address))
         gateway = Gateway(cluster)
         gateway.do("delete_range", entries)
-        time.sleep(SECONDS_OUT)  # Until all are at rest.
+        time.sleep(SECONDS_OUT)  # Let the proxies settle.
         clients = {name: Client(proxy.http_port, "fourth") for name, proxy in proxies.items()}
         changes = []
         for _ in range(rounds):
             put = gateway.do("put", entries)
-            time.sleep(SECONDS_IN)  # The time in which it has to answer.
+            time.sleep(SECONDS_IN)  # The fourth server must start getting requests within this time.
             deleted = gateway.do("delete_range", entries)
-            time.sleep(SECONDS_OUT)  # And in which it has to fall silent.
+            time.sleep(SECONDS_OUT)  # The fourth server must stop getting requests within this time.
             changes.append((put, deleted))
         times = {name: felt(client, changes) for name, client in clients.items()}
         rows = [row(f"{what}: {name}", both[i]) for i, what in enumerate((

@@ -1,9 +1,10 @@
-"""One of four servers fails, and what clients see of it. Each way has a proxy and four servers of its own; all get the
-same requests at the same time, and meet the fault at the same moment.
+"""Measures what clients see when one of four servers fails.
 
-Two hosts, network namespaces on a bridge without a way out: this process, the proxies and three servers of each way on
-the first, the fourth server on the second.
-"""
+Each of the compared setups (a "way", whose class is its "kind") has its own proxy and four servers. All setups get the
+same requests and suffer the fault at the same moment.
+
+Two network namespaces on an isolated bridge act as hosts. The first runs this process, the proxies, and three servers
+of each setup. The second runs each setup's fourth server."""
 import collections
 import contextlib
 import ctypes
@@ -26,18 +27,20 @@ NEAR, FAR = "10.77.0.1", "10.77.0.2"
 RATE = 40
 FAULT_SECONDS = 10
 QUICK_ANSWER_SECONDS, SLOW_ANSWER_SECONDS = 0.02, 1
-PATIENCE_SECONDS = 45  # Longer than the proxies' own.
-DELAYED_SECONDS = ANSWER_SECONDS + 0.25  # A request that takes so long has been sent to the silent host first.
+PATIENCE_SECONDS = 45  # The clients' timeout is longer than the proxies' timeouts.
+# A request that takes this long is assumed to have been sent to the unreachable host first.
+DELAYED_SECONDS = ANSWER_SECONDS + 0.25
 
 Request = collections.namedtuple("Request", "method began seconds ok")
-# `begin(hosts, failing)` causes it; `answer_seconds` is what a healthy server takes.
+# `begin(hosts, failing)` injects the fault. `answer_seconds` is the response time of a healthy server.
 Fault = collections.namedtuple("Fault", "begin seconds answer_seconds kinds",
                                defaults=(FAULT_SECONDS, ANSWER_SECONDS, ways.COMPLETE))
 
 
 class Clients:
-    """RATE requests a second, however many are unanswered; every third is a POST. Connections are kept and reused, and
-    no request is repeated."""
+    """Sends RATE requests a second without waiting for earlier responses. Every third request is a POST.
+
+    Connections are reused, and failed requests are not retried."""
 
     def __init__(self, port):
         self._port, self._idle, self._threads, self._requests = port, [], [], []
@@ -78,7 +81,9 @@ class Clients:
         self._ended.set()
 
     def requests(self, since):
-        """Those that had not ended by then, once all have; `began` counts from `since`."""
+        """Waits for all requests to finish, and returns those that ended after the time `since`.
+
+        In the result, `began` is relative to `since`."""
         for thread in [self._pacer, *self._threads]:
             thread.join()
         for connection in self._idle:
@@ -88,21 +93,21 @@ class Clients:
 
 @contextlib.contextmanager
 def two_hosts():
-    """This process moves to the first."""
+    """Creates the two hosts, and moves this process into the first one's network namespace."""
     with Hosts(2) as hosts, open(f"/run/netns/{hosts.names[0]}", "rb") as network:
         check(ctypes.CDLL(None).setns(network.fileno(), 0) == 0, "cannot enter a network namespace")
         yield hosts
 
 
 def set_answer(path, status, seconds):
-    """Of each plain_worker.py that reads this file."""
+    """Sets the HTTP status and response time of every plain_worker.py that reads the file at `path`."""
     with open(path + ".new", "w", encoding="ascii") as f:
         f.write(f"{status} {seconds}")
     os.replace(f.name, path)
 
 
 def start_servers(way, hosts, failing, answer_seconds):
-    """Only the fourth reads the file `failing`."""
+    """Starts four servers. Only the server on the second host takes its behaviour from the file `failing`."""
     for path in (failing, failing + ".never"):
         set_answer(path, 200, answer_seconds)
     for number in (1, 2, 3):
@@ -119,16 +124,16 @@ def cut_link(hosts, _):
 SILENT = Fault(cut_link)
 UNPRIVILEGED = Fault(cut_link, kinds=(ways.Shoal, ways.ShoalWithUserTimeout, ways.ShoalWithoutReuse))
 ERRORS = Fault(lambda _, failing: set_answer(failing, 500, 0))
-# Long enough for an ejected server to return, and be found slow again.
+# 60 s is long enough for shoal to take the slow server out of rotation, put it back, and find it slow again.
 SLOW = Fault(lambda _, failing: set_answer(failing, 200, SLOW_ANSWER_SECONDS), 60, QUICK_ANSWER_SECONDS,
              (ways.ShoalEjectingSlow, ways.Etcd, ways.TraefikLeastTime))
 
 
 def under_load(running, fault, seconds):
-    """{kind: its requests from the moment at which `fault()` has returned}."""
+    """Calls `fault()` under load, and returns a dict from each kind to its requests that ended after the fault."""
     time.sleep(ways.HEALTHY_SECONDS - 3)
     clients = {kind: Clients(way.haproxy.http_port) for kind, way in running.items()}
-    time.sleep(3 + random.uniform(0, 2))  # At any moment between two health checks.
+    time.sleep(3 + random.uniform(0, 2))  # Inject the fault at a random point between two health checks.
     fault()
     since = time.monotonic()
     time.sleep(seconds)
@@ -138,8 +143,10 @@ def under_load(running, fault, seconds):
 
 
 def last_delayed(requests):
-    """When the last request began that went to the silent host. One that is as slow as those right behind it has
-    met a pause of this machine."""
+    """Returns the start time of the last request that was sent to the unreachable host.
+
+    A slow request does not count if the requests right after it were just as slow, because that indicates a stall of
+    the benchmark machine."""
     def is_alone(slow):
         return any(0 < r.began - slow.began < 0.1 and r.seconds < slow.seconds - 0.2 for r in requests)
     return max([0, *(r.began for r in requests if not r.ok or (r.seconds >= DELAYED_SECONDS and is_alone(r)))])
@@ -150,7 +157,9 @@ def slowest_get(requests):
 
 
 def p99(requests, within=math.inf):
-    """By nearest rank, of those that began within so many seconds. A failure counts as the longest wait."""
+    """Returns the 99th percentile (nearest rank) of the durations of requests begun in the first `within` seconds.
+
+    A failed request counts as taking PATIENCE_SECONDS."""
     seconds = sorted(r.seconds if r.ok else PATIENCE_SECONDS for r in requests if r.began < within)
     return seconds[math.ceil(len(seconds) * 99 / 100) - 1]
 

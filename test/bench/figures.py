@@ -1,11 +1,11 @@
-"""What is measured, as numbers and as words."""
+"""Provides helpers that take benchmark measurements and format them for Markdown tables."""
 import os
 import statistics
 import time
 
 
 def cpu_ms(pid):
-    """Of all its threads, with nanoseconds where the kernel counts them for its scheduler."""
+    """Returns the CPU time of all threads of a process in milliseconds, from the scheduler's nanosecond counters."""
     total = 0.0
     for thread in os.listdir(f"/proc/{pid}/task"):
         with open(f"/proc/{pid}/task/{thread}/schedstat", encoding="ascii") as f:
@@ -14,7 +14,7 @@ def cpu_ms(pid):
 
 
 def rounds(most, seconds):
-    """Counts up to `most`, and begins none when so much time has gone."""
+    """Yields round numbers like range(most), but stops early once `seconds` have passed."""
     end = time.monotonic() + seconds
     for number in range(most):
         if number and time.monotonic() > end:
@@ -23,7 +23,7 @@ def rounds(most, seconds):
 
 
 def span(seconds):
-    """0.0012 -> 1.2 ms."""
+    """Formats a duration. For example, 0.0012 becomes "1.2 ms"."""
     if seconds < 0.00995:
         return f"{seconds * 1000:.2g} ms"
     if seconds < 0.9995:
@@ -32,7 +32,9 @@ def span(seconds):
 
 
 def ratio(values, beside):
-    """Of the medians, to follow a figure; empty for the one that the others are compared with."""
+    """Formats the median of `values` divided by that of the baseline `beside`, as a suffix such as ", 3 ×".
+
+    Returns "" if there is no baseline, or if `values` is the baseline itself."""
     if not beside or beside == values:
         return ""
     factor = statistics.median(values) / statistics.median(beside)
@@ -40,8 +42,9 @@ def ratio(values, beside):
 
 
 def times(values, beside=None):
-    """The median, how many times that of `beside` it is, how many there were, and the worst. None among
-    them is one that failed."""
+    """Formats durations as their median, its ratio to the baseline `beside`, the sample size and the maximum.
+
+    None marks a failed round, which is left out."""
     if not values:
         return "–"
     values, beside = ([value for value in some or [] if value is not None] for some in (values, beside))
@@ -52,7 +55,7 @@ def times(values, beside=None):
 
 
 def counts(values):
-    """As `times`, of whole numbers."""
+    """Formats integers as their median, the sample size and the maximum. None marks a failed round."""
     values = [value for value in values if value is not None]
     if not values:
         return "failed"

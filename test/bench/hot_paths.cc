@@ -1,10 +1,10 @@
-// hot-paths: drives the program's own cores through what they do most, for `instructions` to count.
+// Runs shoal's most frequent operations, so that test/bench/instructions can count their instructions.
 //
-//   hot-paths                the paths and what one of each is
-//   hot-paths NAME           goes it many times, and prints how often
-//   hot-paths NAME slower    a planted fault: `packet-in` reads each datagram's checksum once more
+//   hot-paths                lists the operations with their descriptions
+//   hot-paths NAME           runs an operation many times, and prints the number of times
+//   hot-paths NAME slower    adds a checksum per datagram to `packet-in`, to test that a regression is detected
 //
-// Neither clock, chance nor the order of a hash table has a say in it: each run does the same.
+// Runs are deterministic. They do not depend on the clock, on randomness or on the order of a hash table.
 #include <cstdio>
 #include <memory>
 #include <string>
@@ -15,7 +15,7 @@
 #include "support/lone_node.h"
 #include "wire/crc32.h"
 
-// Not inlined, and not left by a jump: callgrind counts from its entry to its return.
+// callgrind counts from this function's entry to its return, so it must not be inlined or end in a tail call.
 extern "C" [[gnu::noinline]] void shoal_counted(void (*call)(const void*), const void* with) {
   call(with);
   asm volatile("" ::: "memory");
@@ -37,7 +37,7 @@ bool is_slower = false;
 std::string member_name(int i) { return "task-" + std::to_string(i); }
 Endpoint member_place(int i) { return peer(static_cast<std::uint8_t>(i + 2)); }
 
-/// Nothing happens by itself but what is asked for.
+/// Returns options for a node whose periodic timers do not fire during the run. `sealed` enables encryption.
 serf::NodeOptions still(bool sealed = false) {
   serf::NodeOptions out = LoneNode::options();
   out.swim.members_max = 1024;
@@ -50,7 +50,7 @@ serf::NodeOptions still(bool sealed = false) {
   return out;
 }
 
-/// What a peer gossips: news of three members in one datagram.
+/// Returns a gossip datagram with updates about three members.
 Memory gossip_of(LoneNode& me, int round) {
   wire::PacketSealer sealer(false);
   sealer.begin(me.secrets.security());
@@ -86,7 +86,7 @@ int hear_gossip(bool sealed) {
       });
     });
   }
-  SHOAL_ASSERT(me.events.size() == std::size_t{3} * kRounds);  // All of it was news.
+  SHOAL_ASSERT(me.events.size() == std::size_t{3} * kRounds);  // No update was ignored as already known.
   return kRounds;
 }
 int packet_in() { return hear_gossip(false); }
@@ -108,7 +108,7 @@ int tell_gossip(bool sealed) {
 int packet_out() { return tell_gossip(false); }
 int sealed_packet_out() { return tell_gossip(true); }
 
-/// Two nodes that probe each other: tick, ping, ack, and the acked end of it, on both.
+/// Lets two nodes probe each other. Counts the timer, the ping and the ack on both the sender and the receiver.
 int probe() {
   serf::NodeOptions options = still();
   options.swim.timing.probe_interval = 1s;
@@ -159,7 +159,8 @@ Memory encoded_word(const announce::Announcement& word) {
   return memory;
 }
 
-/// So many tasks have announced themselves, and HAProxy has them all in rotation.
+/// Returns a sidecar whose HAProxy has `servers` tasks in rotation, with room for `more`. `looks` is the interval at
+/// which the sidecar reads HAProxy's server table. If `counts` is true, the instructions of this setup are counted.
 std::unique_ptr<SidecarStage> with_servers(std::uint32_t servers, Duration looks, std::uint32_t more = 0,
                                            bool counts = false) {
   auto stage = std::make_unique<SidecarStage>(servers + more, looks);
@@ -177,7 +178,7 @@ std::unique_ptr<SidecarStage> with_servers(std::uint32_t servers, Duration looks
   return stage;
 }
 
-/// The look at HAProxy's whole table that the reconcile interval asks for, where all is as it should be.
+/// Counts the sidecar's periodic check of HAProxy's whole server table, when nothing needs to be corrected.
 int reconcile() {
   const std::unique_ptr<SidecarStage> stage = with_servers(kServers, 5s);
   const std::uint64_t before = stage->looks();
@@ -188,8 +189,8 @@ int reconcile() {
   return static_cast<int>(looks);
 }
 
-/// A task that comes to a sidecar with many servers, from its first datagram to the one that tells it `accepted`: the
-/// query, the question back whether the claim is its own, the connect, and HAProxy's commands.
+/// Counts the work of adding a task to a sidecar that has many servers. This covers the task's announcement, the query
+/// that asks the task to confirm it, the test connection, the commands to HAProxy, and the `accepted` response.
 int announcement() {
   constexpr std::uint32_t kNew = 20;
   const std::unique_ptr<SidecarStage> stage = with_servers(kServers, 24h, kNew);
@@ -199,7 +200,7 @@ int announcement() {
     const Endpoint place = task_place(task);
     proxy.hear(proxy.secrets.packet(test::alive({1, name, place})));
     proxy.forget();
-    // What a stock agent would be asked as soon as it is seen is not answered: the task speaks first.
+    // The sidecar queries every new member at once. Drop that query, so that the task's announcement comes first.
     stage->meet(name, place);
     stage->asked.clear();
     stage->replies.clear();
@@ -246,8 +247,8 @@ int announcement() {
   return kNew;
 }
 
-/// So many tasks come at once: gossip learns of each, and the sidecar asks it and adds its server. The count for one
-/// must not grow with their number.
+/// Counts the work when kTasks tasks join at once. The sidecar learns of each task by gossip, queries it and adds its
+/// server. The cost per task should not grow with kTasks.
 template <std::uint32_t kTasks>
 int storm() {
   serf::NodeOptions options = still();

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What `instructions` makes of two sets of counts; the counting itself is tried by each run of it."""
+"""Tests how test/bench/instructions stores and compares counts. That script tests its own counting whenever it runs."""
 import os
 import runpy
 import unittest

@@ -1,13 +1,12 @@
 #!/usr/bin/python3
-"""A worker that writes down when it began to serve.
+"""Serves HTTP as a benchmark's worker, and records the time at which it became ready.
 
-    late_worker.py FILE            a task's child: accepts at once on descriptor 3
-    late_worker.py FILE notify     accepts at once, and says READY=1 when it gets SIGUSR1
-    late_worker.py FILE PORT       without a task, at that port
+    late_worker.py FILE            runs under a task, and accepts connections on descriptor 3 immediately
+    late_worker.py FILE notify     does the same, and also sends READY=1 (sd_notify) when it gets SIGUSR1
+    late_worker.py FILE PORT       runs without a task, and listens on PORT
 
-FILE has the monotonic time of the moment at which it accepted, or said that it was ready. FILE.waits has the process id
-as soon as it waits for the signal. The variable ANSWER is the body of its answers.
-"""
+The worker writes to FILE the monotonic time at which it began to accept connections or, with `notify`, sent READY=1. It
+writes its PID to FILE.waits once it is waiting for SIGUSR1. The environment variable ANSWER sets the response body."""
 import os
 import signal
 import socket

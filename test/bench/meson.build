@@ -1,4 +1,4 @@
-# What `instructions` counts.
+# test/bench/instructions runs this program under callgrind to count the instructions on shoal's hot paths.
 executable('hot-paths', files('hot_paths.cc'), implicit_include_directories: false,
   cpp_args: doctest_args,
   dependencies: [serf_dep, sidecar_dep])

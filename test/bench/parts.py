@@ -1,7 +1,7 @@
-"""The parts of `run`: each measures something and gives its tables. See there for what they are called.
+"""Implements the benchmarks of test/bench/run. Each benchmark function returns a list of Markdown tables.
 
-Where several ways are measured they take turns, so that whatever else the machine does meets all of them.
-"""
+A "way" is one of the compared setups, such as shoal or Traefik, and its "kind" is its class in ways.py. The setups take
+turns, so that background load on the machine affects them all alike."""
 import contextlib
 import os
 import shutil
@@ -29,7 +29,7 @@ def staged():
 
 
 def tried(kind, do):
-    """What it gives; None where it fails, which must not take the others' figures away."""
+    """Returns do(), or logs the error and returns None, so that one setup's failure does not end the benchmark."""
     try:
         return do()
     except (Failure, OSError) as failure:
@@ -38,7 +38,7 @@ def tried(kind, do):
 
 
 class Beside:
-    """Rows of a table with a column for each way."""
+    """Starts several setups, and collects their results in a table with a column for each setup."""
 
     def __init__(self, kinds, scene, **options):
         self.kinds, self.here, self.why, self.rows = kinds, {}, {}, []
@@ -48,7 +48,8 @@ class Beside:
                 self.here[kind] = way
 
     def take_turns(self, what, turns, seconds, do):
-        """`turns`: how many each has. `do(way, number)` gives seconds."""
+        """Adds a row of the durations that `do(way, number)` returns. `turns` maps each kind to its number of
+        rounds."""
         found = {kind: [] for kind in turns if kind in self.here}
         for number in rounds(max(turns.values()), seconds):
             for kind, times_taken in found.items():
@@ -57,7 +58,7 @@ class Beside:
         self.add(what, found)
 
     def add(self, what, found):
-        """`found`: seconds of those who are here."""
+        """Adds a row. `found` maps each kind that was measured to its durations in seconds."""
         self.rows.append([what, *(self.why[kind] or times(found.get(kind), found.get(ways.Shoal))
                                   for kind in self.kinds)])
 
@@ -66,13 +67,14 @@ class Beside:
 
 
 def rotation(quick):
-    """A server comes, and goes without a word, where HAProxy knows a hundred others."""
-    most, slow = (3, 1) if quick else (15, 4)  # Of those who take milliseconds, and of those who take seconds.
+    """Measures how soon a new server enters rotation and a killed one leaves it, in a proxy with 100 other servers."""
+    # These are the numbers of rounds for measurements that take milliseconds (`most`) and seconds (`slow`).
+    most, slow = (3, 1) if quick else (15, 4)
     with staged() as scene:
         beside = Beside(ways.ALL, scene)
         turns = {ways.Shoal: most, ways.Serf: 2 * slow, ways.Etcd: 2 * slow, ways.Traefik: 2 * slow, ways.Bare: most}
         servers = {kind: way.prepare(turns[kind]) for kind, way in beside.here.items()}
-        time.sleep(2)  # Until the last of them is at rest.
+        time.sleep(2)  # Let the new processes settle.
         beside.take_turns("from ready to in rotation", turns, 60,
                           lambda way, number: way.arrive(servers[type(way)][number]))
         shoal = beside.here.get(ways.Shoal)
@@ -96,14 +98,15 @@ def rotation(quick):
 
 
 def storm(quick):
-    """A thousand at one moment."""
+    """Measures how long it takes to add 1,000 servers that become ready at the same moment."""
     count, most = (100, 1) if quick else (1000, 9)
     found = {kind: [] for kind in ways.ALL}
     why = {}
     for number in range(most):
         for kind in ways.ALL:
             if number and kind in (ways.Serf, ways.Etcd):
-                continue  # One reload for all of them; it takes as long each time.
+                # One round is enough, because these setups add all servers in one reload, whose time does not vary.
+                continue
             with staged() as scene:
                 way, why[kind] = ways.set_up(kind, scene, known=0, members=count)
                 if way:
@@ -114,7 +117,7 @@ def storm(quick):
 
 
 def restart(quick):
-    """The proxy is killed and started again."""
+    """Measures how soon all servers are back in rotation after the proxy is killed and restarted."""
     with staged() as scene:
         shoal = ways.Shoal(scene)
         proxies = {"shoal": shoal.haproxy,
@@ -129,14 +132,14 @@ def restart(quick):
                 proxies[name].start(wait=False)
                 ways.wait_serving(proxies[name], ways.KNOWN, every=0.001)
                 values.append(time.monotonic() - since)
-            time.sleep(1)  # The sidecar's back-off begins anew.
+            time.sleep(1)  # Let the sidecar's reconnection backoff reset.
     return [table(["", *proxies], [
         [f"the proxy is killed and started: all {ways.KNOWN} in rotation, since its start",
          *(times(found[name], found["shoal"]) if name in found else why for name in proxies)]])]
 
 
 def replaced(way, swaps):
-    """Failed requests, the slowest, and how long one replacement takes, in words."""
+    """Replaces servers under load. Returns table cells for the failures, the slowest request and the time per swap."""
     servers = [way.begin(f"first{i}") for i in range(3)]
     ways.wait_serving(way.haproxy, 3)
     load = Load(way.haproxy.http_port, seconds=120, clients=12, rate=UNLIMITED)
@@ -150,7 +153,7 @@ def replaced(way, swaps):
 
 
 def replacement(quick):
-    """Servers are replaced under load."""
+    """Measures a rolling replacement of servers under load."""
     swaps = 2 if quick else 4
     cells = {}
     for kind in ways.COMPLETE:
@@ -167,7 +170,7 @@ def replacement(quick):
 
 
 def fault_round(fault, why):
-    """{kind: its requests}; `why` gets the reason for each that is missing."""
+    """Injects the fault once, and returns each kind's requests. Stores in `why` the reason why a kind cannot run."""
     with faults.two_hosts() as hosts, staged() as scene:
         failing, running = scene.path("failing"), {}
         for kind in fault.kinds:
@@ -178,7 +181,10 @@ def fault_round(fault, why):
 
 
 def fault_table(quick, fault, rows):
-    """`rows`: the words, what is taken from one round's requests, and `times` or `counts`."""
+    """Runs several rounds of a fault, and returns the table of results.
+
+    Each entry of `rows` has a label, a function that computes a value from one round's requests, and a formatter
+    (`times` or `counts`)."""
     why = {}
     try:
         found = [fault_round(fault, why) for _ in rounds(1 if quick else 3, 90 + 2 * fault.seconds)]
@@ -220,7 +226,7 @@ def slow_server(quick):
 
 
 def footprint(quick):
-    """What it takes of a machine, with a hundred members and a hundred servers, and nothing to do."""
+    """Measures each program's size, and its memory and CPU use when idle with 100 members and 100 servers."""
     seconds = 5 if quick else 60
     with staged() as scene:
         shoal = ways.Shoal(scene)
@@ -237,10 +243,11 @@ def footprint(quick):
         way, why = ways.set_up(ways.Traefik, scene)
         if way:
             columns["Traefik"] = (way.haproxy.program.argv[0], way.haproxy.program)
-        # Until all have met, and nobody has read haproxy.cfg for a minute: from then on it is asked seldom.
+        # Wait for all members to join, and for the sidecar to slow its polling of HAProxy. It does so a minute after
+        # haproxy.cfg was last read.
         time.sleep(2 if quick else 80)
         since, before = time.monotonic(), {name: cpu_ms(program.pid) for name, (_, program) in columns.items()}
-        time.sleep(seconds)  # The span that is measured.
+        time.sleep(seconds)
         ms = (time.monotonic() - since) * 1000
         rows = [
             ["binary", *("[see above](#size-and-memory)" if path == SHOAL else f"{os.path.getsize(path) / 1e6:.1f} MB"
@@ -255,7 +262,7 @@ def footprint(quick):
 
 
 def growth(quick):
-    """What changes with the number of servers and members."""
+    """Measures how shoal scales with the number of servers and members."""
     columns = [many_servers.measured(count, 2 if quick else 10) for count in ((10, 100) if quick else
                                                                               (10, 100, 1000, 10000))]
     rows = [[name, *(dict(column)[name] for column in columns)] for name, _ in columns[0]]
@@ -263,7 +270,7 @@ def growth(quick):
 
 
 def changes_in_etcd(quick):
-    """From a change in etcd to what a client sees who asks for ever on fresh connections."""
+    """Measures how soon a change in etcd affects a client that keeps sending requests on new connections."""
     if not shutil.which("etcd"):
         return ["no `etcd` here"]
     return [table(*etcd_changes.measured(2 if quick else 6))]

@@ -1,22 +1,21 @@
 #!/usr/bin/python3
-"""An HTTP worker that can be made to fail.
+"""Serves HTTP as a benchmark's worker, and can be made to fail or to respond slowly.
 
-    plain_worker.py FILE         a task's child, on descriptor 3
-    plain_worker.py FILE PORT    without a task, at that port of every address
+    plain_worker.py FILE         runs under a task, and accepts connections on descriptor 3
+    plain_worker.py FILE PORT    runs without a task, and listens on PORT on all addresses
 
-FILE holds the status of each answer and the seconds that it takes. /health answers 200 at once: the faults are ones
-that a health check does not see.
-"""
+FILE is read for each request, and contains the response's status code and delay in seconds. /health always returns 200
+immediately, to simulate faults that health checks miss."""
 import http.server
 import socket
 import sys
 import time
 
-ANSWER_SECONDS = 0.3  # So that a fault always meets some requests in flight.
+ANSWER_SECONDS = 0.3  # This default delay ensures that some requests are in flight whenever a fault is injected.
 
 
 def next_answer():
-    """(status, seconds)"""
+    """Returns the status code of the next response, and its delay in seconds."""
     try:
         with open(sys.argv[1], encoding="ascii") as f:
             status, seconds = f.read().split()

@@ -1,8 +1,8 @@
-"""The part `proxy`: `shoal proxy`, Traefik and Caddy with the same routes, workers and certificate, and a bare HAProxy.
+"""Compares `shoal proxy`, Traefik and Caddy with the same routes, workers and certificate. A bare HAProxy is the
+baseline. Run this benchmark with `test/bench/run proxy`.
 
-A proxy's `prepare(host, service)` does all that can be done before the clock starts, and gives a function that makes
-the change and says when it began. They take turns, and each sets X-Forwarded-* as it does by default.
-"""
+To time a new route, a proxy's `prepare(host, service)` first does the untimed setup. It returns a function that adds
+the route and returns the start time. The proxies are measured in turn, each with its default X-Forwarded-* headers."""
 import array
 import dataclasses
 import http.client
@@ -29,11 +29,13 @@ CADDY = os.environ.get("CADDY_BIN") or "caddy"
 LATE_WORKER = [PYTHON, os.path.join(os.path.dirname(os.path.abspath(__file__)), "late_worker.py")]
 PLAIN_HOST = "app.example.com"
 TLS_HOST = "localhost"  # wrk sends the name that it connects to as SNI.
-HOSTS = [PLAIN_HOST, TLS_HOST, *(f"known{i}.example.com" for i in range(8))]  # Each is a service.
-CONNECTIONS = 32  # As many as Caddy keeps open to a server by default.
-PAUSE_SECONDS = 0.33  # Before each change. After a burst of ten, shoal reloads only once a second.
-PRESENT_BIT, FRAME_BITS = 1 << 63, (1 << 55) - 1  # Of an entry in /proc/PID/pagemap.
-# Without `user root`, which others than root ignore, it would need CAP_CHOWN.
+HOSTS = [PLAIN_HOST, TLS_HOST, *(f"known{i}.example.com" for i in range(8))]  # Each host is a separate service.
+CONNECTIONS = 32  # By default, Caddy keeps this many connections open to a server.
+# Each of the three proxies pauses this long before a change, which puts shoal's changes a second apart. After a burst
+# of ten reloads, shoal reloads HAProxy only once a second.
+PAUSE_SECONDS = 0.33
+PRESENT_BIT, FRAME_BITS = 1 << 63, (1 << 55) - 1  # These masks apply to an entry in /proc/PID/pagemap.
+# Without `user root`, nginx would need CAP_CHOWN when run as root. It ignores the directive when run as another user.
 NGINX = """user root; daemon off; master_process off; pid nginx.pid; error_log stderr; events {{}}
 http {{
     client_body_temp_path .; proxy_temp_path .; fastcgi_temp_path .; uwsgi_temp_path .; scgi_temp_path .;
@@ -60,9 +62,9 @@ Change = Callable[[], float]
 
 @dataclasses.dataclass
 class Site:
-    """What the proxies share."""
+    """Holds the upstream servers and the certificate that all proxies use."""
     scene: Scene
-    ports: dict[str, int]  # Where nginx serves each of HOSTS.
+    ports: dict[str, int]  # Maps each of HOSTS to the port on which nginx serves it.
     certificate: str
     key: str
 
@@ -77,7 +79,7 @@ def start_site(scene: Scene) -> Site:
 
 
 def ask(port: int, host: str, path: str = "/", post: bytes | None = None) -> tuple[int, str]:
-    """(status, body) on a new connection; status 0 without an answer."""
+    """Sends a request on a new connection, and returns (status, body). The status is 0 if there is no response."""
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=20)
     try:
         connection.request("POST" if post else "GET", path, post,
@@ -115,7 +117,7 @@ class Proxy:
         wait_until(lambda: ask(self.http, host) == (200, service), 30, f"{service} answers for {host}", every=0.001)
 
     def worker_port(self, service: str) -> int:
-        """Starts the service unless it runs."""
+        """Returns the port of the service's worker, and starts the worker first if necessary."""
         if service not in self._ports:
             port = self._ports[service] = free_port()
             self.site.scene.run(f"{self.name}-{service}", [*LATE_WORKER, self.dir / service, port],
@@ -133,7 +135,8 @@ class Shoal(Proxy):
         (self.dir / "pem" / "site.pem").write_text(
             "".join(pathlib.Path(path).read_text() for path in (self.site.certificate, self.site.key)))
         proxy = self.site.scene.run(self.name, [
-            # A log that is appended to is written by a process that family() would not find.
+            # Open the access log without O_APPEND. shoal writes a log in append mode through a helper process that
+            # family() would not find, so its cost would not be measured.
             "sh", "-c", 'exec "$@" >"$0"', self.dir / "access.log",
             SHOAL, "proxy", "--bind", self._gossip, "--control-socket", "off",
             "--proxy-http", f"127.0.0.1:{self.http}", "--proxy-https", f"127.0.0.1:{self.https}",
@@ -151,7 +154,7 @@ class Shoal(Proxy):
                 "--route", host]
 
     def prepare(self, host: str, service: str) -> Change:
-        """A task has its routes from its start, so a new route is a new task, too."""
+        """Starts a new task for the route, because a task's routes are fixed when it starts."""
         began, waits = self.dir / host, self.dir / f"{host}.waits"
         task = self.site.scene.run(f"{self.name}-{host}", [
             *self._task(host), "--backend", service, "--ready", "notify", "--", *LATE_WORKER, began, "notify"],
@@ -187,7 +190,7 @@ class Traefik(Proxy):
                    for i, (host, (service, _)) in enumerate(self._routes.items())}
         services = {service: {"loadBalancer": {"servers": [{"url": f"http://127.0.0.1:{port}"}]}}
                     for service, port in self._routes.values()}
-        # Without a default certificate it makes an RSA key at each change.
+        # Without a default certificate, Traefik generates an RSA key at each configuration change.
         store = {"defaultCertificate": {"certFile": self.site.certificate, "keyFile": self.site.key}}
         (self.dir / "new").write_text(json.dumps({"http": {"routers": routers, "services": services},
                                                   "tls": {"stores": {"default": store}}}))
@@ -237,7 +240,7 @@ class Caddy(Proxy):
 
 
 class Bare(Proxy):
-    """It sends every request to one worker, and has no rules. So its routes cannot change."""
+    """Runs a HAProxy without routing rules, which sends every request to one worker. Routes cannot be added."""
     title, program = "bare HAProxy", "haproxy"
 
     def start(self) -> int:
@@ -251,11 +254,11 @@ class Bare(Proxy):
 
 KINDS = (Shoal, Bare, Traefik, Caddy)
 Proxies = dict[type[Proxy], Proxy]
-Samples = dict[type[Proxy], list[float | None]]  # None is a round that failed.
+Samples = dict[type[Proxy], list[float | None]]  # None marks a failed round.
 
 
 def why_not_here(kind: type[Proxy]) -> str:
-    """Empty if it can run."""
+    """Returns the reason why the proxy cannot run on this machine, or "" if it can."""
     if not shutil.which(kind.program):
         return f"no `{os.path.basename(kind.program)}` here"
     return "no network namespace here" if kind in (Traefik, Caddy) and traefik.has_way_out() else ""
@@ -263,7 +266,7 @@ def why_not_here(kind: type[Proxy]) -> str:
 
 def start_all(site: Site, quick: bool, access_log: bool) -> Proxies:
     started = {kind: tried(kind, lambda kind=kind: kind(site, access_log)) for kind in KINDS if not why_not_here(kind)}
-    time.sleep(1 if quick else 5)  # The proxies come to rest, and the processes that a reload has replaced exit.
+    time.sleep(1 if quick else 5)  # Let the proxies settle, and let old HAProxy processes exit after their reloads.
     return {kind: proxy for kind, proxy in started.items() if proxy}
 
 
@@ -272,7 +275,7 @@ def family(pid: int) -> list[int]:
 
 
 def page_frames(pid: int) -> set[int]:
-    """The physical pages that a process has resident."""
+    """Returns the physical frame numbers of a process's resident pages."""
     entries = array.array("Q")
     mappings = re.findall(r"(?ms)^([0-9a-f]+)-([0-9a-f]+) .*?^Rss: +(\d+)",
                           pathlib.Path(f"/proc/{pid}/smaps").read_text())
@@ -285,8 +288,10 @@ def page_frames(pid: int) -> set[int]:
 
 
 def resident_mib(pids: list[int]) -> float:
-    """Each page once. Adding up RSS would count what they share several times, and PSS would leave a part of HAProxy's
-    libraries to whoever else uses them."""
+    """Returns the processes' total resident memory, counting each physical page once.
+
+    A sum of RSS would count shared pages several times. PSS would charge part of HAProxy's libraries to unrelated
+    processes that also use them."""
     return len(set().union(*map(page_frames, pids))) * mmap.PAGESIZE / 2**20
 
 
@@ -299,7 +304,7 @@ def seconds_until_served(proxy: Proxy, host: str, service: str) -> float:
 
 
 def answered(report: str) -> int:
-    """The number of requests in wrk's report, if all were served."""
+    """Returns the number of requests in wrk's report. Raises Failure if any request failed."""
     found = re.search(r"(\d+) requests in", report)
     check(found and not re.search("Non-2xx|Socket errors", report), f"wrk says:\n{report}")
     return int(found.group(1))
@@ -316,7 +321,7 @@ def requests_per_cpu_second(proxy: Proxy, has_tls: bool, seconds: int) -> float:
 
 
 def rates(values: list[float | None], beside: list[float | None] | None = None) -> str:
-    """The median, and how many times that of `beside` it is."""
+    """Formats the median of `values`, and its ratio to the median of the baseline `beside`."""
     good, others = ([value for value in some or [] if value is not None] for some in (values, beside))
     if len(good) < len(values):
         return "failed"
@@ -348,7 +353,7 @@ def load_row(what: str, proxies: Proxies, has_tls: bool, quick: bool) -> list[st
 
 
 def change_row(what: str, proxies: Proxies, count: int, names: Callable[[int], tuple[str, str]]) -> list[str]:
-    """`names` gives a round's host and service."""
+    """Times `count` route changes in each proxy. `names(number)` returns the host and service for each round."""
     changing = {kind: proxy for kind, proxy in proxies.items() if kind is not Bare}
     found = take_turns(changing, count, lambda proxy, number: seconds_until_served(proxy, *names(number)))
     return row(what, {Bare: "–", **{kind: times(values, found.get(Shoal)) for kind, values in found.items()}})

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""What `run` writes, and where; the measuring itself needs a real HAProxy and a machine to itself."""
+"""Tests how test/bench/run computes and writes its results. Measuring is not tested here, because it needs a real
+HAProxy and an idle machine."""
 import os
 import re
 import runpy
@@ -18,7 +19,7 @@ RUN = runpy.run_path(os.path.join(os.path.dirname(os.path.abspath(__file__)), "r
 
 
 def page_with(names):
-    """The real page, and a copy into which these parts were written."""
+    """Writes dummy results for the named benchmarks to a copy of docs/benchmarks.md. Returns the old and new text."""
     write_parts = RUN["write_parts"]
     with open(os.path.join(RUN["ROOT"], "docs", "benchmarks.md"), encoding="utf-8") as f:
         before = f.read()

@@ -1,11 +1,11 @@
 #!/bin/sh
-# What serf's own load balancer recipe has its agent call: members that come are appended to haproxy.cfg, those that
-# leave or fail are taken out, and HAProxy is reloaded. The reload is the one of Debian's haproxy.service.
+# Handles serf events as in serf's own load balancer example. It appends joining members to haproxy.cfg, removes those
+# that leave or fail, and reloads HAProxy in the same way as Debian's haproxy.service.
 #
 #   serf agent -event-handler "member-join=serf_handler.sh join CONFIG PID-FILE PORT"
 #              -event-handler "member-leave,member-failed=serf_handler.sh gone CONFIG PID-FILE PORT"
 #
-# PID-FILE is of HAProxy's master. PORT is where members serve that have no tag `port`.
+# PID-FILE contains the PID of HAProxy's master process. PORT is the default for members without a `port` tag.
 set -u
 what=$1 config=$2 master=$3 default_port=$4
 tab=$(printf '\t')

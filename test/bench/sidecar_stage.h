@@ -1,5 +1,5 @@
-// A whole sidecar on virtual time with a HAProxy in memory that does everything at once. While `counts` is set the
-// sidecar's own work is counted; HAProxy's never is.
+// SidecarStage runs a sidecar in virtual time against an in-memory HAProxy that responds instantly. While `counts` is
+// true, callgrind counts the sidecar's instructions, but never those of the fake HAProxy.
 #pragma once
 
 #include <array>
@@ -29,13 +29,13 @@ class SidecarStage {
     std::vector<std::uint8_t> payload;
   };
 
-  /// `looks`: how often HAProxy's whole table is read.
+  /// `looks` is the interval at which the sidecar reads HAProxy's whole server table.
   SidecarStage(std::uint32_t members_max, Duration looks)
       : sidecar_(options(members_max, looks), {}, Rng(5), now), out_(1, haproxy::SessionOptions{}, {}) {
     tell([&] { sidecar_.on_deadline(now, out_); });
   }
 
-  /// One input of the sidecar, and all that HAProxy has to say to it.
+  /// Calls `input`, which passes an event to the sidecar, then runs the resulting exchange with HAProxy to completion.
   template <typename F>
   void tell(const F& input) {
     give(input);
@@ -47,7 +47,7 @@ class SidecarStage {
       drain();
     }
   }
-  /// All that is due until then.
+  /// Advances the clock to `end`, and fires the sidecar's timers on the way.
   void run_until(Instant end) {
     while (sidecar_.next_deadline() <= end) {
       now = std::max(now, sidecar_.next_deadline());
@@ -71,8 +71,8 @@ class SidecarStage {
 
   bool counts = false;
   Instant now{};
-  std::vector<Reply> replies;  // To queries.
-  std::deque<Asked> asked;     // Solicits.
+  std::vector<Reply> replies;  // Collects the sidecar's responses to queries.
+  std::deque<Asked> asked;     // Collects the queries in which the sidecar asks a task to announce itself.
 
  private:
   static sidecar::Options options(std::uint32_t members_max, Duration looks) {

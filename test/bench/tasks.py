@@ -1,9 +1,10 @@
-"""Thousands of hand-made tasks as in interop/rig/gossip/swarm.py, made cheap enough not to be what is measured.
+"""Simulates thousands of tasks, like interop/rig/gossip/swarm.py, but fast enough not to distort a benchmark.
 
-Real tasks each have a processor to themselves, and these share one. So what they send is packed before the clock
-starts, and the two messages that come by the thousand are matched by patterns instead of decoded. They also say what
-they are before they are ready: a sidecar asks each member that comes, and a silent one would be heard 0.5 s late.
-"""
+Real tasks would each have their own CPU, whereas these share one. So they encode their messages before the clock
+starts, and match the two most frequent incoming messages with regular expressions instead of decoding them.
+
+A sidecar sends each new member a "solicit" query, which asks it to announce itself. These tasks respond even before
+they are ready, because an unanswered query would delay their later announcement by 0.5 s."""
 import itertools
 import os
 import random
@@ -28,8 +29,8 @@ _WAITS = (0.5, 1, 2)
 
 class Tasks(Swarm):
     def __init__(self, sidecar_port, count):
-        self._answers = {}  # By member: the start of its answer to a solicit, and its announcement.
-        self._queries = {}  # What stands before and after the ID.
+        self._answers = {}  # Maps a member to the encoded header and payload of its response to a solicit query.
+        self._queries = {}  # Maps a member to its encoded query, split into the bytes before and after the query ID.
         self._due_at, self._times_pending, self._numbers = {}, {}, itertools.count(1 << 16)
         super().__init__(sidecar_port, count)
         for m in self.members:
@@ -37,7 +38,8 @@ class Tasks(Swarm):
         self._all = self._state(self.members)
 
     def join(self):
-        """In one push/pull, as the first member does that finds a restarted sidecar."""
+        """Sends all members to the sidecar in one state exchange, as happens when a member finds a restarted
+        sidecar."""
         self.push(self._all)
 
     def _prepare_answer(self, m, payload):
@@ -69,7 +71,7 @@ class Tasks(Swarm):
         self._due_at[m] = now + wait * random.uniform(0.75, 1.25)
 
     def _repeat(self):
-        """At the pace of real tasks (src/announce/announcer.h)."""
+        """Resends unanswered queries at the same intervals as real tasks do (see src/announce/announcer.h)."""
         while True:
             time.sleep(0.05)
             now = time.monotonic()
@@ -96,7 +98,7 @@ class Tasks(Swarm):
             super()._on_datagram(data, source, to)
 
     def _asked(self, body, m):
-        """One that came compressed."""
+        """Handles a query that the regular expressions missed because it was compressed."""
         if body["Name"] == b"solicit":
             self._answer_solicit(m, pack(body["ID"]), pack(body["LTime"]), body["Payload"][1:],
                                  (socket.inet_ntoa(body["Addr"][-4:]), body["Port"]))

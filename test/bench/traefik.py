@@ -1,8 +1,7 @@
-"""Traefik with its etcd provider, behind as much of rig.HAProxy's interface as the benchmark uses.
+"""Runs Traefik with its etcd provider, and wraps it in the subset of rig.HAProxy's interface that the benchmarks use.
 
-Its timeouts, retries and checks mirror those of packaging/haproxy.cfg and of shoal's server options. It is started only
-in a network without a way out, and with its version check and usage statistics off.
-"""
+Its timeouts, retries and health checks match packaging/haproxy.cfg and shoal's server options. Traefik is started only
+in an isolated network namespace, and with its version check and usage statistics turned off."""
 import collections
 import http.client
 import json
@@ -23,13 +22,14 @@ ROUTING = {
     f"{SERVICE}/healthCheck/path": "/health",
     f"{SERVICE}/healthCheck/interval": "2s",
     f"{SERVICE}/healthCheck/timeout": "1s",
-    f"{SERVICE}/passiveHealthCheck/failureWindow": "10s",  # These two are its defaults.
+    f"{SERVICE}/passiveHealthCheck/failureWindow": "10s",  # Both passiveHealthCheck values are Traefik's defaults.
     f"{SERVICE}/passiveHealthCheck/maxFailedAttempts": "1",
 }
 RETRIES = {
     f"traefik/http/routers/{POOL}/middlewares/0": "retry",
     "traefik/http/middlewares/retry/retry/attempts": "4",
-    # Its own answers to a broken connection and to a timeout. Only idempotent requests are repeated for them.
+    # Traefik returns 502 for a broken connection and 504 for a timeout. In these cases it retries only idempotent
+    # requests.
     "traefik/http/middlewares/retry/retry/status/0": "502",
     "traefik/http/middlewares/retry/retry/status/1": "504",
 }
@@ -37,7 +37,7 @@ LEAST_TIME = {f"{SERVICE}/strategy": "leasttime"}
 NO_CALLS = ["--global.checkNewVersion=false", "--global.sendAnonymousUsage=false"]
 OPTIONS = [
     *NO_CALLS, "--api.insecure=true", "--api.dashboard=false", "--log.level=ERROR",
-    "--providers.providersThrottleDuration=10ms",  # By default a change can wait 2 s behind the one before it.
+    "--providers.providersThrottleDuration=10ms",  # By default, Traefik waits up to 2 s between two changes.
     "--serversTransport.forwardingTimeouts.dialTimeout=1s",
     "--serversTransport.forwardingTimeouts.responseHeaderTimeout=30s",
 ]
@@ -46,20 +46,20 @@ Server = collections.namedtuple("Server", "name in_rotation")
 
 
 def has_way_out():
-    """True unless this process has left the network that it began in for one without a default route."""
+    """Returns False only if this process has moved to a new network namespace that has no default route."""
     with open("/proc/self/net/route", encoding="ascii") as f:
         has_default_route = any(line.split()[1] == "00000000" for line in f)
     return has_default_route or os.readlink("/proc/self/ns/net") == FIRST_NETWORK
 
 
 class Proxy:
-    """`bare`: without retries."""
+    """Runs one Traefik process. With `bare`, it does not retry requests."""
 
     def __init__(self, cluster, bare=False):
         check(not has_way_out(), "Traefik runs only in a network namespace of its own")
         self._cluster, self._names, self.program = cluster, {}, None
         self.http_port, self._api_port = free_port(), free_port()
-        # Without a default certificate it makes an RSA key at each change, which takes tenths of a second.
+        # Without a default certificate, Traefik generates an RSA key at each change, which takes tenths of a second.
         files = etcd.Certificates(cluster.scene, "traefik-tls").server
         tls = {f"traefik/tls/stores/default/defaultCertificate/{key}": path
                for key, path in zip(("certFile", "keyFile"), files)}
@@ -67,7 +67,7 @@ class Proxy:
         self.start()
 
     def entry(self, name, address):
-        """The key and the value that make a server."""
+        """Returns the etcd key and value that add a server to Traefik."""
         url = f"http://{address}"
         self._names[url] = name
         return f"{SERVICE}/servers/{len(self._names)}/url", url
@@ -86,7 +86,9 @@ class Proxy:
         self.program.kill()
 
     def servers(self):
-        """By its API, which changes together with its routes; None while that does not know the service."""
+        """Returns the servers that Traefik's API lists, or None if the API is down or does not list the service yet.
+
+        Traefik updates its API at the same moment as its routing."""
         connection = http.client.HTTPConnection("127.0.0.1", self._api_port, timeout=5)
         try:
             connection.request("GET", f"/api/http/services/{POOL}@etcd")

@@ -1,18 +1,23 @@
-"""The ways to keep a proxy's list of servers that are measured beside each other, each with a proxy of its own and
-KNOWN servers that it knows already:
+"""Defines the setups ("ways") that the benchmarks compare. Each maintains the server list of its own proxy, which
+starts with KNOWN servers by default.
 
-    Shoal     tasks and a sidecar
-    Serf      `serf agent` with the handler of serf's own load balancer recipe, which writes haproxy.cfg and reloads
-    Etcd      keys with a lease, and a controller that writes haproxy.cfg and reloads (etcd_controller.py)
-    Traefik   the same keys with a lease, read by Traefik, which takes HAProxy's place
-    Bare      a client that says to HAProxy's socket what the sidecar would say, and nothing else: the floor
+    Shoal     runs tasks and a sidecar
+    Serf      runs `serf agent` with the handler from serf's load balancer example, which edits haproxy.cfg and reloads
+    Etcd      registers servers as leased keys; etcd_controller.py writes them to haproxy.cfg and reloads
+    Traefik   registers servers as leased keys, which Traefik reads; Traefik replaces HAProxy
+    Bare      sends the sidecar's commands directly to HAProxy's socket, which gives a lower bound for the time
 
-`prepare(count)` gives servers that do not serve yet; `arrive` lets one serve and gives the seconds until it is in
-rotation; `kill` ends all of one at once, or its worker alone, and gives the seconds until it is out. `storm` lets all
-`members` arrive at one moment. `begin` and `end` are for a rolling replacement: the first returns when the server is in
-rotation, the second ends it in the way that its own people advise. `serve_at` starts a plain_worker.py at an
-address, which may be another host's; the proxy's own host is `address`.
-"""
+The classes have the following methods, of which Bare has only the first three:
+
+    prepare   returns `count` servers that are not in rotation yet
+    arrive    registers a prepared server, and returns the seconds until it is in rotation
+    storm     registers `members` servers at once, and returns the seconds until all are in rotation
+    kill      kills all of a server's processes, or only its worker, and returns the seconds until it is out of rotation
+    begin     starts a server for a rolling replacement, and returns once it is in rotation
+    end       stops such a server gracefully, as recommended for that setup
+    serve_at  starts plain_worker.py at the given address, which may be on another host
+
+The constructors' `address` argument is the address of the proxy's host."""
 import base64
 import os
 import pathlib
@@ -39,17 +44,19 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 PLAIN_WORKER = [PYTHON, os.path.join(HERE, "plain_worker.py")]
 KNOWN = 100
 LEASE_SECONDS = 10
-HEALTHY_SECONDS = 8  # Until HAProxy's checks have passed so often that one failure takes nobody out.
-LINGER_SECONDS = 2  # A server that has said good-bye serves on for so long where nobody tells it that it is out.
-# As users run it: the settings' own profile, and a log that is not for tests.
+# After this time, a server has passed enough of HAProxy's checks that one failed check does not take it out.
+HEALTHY_SECONDS = 8
+# Without shoal, a server is not notified when it is out of rotation, so it keeps serving this long after deregistering.
+LINGER_SECONDS = 2
+# Use the production gossip profile and log level instead of the test rig's.
 AS_USERS = {"gossip": {"profile": "lan", "members_max": 12000}, "log": {"level": "info"}}
-# As packaging/systemd/sidecar.toml, without the short intervals of the tests.
+# Match packaging/systemd/sidecar.toml. None replaces the test rig's short intervals with the defaults.
 AS_SHIPPED = {"haproxy": {"eject": True, "grace": None, "reconcile_interval": None}}
-STATUS = 17  # Its column in `show stat`.
+STATUS = 17  # This is the index of the status column in `show stat`.
 
 
 class Row:
-    """One server in HAProxy's table, asked for by its number, so that a question costs the same among ten thousand."""
+    """Polls one HAProxy server by its numeric ID, so that a poll costs the same even with 10,000 servers."""
 
     def __init__(self, haproxy, name):
         table = runtime(haproxy.socket, f"show servers state {POOL}", timeout=20)
@@ -62,7 +69,7 @@ class Row:
         try:
             answer = runtime(self._socket, self._question)
         except OSError:
-            return None  # Between two processes.
+            return None  # HAProxy is being restarted or reloaded.
         row = next((line.split(",") for line in answer.splitlines() if f",{self._name}," in line), None)
         return bool(row) and row[STATUS].startswith("UP")
 
@@ -88,7 +95,7 @@ def seconds_until_in(haproxy, name, since, limit=30):
 
 
 def seconds_until_out(haproxy, name, since, limit=60):
-    """By the whole table: after a reload a server has another number."""
+    """Returns the seconds until the server is out of rotation. Reads the whole table, because reloads change IDs."""
     def stands():
         servers = haproxy.servers()
         return servers is None or any(name in server.name and server.in_rotation for server in servers)
@@ -97,20 +104,24 @@ def seconds_until_out(haproxy, name, since, limit=60):
 
 
 def rest_after_reload(haproxy):
-    """A new process takes a server out at its first failed check, until one has passed: nothing of that is measured."""
+    """Waits until the HAProxy process has run for HEALTHY_SECONDS.
+
+    Until a server has passed a check, a new process takes it out at the first failure, which would skew the results."""
     wait_until(lambda: int(haproxy.info().get("Uptime_sec", 0)) >= HEALTHY_SECONDS, 60, "a rest after a reload",
                every=0.2)
 
 
 def wait_forgotten(haproxy, name, seconds=20):
-    """The reload that a death leads to is over, or does not come soon. `name` may be None."""
+    """Waits up to `seconds` for the proxy to drop the killed server `name`. Does nothing if `name` is None.
+
+    This keeps the resulting reload out of the next measurement."""
     end = time.monotonic() + seconds
     while name and time.monotonic() < end and any(name in server.name for server in haproxy.servers() or []):
         time.sleep(0.2)
 
 
 def serve(scene, name):
-    """A worker of its own, for those who have none. (program, port)"""
+    """Starts a worker for a setup that has no shoal task to start it. Returns (program, port)."""
     port = free_port()
     program = scene.run(name, [PYTHON, os.path.join(HERE, "late_worker.py"), scene.path(f"{name}.at"), port])
     wait_until(lambda: f":{port:04X} " in open("/proc/net/tcp", encoding="ascii").read(), 10, f"{name} listens")
@@ -118,7 +129,7 @@ def serve(scene, name):
 
 
 def serve_http(scene, name):
-    """A worker that ends in good order, for a replacement. (program, port)"""
+    """Starts a worker that shuts down gracefully, for a rolling replacement. Returns (program, port)."""
     port = free_port()
     program = scene.run(name, [PYTHON, os.path.join(PROGRAMS, "worker.py"), "--name", name, "--bind", "plain"],
                         env={"PATH": os.environ["PATH"], "SHOAL_PORT": str(port)})
@@ -127,7 +138,7 @@ def serve_http(scene, name):
 
 
 def serve_plain(scene, name, address="127.0.0.1", inside=(), failing="/nonexistent"):
-    """(program, port) of a plain_worker.py."""
+    """Starts plain_worker.py, and returns (program, port)."""
     port = free_port()
     program = scene.run(f"{name}-{port}", [*inside, *PLAIN_WORKER, failing, port])
     wait_until(lambda: accepts_tcp(f"{address}:{port}"), 10, f"{name} listens")
@@ -136,7 +147,9 @@ def serve_plain(scene, name, address="127.0.0.1", inside=(), failing="/nonexiste
 
 class Shoal:
     title, needs, settings = "shoal", (), AS_SHIPPED
-    name, slots, edits = "of-shoal", 0, ()  # Of its HAProxy; the edits are of packaging/haproxy.cfg.
+    # These configure the setup's HAProxy. `slots` is its number of placeholder servers, and `edits` lists (old, new)
+    # replacements in packaging/haproxy.cfg.
+    name, slots, edits = "of-shoal", 0, ()
 
     def __init__(self, scene, known=KNOWN, members=0, bare=False, address="127.0.0.1"):
         self.scene, self.number = scene, 0
@@ -155,7 +168,7 @@ class Shoal:
             self.storm()
 
     def storm(self):
-        """Until the last one has been told."""
+        """Announces all tasks at once, and returns the seconds until the sidecar has confirmed the last one."""
         members = self.swarm.members
         self.swarm.announce(members)
         self.swarm.wait_accepted(members, 120)
@@ -195,13 +208,15 @@ class Shoal:
         return tasks
 
     def arrive(self, task):
-        """From READY=1 until the task is told: by then the sidecar has seen it in HAProxy's own table."""
+        """Returns the seconds from the worker's READY=1 until the task learns that it is in rotation.
+
+        The sidecar reports that only after it has seen the server in HAProxy's table."""
         with open(f"{task.file}.waits", encoding="ascii") as f:
             os.kill(int(f.read()), signal.SIGUSR1)
         return self.seconds_until_told(task)
 
     def start(self):
-        """A new task whose worker says nothing: from its first accept."""
+        """Starts a task without sd_notify, and returns the seconds from its worker's first accept() to rotation."""
         return self.seconds_until_told(self.task("auto"))
 
     @staticmethod
@@ -326,11 +341,11 @@ class Etcd:
 
     @staticmethod
     def start_proxy(cluster, bare):
-        """With the port at which the known servers pass its checks."""
+        """Returns the proxy, and a port on which the initial servers pass its health checks."""
         return etcd.ControlledHAProxy(cluster, name="of-etcd", bare=bare), Tasks(free_port(), 1).service_port
 
     def entry(self, name, address):
-        """A server's key and value."""
+        """Returns the etcd key and value that register a server."""
         return etcd.PREFIX + name, address
 
     def rest(self):
@@ -399,7 +414,8 @@ class Traefik(Etcd):
         return self.haproxy.entry(name, address)
 
     def rest(self):
-        time.sleep(random.uniform(0, 2))  # Each change starts its checks' interval anew.
+        # Each change restarts Traefik's health check timer, so wait until a random point in the interval.
+        time.sleep(random.uniform(0, 2))
 
 
 class TraefikLeastTime(Traefik):
@@ -412,7 +428,7 @@ class TraefikLeastTime(Traefik):
 
 
 class Prompt:
-    """An interactive connection to HAProxy's runtime socket."""
+    """Keeps an interactive connection to HAProxy's runtime socket."""
 
     def __init__(self, haproxy):
         self._socket = socket.socket(socket.AF_UNIX)
@@ -421,7 +437,7 @@ class Prompt:
         self.ask(["prompt"])
 
     def ask(self, lines):
-        """Says them all at once; returns when each is answered."""
+        """Sends all commands at once, and returns when HAProxy has responded to all of them."""
         data = "".join(line + "\n" for line in lines).encode()
         sender = threading.Thread(target=self._socket.sendall, args=(data,))
         sender.start()
@@ -440,13 +456,13 @@ class Bare:
         self.number, self.members, self._lines = 0, known or members, self._learn(scene)
         self.haproxy = scene.haproxy(name="by-hand")
         self._ask = Prompt(self.haproxy).ask
-        self.swarm = Tasks(free_port(), 1)  # Its service alone.
+        self.swarm = Tasks(free_port(), 1)  # Only its service port is used, as a target for the servers.
         if known:
             self.storm()
 
     @staticmethod
     def _learn(scene):
-        """What the sidecar says for one server, with what differs left open."""
+        """Records the commands with which a real sidecar adds one server, and returns them as format strings."""
         haproxy = scene.haproxy(name="overheard")
         relay = Relay(scene, haproxy, name="overheard-relay")
         proxy = scene.sidecar(haproxy, name="overheard-proxy", socket_path=relay.path, more=AS_USERS)
@@ -472,7 +488,7 @@ class Bare:
         return out
 
     def storm(self):
-        """Until HAProxy has answered the last command."""
+        """Adds all servers, and returns the seconds until HAProxy has responded to the last command."""
         lines = self.lines_of(self.members)
         since = time.monotonic()
         self._ask(lines)
@@ -484,7 +500,7 @@ class Bare:
         return [None] * count
 
     def arrive(self, _):
-        """As the sidecar does, with a look at the server's row at the end."""
+        """Adds one server and reads back its status, as the sidecar does. Returns the seconds that this takes."""
         lines = self.lines_of(1)
         row = f"show stat {POOL} 4 {10000 + self.number}"
         since = time.monotonic()
@@ -493,20 +509,21 @@ class Bare:
 
 
 def with_servers_in_file(scene, service_port):
-    """A HAProxy whose configuration has KNOWN servers, as the recipe, the controller, or shoal itself with
-    `haproxy.config_file` leave it."""
+    """Starts a HAProxy with KNOWN servers in its haproxy.cfg.
+
+    The Serf and Etcd setups write such a file, and so does shoal with `haproxy.config_file`."""
     haproxy = HAProxy(scene, name="from-file", hold=False)
     with open(haproxy.config, "a", encoding="utf-8") as f:
         f.writelines(f"    server known{i:03} 127.1.0.{i}:{service_port} check\n" for i in range(KNOWN))
     return haproxy.start()
 
 
-COMPLETE = (Shoal, Serf, Etcd, Traefik)  # Those that also take servers out.
+COMPLETE = (Shoal, Serf, Etcd, Traefik)  # These setups can remove servers as well as add them.
 ALL = (*COMPLETE, Bare)
 
 
 def why_not_here(kind):
-    """Empty if it can run."""
+    """Returns the reason why the setup cannot run on this machine, or "" if it can."""
     missing = next((program for program in kind.needs if not shutil.which(program)), None)
     if missing:
         return f"no `{os.path.basename(missing)}` here"
@@ -514,7 +531,7 @@ def why_not_here(kind):
 
 
 def set_up(kind, *arguments, **options):
-    """(the way, "") or (None, why it is not here)."""
+    """Starts a setup of class `kind`. Returns (setup, ""), or (None, reason) if it cannot run."""
     if why := why_not_here(kind):
         return None, why
     try:

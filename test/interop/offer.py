@@ -1,13 +1,13 @@
 #!/usr/bin/python3
-"""What shoal offers to those who rely on it, as data, so that a later program can be compared with a released one.
+"""Records the public interface of a shoal release as JSON, so that later versions can be checked for compatibility.
 
     SHOAL_BIN=PROGRAM offer.py LOG.MD > test/vectors/released/COMMIT.json
 
-PROGRAM is the released one (test/released builds it), LOG.MD the docs/reference/log.md of its commit, with its metrics.md beside
-it. Everything else the program tells itself: by `shoal config`, by `--help`, by how it ends, and by tasks and sidecars
-that run beside a HAProxy. A file is written once, at its release.
-test_released.py asks today's program the same, in the same words, and says what is missing.
-"""
+PROGRAM is the released executable, which test/released builds. LOG.MD is that commit's docs/reference/log.md, and its
+metrics.md must be in the same directory. Everything else is recorded by running the program: its settings, help and
+exit codes, and the responses of live tasks and sidecars. Each file is written once, at the time of its release.
+
+test_released.py runs the same commands against the current program, and reports what is missing."""
 import functools
 import json
 import os
@@ -25,16 +25,18 @@ from rig.core.privileges import drop_for_all_children
 from rig.offer_cluster import fields
 
 RELEASED = os.path.join(ROOT, "test", "vectors", "released")
-FIRST_RELEASE = "de8c104"  # It had no HTTP port, no etcd, no written haproxy.cfg and one backend for each task.
-BEFORE_SHARES = (FIRST_RELEASE, "a81b911")  # And before etcd's lease flags.
+# The first release had no HTTP port, no etcd support, no generated haproxy.cfg, and only one backend per task.
+FIRST_RELEASE = "de8c104"
+# These releases predate traffic splitting (`shoal share`) and the flags that are signalled through etcd leases.
+BEFORE_SHARES = (FIRST_RELEASE, "a81b911")
 BEFORE_PROXY = (*BEFORE_SHARES, "50a9a1b")
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "SHOAL_CONTROL_SOCKET": "off"}
 NEW_KEY = "T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s="
-IN_USE = "PORT-IN-USE"  # In the words of a command: a port of this host that somebody listens at.
+IN_USE = "PORT-IN-USE"  # In a command's arguments, this is replaced by a local port that is already in use.
 
 
 def run(words, variables=None, folder=None):
-    """(exit status, stdout) of a command that ends by itself."""
+    """Runs shoal with these arguments until it exits, and returns (exit status, stdout)."""
     done = subprocess.run([SHOAL, *words], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False,
                           timeout=30, env={**ENVIRONMENT, **(variables or {})}, cwd=folder)
     return (done.returncode if done.returncode >= 0 else 128 - done.returncode), done.stdout
@@ -45,7 +47,7 @@ def as_answer(status, out, is_json=True):
 
 
 def released(commit):
-    """What that release offered."""
+    """Returns the recorded interface of the release at `commit`."""
     with open(os.path.join(RELEASED, f"{commit}.json"), encoding="utf-8") as f:
         return json.load(f)
 
@@ -58,7 +60,7 @@ def bound_to(commit, function):
 
 
 def for_later_releases(function, but=(FIRST_RELEASE,)):
-    """Makes a test NAME_since_COMMIT of `function(scene, commit)` for each release but those."""
+    """Defines a test NAME_since_COMMIT that calls `function(scene, commit)`, for each release not listed in `but`."""
     for commit in sorted({name.removesuffix(".json") for name in os.listdir(RELEASED)} - set(but)):
         made = bound_to(commit, function)
         made.__name__ += f"_since_{commit}"
@@ -75,16 +77,16 @@ def for_releases_with_proxy(function):
 
 
 def for_each_release(function):
-    """The same, and a test NAME for the first release."""
+    """Defines a test for every release. The first release's test keeps the name of the decorated function."""
     for_later_releases(function)
     return bound_to(FIRST_RELEASE, function)
 
 
-# --- settings: how each is written, and what comes of it
+# --- Settings
 
 
 def values_worth_trying(setting):
-    """Its example and default, each of its choices, and the ends of its range."""
+    """Returns a setting's example, its default, each of its choices, and the limits of its range."""
     tried = [tomllib.loads(f"value = {setting['example']}")["value"]]
     words = re.fullmatch(r"[a-z-]+(\|[a-z-]+)+", setting["value"])
     tried += [{"true": True, "false": False}.get(w, w) for w in (setting["value"].split("|") if words else [])]
@@ -105,13 +107,13 @@ def as_file(key, value):
 def as_words(value):
     if isinstance(value, dict):
         return [f"{name}={text}" for name, text in value.items()]
-    if isinstance(value, list) and isinstance(value[0], dict):  # Services.
+    if isinstance(value, list) and isinstance(value[0], dict):  # Only services are lists of tables.
         return [";".join(",".join(f"{key}={','.join(as_words(v))}" for key, v in one.items()) for one in value)]
     return [str(word).lower() if isinstance(word, bool) else str(word)
             for word in (value if isinstance(value, list) else [value])]
 
 
-# Settings that are refused without others beside them.
+# Each of these settings is valid only together with the settings in the given variables.
 COMPANIONS = {
     "haproxy.prefer": {"SHOAL_NODE_TAGS": "zone=a"},
     "gossip.enabled": {"SHOAL_ETCD_ENDPOINTS": "127.0.0.1"},
@@ -124,7 +126,7 @@ COMPANIONS = {
 
 
 def ways_to_say(setting, value):
-    """The same value in the file, as a variable and as flags: what `printed` is asked with."""
+    """Yields inputs for printed() that set the same value in the settings file, in a variable and with flags."""
     role = "sidecar" if setting["for"] == "sidecar" else "task"
     is_command = setting["value"].startswith("COMMAND")
     base = {"role": role, "key": setting["key"], "file": "", "variables": {}, "flags": []}
@@ -144,7 +146,7 @@ def ways_to_say(setting, value):
 
 
 def printed(way, folder):
-    """What `shoal config print` says of the setting then; None when it refuses."""
+    """Returns the setting's value as `shoal config print` shows it, or None if shoal rejects the input `way`."""
     path = os.path.join(folder, "offer.toml")
     with open(path, "w", encoding="utf-8") as f:
         f.write(way["file"])
@@ -165,7 +167,7 @@ def values(folder):
 
 
 def defaults():
-    """What holds when nothing is set, but for what is another value at each start."""
+    """Returns each role's default settings, except those whose value differs at each start."""
     found = {}
     for role, variables in (("task", {"SHOAL_WORKER_COMMAND": '["./server"]'}), ("sidecar", {})):
         first, second = (json.loads(run(["config", "print", role, "-o", "json"], variables)[1]) for _ in range(2))
@@ -173,11 +175,11 @@ def defaults():
     return found
 
 
-# --- commands, and how they end
+# --- Commands and their exit codes
 
 
 def commands():
-    """"keys list" -> its flags."""
+    """Returns a dict that maps each command, such as "keys list", to its flags."""
     return {f"{first} {second}".strip(): sorted(documents.flags_of(first))
             for first, second in sorted(documents.commands())}
 
@@ -202,7 +204,7 @@ ENDS = [
 
 
 def end_of(words, folder):
-    """Its exit status, and the fields of what it prints as JSON."""
+    """Runs a command, and returns its exit status and the fields of its JSON output."""
     with socket.socket() as listener, socket.socket(type=socket.SOCK_DGRAM) as datagrams:
         port = free_port()
         listener.bind(("127.0.0.1", port))
@@ -212,11 +214,13 @@ def end_of(words, folder):
                          is_json="json" in words)
 
 
-# --- answers of those that run
+# --- Responses of running tasks and sidecars
 
 
 class Members:
-    """A sidecar with two HAProxies, one of which never comes, and three tasks, one of which goes on; all encrypted."""
+    """Runs an encrypted cluster of a sidecar and three tasks, two of which are then suspended.
+
+    The sidecar is configured for two HAProxies, of which only one exists."""
 
     def __init__(self, scene):
         scene.key = KEY_TEXT
@@ -225,20 +229,22 @@ class Members:
         self.sidecar = scene.sidecar(haproxy, "sidecar", more={"haproxy": {"socket": sockets}})
         self.task, *others = [scene.task(self.sidecar, name) for name in ("task", "second", "third")]
         haproxy.wait_in_rotation("task", "second", "third")
-        for other in others:  # Nobody calls a member failed of which it has not heard before.
+        for other in others:  # The first task must know the other tasks before it can see them fail.
             self.task.wait_status(other.name, "alive", 40)
-        for other in others:  # Their workers serve on: they are called gone, and held in rotation.
+        # Gossip declares these tasks failed, but their workers keep serving, so the sidecar can keep them in rotation.
+        for other in others:
             other.signal(signal.SIGSTOP)
         wait_until(lambda: json.loads(self.sidecar.command("status", "-o", "json"))["sidecar"]["held"], 40,
                    "a server that is held in rotation", every=0.1)
-        for one in (self.sidecar, self.task):  # `keys` fails while a member that counts as alive does not answer.
+        # `shoal keys` fails as long as an unresponsive member still counts as alive.
+        for one in (self.sidecar, self.task):
             for other in others:
                 one.wait_status(other.name, "failed", 40)
 
     def ask(self, whom, words):
-        """The answer's fields, and as "exit status" how the command ended, or HTTP's status."""
+        """Sends a command or HTTP request. Returns the response's fields, plus the exit code or HTTP status."""
         place = getattr(self, whom).settings["control"]["socket"]
-        if words[0].startswith("/"):  # By hand, on the control socket.
+        if words[0].startswith("/"):  # Request an HTTP path directly from the control socket.
             done = subprocess.run(["curl", "-s", "-w", "\n%{http_code}", "--unix-socket", place,
                                    f"http://localhost{words[0]}"], capture_output=True, text=True, check=False)
             out, _, status = done.stdout.rpartition("\n")
@@ -247,8 +253,9 @@ class Members:
         return as_answer(status, out)
 
     def ask_until(self, whom, words, wanted=None):
-        """Some fields come late: a question that only looks is asked again until the answer has all that is `wanted`,
-        or nothing new has come for five seconds."""
+        """Calls ask() and, for a read-only request, repeats it to collect fields that appear late.
+
+        It stops when all `wanted` fields have appeared, or when nothing new has appeared for five seconds."""
         seen = self.ask(whom, words)
         until = time.monotonic() + 5
         while words[0] in LOOKS and (wanted is None or wanted.items() - seen.items()) and time.monotonic() < until:
@@ -260,7 +267,7 @@ class Members:
 
 
 LOOKS = ("status", "members", "health", "/v1/status", "/v1/members", "/v1/health", "/v1/ready", "/v1/nothing")
-# In this order: some of them change what the next ones see.
+# The order matters, because some commands change the state that later ones see.
 QUESTIONS = [
     *[(whom, [word]) for whom in ("task", "sidecar") for word in LOOKS],
     *[(whom, words) for whom in ("task", "sidecar")
@@ -268,7 +275,7 @@ QUESTIONS = [
     ("task", ["event", "deploy", "now", "--coalesce"]),
     ("sidecar", ["drain", "task"]), ("task", ["maint", "task"]), ("sidecar", ["ready", "task"]),
     ("task", ["drain", "nobody"]),
-    ("sidecar", ["keys", "remove", KEY_TEXT]),  # The one in use: refused.
+    ("sidecar", ["keys", "remove", KEY_TEXT]),  # shoal refuses to remove the key that is in use.
     ("sidecar", ["force-leave", "second", "--prune"]),
     ("task", ["keys", "install", NEW_KEY]), ("task", ["keys", "use", NEW_KEY]), ("task", ["keys", "remove", KEY_TEXT]),
     ("sidecar", ["drain", "task", "--stop"]),
@@ -280,7 +287,7 @@ def answers(stage):
 
 
 def log_fields(folder):
-    """event -> the fields that each of its lines has, of all shoals that have run in this folder; info and above."""
+    """Maps each event in the directory's logs to the fields that all its lines have. Debug lines are ignored."""
     found = {}
     for name in sorted(os.listdir(folder)):
         for text in Log(os.path.join(folder, name)).text().splitlines() if name.endswith(".log") else []:
@@ -292,11 +299,11 @@ def log_fields(folder):
     return found
 
 
-# --- the worker
+# --- The worker's environment
 
 
 def given_to_worker(scene):
-    """Variables and descriptors, by worker.socket."""
+    """Returns the environment variables and descriptors that a worker gets, for each value of worker.socket."""
     found = {}
     for way, words in (("pass", []), ("reserve", ["--bind", "reuse"]), ("reserve-close", ["--bind", "plain"])):
         task = scene.task([f"127.0.0.1:{free_port()}"], f"worker-{way}", worker=words,

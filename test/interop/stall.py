@@ -1,13 +1,14 @@
 #!/usr/bin/python3
-"""Runs a command and pauses its threads and those of its descendants at random, as a busy machine does.
+"""Runs a command and pauses the threads of its descendants at random, as a busy machine would.
 
     test/interop/stall.py test/interop/run.py --repeat 10 WORD
 
-Rare races show much sooner. The pauses are made with ptrace, so a parent does not see its child stop. The last line
-says how long they were. Without the right to real-time priority, they grow far beyond --max-ms on a busy machine.
+This exposes rare races much sooner. The pauses use ptrace, so a parent does not see its child stop. The last line of
+output reports the number of pauses and their worst overrun. If this script may not use real-time priority, pauses can
+far exceed --max-ms on a busy machine.
 
-LeakSanitizer needs ptrace itself, and is turned off. Except on x86-64, a pause can make `haproxy -x` fail.
-"""
+LeakSanitizer is turned off, because it needs ptrace itself. On architectures other than x86-64, a pause can make
+`haproxy -x` fail."""
 import argparse
 import contextlib
 import ctypes
@@ -26,10 +27,11 @@ PTRACE_O_TRACESYSGOOD = 1
 WAIT_ALL_THREADS = 0x40000000
 TICK_SECONDS, SCAN_SECONDS = 0.005, 0.1
 CALLS_MAX = 20
-# Their races are not ours, and runc changes its threads and namespaces in ways that can block a tracer.
+# These programs are never paused. Their races are not shoal's, and runc changes its threads and namespaces in ways that
+# can block a tracer.
 PLATFORM_TOOLS = (b"apt", b"buildah", b"conmon", b"docker", b"dpkg", b"podman", b"runc", b"storage-")
 NO_LEAK_CHECK = "detect_leaks=0"
-ASAN_PAGES_MIN = (16 << 40) // resource.getpagesize()  # It maps 20 TiB.
+ASAN_PAGES_MIN = (16 << 40) // resource.getpagesize()  # AddressSanitizer is recognised by the 20 TiB that it maps.
 ptrace = ctypes.CDLL(None).ptrace
 ptrace.argtypes, ptrace.restype = [ctypes.c_long] * 4, ctypes.c_long
 
@@ -40,7 +42,9 @@ def proc_file(pid, name):
 
 
 class Descendants:
-    """Reads each process's parent once. To walk the tree would take a file for each thread in each scan."""
+    """Finds the descendants of a process by reading each process's parent once and caching the result.
+
+    Walking down the process tree instead would read one /proc file per thread in every scan."""
 
     def __init__(self, root):
         self._root, self._known = root, {}
@@ -61,21 +65,24 @@ class Descendants:
 
 
 def is_spared(pid):
-    """Where ptrace does what no busy machine does."""
+    """Returns True if the process must not be paused, because ptrace would do more to it than delay it."""
     if proc_file(pid, "comm").startswith(PLATFORM_TOOLS):
         return True
     if os.getpriority(os.PRIO_PROCESS, pid) > os.getpriority(os.PRIO_PROCESS, 0):
-        return True  # A build in the background. PTRACE_SEIZE would wait for its exec, and all pauses with it.
+        # This is a low-priority background build. PTRACE_SEIZE would block during its exec and prolong all other
+        # pauses.
+        return True
     with contextlib.suppress(PermissionError):
         if resource.prlimit(pid, resource.RLIMIT_CORE)[0] not in (0, resource.getrlimit(resource.RLIMIT_CORE)[0]):
-            return True  # It wants a core dump, which would be cut short.
+            return True  # The process has enabled core dumps, and tracing could truncate a dump.
     is_sanitized = int(proc_file(pid, "statm").split()[0]) > ASAN_PAGES_MIN
     return is_sanitized and NO_LEAK_CHECK.encode() not in proc_file(pid, "environ")
 
 
 def undo_interruption(thread):
-    """PTRACE_INTERRUPT ends a recvmsg that has a timeout with EINTR, and `haproxy -x` gives up. This makes the kernel
-    repeat the call, unless a signal handler runs."""
+    """Makes the kernel restart a recvmsg that PTRACE_INTERRUPT has interrupted, unless a signal handler runs.
+
+    Otherwise a recvmsg with a timeout fails with EINTR, and `haproxy -x` gives up."""
     rax, orig_rax, recvmsg, erestartnohand = 80, 120, 47, 514
     if (os.uname().machine == "x86_64" and ptrace(PTRACE_PEEKUSER, thread, orig_rax, 0) == recvmsg
             and ptrace(PTRACE_PEEKUSER, thread, rax, 0) == -errno.EINTR):
@@ -83,7 +90,7 @@ def undo_interruption(thread):
 
 
 class Pauses:
-    """A chosen thread is followed for a few system calls first: the gaps between those are where races lie."""
+    """Pauses threads after stepping them through a few system calls, because races occur between such calls."""
 
     def __init__(self, seconds_max):
         self._seconds_max = seconds_max
@@ -92,8 +99,10 @@ class Pauses:
         self.count, self.overrun_max = 0, 0.0
 
     def choose_in(self, pid, chance):
-        """One thread of a process at a time. An exec waits until we have reaped the traced ones, and PTRACE_SEIZE
-        waits for the exec: a deadlock."""
+        """Picks a thread of the process to pause, giving each thread the probability `chance`.
+
+        Only one thread per process is traced at a time, to avoid a deadlock. An exec waits until we have reaped the
+        traced threads, while our PTRACE_SEIZE of another thread would wait for that exec."""
         if self._follows(pid):
             return
         with contextlib.suppress(OSError):
@@ -108,7 +117,7 @@ class Pauses:
     def _follow(self, thread):
         if ptrace(PTRACE_SEIZE, thread, 0, PTRACE_O_TRACESYSGOOD) == 0:
             ptrace(PTRACE_INTERRUPT, thread, 0, 0)
-            self._steps_left[thread] = 2 * random.randrange(CALLS_MAX)  # It stops before and after each.
+            self._steps_left[thread] = 2 * random.randrange(CALLS_MAX)  # A thread stops twice per system call.
             self._pause_left[thread] = random.uniform(0, self._seconds_max)
 
     def on_status(self, thread, status):
@@ -126,8 +135,10 @@ class Pauses:
             self._paused_until[thread] = time.monotonic() + max(self._pause_left.pop(thread, 0), 0)
 
     def _step(self, thread, steps):
-        """After each stop the thread waits for a processor, which counts as part of its pause. That can be measured
-        only between two calls, since a call may block."""
+        """Resumes the thread until it next enters or leaves a system call.
+
+        After each stop, the thread waits for a CPU, and that wait is deducted from its pause. A call may block, so the
+        wait is measured only between calls, and doubled to cover both stops."""
         now, is_before_call = time.monotonic(), steps % 2 == 1
         if is_before_call:
             self._pause_left[thread] -= 2 * (now - self._stepped_at[thread])
@@ -148,7 +159,7 @@ class Pauses:
 def run(command, pauses, rate):
     process = subprocess.Popen(command, env={**os.environ, "LSAN_OPTIONS": NO_LEAK_CHECK})
     descendants = Descendants(process.pid)
-    # A followed thread waits for us twice at each system call, so any wait of ours for a processor is multiplied.
+    # Use real-time priority. A traced thread waits for us twice per system call, so our scheduling delays add up.
     with contextlib.suppress(PermissionError):
         os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
     signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGCHLD])

@@ -1,4 +1,4 @@
-// An ordinary server that listens on $PORT. Each POST to /jobs starts a job in a child process.
+// This is an ordinary server that listens on $PORT. Each POST to /jobs starts a job in a child process.
 'use strict';
 const {spawn} = require('child_process');
 const http = require('http');

@@ -1,4 +1,4 @@
-# For `promtool test rules`, which test_look.py runs.
+# Tests shoal's Prometheus alerting rules. test_look.py runs this file with `promtool test rules`.
 rule_files: [../../../../packaging/prometheus/alerts.yaml]
 tests:
   - name: a release that goes well, with tasks on standby
@@ -59,7 +59,7 @@ tests:
         eval_time: 8m
         exp_samples: [{labels: '{alertname="ShoalShareErrors",tag="v=2"}', value: 1}]
 
-  # Time begins at 0; a day has 86,400 seconds.
+  # promtool's clock starts at 0. The timestamp 432600 is five days after the evaluation at 10 minutes.
   - name: five days left are fine for a six-day certificate, and too few for one of 90 days
     interval: 1m
     input_series:

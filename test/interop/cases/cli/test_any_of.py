@@ -1,4 +1,6 @@
-"""health.any_of: a task in a primary and a replica backend, whose checks admit it to one of them."""
+"""Tests health.any_of, with which a task is healthy if any one of the listed backends has it in rotation.
+
+The task is in a primary and a replica backend, and passes HAProxy's health check in only one of them at a time."""
 import os
 
 from rig import PROGRAMS, PYTHON, Failure, check, etcd, merged, test, wait_until
@@ -6,7 +8,7 @@ from rig.cli.doctor import of
 from rig.haproxy.reloads import BY_HAND, ReloadedHAProxy
 from rig.workers import write_status
 
-BACKENDS = {"primary": 200, "replica": 500}  # The status that each one's check expects.
+BACKENDS = {"primary": 200, "replica": 500}  # Each backend's health check expects this HTTP status.
 
 
 def passes(shoal, *words):

@@ -1,4 +1,4 @@
-"""An operator's query to a node that responds late, or never."""
+"""Tests commands that query a cluster member which responds late or not at all."""
 import concurrent.futures
 import contextlib
 import json

@@ -1,4 +1,4 @@
-"""`shoal doctor` names the cause of a fault and what to change, and says nothing that is not so."""
+"""Tests that `shoal doctor` names the real cause of a fault and its fix, and makes no false claims."""
 import json
 import re
 import signal
@@ -26,8 +26,9 @@ def test_an_unready_worker_keeps_its_released_event_and_gets_the_reason_that_doc
     reserve = ', or set worker.socket = "reserve" and let it listen on SHOAL_PORT'
     idle = ["sleep", "100"]
     stray = [PYTHON, "-m", "http.server", "0", "--bind", "127.0.0.1"]
-    launcher = [PYTHON, "-c", "import subprocess, sys; subprocess.run(sys.argv[1:])"]  # Closes descriptor 3.
-    cases = [  # The worker's settings, the end of the event, a part of the reason.
+    # This launcher does not pass descriptor 3, the listening socket, on to its child.
+    launcher = [PYTHON, "-c", "import subprocess, sys; subprocess.run(sys.argv[1:])"]
+    cases = [  # Each case has the worker's settings, the end of the expected log event, and part of its `reason` field.
         ({"command": stray},
          "it listens on a port of its own and not on descriptor 3, the socket that it was given; where a shell starts "
          "it, put `exec` before it" + reserve, "instead of the passed socket"),
@@ -73,7 +74,7 @@ def test_a_task_without_its_sidecar_is_not_said_to_get_no_requests(scene):
     proxy = scene.sidecar(haproxy)
     task = scene.task(proxy, "a")
     haproxy.wait_in_rotation("a")
-    task.log.wait_for(Say.ACCEPTED, 15)  # The finding goes by what the task was told.
+    task.log.wait_for(Say.ACCEPTED, 15)  # doctor's report depends on the task knowing that it was in rotation.
     proxy.signal(signal.SIGQUIT)
     check(proxy.wait(20) == 0, "the sidecar's stop")
     check(haproxy.in_rotation("a"), "HAProxy has lost its server")
@@ -97,7 +98,7 @@ def test_each_finding_names_its_task_and_a_sidecar_that_has_left_says_nothing(sc
 
 
 def unread_questions():
-    """Open Unix connections in this network whose other end has not read what they sent."""
+    """Counts the Unix sockets in this network namespace that have sent data which their peer has not read."""
     rows = subprocess.check_output(["ss", "-xH", "state", "established"], text=True).splitlines()
     return sum(row.split()[2] != "0" for row in rows)
 
@@ -139,7 +140,8 @@ def test_a_seed_with_another_label_is_told_from_one_with_another_key(scene):
     labelled = scene.sidecar(haproxy, more={"gossip": {"label": "blue"}})
     encrypted = scene.sidecar(scene.haproxy(name="other"), name="other", more={"gossip": {"key": KEY_TEXT}})
     for sidecar, right, wrong in ((labelled, "gossip.label", "gossip.key"), (encrypted, "gossip.key", "gossip.label")):
-        sidecar.log.wait_for(Say.SIDECAR_STARTED, 15)  # Else the first hint is about a closed port.
+        # Wait until the sidecar listens, or the task's first hint would be about a closed port.
+        sidecar.log.wait_for(Say.SIDECAR_STARTED, 15)
         task = scene.task(sidecar, f"of-{sidecar.name}")
         line = task.log.wait_for("cannot reach a seed yet", 10)
         told, _ = wait_for(task, "cannot be joined")
@@ -157,7 +159,7 @@ def test_a_sidecar_that_tasks_have_reached_is_not_said_to_be_alone(scene):
     proxy.kill()
     old.kill()
     mark = proxy.log.mark()
-    proxy.start()  # It asks whom it remembers, in vain.
+    proxy.start()  # The sidecar tries to rejoin the dead task, which is still in its saved member list.
     proxy.log.wait_for(f"(cannot reach a seed yet|push/pull failed).*{old.gossip}", 10, since=mark)
     scene.task(proxy, "new")
     haproxy.wait_in_rotation("new")

@@ -1,4 +1,6 @@
-"""`shoal doctor --diff` with the real `patch` and `haproxy -c`. SHOAL_TEST_DIFFS: how many files are made up."""
+"""Tests the patches from `shoal doctor --diff` with the real `patch` and `haproxy -c`.
+
+SHOAL_TEST_DIFFS sets the number of random configurations to try."""
 import contextlib
 import http.client
 import os
@@ -68,7 +70,7 @@ def contents(folder):
 
 
 def complaints(*texts):
-    """Of `haproxy -c` about the files' text, without line numbers."""
+    """Returns the warnings and alerts of `haproxy -c` for the concatenated texts, without line numbers."""
     text = b"\n".join(text.removeprefix(b"\xef\xbb\xbf") for text in texts) + b"\n"
     with open(os.memfd_create("haproxy.cfg"), "wb", buffering=0) as file:
         file.write(re.sub(rb"default-path\s+config", b"", text))
@@ -276,7 +278,7 @@ def test_the_diff_lets_the_clients_of_a_deleted_server_line_move_to_a_task(scene
     check(worker() == "old", "the `server` line does not answer")
     scene.task(sidecar, "new")
     haproxy.wait_in_rotation("new")
-    # A process passes its tables on only after it has given up waiting for those of others.
+    # HAProxy passes its stick tables to a new process only after its own initial sync with peers has timed out.
     wait_until(lambda: int(re.search(r"flags=(\w+)", haproxy.tell("show peers"))[1], 16) & 3 == 3, 30, "the peers",
                every=0.2)
     config.write_text(re.sub(r" +server old .*\n", "", config.read_text()))

@@ -1,4 +1,4 @@
-"""`shoal doctor` does not report what has been mended."""
+"""Tests that `shoal doctor` stops reporting a problem once it has been fixed."""
 import socket
 import time
 
@@ -39,7 +39,7 @@ def test_a_mended_check_is_seen_without_waiting_for_the_next_reconciliation(scen
     haproxy.wait_in_rotation("a")
     server = f"set server {POOL}/{haproxy.server_of('a').name}"
     haproxy.tell(f"{server} health down")
-    scene.task(proxy, "b")  # The table is read for it.
+    scene.task(proxy, "b")  # Adding a task makes the sidecar reread HAProxy's server table.
     wait_for(proxy, "health check of")
     haproxy.tell(f"{server} health up")
     wait_without(proxy, "health check of")
@@ -50,7 +50,7 @@ def test_a_mended_port_is_tried_when_doctor_asks_the_task(scene):
     port = free_port()
     task = scene.task(scene.sidecar(scene.haproxy()), "a", more={"task": {"advertise_port": port}})
     wait_for(task, "connection refused")
-    time.sleep(38)  # The sidecar's pauses grow to their longest.
+    time.sleep(38)  # Wait until the sidecar's backoff between connection attempts has reached its maximum.
     with socket.create_server(("127.0.0.1", port)):
         wait_without(task, "connection refused")
 

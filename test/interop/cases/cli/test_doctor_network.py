@@ -1,4 +1,4 @@
-"""Where the network is the cause, `shoal doctor` names the address and the fix: at the task, and at the sidecar."""
+"""Tests that `shoal doctor` names the address and the fix for a network problem, both at the task and the sidecar."""
 from rig import check, test, wait_until
 from rig.cli.doctor import of, wait_for
 from rig.hosts import Hosts, haproxy_on, sidecar_on, task_on

@@ -1,4 +1,4 @@
-"""drain, maint and ready by tag in the middle of a release: tasks start, stop, or are all that a backend has left."""
+"""Tests `shoal drain`, `maint` and `ready` with --tag, on tasks that are starting, stopping or a backend's last."""
 import json
 import signal
 
@@ -16,7 +16,9 @@ def admin_state(task):
 
 
 def check_last_tasks_are_kept(asked, haproxy, last):
-    """`last` has version=v3, and no other task is healthy."""
+    """Checks that commands refuse to take out a version that is set to 0% but is the only one left to serve.
+
+    The task `last` must have the tag version=v3, and be the only healthy task."""
     run(asked, f"share {POOL} version=v3 0%")
     for command in ("drain --stop", "drain", f"maint --backend {POOL}"):
         run(asked, f"{command} --tag version=v3", 1, ["start the old version first", "nothing was changed"])
@@ -77,7 +79,7 @@ def test_cleaning_up_after_a_rollback_does_not_empty_the_backend(scene):
     haproxy.wait_in_rotation("bad")
     check_last_tasks_are_kept(proxy, haproxy, bad)
 
-    # Each way on that the error names.
+    # Try each alternative that the refusal's error message suggests.
     run(proxy, "drain bad --wait", says=["is the last server"])
     run(proxy, "ready --tag version=v3 --wait")
     run(proxy, f"share {POOL} --clear")

@@ -1,4 +1,5 @@
-"""Commands with `--join`, on a machine where no shoal runs: they ask the cluster without becoming a member."""
+"""Tests commands with `--join`, which query a cluster from a machine without shoal running, and never become
+members."""
 import base64
 import json
 import os
@@ -45,7 +46,8 @@ def test_commands_work_from_behind_nat_and_leave_no_trace(scene):
         pipeline.run("weight", "web-1", "7")
         wait_until(lambda: haproxy.server_of("web-1").weight == 7, 15, "HAProxy has the weight")
         pipeline.run("share", POOL, "version=v2", "0%")
-        second.log.wait_for('share rule received.*"rule":"version=v2 0%"', 30)  # The sidecar has spread it.
+        # The sidecar must pass the new traffic rule on to the other members.
+        second.log.wait_for('share rule received.*"rule":"version=v2 0%"', 30)
         pipeline.run("share", POOL, "version=v3", "5%")
         rule = json.loads(proxy.command("share", POOL, "-o", "json"))["rule"]
         check(set(rule.split()) == {"version=v2", "0%", "version=v3", "5%"}, f"a second command has left {rule!r}")
@@ -84,14 +86,16 @@ def test_a_long_command_follows_the_cluster_and_its_helper_ends_with_it(scene):
         helpers = children_of(watch.pid)
         check(len(helpers) == 1, f"its children: {helpers}")
         check("no shoal runs here" in pipeline.run("members", join=None, code=69), "it was taken for a shoal")
-        for number in (signal.SIGINT, signal.SIGTERM):  # As to a whole group: the command may have last words.
+        # The helper must survive signals that are sent to the whole process group, because the command may still need
+        # it while exiting.
+        for number in (signal.SIGINT, signal.SIGTERM):
             os.kill(helpers[0], number)
         task_on(scene, hosts, 1, "web-2")
         watch.log.wait_for("web-2", 20)
         watch.kill()
         wait_until(lambda: not is_running(helpers[0]), 10, "the helper ends")
         check(set(proxy.members()) == {"proxy", "web-1", "web-2"}, f"a trace of it: {proxy.members()}")
-        # With no sidecar to tell them, the servers are unknown, not gone.
+        # Without a sidecar to query, the command must fail instead of reporting an empty server list.
         proxy.kill()
         check("no sidecar" in pipeline.run("servers", join=f"{SEED}:7947", code=75), "servers without a sidecar")
 
@@ -148,7 +152,8 @@ def test_seeds_of_the_settings_serve_a_command_only_where_no_shoal_runs(scene):
         keyring, settings = scene.path("keyring.json"), scene.path("cluster.toml")
         with open(keyring, "w", encoding="ascii") as f:
             json.dump([KEY_TEXT], f)
-        with open(settings, "w", encoding="ascii") as f:  # A sidecar's, with what only that may use.
+        # Write a sidecar's settings. The command must not use its node name, bind address or snapshot directory.
+        with open(settings, "w", encoding="ascii") as f:
             f.write(f'role = "sidecar"\n[node]\nname = "far"\n[gossip]\njoin = ["{SEED}"]\nbind = "{SEED}:7946"\n'
                     f'keyring_file = "{keyring}"\nsnapshot_dir = "{scene.path("snapshots")}"\n')
         check("1 of 1" in pipeline.run("keys", "install", NEW_KEY, "-c", settings, join=None), "by the file's seeds")

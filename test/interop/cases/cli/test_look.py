@@ -1,4 +1,4 @@
-"""What an operator sees: servers, events, explanations, and the same over HTTP."""
+"""Tests what operators can inspect: `shoal servers`, `events` and `explain`, the HTTP endpoints, and the metrics."""
 import json
 import os
 import pathlib
@@ -33,7 +33,7 @@ def test_servers_events_and_explain_tell_a_tasks_whole_way(scene):
     text = proxy.command("servers", "a")
     line = rf"^a +{POOL} +\S+ +100 +serving +\d+ +\d+ +[\d.]+ +0% +0% +\d+ms$"
     check(re.search(line, text, re.M) and "\nb " not in text, f"text: {text}")
-    # A task asks a sidecar.
+    # A task gets the server list from a sidecar.
     check({row["node"]: row["state"] for row in json.loads(a.command("servers", "-o", "json"))["servers"]} ==
           {"a": "serving", "b": "serving"}, "the same from a task")
 
@@ -72,7 +72,7 @@ def test_any_member_shows_all_servers_and_without_a_sidecar_its_own(scene):
 
     def rows():
         return json.loads(tasks[0].command("servers", "-o", "json"))["servers"]
-    # The sidecar's list may be older than HAProxy's table, and is given out for a while.
+    # The sidecar caches its server list for a while, so the list may lag behind HAProxy.
     wanted = [(name, "serving", True) for name in names]
     wait_until(lambda: [(row["node"], row["state"], "requests" in row) for row in rows()] == wanted, 10,
                f"every task in its place, serving and counted: {rows()}", every=0.2)
@@ -87,7 +87,7 @@ def test_a_drain_warns_before_it_takes_the_last_server(scene):
     scene.task(proxy, "a")
     scene.task(proxy, "b")
     haproxy.wait_in_rotation("a", "b")
-    # The warning goes by what the sidecar has read back from HAProxy.
+    # The warning depends on the server states that the sidecar has read back from HAProxy.
     wait_until(lambda: proxy.command("servers").count(" serving ") == 2, 5, "both rows say that they serve")
     code, error = with_warning(proxy, "maint", "a")
     check((code, error) == (0, ""), f"one of two: {code} {error}")
@@ -131,7 +131,7 @@ def test_http_tells_what_the_control_socket_does_and_changes_nothing(scene):
     for path in ("/v1/keys", "/v1/steer", "/v1/keys/install", "/v1/nothing", "/v1/status?x=1"):
         check(http(port, path)[0] == 404, f"{path} is there")
     check(http(port, "/v1/events?from=x")[0] == 400, "a number that is none")
-    # What a page from elsewhere would reach by a name of its own.
+    # An unknown Host header must be refused, or a web page could reach this port through DNS rebinding.
     check(http(port, "/v1/status", host="evil.example")[0] == 403, "another name is served")
     check(http(port, "/v1/status", host=f"localhost:{port}")[0] == 200, "localhost is not")
     task.signal(signal.SIGSTOP)
@@ -168,7 +168,7 @@ def test_a_hundred_slow_clients_delay_nobody(scene):
                   f"{(time.monotonic() - began) * 1000:.0f} ms, {private_kib(proxy.pid) - before} KiB more")
         hold_true(lambda: haproxy.in_rotation("a") and haproxy.in_rotation("b"), 3, "both tasks serve")
         check(proxy.log.count("member failed") == 0, "gossip suffered")
-        # Whoever does not end its request in time is closed.
+        # shoal disconnects clients that do not finish their request in time.
         wait_until(lambda: all(is_closed(client) for client in slow), 15, "the slow ones are gone")
     finally:
         for client in slow:
@@ -209,7 +209,7 @@ def test_metrics_tell_what_has_happened(scene):
     a = scene.task(proxy, "a", more=with_http(task_port))
     b = scene.task(proxy, "b")
     haproxy.wait_in_rotation("a", "b")
-    for task in (a, b):  # The sidecar counts a registration when it has read it back.
+    for task in (a, b):  # The sidecar counts a registration only after it has read the server back from HAProxy.
         task.log.wait_for(Say.ACCEPTED, 15)
     check(b.stop() == 0, "b")
     haproxy.wait_out_of_rotation("b")
@@ -235,7 +235,7 @@ PROMETHEUS = os.path.join(ROOT, "packaging", "prometheus")
 
 
 def metrics_in(text):
-    """The families that an expression, a dashboard or a document names."""
+    """Returns the names of the metric families that the text mentions."""
     names = set(re.findall(r"\b(?:shoal|process)_[a-z_]+", text))
     return {re.sub(r"_(bucket|sum|count)$", "", name) for name in names}
 
@@ -289,12 +289,12 @@ def test_a_real_prometheus_scrapes_a_cluster_and_finds_its_alerts(scene):
                              f"--storage.tsdb.path={scene.path('tsdb')}", f"--web.listen-address=127.0.0.1:{web}"])
 
     def ask(expression):
-        """The series that fit: their labels and value."""
+        """Runs a PromQL query, and returns (labels, value) for each resulting series."""
         try:
             body = http(web, "/api/v1/query?query=" + urllib.parse.quote(expression))[2]
             return [(r["metric"], float(r["value"][1])) for r in json.loads(body)["data"]["result"]]
         except (OSError, ValueError, KeyError):
-            return []  # It is still starting.
+            return []  # Prometheus is still starting.
     wait_until(lambda: len(ask("up == 1")) == 4, 30, "all are scraped", every=0.2)
     wait_until(lambda: len(ask('shoal_servers{state="serving"} == 1')) == 2, 10, "the servers", every=0.2)
     hold_true(lambda: ask("ALERTS") == [], 3, "no alert without a cause", every=0.2)

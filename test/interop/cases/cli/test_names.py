@@ -1,4 +1,4 @@
-"""A command acts on the task that has exactly the given name, or on none."""
+"""Tests that a command acts on a task only if the given name exactly matches the task or its HAProxy server."""
 from rig import POOL, Failure, check, free_port, test, wait_until
 
 
@@ -46,7 +46,7 @@ def test_any_member_knows_a_task_by_its_server_in_any_haproxy(scene):
     for asked in (sidecar, other):
         for member in (edge, task):
             asked.wait_status(member.name, "alive", 20)
-        task.wait_status(asked.name, "alive", 20)  # It obeys no stranger.
+        task.wait_status(asked.name, "alive", 20)  # A task accepts commands only from members that it knows.
         for server in servers:
             asked.command("drain", server)
             check(wish_of(task) == "drain", f"{server} was not drained")

@@ -1,4 +1,4 @@
-"""A newcomer's usual mistakes, with the default ports and sockets, and what shoal says about each."""
+"""Tests shoal's messages for the mistakes that new users commonly make, using the default ports and sockets."""
 import json
 import os
 import pathlib
@@ -12,7 +12,7 @@ from rig import PYTHON, SHOAL, WORKER, check, own_run_directory, own_tmpfs, runt
 from rig.core.privileges import NOBODY, as_user
 from rig.hosts import run
 
-ADDRESS = "10.9.0.1"  # The test's network namespace leads nowhere.
+ADDRESS = "10.9.0.1"  # This address exists only in the test's isolated network namespace.
 PROXY = ("proxy", "--proxy-http", "8080")
 TASK = ("task", "--route", "app.localhost")
 SERVER = ("--", PYTHON, WORKER)
@@ -37,13 +37,13 @@ class User:
         return program
 
     def ask(self, *words, **variables):
-        """Returns the exit code, and all that was printed."""
+        """Runs a shoal command, and returns its exit code and its combined stdout and stderr."""
         done = subprocess.run([*self.shoal, *words], env=self.environment(words, variables), stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, timeout=40, check=False)
         return done.returncode, done.stdout
 
     def is_told(self, words, *parts, code=1, never=None, **variables):
-        """Repeats a command until it says all these parts."""
+        """Repeats a command until it exits with `code` and prints all `parts`. Fails if that output matches `never`."""
         seen = set()
 
         def attempt():
@@ -58,7 +58,7 @@ class User:
 
 
 def new_machine(scene):
-    """Returns its root."""
+    """Simulates a fresh machine with a LAN address, and returns a User that runs commands as root."""
     own_run_directory()
     for words in ("link add lan type veth peer name end", "link set end up", "link set lan up",
                   f"address add {ADDRESS}/24 dev lan", "route add default via 10.9.0.254"):

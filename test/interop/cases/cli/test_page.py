@@ -1,4 +1,4 @@
-"""The status page in a real browser: it tells what is so while it changes, and can be read by everybody."""
+"""Tests in a real browser that the status page follows changes in the cluster, and that it is accessible."""
 import os
 import pathlib
 import time
@@ -12,12 +12,12 @@ from rig.proxy.proxy import Proxy, routed_task, serving_task
 from rig.shares.releases import BadCanary
 from rig.workers import EJECT, FailingBackend
 
-PICTURES = os.environ.get("SHOAL_TEST_PICTURES")  # A folder for what the page looks like.
+PICTURES = os.environ.get("SHOAL_TEST_PICTURES")  # If set, screenshots are saved in this directory.
 
 ROWS = """[...document.querySelectorAll('.tasks tbody tr:not(.more)')]
   .map(row => [...row.cells].map(cell => cell.textContent))"""
 NO_ROUTES = "!document.querySelector('.routes')"
-# This finds the words that are drawn on more than one line.
+# This script finds words that are split across lines.
 BROKEN_WORDS = """(() => {
   const out = [], range = new Range(), texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
   while (texts.nextNode()) for (const word of texts.currentNode.data.matchAll(/[!-~]+/g)) {
@@ -50,7 +50,7 @@ CONTRASTS = """(() => {
 
 
 def heard(browser):
-    """The tables as a screen reader has them: name -> rows with cells."""
+    """Returns the number of data rows in each table, by name, as a screen reader sees them."""
     nodes = {node["nodeId"]: node for node in browser.tell("Accessibility.getFullAXTree")["nodes"]}
 
     def rows(node):
@@ -70,7 +70,7 @@ def browser_at(scene, port):
 
 
 def check_readable(browser, picture, table, rows):
-    """On a desk and on a phone, and for a screen reader."""
+    """Checks contrast, layout and screen reader output, at desktop and phone widths."""
     for name, width, scheme in ((picture, 1280, "light"), (f"{picture}-phone", 390, "dark")):
         browser.screen(width, 1300, scheme)
         check(browser.look(CONTRASTS) == {}, f"{name}: text that is hard to read")
@@ -197,7 +197,7 @@ def test_the_page_shows_a_proxys_routes_with_those_in_trouble_first(scene):
 
 
 def start_rollout(scene, proxy, route, source=None):
-    """Runs the command at a task, so that the proxy has to hear of it from another member."""
+    """Starts `shoal rollout` through a task, so that the proxy must learn of the rollout from another member."""
     tasks = [routed_task(scene, [] if source else proxy, f"shop-{version}-ip-10-0-113-27.eu-west-1.compute.internal",
                          route, backend="shop", more={**(source or {}), "node": {"tags": {"version": version}}})
              for version in ("v1", "v2")]
@@ -268,7 +268,7 @@ def test_the_page_shows_each_change_while_it_is_open(scene):
         if PICTURES:
             browser.picture(os.path.join(PICTURES, name + ".png"))
 
-    # By keyboard alone.
+    # The filter must be usable with only the keyboard.
     browser.press("Tab")
     check(browser.look("document.activeElement.id") == "filter", "the filter is not the first stop")
     for letter in "web-1":

@@ -1,4 +1,6 @@
-"""Commands and HTTP endpoints answer as the files in test/vectors/recorded say. The README.md there has the details."""
+"""Compares the output of commands and HTTP endpoints with the recordings in test/vectors/recorded.
+
+See the README.md in that directory for details."""
 import shutil
 
 from rig import KEY_TEXT, POOL, ROOT, etcd, free_port, merged, own_run_directory, test
@@ -6,8 +8,9 @@ from rig.proxy.proxy import Proxy
 from rig.recorded.player import FOLDER, Player
 from rig.workers import write_status
 
-# With the profile "local", a busy machine makes members suspect each other, and answers would mention that.
-# The retransmissions keep a member from missing news, which it would then learn only half a minute later.
+# With the short timeouts of the "local" profile, members on a busy machine would suspect each other of having failed,
+# which would change the output. Extra retransmissions keep a member from missing an update, which it would otherwise
+# receive only half a minute later.
 GOSSIP = {"gossip": {"profile": "lan"}, "gossip.timing": {"retransmit_mult": 10}}
 
 
@@ -16,7 +19,7 @@ def public_port():
 
 
 class Cluster:
-    """Starts shoals that have `settings` in common, and makes each known to the player."""
+    """Starts shoal processes with common `settings`, and registers them with the Player that replays recordings."""
 
     def __init__(self, scene, settings=None):
         self.scene, self.player, self.settings = scene, Player(scene), merged(GOSSIP, settings)
@@ -49,7 +52,7 @@ def cluster_with_etcd(scene):
 
 
 def play_without_cluster(scene, name):
-    """The variable keeps each command away from any shoal that runs on this machine."""
+    """Replays a recording. SHOAL_CONTROL_SOCKET names a missing socket, so that no command finds a running shoal."""
     shutil.copytree(FOLDER / "inputs", scene.dir, dirs_exist_ok=True)
     shutil.copy(f"{ROOT}/packaging/hold.lua", scene.dir)
     Player(scene, {"SHOAL_CONTROL_SOCKET": scene.path("nobody")}).play(name)

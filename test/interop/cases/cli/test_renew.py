@@ -1,4 +1,6 @@
-"""`shoal renew` and the reload of a task's unit: how they reach a task, and what they tell the operator."""
+"""Tests `shoal renew`, which replaces a task's worker with a new process, and the reload of a task's systemd unit.
+
+The tests cover how the command finds a task, and what it reports to the operator."""
 import json
 import os
 import pathlib
@@ -14,7 +16,7 @@ from rig.cli.commands import at_the_default_place, begin, end, run
 from rig.clients import Traffic
 from rig.etcd_members import Place
 
-# The application on disk. Each start adds a line to the file `starts`, and then runs the test's own code.
+# This is the worker's source. At each start, it appends a line to the file `starts` and runs the test's {code}.
 APPLICATION = """
 import http.server, os, signal, sys, time
 name, folder = sys.argv[1], os.path.dirname(sys.argv[0])
@@ -50,7 +52,7 @@ def task_of(scene, join, name, more=None, start=True):
 
 
 def site(scene, code="", **tasks):
-    """Returns HAProxy, the sidecar and the tasks, which serve v1."""
+    """Starts HAProxy, a sidecar and tasks that serve version v1, and returns them in that order."""
     install(scene, "v1", code)
     haproxy = scene.haproxy(balance="roundrobin")
     proxy = scene.sidecar(haproxy)
@@ -65,19 +67,19 @@ def check_served_by(haproxy, *workers):
 
 
 def typed(*words, code=0, says=()):
-    """Runs a command that has to find its shoal by itself."""
+    """Runs a command without --control-socket, so that it has to find a running shoal by itself."""
     end(subprocess.Popen([SHOAL, *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True), code, says)
 
 
 def reload(task, **expected):
-    """Runs the ExecReload of the shipped unit."""
+    """Runs the ExecReload command of the packaged systemd unit for this task."""
     unit = pathlib.Path(ROOT, "packaging/systemd/shoal-task@.service").read_text(encoding="utf-8")
     line = re.search(r"(?m)^ExecReload=/usr/bin/shoal (.*)", unit).group(1)
     typed(*shlex.split(line.replace("$MAINPID", str(task.pid))), **expected)
 
 
 def post_renew(address, **request):
-    """Returns the status and the body of the answer. `address` is a control socket, or a host and a port."""
+    """Posts to /v1/renew, and returns (status, body). `address` is a control socket's path, or (host, port)."""
     body = json.dumps(request)
     with socket.socket(socket.AF_UNIX if isinstance(address, str) else socket.AF_INET) as s, s.makefile("rb") as answer:
         s.settimeout(20)
@@ -102,7 +104,7 @@ def test_shoal_renew_goes_task_by_task_and_stops_at_the_first_failure(scene):
     check(starts(scene, "v2") == ["a", "b"], f"v2 was started at {starts(scene, 'v2')}")
     check_served_by(haproxy, "a v2", "b v1", "c v1")
 
-    # The worker of c writes straight into the task's log file.
+    # The worker's last output must also be reported for task c, whose worker writes directly to the task's log file.
     told, = json.loads(run(a, f"renew {haproxy.server_of('c').name} -o json", 1))["tasks"]
     check((told["name"], told["result"], told["old_worker_serves"]) == ("c", "failed", True), str(told))
     check(told["output"][-1] == "no database?", str(told["output"][-3:]))
@@ -234,7 +236,8 @@ def test_with_etcd_alone_shoal_renew_reaches_all_tasks_of_the_host(scene):
     proxy = scene.sidecar(haproxy, more=cluster.settings())
     for name, value in (("a", "address"), ("b", "json")):
         at_the_default_place(task_of(scene, (), name, cluster.settings(value=value), start=False))
-    task_of(scene, (), "elsewhere", cluster.settings())  # A command does not find its socket.
+    # Commands cannot find this task's control socket, as if it ran on another host.
+    task_of(scene, (), "elsewhere", cluster.settings())
     wait_until(lambda: len(etcd.served_ports(haproxy)) == 3, 40, "three servers")
     install(scene, "v2")
     typed("renew", "--backend", POOL, code=1,

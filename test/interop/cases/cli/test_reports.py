@@ -1,5 +1,5 @@
-"""status, servers, explain, doctor and the metrics agree with each other and with HAProxy, in each state of a task; and
-no text from outside reaches a terminal as a control character."""
+"""Tests that `shoal status`, `servers`, `explain`, `doctor` and the metrics agree with each other and with HAProxy in
+every state of a task. Also tests that control characters in untrusted text never reach a terminal."""
 import json
 import os
 import pty
@@ -27,7 +27,7 @@ def row_of(shoal, name):
 
 
 def wait_state(shoal, name, state):
-    """The row, once it has that state; `explain` has the same word and reason."""
+    """Waits until `shoal servers` and `shoal explain` show `state` with the same reason. Returns the task's row."""
     def look():
         row = row_of(shoal, name)
         text = shoal.command("explain", name) if row.get("state") == state else ""
@@ -42,7 +42,7 @@ def faults(shoal):
 
 
 def held_request(haproxy):
-    """A request that stays in flight until the socket is closed."""
+    """Starts a request that stays in flight until the returned socket is closed."""
     client = socket.create_connection(("127.0.0.1", haproxy.http_port), 5)
     client.sendall(b"POST / HTTP/1.1\r\nHost: test\r\nContent-Length: 10\r\n\r\nx")
     wait_until(lambda: "1" in [line.split(",")[4] for line in haproxy.tell("show stat -1 4 -1").splitlines()
@@ -84,7 +84,7 @@ def test_a_task_that_is_taken_out_by_hand_is_draining_then_out_and_never_a_fault
             check(sample(http(task_port, "/metrics")[2], "shoal_task_out_by_hand") == 1, "the task's metric")
             way("ready")
             check(not wait_state(proxy, "a", "serving")["by_hand"], "still by hand")
-    # Back in rotation before its request has ended: the count of the drain does not stay.
+    # If the task returns to rotation during a drain, its count of requests in flight must still drop to 0 afterwards.
     with held_request(haproxy):
         proxy.command("maint", "a")
         wait_state(proxy, "a", "draining")
@@ -103,7 +103,8 @@ def test_a_key_in_etcd_that_says_draining_is_out_by_hand_for_as_long_as_it_says_
     wait_until(lambda: not stage.servers(), 30, "HAProxy has deleted the server", every=0.2)
     wait_state(stage.proxy, "web", "out")
     check(stage.status()["tasks"] == 1 and stage.status()["proxies"][0]["by_hand"] == 1, stage.status())
-    found = [f for f in findings(stage.proxy) if "haproxy" not in f["about"].lower()]  # Its file is bare.
+    # Ignore the advice about this test's minimal haproxy.cfg.
+    found = [f for f in findings(stage.proxy) if "haproxy" not in f["about"].lower()]
     check([f["intended"] for f in found] == [True], found)
 
 
@@ -154,7 +155,7 @@ def test_status_counts_the_tasks_that_are_refused_now(scene):
 
 
 def on_terminal(shoal, *words):
-    """All that the command writes to a terminal, without its colours. Raises unless that is UTF-8."""
+    """Runs a command in a terminal, and returns its output without colour codes. Raises if the output is not UTF-8."""
     near, far = pty.openpty()
     argv = [SHOAL, *words, "--control-socket", shoal.settings["control"]["socket"]]
     with subprocess.Popen(argv, stdout=far, stderr=far, env={"TERM": "xterm"}):
@@ -164,7 +165,7 @@ def on_terminal(shoal, *words):
             while part := os.read(near, 65536):
                 data += part
         except OSError:
-            pass  # It has ended.
+            pass  # The command has exited and closed the terminal.
     os.close(near)
     return re.sub("\x1b\\[[0-9]+m", "", data.decode()).replace("\r\n", "\n")
 

@@ -1,4 +1,4 @@
-"""What any member can answer is asked of any, where several shoals run on one host."""
+"""Tests how commands choose among several shoal processes on one host. For a cluster-wide command, any will do."""
 import json
 import re
 import signal
@@ -44,7 +44,7 @@ def test_status_shows_every_shoal_of_the_host_although_one_hangs(scene):
     haproxy.wait_in_rotation("a", "b")
 
     def sockets_in(text):
-        """node name -> the socket in its heading, in the order of the text."""
+        """Maps each node name in the output of `shoal status` to the socket in its heading, in order of appearance."""
         return {name: socket for socket, name in re.findall(r"(?m)^==> (\S+) <==\nnode +(\w+),", text)}
     code, out, why = said("status")
     shown = sockets_in(out)

@@ -1,4 +1,4 @@
-"""A slip in drain or maint reaches no other service, and empties no backend without a question."""
+"""Tests that a mistaken `shoal drain` or `maint` cannot affect other services or empty a backend without warning."""
 import fcntl
 import os
 import select
@@ -10,7 +10,7 @@ from rig.cli.commands import ask, asking, run
 
 
 def at_terminal(member, line, answer):
-    """(exit code, all that the terminal shows). `answer` is typed if a question comes."""
+    """Runs a command in a terminal, and types `answer` at any prompt. Returns (exit code, terminal output)."""
     master, slave = os.openpty()
     with subprocess.Popen(asking(member, *line.split()), stdin=slave, stdout=slave, stderr=slave,
                           start_new_session=True, preexec_fn=lambda: fcntl.ioctl(0, termios.TIOCSCTTY, 0)) as command:
@@ -34,7 +34,7 @@ def at_terminal(member, line, answer):
 
 
 class Services:
-    """web-1 and the canary web-2 are in one backend, api-1 in another. All have version=v2."""
+    """Starts web-1 and the canary web-2 in one backend, and api-1 in another. All have the tag version=v2."""
 
     def __init__(self, scene):
         self.haproxy = scene.haproxy(pools=(POOL, "api"))
