@@ -53,55 +53,65 @@ DRAINS = "reference/stopping.md#what-a-drain-waits-for"
 @enum.unique
 class Limit(enum.Enum):
     """A documented limitation. Each value is a section of the manual and a quotation from that section."""
-    NO_SIDECAR = "reference/promises.md", "HAProxy keeps its servers, and the next sidecar takes them over"
+    NO_SIDECAR = ("reference/promises.md#the-proxy-or-sidecar-dies",
+                  "HAProxy keeps its servers, and the next sidecar takes them over")
     NO_GOSSIP = ("reference/promises.md#gossip-fails",
                  "servers that accept connections stay, as far as the removal floor requires")
-    NO_ETCD = "reference/etcd.md#when-something-fails", "leaderless or refuses the sidecar:** HAProxy keeps its servers"
+    NO_ETCD = ("reference/etcd-failures.md#when-something-fails",
+               "leaderless or refuses the sidecar.** HAProxy keeps its servers")
     OLD_PROCESS = "reference/reloads.md#old-processes", "finishes its requests but accepts no changes"
-    HELD_BY_FLOOR = "reference/removal-floor.md", "otherwise it is held in rotation"
+    HELD_BY_FLOOR = "reference/removal-floor.md#when-a-server-leaves", "otherwise it is held in rotation"
 
-    MEMBER_NOT_SEEN_YET = REUSE, "until gossip or etcd shows the newcomer"
-    NO_GAP_SEEN = REUSE, "the sidecar has seen no gap yet"
-    KEY_OUTLIVES_TASK = REUSE, "until it is declared failed, or the key is gone"
-    SHARED_SERVER = REUSE, "Keys of one backend at one address share a server"
+    MEMBER_NOT_SEEN_YET = f"{REUSE}#the-sidecar-has-not-noticed-an-outage", "until gossip or etcd shows the newcomer"
+    NO_GAP_SEEN = (f"{REUSE}#the-sidecar-has-not-noticed-an-outage",
+                   "can get a new owner before the sidecar has seen a failed connection or check")
+    KEY_OUTLIVES_TASK = (f"{REUSE}#the-old-task-cannot-be-asked-for-a-proof",
+                         "until the agent is declared failed, or the key is gone")
+    SHARED_SERVER = f"{REUSE}#two-keys-in-etcd-with-one-address", "Keys of one backend at one address share a server"
     DRAINED_IN_OLD_PROCESS = "reference/reloads.md#old-processes", "A later request may still go to a drained task"
 
-    COMMAND_UNDER_WAY = "reference/admin-state.md#take-a-task-out-by-hand-and-back", "`--wait` waits for requests to finish"
-    MARK_LOST = "reference/reloads.md", "are lost if no sidecar runs during the reload"
+    COMMAND_UNDER_WAY = ("reference/admin-state.md#take-a-task-out-by-hand-and-back",
+                         "`--wait` waits for requests to finish")
+    MARK_LOST = "reference/reloads.md#what-is-restored", "are lost if no sidecar runs during the reload"
 
-    TOO_FEW_ERRORS = EJECT, "5 to 10 requests if all fail"
-    PEERS_FAIL_TOO = EJECT, "more while peers fail too"
-    NOT_STALLED_YET = EJECT, "for 2 s and ten times the backend's response time"
-    EJECTION_OVER = EJECT, "An ejection lasts 10 s"
-    EJECTION_FORGOTTEN = EJECT, "not the sidecar restarting or losing the task"
+    TOO_FEW_ERRORS = f"{EJECT}#errors-and-aborts", "5 to 10 requests if all of them fail"
+    PEERS_FAIL_TOO = f"{EJECT}#errors-and-aborts", "It takes more requests if the peers fail too"
+    NOT_STALLED_YET = f"{EJECT}#stalls", "for 2 s, and for ten times the backend's response time"
+    EJECTION_OVER = f"{EJECT}#during-an-ejection", "The first ejection lasts 10 s"
+    EJECTION_FORGOTTEN = f"{EJECT}#during-an-ejection", "forgets the ejection when it restarts or loses the task"
     JUST_SUSPENDED = "reference/worker-health.md#a-stopped-worker", "A worker suspended for 1.5 s"
 
-    JUST_FELL_SILENT = SILENT, "while HAProxy has clients | 2 s"
-    NOT_ABORTED = SILENT, "requests in flight wait 10 s, and later ones on reused connections wait for `timeout server`"
-    DROPS_CONNECTIONS = DRAINS, "Dropping new connections makes HAProxy's health check fail"
+    JUST_FELL_SILENT = f"{SILENT}#how-a-silent-host-is-detected", "while HAProxy has clients | 2 s"
+    NOT_ABORTED = (f"{SILENT}#if-the-sidecar-cannot-abort-requests",
+                   "wait for 10 s. A later request that reuses a connection to the host waits for `timeout server`")
+    DROPS_CONNECTIONS = ("reference/stopping.md#dropping-new-connections",
+                         "Dropping new connections makes HAProxy's health check fail")
 
-    GIVEN_UP = SILENT, "HAProxy retries idempotent ones; others get 502"
+    GIVEN_UP = f"{SILENT}#requests-in-flight", "Other requests get 502"
     RENEWED_IN_ROTATION = "reference/renewal.md#sighup", "or reaches no sidecar, stays in rotation"
-    OUTLASTS_DRAIN = DRAINS, "can thus send requests for 15 s, and long ones outlast the drain"
+    OUTLASTS_DRAIN = DRAINS, "send requests for 15 s, and long requests may outlast the drain"
     UNKNOWN_SIDECAR = DRAINS, "A task cannot wait for a sidecar that failed before the task started"
 
-    NOT_REPEATABLE = NEEDS, "a POST or PATCH gets 502 or 504"
-    TIMED_OUT = NEEDS, "A request is never repeated because it is slow"
-    LOST_TWICE = NEEDS, "A request reaches at most two workers"
+    NOT_REPEATABLE = NEEDS, "A POST or PATCH gets 502 or 504"
+    TIMED_OUT = NEEDS, "a request is never repeated for being slow"
+    LOST_TWICE = NEEDS, "reaches at most two workers"
     OUT_OF_RETRIES = NEEDS, "`retries 3`"
-    STANDBY_NOT_OPEN = "reference/shares.md#limits", "last active server"
+    STANDBY_NOT_OPEN = ("reference/shares.md#falling-back-to-a-standby-version",
+                        "requests can fail until the sidecar has reacted")
     NOT_RESTORED = "reference/reloads.md#the-hold", "returns 503 until the sidecar has restored them"
 
-    RULE_UNDER_WAY = "releases.md#canary", "Setting a share waits for every live sidecar"
-    CLIENT_STAYS = "releases.md#bluegreen-and-rollback", "keep their server"
-    STANDS_IN = "reference/removal-floor.md", "as many as the floor lacks step in"
+    RULE_UNDER_WAY = "reference/shares.md#setting-a-share", "Setting a share waits for every live sidecar"
+    CLIENT_STAYS = "reference/shares.md#rolling-back", "keep their server**, even at 0%"
+    STANDS_IN = ("reference/removal-floor.md#standby-servers",
+                 "puts as many standby servers into rotation as it needs to meet the floor")
     SPILLS_OVER = "reference/shares.md#with-an-orchestrator", "has shrunk and is overloaded"
-    LOOKS_LIKE_A_QUEUE = "reference/shares.md#with-an-orchestrator", "several very long requests at once can look like a queue"
-    LAST_RESORT = "releases.md#canary", "a rule never empties a backend"
-    BACKUP_NEEDED = "reference/backups.md", "While no active server can serve"
+    LOOKS_LIKE_A_QUEUE = ("reference/shares.md#with-an-orchestrator",
+                          "several very long requests at once can look like a queue")
+    LAST_RESORT = "reference/shares.md#versions", "a rule never empties a backend"
+    BACKUP_NEEDED = "reference/backups.md#which-backup-serves", "While no active server can serve"
 
-    KEY_WITHDRAWN = "reference/etcd.md#how-a-task-leaves", "the task is stopping, restarting its worker or drained"
-    LEASE_EXPIRED = "etcd.md#gossip-etcd-or-both", "when its lease expires (`etcd.ttl`, 10 s)"
+    KEY_WITHDRAWN = "reference/etcd-signals.md#the-signals", "The task is stopping, restarting its worker or drained"
+    LEASE_EXPIRED = "reference/etcd.md#gossip-etcd-or-both", "when its lease expires (`etcd.ttl`, 10 s)"
 
     def __str__(self):
         return self.name.lower().replace("_", " ")

@@ -86,7 +86,8 @@ class Attach(Feature):
 
 # A test turns its features on in this order.
 FEATURES = {
-    "hand_drain": MarkByHand(DRAIN, not_in={FILE: "haproxy.md: a new process forgets manual drains"}),
+    "hand_drain": MarkByHand(
+        DRAIN, not_in={FILE: "reference/written-configuration.md: a new process forgets manual drains"}),
     "hand_maint": MarkByHand(MAINT),
     "drain": AdminState(DRAIN),
     "maint": AdminState(MAINT),
@@ -94,7 +95,7 @@ FEATURES = {
     "standby": Rule(1),
     "zones": Setting(("prefer", "zone"), ("prefers_zone", True)),
     "eject": Setting(("eject", True), ("ejects", True), acts_on=("b", ERRING),
-                     not_in={FILE: "operations.md: ejection needs mode runtime"}),
+                     not_in={FILE: "reference/ejection.md: ejection needs mode runtime"}),
     "floor": Setting(("removal_floor", "75%"), ("floor", 0.75), acts_on=(SUBJECTS, UNHEALTHY)),
     "cookies": Cookies(),
     "attach": Attach(),

@@ -5,8 +5,8 @@ matching Limit."""
 import enum
 import re
 
-OPTIONS = "reference/server-options.md"
-WRITTEN = "reference/written-configuration.md"
+OPTIONS = "reference/server-options.md#which-keywords-you-can-use"
+WRITTEN = "reference/written-configuration.md#server-states-in-the-file"
 STICKY = "reference/haproxy-configuration.md#clients-that-stay-with-their-server"
 FINDINGS = "troubleshooting.md#findings-about-haproxycfg"
 NO_START = "start: the sidecar refuses its settings"
@@ -23,26 +23,29 @@ class Limit(enum.Enum):
     - optionally, an event that fails to take a server out of rotation because of the limitation."""
     RESERVED_OPTION = OPTIONS, "and refuses: - `weight`, `id`", NO_START
     FILE_ONLY_OPTION = OPTIONS, "Keywords that `add server` rejects", NO_START
-    NEEDS_SLOTS = "reference/slots.md", "Without slots its tasks are refused", NO_TASKS
+    NEEDS_SLOTS = "reference/slots.md#when-you-need-slots", "Without slots its tasks are refused", NO_TASKS
     NO_AGENT = OPTIONS, "and `agent-check`, which set what shoal manages", r".*: requests reach \w after `fail`", "fail"
     SESSIONS_STAY = (OPTIONS, "`on-marked-down`, which cuts requests whenever a server leaves",
                      r"(?:fail|maint|hand-maint) (\w): websockets that were cut: static \['\1'\], shoal \[\]")
-    H2_NOT_SHARED = ("reference/haproxy-versions.md#versions", "opens a connection per request to added HTTP/2 servers",
+    H2_NOT_SHARED = ("reference/haproxy-versions.md#known-bugs",
+                     "opens a connection per request to added HTTP/2 servers",
                      r".*: reuse: static \[('by another client'|'of connections'|, )+\], shoal \[\]")
     SLOTS_RAMP_AGAIN = FINDINGS, "`slowstart`, which a reload starts again", "right at `reload`: capacity: .*"
-    STICKS_TO_ONE_START = (STICKY, "the clients of a task restarted within",
+    STICKS_TO_ONE_START = (STICKY,
+                           "a task loses its clients to other servers if it restarts while its old server still exists",
                            r"""restart (\w): affinity: static \["\1's client stays"\], shoal \["\1's client moves"\]""")
-    STICKS_TO_OLD_SERVER = (STICKY, "with `srvkey addr`, its new clients too",
+    STICKS_TO_OLD_SERVER = (STICKY, "With `srvkey addr`, the new clients of such a task are rebalanced too",
                             r"""restart (\w): affinity of new clients: static \["\1's client stays"\], """
                             r"""shoal \["\1's client moves"\]""")
     FILE_IS_LATE = (WRITTEN, "a reload before then undoes them until shoal corrects the server",
                     r"during `reload`: requests reach \w after `(fail|hand-maint|hand-drain)`")
-    NOT_WRITTEN_YET = (WRITTEN, "The file is replaced 250 ms after the last change",
+    NOT_WRITTEN_YET = ("reference/written-configuration.md#writing",
+                       "replaces the file 250 ms after the last of a series of changes",
                        r"during `reload`: requests reach \w after `(drain|maint|stop)`")
     DRAIN_FORGOTTEN = (WRITTEN, "a new process forgets manual drains", r".*: requests reach \w after `hand-drain`",
                        "hand-drain")
     CHECK_FORGOTTEN = WRITTEN, "treats servers as up until checked", r"during .*: requests reach \w after `fail`"
-    NEW_SERVER_IS_UP = (FINDINGS, "new servers that are UP before their first check",
+    NEW_SERVER_IS_UP = (FINDINGS, "New servers are UP before their first check",
                         r"during `start-sick (\w)`: requests reach \1 after `start-sick`")
 
     def __init__(self, section, words, difference, ignored_event=None):
