@@ -35,8 +35,8 @@ class KeyTable {
     bool removed = false;
     // True if the key was removed because a full read did not return it. This is meaningful only if `removed` is set.
     bool is_missing = false;
-    std::int64_t lease = 0;  // The lease is 0 if the key has none. A new lease alone does not count as a change.
-    Revisions revisions{};   // New revisions alone do not count as a change.
+    std::int64_t lease = 0;  // This is 0 if the key has no lease. No change is queued if only the lease differs.
+    Revisions revisions{};   // No change is queued if only the revisions differ.
     // The remaining fields are internal to KeyTable.
     bool is_queued = false;
     bool was_told = false;

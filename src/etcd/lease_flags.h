@@ -32,8 +32,8 @@ enum class Flag : std::int64_t {
   kLeaving = 0x5348'0000'0000'0001,
   kUnready = 0x5348'0000'0000'0002,
   kServing = 0x5348'0000'0000'0003,
-  // A key's successive lease IDs differ in their low 16 bits. The following values leave those bits alone, so that a
-  // flag of one lease never gets the same ID as a different flag of the next lease.
+  // A key's successive lease IDs differ only in their low 16 bits, so the three flags above can collide: kLeaving of
+  // lease 1 has the same ID as kUnready of lease 2. The values below avoid that by keeping those bits zero.
   kFailing = 0x5348'0000'0004'0000,
   kSharedFailure = 0x5348'0000'0005'0000,
   kReadmit = 0x5348'0000'0006'0000,

@@ -88,8 +88,9 @@ LeaseProbe::Poll* LeaseProbe::find(CallId call) {
 }
 
 LeaseProbe::Finding LeaseProbe::judge(Instant now, Poll& poll, const LeaseTimeToLiveResponse& answer) {
-  // A new leader extends all leases, which must not count as a renewal. A follower may still report the old term, so we
-  // also treat a full remaining TTL as a sign of an election: only a new leader reports that much.
+  // A new leader extends all leases, which must not count as a renewal. A follower may still report the old term, so
+  // `ttl >= granted_ttl` also counts as a sign of an election. A renewal does not cause that, because etcd rounds down:
+  // a 10 s lease that was just renewed reports 9 s. A new leader adds its election timeout, and so reports 10 s.
   const bool is_new_term = poll.term != answer.header.raft_term;
   const bool is_believed = std::exchange(poll.seems_renewed, false) || now - poll.answered_at < kElectionTimeout;
   poll.term = answer.header.raft_term;

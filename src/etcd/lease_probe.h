@@ -27,8 +27,8 @@ namespace shoal::etcd {
 class LeaseProbe final : private CallHandler {
  public:
   static constexpr std::size_t kCallsMax = 4;
-  /// A holder renews every third of the TTL, so this wait covers TTLs of up to 30 s. For a longer TTL the caller gets
-  /// Finding::kLongWait, so that it need not keep a server out of rotation for minutes.
+  /// A live holder renews every third of the TTL, so it renews within this time if the TTL is at most 30 s. With a
+  /// longer TTL, the caller gets Finding::kLongWait after this time, and can decide to stop waiting for the proof.
   static constexpr Duration kLongWait = 10s;
 
   struct Subject {

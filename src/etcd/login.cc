@@ -8,13 +8,14 @@
 namespace shoal::etcd {
 namespace {
 
-// A rejected password is retried after a quarter of the time since the first rejection, clamped to this range and then
-// randomly shortened by up to half. The delay is long because a login took 60 to 100 ms on etcd 3.4.23 (bcrypt).
+// The delay before a rejected password is retried is a quarter of the time since the first rejection, clamped to this
+// range and then randomly shortened by up to half. Retries must be rare because each costs etcd a bcrypt hash, which
+// took 60 to 100 ms on etcd 3.4.23.
 constexpr Duration kLoginPause = 15s;
 constexpr Duration kLoginPauseMost = 60s;
 constexpr Duration kLoginPauseLeast = 500ms;  // This minimum delay applies even if a lease is about to expire.
-// We back off only after more than this many fresh tokens in a row are refused. Any change to a user or role
-// invalidates all JWTs, and operators often make several such changes in a row.
+// We back off only after more than this many fresh tokens in a row are refused. A few refusals are normal, because any
+// change to an etcd user or role invalidates all JWT tokens, and operators often make several changes in a row.
 constexpr std::uint32_t kUselessLoginsFree = 2;
 
 }  // namespace

@@ -8,8 +8,8 @@ namespace {
 // The kReadmit flag (see notices.h) stays raised long enough for each sidecar to poll it at least twice. A sidecar
 // normally polls every 250 to 600 ms.
 constexpr Duration kReadmitRaisedFor = 2s;
-// A sidecar stops tracking a flag this long after the flag was last needed. This must exceed 3 s, which is how long a
-// task may take to notice that its flag has expired and to raise it again.
+// A sidecar stops tracking a flag this long after the caller last asked for the flag or, for kFailing, after the flag
+// was last seen raised. This must exceed the 3 s that a task may take to raise an expired flag again.
 constexpr Duration kInterestLasts = 5s;
 constexpr std::size_t kInterestsPerNode = 3;
 

@@ -59,8 +59,9 @@ class Outage {
   /// Call this after `on_watcher`.
   void extend(Instant now, const std::function<void(std::string_view server, const Tolerated&)>& extended);
 
-  /// Returns true if any key is in its grace period. If so, reread all keys when the watch resumes, because a watch on
-  /// a restored store can miss a key that reappears.
+  /// Returns true if any key is in its grace period. If so, the caller must reread all keys when the watch resumes. A
+  /// restore from a snapshot rewinds etcd's revision, so the key may have reappeared at a revision that the watch
+  /// skips.
   [[nodiscard]] bool awaits_keys() const { return !tolerated_.empty(); }
 
   /// Returns how long the watch has been down, or zero if it is running.

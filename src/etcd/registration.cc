@@ -89,8 +89,8 @@ struct Registration::Impl {
   Instant lease_end = kNever;  // This is the time when we sent the last successful grant or keep-alive, plus the TTL.
   // True if `lease_end` has passed. The lease may still exist, because a new etcd leader resets it to its full TTL.
   bool is_lapsed = false;
-  // True if we must read the key to check that it is still ours. We never check before our first write, so that we
-  // overwrite a key that a dead task left behind.
+  // True if we must read the key to check that it is still ours. There is no check before our first write, because we
+  // would mistake a key that a dead task left behind for that of a live task, instead of overwriting it.
   bool must_look = false;
   bool was_there = false;
   bool is_denied = false;

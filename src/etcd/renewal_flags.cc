@@ -7,8 +7,8 @@ namespace shoal::etcd {
 namespace {
 
 constexpr Flag kMoveFlags[] = {Flag::kPortUnreachable, Flag::kOldPortOpen, Flag::kOldPortBusy, Flag::kPortMoved};
-// These two limits stop the polling of etcd for a port change or a drain that never finishes. The first must be
-// generous, because the port change then counts as done even if the old port still has requests.
+// These limits stop the polling of etcd for a port change and a drain, respectively, that never finish. The first limit
+// is generous, because a port change that reaches it is declared done even if the old port still has requests.
 constexpr Duration kRenewalFollowedFor = 10min;
 constexpr Duration kWithdrawalFollowedFor = 1min;
 // A sidecar updates its flags at this interval, which must be well below kObjectionWithin. The interval grows with the
@@ -21,8 +21,9 @@ constexpr Duration kObjectionWithin = 2s;
 // A port change that no sidecar confirms takes at least this long. This gives time to a sidecar that is restarting, for
 // which 2 s proved too short, and to third-party controllers, which raise no flags.
 constexpr Duration kUnseenMoveTakes = 10s;
-// A flag expires after LeaseFlags::kTtl, and its owner may take more than 3 s to raise it again. An old flag therefore
-// counts as lowered only after it has been absent for this long.
+// A flag that is still wanted disappears briefly each time its lease expires (LeaseFlags::kTtl), because its owner can
+// take about 3 s to notice and raise it again. So a flag that is old enough to have expired must be absent for this
+// long before we conclude that its owner lowered it.
 constexpr Duration kRaisedAgainWithin = 5s;
 
 std::int64_t lease_at_port(std::int64_t lease, std::uint16_t port) { return lease ^ (std::int64_t{port} << 32); }

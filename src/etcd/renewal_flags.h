@@ -75,7 +75,8 @@ class KeyRenewal {
   // unknown.
   Instant open_at_{};
   Instant busy_at_{};
-  // True if the key was ready for requests on the old port. If it was not, sidecars see a new key instead of a move.
+  // True if the service was ready for requests on the old port. Otherwise the sidecars see a new key instead of a move,
+  // so we must not wait for them to confirm a move.
   bool was_serving_ = false;
   bool is_confirmed_ = false;
   bool has_objection_ = false;

@@ -24,8 +24,9 @@ class Responder final : private CallHandler {
   static constexpr std::size_t kQuestionsMax = 64;
   // A longer answer is replaced by an empty answer, because etcd limits a request to 1.5 MiB.
   static constexpr std::size_t kAnswerBytesMax = std::size_t{1} << 20U;
-  /// The presence key has the same TTL as a task's key by default. Senders expect answers from a dead sidecar for this
-  /// long, and overlook a live sidecar that has been cut off from etcd for longer.
+  /// This is the TTL of the presence key, and equals the default for a task's key. With a longer TTL, senders would
+  /// keep waiting for a dead sidecar for longer. With a shorter TTL, a brief loss of etcd would hide a live sidecar
+  /// from them.
   static constexpr Duration kTtl = 10s;
   /// Retries after "permission denied" are rare, because the permission is optional and may never be granted.
   static constexpr Duration kDeniedPause = 30s;
@@ -55,8 +56,8 @@ class Responder final : private CallHandler {
   void on_end(Instant /*now*/, CallId /*call*/, const CallEnd& /*end*/) override { call_ = 0; }
 
   ShareKeys keys_;
-  // This is the value of the presence key. It is random, so that a sidecar notices another sidecar with the same name
-  // and switches to a different key.
+  // This is the value of the presence key. It is random, so that two sidecars with the same name write different
+  // values. Registration then detects the conflict, and moves one sidecar to a different key.
   std::string instance_;
   Calls& calls_;
   Answer answer_;

@@ -12,8 +12,8 @@
 namespace shoal::etcd {
 
 /// Returns `pause`, capped at half of the lease's remaining time. A lease holder must pass every retry delay through
-/// this function. If the lease has expired by our clock, the cap is half of the full TTL, because a new leader or a
-/// restarted cluster resets leases to their full TTL.
+/// this function. A lease that has expired by our clock may still be renewable, because a new leader or a restarted
+/// cluster resets leases to their full TTL. For such a lease, the cap is half of the full TTL.
 [[nodiscard]] inline Duration within_lease(Duration pause, const Lease& lease, Instant now, Rng& rng) {
   if (lease.end == kNever) return pause;
   const Duration most = std::max<Duration>((now < lease.end ? lease.end - now : lease.ttl) / 2, 50ms);

@@ -54,7 +54,8 @@ class RouteMirror final : private CallHandler {
   Rng rng_;
   Watcher watcher_;
   std::map<std::string, std::string> stored_;  // Maps each route to its value in etcd.
-  std::set<std::string> unchecked_;            // etcd's entries for these routes may be out of date.
+  // These routes have changed here or in etcd, and must be written to etcd if our entry is newer.
+  std::set<std::string> unchecked_;
   std::uint64_t seen_change_ = 0;
   std::string writing_;
   CallId call_ = 0;

@@ -72,8 +72,8 @@ RuleMirror::Entry* RuleMirror::find(std::string_view backend) {
 void RuleMirror::on_rule(std::string_view backend, const Watcher::Change& change, std::uint64_t unix_ms) {
   const Entry* const before = find(backend);
   const bool had_rule = before != nullptr && !before->stored.text.empty();
-  // Drop this backend's old entry. Also drop the entries of deleted keys whose backend is not in `book_`, because they
-  // would pile up if we cannot write the keys again.
+  // Drop this backend's old entry. The entry of a deleted key normally stays until the key is written again, which may
+  // never happen. To bound the number of such entries, also drop those whose backend is not in `book_`.
   std::erase_if(entries_, [&](const Entry& each) {
     return each.backend == backend || (!each.value && book_.find(each.backend) == nullptr);
   });
@@ -91,8 +91,9 @@ void RuleMirror::on_rule(std::string_view backend, const Watcher::Change& change
   if (!is_hand_written(entry.stored, book_)) return handlers_.merge(with_stored_memory(entry.stored));
   entry.hand_written = as_next_version(entry.stored, book_);
   handlers_.merge(entry.hand_written);
-  // Use the current time as the version only in the copy that we write back with compare-and-swap. This sidecar may be
-  // lagging, so merging that version into `book_` right away could override a newer rule.
+  // A hand-written rule gets the current time as its version, but only in the copy that we write back to etcd. If our
+  // watch is lagging, a newer rule may already exist, and in `book_` the current time would wrongly outrank that rule.
+  // The write-back is safe, because its compare-and-swap fails in that case.
   entry.hand_written.version = std::max(entry.hand_written.version, unix_ms);
 }
 

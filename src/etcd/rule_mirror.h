@@ -1,13 +1,13 @@
 // RuleMirror synchronizes a sidecar's RuleBook with etcd in both directions. A rule splits a backend's traffic among
-// its tasks by their tags, and the newest version of a rule wins. The watch on the rules also delivers questions from
-// shoal's commands (share_keys.h), which go to `on_request`.
+// its tasks by their tags. Its version is normally the time at which it was set, and the highest version wins. The
+// watch on the rules also delivers questions from shoal's commands (share_keys.h), which go to `on_request`.
 //
 //   - If etcd has a newer rule, the book adopts it.
 //   - If etcd's rule is older, missing or invalid, the book's rule is written to etcd. This happens after etcd is
 //     restored from a backup, or when a rule arrives by gossip.
-//   - If etcd has a rule without a version, an operator wrote it by hand. The book adopts it as the next version,
-//     and it is written back with the current time as its version.
-//   - If the watch sees a rule's key deleted, an operator deleted it, so the rule is cleared.
+//   - If etcd has a rule without a version, an operator wrote it by hand. The book adopts it under a provisional
+//     version, just above that of the book's rule. We then write it back with the current time as its final version.
+//   - If the watch delivers a delete event for a rule's key, an operator deleted it, so the rule is cleared.
 //
 // Writes happen only if the etcd user has the permission. Each is a compare-and-swap against the last value seen, so it
 // never overwrites a newer value.

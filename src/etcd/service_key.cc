@@ -6,7 +6,8 @@
 namespace shoal::etcd {
 namespace {
 
-// An exiting task waits at most this long to remove its flag from etcd. A leftover flag is harmless, and expires.
+// An exiting task waits at most this long to remove its flag, the etcd lease that tells sidecars why its key is gone. A
+// leftover flag is harmless, and expires.
 constexpr Duration kLowerWithin = 300ms;
 
 }  // namespace

@@ -58,7 +58,8 @@ class ServiceKey {
   /// With a controller that reloads HAProxy, a server's last response came at most 559 ms after its key was deleted,
   /// measured on a busy machine.
   static constexpr Duration kControllersAct = 1s;
-  /// Readers need time to see the state "draining", because a deletion alone looks the same as an expired lease.
+  /// A stopping task's key says "draining" for this long before it is deleted. A reader that saw only the deletion
+  /// could not tell a deliberate stop from an expired lease.
   static constexpr Duration kDrainingFor = 500ms;
   /// This outlasts a change of etcd's leader (measured at under 4 s), but lets a task stop while etcd is down.
   static constexpr Duration kRemovalTimeout = 5s;

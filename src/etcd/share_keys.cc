@@ -28,8 +28,8 @@ ShareKeys::ShareKeys(std::string_view prefix) : base_("_shoal:") {
     }
   }
   base_ += ':';
-  // These keys must not begin with `prefix`, even for a reader that omits the prefix's trailing slash. If they do, as
-  // with the prefix "_shoal/", drop our leading underscore.
+  // Controllers treat every key that begins with `prefix` as a server, and may omit the prefix's trailing slash. With
+  // the prefix "_shoal/" they would thus match our "_shoal:..." keys, so in such a case we use "shoal:..." instead.
   const std::string_view bare = prefix.substr(0, prefix.find_last_not_of('/') + 1);
   if (!bare.empty() && base_.starts_with(bare)) base_.erase(0, 1);
 }

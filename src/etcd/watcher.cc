@@ -17,9 +17,9 @@ constexpr Duration kConfirmedWithin = 5s;
 // The backoff is reset once a watch has worked for this long. With a much shorter time, a watch that keeps failing soon
 // after it starts would be retried without delay.
 constexpr Duration kSteadyAfter = 10s;
-// After a lost connection we reread all keys, because etcd may have been restored from a snapshot. We cannot always
-// tell from its revision, which new writes may have advanced past ours. The random delay keeps clients from all reading
-// at once.
+// After a lost connection we reread all keys, because etcd may have been restored from a snapshot. A restore lowers
+// etcd's revision, but we cannot rely on seeing that, since new writes may have raised it again before we reconnect.
+// The random delay keeps clients from all reading at once.
 constexpr Duration kReadAfterLoss = 5s;
 constexpr Duration kReadAfterLossSpread = 25s;
 // If keys were left out of a full table and space has since been freed, we reread all keys after about this time. The

@@ -25,9 +25,10 @@ class GossipTroubles {
 
   /// Cure lists the events that resolve a problem. Any one of them is enough.
   struct Cure {
-    IpAddress allowed{};   // gossip.allow is changed to admit this address.
-    IpAddress joined{};    // A member joins from this address.
-    Endpoint renamed{};    // A member joins from this endpoint with a name other than `member`.
+    IpAddress allowed{};  // gossip.allow is changed to admit this address.
+    IpAddress joined{};   // A member joins from this address.
+    // A member joins from this endpoint with a name other than `member`, which ends a name conflict.
+    Endpoint renamed{};
     std::string member{};  // The member with this name goes away.
   };
 

@@ -1,8 +1,9 @@
 // StrangerPacer allows only one push/pull (a full exchange of member lists over TCP) with a stranger at a time. A
 // stranger is a node whose ping shows that its member list differs from ours.
 //
-// A ping can name any address, and the host there may accept the connection and never respond. Even at one new exchange
-// per second, such connections would use up the streams that we need for joins and regular push/pulls.
+// A rate limit alone would not be enough. A ping can claim any sender address, and the host there may accept our
+// connection and never respond. Each such connection stays open until it times out, so they would pile up and exhaust
+// the few outbound connections that we also need for joins and regular push/pulls.
 #pragma once
 
 #include "base/endpoint.h"

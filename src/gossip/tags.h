@@ -17,8 +17,8 @@ namespace shoal::gossip {
 
 using Tags = std::vector<std::pair<std::string, std::string>>;
 
-/// This tag distinguishes shoal from other serf members with the same role tag, such as a stock serf agent or a Go
-/// prototype. Its value is the version of shoal's query protocol.
+/// This tag distinguishes shoal from other serf members with the same role tag, such as a stock serf agent. Its value
+/// is the version of shoal's query protocol.
 inline constexpr std::string_view kShoalTag = "shoal";
 /// Version 2 adds support for several backends per task. Version 3 adds rules that split traffic by tag.
 inline constexpr std::string_view kShoalTagValue = "3";

@@ -12,9 +12,10 @@ inline constexpr std::string_view kBackupSuffix = ".backup";
 
 [[nodiscard]] constexpr bool is_backup_name(std::string_view server) { return server.ends_with(kBackupSuffix); }
 
-/// Returns a sort key for a server name. Backups sort by their node name or etcd key, so that the order is the same
-/// across restarts and on all sidecars. The order therefore ignores two suffixes of the name: the task's start time
-/// ("-START"), and a counter such as ":2", which is added when the address in an etcd key changes.
+/// Returns a sort key for a server name. HAProxy uses the first available backup, so backups must have the same order
+/// on all sidecars and after their tasks restart. In a name such as "shoal-NODE-START.backup", the order therefore
+/// ignores "-START", which changes with each start. If NODE comes from an etcd key, the order also ignores a trailing
+/// counter such as ":2", which a sidecar adds when the key's address changes.
 [[nodiscard]] constexpr std::pair<std::string_view, std::string_view> order_of_server(std::string_view server) {
   if (!is_backup_name(server)) return {server, server};
   const std::string_view node = server.substr(0, server.rfind('-'));

@@ -24,7 +24,8 @@ struct AddedLine {
     kWeight,    // The line affects other backends, unless all their servers have a `weight`.
     kRule,      // The line always affects other backends.
     kHarmless,  // The line is a rule that is safe in any backend.
-    // The line skips a backend's `http-request` rules for requests that an old HAProxy process forwards after a reload.
+    // The line is `http-request allow`. It keeps a backend's rules from running a second time on requests that an old
+    // HAProxy process forwards to the new process after a reload.
     kAllow,
   };
 

@@ -25,7 +25,8 @@ struct ConfigAdvice {
   std::string_view matters;
   std::string fix;   // Describes the edits in prose, followed by `note`.
   std::string note;  // Explains what the operator must decide, or should know about the edits.
-  // True if the problem can crash those HAProxy releases that have a known bug (Traits::fault).
+  // True if the problem can trigger a crash bug in some HAProxy releases. `shoal doctor` adds a finding about the bug
+  // if the release in use has it (Traits::fault).
   bool can_crash_haproxy = false;
   std::vector<ConfigEdit> edits;
   std::vector<SettingEdit> settings;
@@ -44,7 +45,8 @@ struct BackendUse {
   std::uint32_t tasks = 0;
   std::uint16_t weight_min = 0;  // `weight_min` and `weight_max` give the range of the tasks' weights.
   std::uint16_t weight_max = 0;
-  // True if the operator did not set server_options, so any conflict with haproxy.cfg is unintended.
+  // True if the setting server_options has shoal's default value. The operator did not choose these options, so a fix
+  // may change them to match haproxy.cfg.
   bool options_are_built_in = true;
   // True if a restarted task was added while its previous server still existed at the same address.
   bool has_restarted_task = false;

@@ -238,9 +238,9 @@ class HandOverReview {
     return routes;
   }
 
-  /// Returns true if the backend sets the header Shoal-Backend on every request that it hands over. We assume so if the
-  /// `set-header` rule is unconditional, or if `use-server` tests txn.shoal_next, as in the lines that shoal writes.
-  /// Otherwise a request could be handed over with a header that the client supplied.
+  /// Returns true if the backend sets the header Shoal-Backend on every request that it hands over, so that a client
+  /// cannot supply its own value. An unconditional `set-header` rule ensures that. We trust a conditional rule only if
+  /// `use-server` tests txn.shoal_next, because in the lines that shoal writes, both rules depend on that variable.
   [[nodiscard]] bool sets_header(const ReviewedBackend& backend, const ConfigLine& use_server) const {
     for (const ConfigLine* line : review_.config.find_all(*backend.section, "http-request set-header")) {
       if (line->word(2) != kBackendHeader) continue;

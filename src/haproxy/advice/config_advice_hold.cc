@@ -174,8 +174,8 @@ class SectionHolds {
       return;
     }
     const Stage hold_stage = is_http_ && stage >= Stage::kRequest ? Stage::kRequest : Stage::kContent;
-    // For `monitor fail`, hold only the requests for `monitor-uri`. On a busy HAProxy 2.6, a `tcp-request` hold can
-    // last for the whole `inspect-delay`.
+    // `monitor fail` runs before all `http-request` rules, so its hold must be a `tcp-request` rule. On a busy HAProxy
+    // 2.6 such a hold can last for the whole `inspect-delay`, so we restrict it to requests for `monitor-uri`.
     const std::string url = stage == Stage::kMonitor ? review_.value(section_, "monitor-uri") : "";
     write_hold(review_, fix, review_.owner_of(line, section_), {hold_stage, backend, has_delay_, url});
     if (!url.empty() && !review_.is_at_least({2, 8}))
@@ -215,13 +215,13 @@ class SectionHolds {
     const ConfigSection& owner = review_.owner_of(line, section_);
     const std::string raise = concat({" set-var(", variable, ") int(1000) if { stopping }"});
     fix.write(owner, concat({"tcp-request content set-var(", variable, ") int(0)"}));
-    // In releases where `nbsrv` is wrongly 0, `be_conn_free` still shows whether the backend has servers. However, it
-    // does not accept a computed backend name.
+    // Some releases report `nbsrv` as 0 in every stopping process. Raise the count there, unless `be_conn_free` shows
+    // that the backend is really empty. That test needs a literal backend name, so it is omitted for a computed name.
     if (is_faulty)
       write_after_hold(fix, line, backend.empty() ? raise : concat({raise, " !{ be_conn_free(", backend, ") eq 0 }"}));
-    // Raise the count if the process was replaced before the sidecar restored its servers. The sidecar normally marks a
-    // process as restored through proc.shoal_hold_until. In the first HAProxy process it sets only
-    // proc.shoal_serve_until, so the rule tests both variables.
+    // Raise the count if the process was replaced before the sidecar restored its servers. The rule recognizes such a
+    // process by two missing signs. After restoring the servers, the sidecar sets proc.shoal_hold_until to -1. It skips
+    // that in the first HAProxy process, which has no earlier servers to restore, but does set proc.shoal_serve_until.
     if (may_be_unrestored && !(is_faulty && backend.empty())) {
       // Only a connection's first request can have waited for the servers, so the rule also tests `http_first_req`.
       const bool reads_request = is_http_ && stage_of(line) >= Stage::kRequest;

@@ -70,8 +70,8 @@ class IdleClientReview {
     if (review_.value(frontend, "mode") != "http" || std::any_of(lines.begin(), lines.end(), decides) ||
         review_.config.find(frontend, "option httpclose") != nullptr)
       return;
-    // If shoal reloads HAProxy for every change of tasks, always add the option. With such frequent reloads, closed
-    // connections do more harm than the option can.
+    // If shoal reloads HAProxy for every change of tasks, add the option even if the old process may serve some
+    // requests incorrectly. Reloads are then so frequent that closing idle connections each time is the greater harm.
     const std::string obstacle = review_.sidecar.reloads_for_changes ? "" : obstacle_for(frontend);
     if (!obstacle.empty()) return review_.hint(kIdleCloseHasItsPrice, frontend, {obstacle});
     review_.report(kNoIdleClose, frontend, frontend.header).write(frontend, "option idle-close-on-response");
@@ -82,8 +82,8 @@ class IdleClientReview {
   // worded to replace %1 in kIdleCloseHasItsPrice.
 
   [[nodiscard]] std::string obstacle_for(const ConfigSection& frontend) const {
-    // An idle client keeps the old process and its configuration alive. Beyond 5 minutes, we leave it to the operator
-    // whether the option is worth that.
+    // With the option, an idle client keeps the old process and its configuration alive. If clients may stay idle for
+    // more than 5 minutes, we let the operator decide whether to accept that.
     constexpr std::uint64_t kIdleMsMax = 300'000;
     if (const auto found = obstacles_.find(&frontend); found != obstacles_.end()) return found->second;
     if (const std::uint64_t idle = idle_milliseconds(review_, frontend); idle == 0 || idle > kIdleMsMax)

@@ -153,8 +153,8 @@ class OldProcessReview {
     if (!has_idle_clients) return;
     if (!rule.mentions("be_conn_free") || rule.mentions("||")) return check_existing(backend, rule);
     Fix fix = report(kHandsOverLate, rule);
-    // This hand-over has an older form, without txn.shoal_next, which runs the backend's rules in both processes.
-    // Remove it instead of extending it.
+    // A hand-over without txn.shoal_next has an older form, which runs the backend's rules in both processes. Remove
+    // it, so that the next pass over the file finds the hand-over missing and writes the current form.
     if (decision == nullptr) return remove_hand_over(fix, *server);
     fix.append(rule, concat({"|| ", kIsStale.substr(0, kIsStale.find(" ||"))}));
     if (backend.hand_over_frontend == shared_) write_http_rules(fix, backend);
@@ -197,10 +197,11 @@ class OldProcessReview {
     }
   }
 
-  /// Advises handing over all requests of a backend with a stick table, because the old process frees the table's
-  /// entries once the new process has them. The advice is skipped if a `cookie` keeps clients on their servers anyway.
-  /// It is also skipped if the backend lacks retries and redispatch, because handed-over requests would then fail when
-  /// HAProxy shuts down and no new process exists.
+  /// Advises handing over all requests of a backend with a stick table. The old process empties its table once the new
+  /// process has copied it, and so forgets each client's server. The advice is skipped in two cases:
+  ///   - A `cookie` keeps clients on their servers anyway.
+  ///   - The backend lacks retries or redispatch. A process that is shutting down for good also tries to hand over,
+  ///     and needs both to fall back to its own servers when no new process accepts the connection.
   void check_stick_table(const ConfigSection& section, const ConfigLine& decision) {
     const Configuration& config = review_.config;
     if (!sticks_across_reloads(config, section) || config.find(section, "cookie") != nullptr ||
@@ -229,10 +230,12 @@ class OldProcessReview {
     review_.report(kFallsToStandIn, *backend.section, rule).append(rule, concat({"|| { stopping } ", kIsFilling}));
   }
 
-  /// Protects a persistence cookie with `maxidle` or `maxlife`. HAProxy evaluates `ignore-persist` before the hold, so
-  /// the old process still tries to refresh the cookie's date if a request is held and then handed over. The hand-over
-  /// server has no cookie value, so HAProxy deletes the cookie instead. The fix rewrites that Set-Cookie header to
-  /// delete a dummy cookie.
+  /// Keeps the hand-over from deleting a persistence cookie that has `maxidle` or `maxlife`. HAProxy refreshes such a
+  /// cookie in its responses, but deletes it if the server has no cookie value, as is true of the hand-over server.
+  ///
+  /// Our `ignore-persist` rule normally prevents this in an old process. However, HAProxy evaluates that rule before
+  /// the hold, so it misses a request that was already waiting when the reload came. The fix rewrites the Set-Cookie
+  /// header that would delete the cookie, so that it names a dummy cookie instead.
   void check_dated_cookie(const ConfigSection& section) {
     const ConfigLine* const cookie = review_.config.find(section, "cookie");
     if (cookie == nullptr || (word_after(*cookie, "maxidle").empty() && word_after(*cookie, "maxlife").empty())) return;
@@ -340,11 +343,12 @@ class OldProcessReview {
     if (first != nullptr) fix.write_above(section, *first, concat({"tcp-request content accept if ", kCameFromOld}));
   }
 
-  /// Makes handed-over requests skip the rules inherited from `defaults`, by adding a condition to each rule. A single
-  /// `allow` in `defaults` would not do, because it would also skip the backend's hold.
+  /// Makes the new process skip the rules inherited from `defaults` for a handed-over request, by adding a condition to
+  /// each rule. A single `allow` in `defaults` would also skip the backend's hold, which runs after the inherited
+  /// rules.
   ///
-  /// If `defaults` already has such an `allow`, nothing changes. shoal's example haproxy.cfg has both the hold and the
-  /// `allow` there, and the rules above its `allow` are meant to run in both processes.
+  /// Does nothing if `defaults` already has an `allow` for handed-over requests, as in shoal's example haproxy.cfg.
+  /// That file puts the hold above the `allow`, along with any other rule that should run in both processes.
   void skip_inherited_rules(Fix& fix, const ConfigSection& section, Stage stage) const {
     std::vector<const ConfigLine*> rules;
     for (const ConfigLine* line : review_.lines_of(section)) {
@@ -372,8 +376,8 @@ class OldProcessReview {
   }
 
   /// Returns the header to which the new process would add an IPv6 client's address a second time, or an empty string.
-  /// The hand-over frontend prevents this for IPv4 with `option forwardfor except 0.0.0.0/0`, but `except` accepts only
-  /// one network.
+  /// The hand-over frontend prevents the duplicate for IPv4 with `option forwardfor except 0.0.0.0/0`. It cannot exempt
+  /// IPv6 as well, because `except` accepts only one network.
   [[nodiscard]] std::string_view header_repeated_for_ipv6(const ConfigSection& section) const {
     const ConfigLine* const option = review_.config.find(section, "option forwardfor");
     if (option == nullptr || option->mentions("if-none") || !needs_.has_ipv6_clients || needs_.trusts_ipv6_proxy)
@@ -398,8 +402,8 @@ class OldProcessReview {
       skip_inherited_rules(fix, section, stage);
       if (first_own_rule(section, stage) != nullptr) write_missing(fix, section, action, kCameFromOld);
     }
-    // `allow` does not skip `redirect` lines. A condition such as `!{ ssl_fc }` would match in the new process, because
-    // the hand-over does not use TLS.
+    // `allow` does not skip `redirect` lines, so they need their own condition. Otherwise a redirect to HTTPS with `if
+    // !{ ssl_fc }` would wrongly match in the new process, because the hand-over does not use TLS.
     for (const ConfigLine* redirect : review_.config.find_all(section, "redirect")) {
       if (!word_after(*redirect, "if").empty() || !word_after(*redirect, "unless").empty())
         skip_by_condition(fix, *redirect);

@@ -74,8 +74,8 @@ bool has_same(const ServerWords& words, const ServerWord& word) {
   return other != nullptr && plain_value(*other) == plain_value(word);
 }
 
-/// Returns true if a server with the options `own` behaves the same with or without `word`, which is an option from
-/// `defaults`.
+/// Returns true if a server with the options `own` behaves the same with or without `word`. The parameter `defaults` is
+/// the set of options that would be copied to the server along with `word`.
 bool makes_no_difference(const ServerWord& word, const ServerWords& defaults, const ServerWords& own) {
   constexpr std::string_view kBuiltIn =
       "inter=2000 rise=2 fall=3 maxconn=0 minconn=0 maxqueue=0 slowstart=0 pool-purge-delay=5000 enabled= no-backup= "
@@ -190,8 +190,9 @@ class OptionsReview {
     const bool is_unchecked = follows_statics_ && !wanted.has("check") && !statics_.differing.has("check");
     if (backend_.use->options_are_built_in && (is_added_ || backend_.in_file == nullptr)) {
       advised_ = built_in_beside(advised_, wanted);
-      // An application-level check often fails briefly, for example when the worker's database does. With shoal's
-      // default `fastinter`, that would mark a task down where a static server would have stayed up.
+      // An application-level check often fails briefly, for example while the worker's database is unavailable. shoal's
+      // default `fastinter` repeats a failed check quickly, so a task would be marked down by a failure that a static
+      // server would outlast.
       fails_sooner_ = follows_statics_ && runs_application_check && wanted.has("check") && !wanted.has("fastinter") &&
                       own_.has("fastinter");
       if (fails_sooner_) advised_.remove("fastinter");
@@ -202,8 +203,9 @@ class OptionsReview {
     for (const ServerWord& word : wanted.all()) {
       const ServerWord* const other = own_.find_setting(word.keyword);
       if (is_one_of(word.keyword, kOwnKeywords) || has_same(own_, word)) continue;
-      // Do not copy check timing options from static servers that have no `check`, where they had no effect. Options
-      // from `default-server` are still copied, because that line stays when the `server` lines are deleted.
+      // Do not copy check timing options from static servers that have no `check`, where they had no effect. Make an
+      // exception for options from `default-server`. That line remains after the `server` lines are deleted, so a later
+      // review would report its options as missing anyway.
       if (is_unchecked && is_one_of(word.keyword, kCheckPaceKeywords) && !backend_.default_server.has(word.keyword))
         continue;
       if (other == nullptr && makes_no_difference(word, wanted, own_)) continue;

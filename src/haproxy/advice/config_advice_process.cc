@@ -52,8 +52,9 @@ std::string admin_socket_name(const Configuration& config) {
   return "haproxy-admin-" + std::to_string(hash64(as_bytes(identity)) % 100'000'000) + ".sock";
 }
 
-/// Checks that the sidecar has a usable runtime socket. Returns false if the fix adds a new socket. The fix never
-/// grants `level admin` to an existing socket that all users may be able to open.
+/// Checks that the sidecar has a usable runtime socket, and reports a finding if not. Returns false only if the
+/// finding's fix adds a new socket. To be upgraded to `level admin` instead, an existing socket must have a `mode` that
+/// shuts out other users.
 bool review_admin_socket(ConfigReview& review, const ConfigSection& global) {
   const SidecarUse& sidecar = review.sidecar;
   if (sidecar.socket.empty() || sidecar.socket.starts_with("master@")) return true;

@@ -203,8 +203,9 @@ void set_weight(Fix& fix, const ServerLine& server, std::uint64_t weight) {
                                              : fix.replace(*server.line, "weight", 1, words);
 }
 
-/// Returns the backend's `server-template` if shoal also writes its servers into haproxy.cfg, and null otherwise. A new
-/// task occupies a slot only until the next reload, so all slots may be free even though the backend relies on them.
+/// Returns the backend's `server-template` if shoal also writes its servers into haproxy.cfg, and null otherwise. In
+/// that setup a new task uses a slot only until the next reload, when its own `server` line takes over. All slots may
+/// thus be free, so `uses_slots` alone does not show whether the backend relies on them.
 const ServerLine* slots_beside_written_servers(const ConfigReview& review, const ReviewedBackend& backend) {
   if (!review.sidecar.writes_file || !backend.use->may_use_slots) return nullptr;
   for (const ServerLine& server : backend.servers) {
@@ -266,9 +267,10 @@ void scale_weights(Fix& fix, const ReviewedBackend& backend, std::uint32_t facto
   }
 }
 
-/// Returns true if a generated `server` line has a second `weight`. It comes from the options after `# shoal: servers`
-/// in the operator's template, and overrides the task's weight. That matters only if shoal applies changes by reloading
-/// HAProxy, and so never corrects weights at run time.
+/// Returns true if the operator's template for haproxy.cfg overrides the tasks' weights. shoal appends the options
+/// after the marker `# shoal: servers` to each `server` line that it generates, so a `weight` there appears second and
+/// wins. This matters only if shoal applies changes by reloading, because otherwise it corrects the weights at run
+/// time.
 bool has_weight_of_template(const ConfigReview& review, const ReviewedBackend& backend) {
   if (!review.sidecar.reloads_for_changes || backend.in_file == nullptr) return false;
   const std::vector<std::string>& words = backend.in_file->line->words;

@@ -26,7 +26,8 @@ struct AdviceText {
   const char* matters;
   // Tells the operator what to do if the fix needs a human decision. It is null if the fix consists of automatic edits.
   const char* choice = nullptr;
-  // True if the problem can crash those HAProxy releases that have a known bug (Traits::fault).
+  // True if the problem can trigger a crash bug in some HAProxy releases. `shoal doctor` adds a finding about the bug
+  // if the release in use has it (Traits::fault).
   bool can_crash_haproxy = false;
 };
 
@@ -177,7 +178,8 @@ void review_process(ConfigReview& review);
 void review_idle_clients(ConfigReview& review);
 void review_connection_limits(ConfigReview& review);
 void review_retries(ConfigReview& review);
-// This must run after review_connection_limits, because a hold without Lua needs `low_maxconn`.
+// This must run after review_connection_limits, which sets `low_maxconn`. The hold rules that we write for a HAProxy
+// without Lua depend on that value.
 void review_hold(ConfigReview& review);
 // This must run after review_hold, which determines whether hold.lua is loaded.
 void review_requests(ConfigReview& review);
