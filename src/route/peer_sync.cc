@@ -8,8 +8,8 @@
 namespace shoal::route {
 namespace {
 
-// A sidecar that keeps no routes is polled this rarely. If it restarts as a proxy, its first request to us triggers an
-// immediate poll.
+// This is the polling interval for a sidecar that keeps no routes. It can be long, because if that sidecar restarts as
+// a proxy, its first request to us triggers an immediate poll.
 constexpr Duration kWithoutRoutesInterval = 60s;
 
 }  // namespace

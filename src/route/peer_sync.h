@@ -19,7 +19,7 @@ namespace shoal::route {
 struct PageRequest {
   std::uint64_t table = 0;  // `table` and `after` repeat Page::table and Page::last from the previous response.
   std::uint64_t after = 0;
-  bool has_news = false;  // The sender's own table has changed, so the receiver should poll the sender.
+  bool has_news = false;  // True if the sender's own table has changed, so the receiver should poll the sender.
 };
 
 struct Page {

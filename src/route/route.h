@@ -17,8 +17,8 @@
 namespace shoal::route {
 
 inline constexpr std::size_t kRouteSizeMax = 255;
-/// A service's space-separated routes and their options may take this many bytes, because they must fit into the
-/// message that announces the service to the sidecars.
+/// A service's space-separated routes and their options may take at most this many bytes, because they must fit into
+/// the message that announces the service to the sidecars.
 inline constexpr std::size_t kAnnouncedSizeMax = 480;
 inline constexpr std::size_t kRoutesMax = 10'000;
 inline constexpr std::size_t kBackendsMax = 1'000;

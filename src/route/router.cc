@@ -157,8 +157,8 @@ bool Router::may_have_unknown_tasks(std::int64_t now_ms, const Entry& entry) con
 
 bool Router::are_options_wanted(std::int64_t now_ms, const std::string& route, const Entry& entry) {
   const std::string_view pairs = entry.target.options.pairs();
-  // Proxies that run an older shoal drop NAME=VALUE options when they copy an entry. So if the entry has no such
-  // options, we correct it without waiting to discover more tasks.
+  // A task that we have not discovered yet may have declared the entry's NAME=VALUE options, so keep them. An entry
+  // without such options gets no such protection, because a proxy that runs an older shoal may just have dropped them.
   if (!pairs.empty() && may_have_unknown_tasks(now_ms, entry)) return true;
   const auto backend = backends_.find(entry.target.backend);
   if (backend == backends_.end()) return false;
@@ -222,8 +222,9 @@ Router::Grant Router::judge(std::int64_t now_ms, TaskId id, const Task& task) {
   }
   for (const std::string& route : routes) {
     const Claim claim = weigh(now_ms, id, route, target_of(route));
-    // One of the task's routes was refused because its backend lacks haproxy.cfg lines that protect that route, such as
-    // a password check. Grant the task no new route either, because that would probably expose the protected service.
+    // `guarded` lists the routes that were refused because the task's backend lacks the haproxy.cfg lines that protect
+    // them, such as a password check. If there are any, grant no other new route either. It would lead to the same
+    // service without that protection.
     if (!out.guarded.empty() && claim.outcome != Outcome::kHeld && !claim.bars_task) continue;
     const bool takes_it = claim.outcome == Outcome::kFree && task.is_ready && !is_barred;
     if (takes_it) write(now_ms, route, target_of(route));

@@ -7,12 +7,13 @@
 //   owned by another backend without tasks      granted, once this proxy is sure that the owner has no tasks
 //
 // A backend may have custom haproxy.cfg lines, for example to require a password. A route must not lose that
-// protection, so a backend gets a route only if it has all the custom lines of the current owner. It also needs the
-// lines of the backend whose name is derived from the route, in case this proxy has lost its record of the owner.
+// protection, so a backend gets a route only if it has all the custom lines of the current owner. This proxy may have
+// lost its record of the owner, so the lines of the likely owner are required too. That is the backend named after the
+// route, such as "app.example.com:api" for app.example.com/api.
 //
 // During a deployment, the tasks of one backend may declare different options for a route. The route keeps its current
-// options as long as any task declares them. All the tasks get requests, unless they differ in an option that requires
-// agreement.
+// options as long as any task declares them. A task that declares other options still gets requests. The exception is
+// an option on which all tasks must agree, such as stripping the path prefix: a task that differs there gets none.
 //
 // During a network partition, two proxies may grant one route to different backends. Afterwards the newer entry
 // normally wins. But if a proxy knows that the earlier owner had tasks the whole time, it reissues the earlier entry
@@ -49,17 +50,17 @@ class Router {
   struct Task {
     std::string backend;
     Declaration declaration;
-    bool is_ready = false;  // The task can serve requests. Only a ready task acquires new routes.
+    bool is_ready = false;  // True if the task can serve requests. Only a ready task acquires new routes.
     friend bool operator==(const Task&, const Task&) = default;
   };
   struct Grant {
     std::vector<std::string> granted;
     std::string refusal;      // Explains why the first refused route was refused, and how to fix that.
-    bool waits = false;       // Some claim cannot be decided yet.
-    bool is_admitted = true;  // The task may receive its backend's requests.
+    bool waits = false;       // True if some claim cannot be decided yet.
+    bool is_admitted = true;  // True if the task may receive its backend's requests.
     // These routes were refused because the task's backend lacks custom lines that protect them.
     std::vector<std::string> guarded{};
-    bool has_pending_options = false;  // A granted route does not yet have the options that the task declares.
+    bool has_pending_options = false;  // True if a granted route does not yet have the options that the task declares.
     friend bool operator==(const Grant&, const Grant&) = default;
   };
   /// An objection says why a route cannot be removed.
@@ -72,8 +73,8 @@ class Router {
   struct Knowledge {
     bool has_peers_routes = false;
     bool has_all_tasks = false;
-    // This is when the proxy started. If a backend got its route after that, its tasks count as known even while
-    // has_all_tasks is false.
+    // This is the Unix time at which the proxy started. Only tasks from before that time may still be undiscovered. So
+    // if a backend got its route later, we assume that we know its tasks even while has_all_tasks is false.
     std::int64_t started_ms = INT64_MAX;
     friend bool operator==(const Knowledge&, const Knowledge&) = default;
   };
@@ -131,7 +132,7 @@ class Router {
   struct OptionDispute {
     // Caches a task that was found to declare the current options, to avoid searching all tasks.
     std::optional<TaskId> witness{};
-    bool has_rewritten = false;  // This proxy has already replaced the route's options once.
+    bool has_rewritten = false;  // True if this proxy has already replaced the route's options once.
   };
   struct Backend {
     std::set<TaskId> tasks;
@@ -143,8 +144,8 @@ class Router {
   struct Claim {
     Outcome outcome = Outcome::kRefused;
     std::string refusal{};
-    // The task must get no requests at all, because its backend owns the route with options that conflict with the
-    // task's.
+    // True if the task must get no requests at all, because its backend owns the route with options that conflict with
+    // the task's.
     bool bars_task = false;
   };
 

@@ -32,12 +32,12 @@ class AddressTracker {
     kLocalSidecars,  // Use the addresses of this host that live sidecars advertise.
   };
   struct Check {
-    bool present = true;       // The host has the advertised address.
-    bool has_sidecar = false;  // This node knows of a live sidecar.
+    bool present = true;       // True if the host has the advertised address.
+    bool has_sidecar = false;  // True if this node knows of a live sidecar.
   };
   struct Changes {
     bool regained = false;
-    bool lost = false;  // The address is gone, and there is no replacement yet.
+    bool lost = false;  // True if the address is gone, and there is no replacement yet.
     bool moved = false;
   };
 

@@ -39,7 +39,8 @@ struct Outcomes {
 
 /// A Margin says how far the share of bad requests may exceed the peers' share. To get the tolerated share, multiply
 /// the peers' odds of a bad request by `odds`, convert back to a share, and add `points` (0.01 is one percentage
-/// point).
+/// point). For example, if 10% of the peers' requests are bad (odds of 1:9), {2, 0.01} tolerates 2/11 + 0.01, or about
+/// 19%.
 struct Margin {
   double odds = 1;
   double points = 0;
@@ -51,7 +52,7 @@ struct Margin {
 
 struct Standard {
   Margin seen;    // The observed share must exceed this margin.
-  Margin proven;  // The evidence that the share exceeds this margin must reach `evidence_with_history`.
+  Margin proven;  // The true share must exceed this margin, with evidence of at least `evidence_with_history`.
   double evidence_in_window = 0;
   double evidence_with_history = 0;
   double bad_min = 5;

@@ -24,8 +24,8 @@ constexpr double kEvidenceOfDoubt = 2;
 constexpr Duration kErrorsLast = 5s;
 constexpr Duration kStatusesLast = 10s;
 constexpr Duration kAloneLast = 20s;
-// Slowness and aborts count as over only after this long. They may have to persist for a minute to cause a rollback,
-// and one good second must not restart that minute.
+// The new side must do better for this long to count as recovered from slowness or aborts. These symptoms may have to
+// persist for a minute to cause a rollback, and one good second must not restart that minute.
 constexpr Duration kSlowRecovery = 5s;
 
 // Failures are correlated, so at most this many requests per second count as independent trials.
@@ -42,7 +42,8 @@ constexpr Duration kCheckpointEvery = 10s;
 constexpr double kAlikeInOutage = 1.5;
 // A baseline of fewer requests is too noisy to show that a sample is unusual.
 constexpr double kUsualRequestsMin = 20;
-// This caps the allowance for a small baseline. Without a cap, an empty baseline would excuse any failure rate.
+// upper_share() adds at most this much to a measured failure rate to allow for a small sample. Without a cap, an empty
+// baseline would be estimated at 100% failures, and no new version could look worse.
 constexpr double kUsualUncertaintyMax = 0.05;
 /// Without a control group, tolerate this extra fraction of bad requests over a step. They may be due to outages that
 /// would have hit the old side too.
@@ -106,7 +107,8 @@ void Judge::Track::add(const Outcomes& own, const Outcomes& peers, const Sample&
     unusual_for = are_peers_unusual ? unusual_for + span : Duration{};
     if (!are_peers_unusual || unusual_for > kUsualMemory) usual = usual * fading(span, kUsualMemory) + peer_trials;
   }
-  // The outage counts as common only if the new side fails too, so that a version that fixes the failures can pass.
+  // Samples from a common outage are discarded. Require the new side to fail too, or a new version that fixes the old
+  // version's failures would never collect enough requests to pass.
   is_common_outage = are_peers_unusual && (own.requests == 0 || 2 * own.share() > peers.share());
   if (is_common_outage || sample.is_excused) return;
   const bool is_passing_trouble = are_peers_unusual && unusual_for <= kUsualMemory;

@@ -22,8 +22,8 @@ namespace shoal::share {
 enum class Symptom : std::uint8_t { kErrors, kStatus4xx, kStatus3xx, kSlow, kAborts };
 inline constexpr std::size_t kSymptoms = 5;
 
-/// The new side may have 1.5 times the old side's odds of an error, plus one percentage point. Without that point, any
-/// error would exceed the margin if the old side has none.
+/// The new side may have 1.5 times the old side's odds of an error, plus one percentage point. With the factor alone, a
+/// single error would exceed the margin if the old side has none.
 inline constexpr Margin kErrorMargin{1.5, 0.01};
 
 class Judge {
@@ -83,7 +83,7 @@ class Judge {
   };
   struct Track {
     std::optional<Margin> margin;  // The symptom is ignored if it has no margin.
-    // A fraction of bad requests above this limit is never accepted as normal, however long it lasts.
+    // A fraction of bad requests above this limit always counts as unusual, even if the old side's history is as bad.
     double usual_max = 1;
     Duration recovery{};
     Comparison comparison;
@@ -91,7 +91,8 @@ class Judge {
     Duration unusual_for{};
     Duration idle_for{};  // This is the time since the new side's last request.
     bool is_common_outage = false;
-    // These flags are for the old side (peers) and the new side (own). A sample without requests leaves them unchanged.
+    // True if the latest requests of the old side (peers) or the new side (own) were failing. A sample without requests
+    // normally leaves the flag unchanged.
     bool do_peers_fail = false;
     bool does_own_fail = false;
     std::array<Sides, 2> periods{};

@@ -10,9 +10,10 @@
 namespace shoal::share {
 
 struct Limits {
-  // Each rise is in hundredths of a percentage point of all requests, so 1000 allows a rise from 2% to 12%.
+  // Each `rise_of_` field limits how much the fraction of requests with that outcome may grow. The unit is 0.01
+  // percentage points, so 1000 allows a rise from 2% to 12%.
   std::optional<std::uint16_t> rise_of_4xx = 1000;
-  // This default catches a redirect loop, but tolerates more 304s due to better caching.
+  // The default for 3xx is high, because better caching can cause many more 304s. It still catches a redirect loop.
   std::optional<std::uint16_t> rise_of_3xx = 5000;
   std::optional<std::uint16_t> rise_of_aborts = 1000;
   std::optional<double> slowdown = 10;  // The response time may grow by this factor.

@@ -25,8 +25,8 @@ void OutageWatch::Crashes::add(Instant now, double count, bool has_working_task)
 }
 
 bool OutageWatch::Crashes::is_down(const SideLook& side) const {
-  // A task that exits when its worker crashes disappears from the task counts. Only the recorded crash distinguishes it
-  // from a task that was stopped on purpose.
+  // A task that exits when its worker crashes is counted neither as working nor as failing, just like a task that was
+  // stopped on purpose. So a version without tasks is down only if a crash was recorded (`recent_until_` is set).
   const bool have_all_exited = side.working() == 0 && recent_until_ != Instant{};
   return side.failing > side.working() || 2 * recent_ > side.working() + side.failing || have_all_exited;
 }

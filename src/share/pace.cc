@@ -21,8 +21,8 @@ constexpr double kResponsesSmoothed = 4;
 constexpr double kInFlightMin = 5;
 // A version can count as stalled only with this many requests in flight, because one or two may just be long.
 constexpr std::uint64_t kStalledRequestsMin = 3;
-// These are multiples of the usual request duration. A version that completes nothing for that long is "stalled" or
-// "silent". A stall causes a rollback, so it needs more certainty than silence, which only suggests an outage.
+// A version is "stalled" once it has completed no request for 20 times the usual request duration, and "silent" after 5
+// times. A stall causes a rollback, so it needs more certainty than silence, which only suggests an outage.
 constexpr double kStalledResponseTimes = 20;
 constexpr double kSilentResponseTimes = 5;
 // At least this many requests are needed to estimate the usual request duration.

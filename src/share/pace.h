@@ -23,10 +23,10 @@ struct Sample {
   std::uint64_t new_in_flight = 0;
   std::uint64_t old_in_flight = 0;
   Duration span = 1s;
-  bool has_control = true;  // The old side gets enough requests to compare with.
+  bool has_control = true;  // True if the old side gets enough requests to compare with.
   // This is false if `ended` is unknown, as in the first sample or after all counters have restarted.
   bool is_counted = true;
-  bool is_excused = false;  // Both sides share an outage, or are recovering from one.
+  bool is_excused = false;  // True if both sides share an outage, or are recovering from one.
 };
 
 class Pace {

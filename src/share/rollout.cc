@@ -1,6 +1,6 @@
 // Implements Rollout, which shifts requests in steps from the old version (the "old side") to the new version (the "new
-// side"). Each step is watched for a minimum time, the "hold". If failures appear above 75%, a "trial" returns to 75%,
-// so that the old side gets enough requests to be a control group.
+// side"). Each step is watched for a minimum time, the "hold". If failures appear while the new side has over 75%, a
+// "trial" returns to 75%, so that the old side gets enough requests to be a control group.
 //
 // test/sim/rollout checks the constants below as a set, against simulated good and bad versions.
 #include "share/rollout.h"
@@ -17,21 +17,23 @@ using Period = Judge::Period;
 
 // A rollback waits at most this long for all sidecars to apply it, so that a dead sidecar cannot block the command.
 constexpr Duration kRollbackWait = 10s;
-// At a timeout, the step's overall error rate can cause a rollback only if the timeout is at least this long, so that
-// one burst does not decide.
+// When a step times out, its overall error rate can cause a rollback, but only if the configured timeout is at least
+// this long. In a shorter step, one burst of errors could dominate that rate.
 constexpr Duration kLastingErrors = 1min;
 // All new tasks must be unhealthy for this long to count as a fault, because a HAProxy reload hides servers briefly.
 constexpr Duration kUnhealthyFor = 3s;
 // A request may take this long to appear in the counts, because each sidecar polls HAProxy on its own schedule.
 constexpr Duration kCountedWithin = 3s;
-// The old side needs 24% of the requests to be a control group. A trial gives it 25%, but integer weights are inexact.
+// The old side counts as a control group if it gets at least 24% of the requests. That is just below the 25% of a
+// trial, because HAProxy's integer weights may not give exactly 25%.
 constexpr std::uint32_t kControlShareMin = kWhole - Rollout::kTrialAmount - 100;
 
 // The new side counts as hanging once it has completed no request for kStalledFor. The next two constants can lengthen
 // that time. The simulator requires a hanging version to be rolled back within 15 s.
 constexpr Duration kStalledFor = 10s;
 constexpr Duration kStalledAloneFor = 20s;  // This applies if there is no control group to reveal a common cause.
-// The limit is at least this long per task, because a sidecar polls a large backend less often.
+// A hang must also last for this time multiplied by the number of tasks, because a sidecar reads the counters of a
+// large backend less often.
 constexpr Duration kStalledPerTask = 20ms;
 
 // Slow or aborted requests cause a rollback only after kSlowFor. To allow for a cold start, the first step waits up to
@@ -197,7 +199,8 @@ void Rollout::sit_out_outage(Instant now, const RolloutLook& look) {
   hold_until_ = std::max(hold_until_, now + kWatchedAfterOutage);
   reason_ = Reason::kCommonOutage;
   if (now < deadline_) return;
-  // The new tasks may have caused the outage, by dying and leaving all requests to the old ones.
+  // The step has timed out during the outage. Roll back if only old tasks still work, because the new tasks may have
+  // caused the outage by dying and so overloading the old ones.
   const auto has_only_old = [](const SidecarLook& sidecar) {
     return sidecar.new_side.working() == 0 && sidecar.old_side.working() > sidecar.old_side.failing;
   };
@@ -207,7 +210,8 @@ void Rollout::sit_out_outage(Instant now, const RolloutLook& look) {
 Duration Rollout::wait_for_old_side(Reason fault, const RolloutLook& look) const {
   if (!plan_.has_old_tasks || fault == Reason::kHangs) return {};
   if (fault == Reason::kWorse) {
-    // Other symptoms, and verdicts during a trial, take so long to establish that they need no extra wait.
+    // Wait only if the symptom is errors, which are detected quickly. Other symptoms, and verdicts during a trial, take
+    // so long to establish that a general outage would have reached the old side by then.
     return symptom_ == Symptom::kErrors && has_served_well_ && !is_in_trial() ? kAccusedOfErrorsFor : Duration{};
   }
   const bool is_spreading = any_sidecar(look, [](const SidecarLook& sidecar) { return sidecar.old_side.failing > 0; });

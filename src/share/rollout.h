@@ -5,9 +5,9 @@
 // The caller loops until the phase is kEnded. If must_set_rule() is true, it sets the new side's share to amount().
 // Otherwise it polls the sidecars about once a second. Either way, it passes their response to on_look().
 //
-// Above 75%, the old side gets too few requests to be a control group, so a bad version cannot be told from a general
-// outage. If failures appear there, the rollout starts a "trial": it returns to 75% until the new side has either
-// proved worse or recovered.
+// Once the new side has over 75%, the old side gets too few requests to be a control group, so a bad version cannot be
+// told from a general outage. If failures appear there, the rollout starts a "trial": it returns to 75% until the new
+// side has either proved worse or recovered.
 //
 // A general outage may also hit the new side first (see outage_watch.h). So a fault is first recorded as an Accusation,
 // and causes a rollback only if the old side does not fail too within a few seconds.
@@ -105,8 +105,8 @@ class Rollout {
     Instant due_at = kNever;
     Instant running_since = kNever;
     bool has_failed = false;
-    bool is_final = false;    // The last completed run began after the hold had ended.
-    bool is_excused = false;  // The last run overlapped an outage, so its result is ignored.
+    bool is_final = false;    // True if the last completed run began after the hold had ended.
+    bool is_excused = false;  // True if the last run overlapped an outage, so its result is ignored.
   };
   struct Accusation {
     Reason fault;
@@ -158,7 +158,7 @@ class Rollout {
   Check check_;
   OutageWatch outage_;
   std::optional<Accusation> accusation_;
-  bool has_served_well_ = false;  // The new side has had a sample with requests and without failures.
+  bool has_served_well_ = false;  // True if the new side has had a sample with requests and without failures.
 };
 
 }  // namespace shoal::share

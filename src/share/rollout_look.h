@@ -34,8 +34,8 @@ struct SidecarLook {
 };
 
 struct RolloutLook {
-  bool is_replaced = false;  // Another command has changed the traffic split since the rollout set it.
-  bool is_applied = false;   // All sidecars have applied the rollout's traffic split.
+  bool is_replaced = false;  // True if another command has changed the traffic split since the rollout set it.
+  bool is_applied = false;   // True if all sidecars have applied the rollout's traffic split.
   std::vector<SidecarLook> sidecars;
 };
 

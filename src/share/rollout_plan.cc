@@ -24,8 +24,9 @@ std::uint16_t RolloutRules::amount_at_start() const {
 Result<Rule> RolloutRules::with_amount(std::uint16_t amount) const {
   Rule change;
   change.shares.push_back({share_.tag, share_.value, amount});
-  // `moves_clients` forces sticky clients off the versions at 0%. Keep the flag if an earlier rollback set it. Clear it
-  // at 100%, where it would also force clients off the old version.
+  // `moves_clients` forces sticky clients off every version that gets no share. A rollback (amount 0) normally sets the
+  // flag. Other steps keep it, for the sake of a version that was rolled back earlier. The step to 100% clears it,
+  // because the old version then has no share either, and should keep its sticky clients.
   change.moves_clients = amount == 0 ? !keeps_clients_ : base_.moves_clients && amount < kWhole;
   Rule rule = base_;
   if (std::string wrong = apply_change(rule, change, facts_); !wrong.empty()) return Error{1, std::move(wrong)};

@@ -18,7 +18,8 @@ namespace shoal::share {
 
 struct RolloutPlan {
   std::vector<std::uint16_t> steps;  // Lists each step's amount, in ascending order. It must not be empty.
-  // The default outlasts the minute for which slow responses are put down to a cold start.
+  // Each step is watched for at least this long. Slow responses are tolerated as a cold start for up to a minute, so
+  // the default is longer than that, to catch a version that stays slow.
   Duration hold = 2min;
   Duration timeout = 10min;  // A step lasts at least `hold`, and times out after `hold` plus this time.
   // The new version must receive this many requests in each step, because a smaller sample may look good by chance.
@@ -27,7 +28,7 @@ struct RolloutPlan {
   Limits limits{};
   bool has_check = false;
   Counts earlier{};       // These are the old version's counts from just before the rollout.
-  bool is_rerun = false;  // The new version already has 100%.
+  bool is_rerun = false;  // True if the new version already had 100% when the command started.
   bool has_old_tasks = true;
 };
 
@@ -53,7 +54,9 @@ class RolloutRules {
   [[nodiscard]] bool follow(const Rule& own, const Rule& theirs);
 
  private:
-  Rule base_;  // Keeps the old version's 100% entry, which the last step removes, so that a rollback can restore it.
+  // Each step's rule is derived from this rule, not from the previous step's. The step to 100% drops the old version
+  // from the rule, and a rollback must be able to restore it.
+  Rule base_;
   Share share_;
   bool keeps_clients_;
   RuleFacts facts_;

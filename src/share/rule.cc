@@ -127,8 +127,8 @@ std::string parse_tag(std::string_view text, Share& out) {
   if (text.find_first_of(kWhiteSpace) != std::string_view::npos || plain_text(text) != text) {
     return quoted(text) + " has a space or a control character; use a tag without";
   }
-  // Users may expect wildcards to work, because --tag accepts them. Here "version=v2* 0%" would match no task, so the
-  // new tasks would get requests.
+  // Reject wildcards, which users may try because --tag accepts them. Taken literally, "version=v2* 0%" would match no
+  // task, so the tasks that the user meant to exclude would get requests.
   if (text.find('*') != std::string_view::npos) return quoted(text) + " is a pattern; a share needs the exact value";
   if (!out.tag.assign(text.substr(0, equals)) || !out.value.assign(text.substr(equals + 1))) {
     return quoted(text) + " is too long; in a rule a tag's name has at most 63 bytes, and its value 127";
@@ -169,7 +169,8 @@ std::string change_rule(Rule& rule, const Rule& change) {
     rule.shares.push_back(share);
   }
   rule.moves_clients = change.moves_clients;
-  // Report an error instead of silently giving less to a version for which the user has just requested 100%.
+  // A 100% share gets only what the other shares leave, so next to a 5% share it would get 95%. A user who has just
+  // requested 100% would not expect that, so report an error.
   if (has_new_whole && kept + sum_of_parts(change) > 0) {
     return "the shares add up to more than 100% (" + to_text(rule) + "); set the others to 0%";
   }

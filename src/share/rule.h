@@ -38,7 +38,7 @@ struct Share {
 /// A Side identifies a group of tasks. It is an index into Rule::shares, or kOthers for tasks that match no share.
 using Side = std::uint8_t;
 inline constexpr Side kOthers = kSharesMax;
-/// This side holds the tasks that do not yet know the value of a tag that decides their side. Its share is 0%.
+/// A task is on this side, whose share is 0%, while it is still fetching the value of a tag that the rule selects by.
 inline constexpr Side kUndecided = kOthers + 1;
 inline constexpr std::size_t kSidesMax = kUndecided + 1;
 [[nodiscard]] constexpr std::uint8_t side_bit(Side side) { return static_cast<std::uint8_t>(1U << side); }

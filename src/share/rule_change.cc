@@ -5,8 +5,10 @@
 namespace shoal::share {
 namespace {
 
-/// If `change` lowers the version that has 100%, gives the 100% share back to `previous`, the version that had it
-/// before. Returns true if `rule` was changed.
+/// Prepares `rule` for a `change` that reduces a version's share from 100%, so that the freed requests go to
+/// `previous`, the version that had 100% before. In a rule, 100% means "all remaining requests". For example, if
+/// `change` is "v2 90%", this turns "v2 100%" into "v1 100%", which leaves v1 with 10% once `change` is applied.
+/// Returns true if `rule` was modified.
 bool restore_previous(Rule& rule, const Rule& change, const Share& previous) {
   const Share* const whole = rule.whole();
   if (whole == nullptr || change.find(*whole) == nullptr || change.wanted(kOthers) == 0) return false;

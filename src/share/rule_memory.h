@@ -1,8 +1,10 @@
 // RuleMemory records which versions of a service existed when a traffic-splitting rule was set. It is kept apart from
 // the rule's text, which older shoal members must still be able to parse.
 //
-// For example, v1 and v2 are running, and the operator sets `version=v2 100%`. The memory then lists v1, so v1 stays
-// idle however its tasks restart. A v3 that is deployed later is not listed, so it may take over as v2's tasks stop.
+// For example, v1 and v2 are running, and the operator sets `version=v2 100%`. If v2's tasks stop, shoal must tell a
+// leftover version from a new release that replaces v2. The memory lists v1, so v1 counts as a leftover even if its
+// tasks have restarted since. A v3 that is deployed later is not listed, so it counts as a new release and may take
+// over.
 //
 // The first sidecars to receive a rule create its memory. From then on, the memory is sent along with the rule.
 #pragma once
@@ -23,7 +25,8 @@ using VersionId = std::uint32_t;
 [[nodiscard]] VersionId version_id(std::string_view tag, std::string_view value);
 
 struct RuleMemory {
-  /// This many ids fit into one gossip query along with the longest rule. If `seen` is full, no version counts as new.
+  /// This many ids fit into one gossip query along with the longest rule. A full `seen` list may have dropped some
+  /// versions, so is_new() then returns false for every version.
   static constexpr std::size_t kSeenMax = 9;
 
   // Lists, in sorted order, the versions that existed but are not named in the rule.

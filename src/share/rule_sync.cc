@@ -120,8 +120,8 @@ void RuleSync::end_exchange(Instant now, std::size_t index, bool is_equal) {
     return;
   }
   if (is_equal && !peer.digest.empty()) awaits_until_ = kNever;
-  // Schedule a retry even after a successful exchange. The retry is cancelled when the sidecar publishes a matching
-  // digest. If it never does, it may have lost its rules again.
+  // Schedule another exchange even after a success, in case the peer loses its rules again. Normally the peer soon
+  // publishes a digest (a hash of its rules) that matches ours, which cancels that exchange.
   const Duration wait = peer.retry.take();
   peer.due = peer.digest == digest_ ? kNever : now + rng_.jittered(wait) + rng_.below(pace());
 }

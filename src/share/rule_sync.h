@@ -90,7 +90,8 @@ class RuleSync {
   struct Peer {
     std::string node;
     DigestText digest;
-    bool is_task = false;  // The peer is a task that announced a different digest. It is dropped after one exchange.
+    // True if the peer is a task that announced a different digest. Such a peer is dropped after one exchange.
+    bool is_task = false;
     Instant due = kNever;
     DoublingWait retry{kRetryFirst, kRetryMost};
   };

@@ -7,8 +7,9 @@
 //      does not name, tasks whose tags are not known yet, and sides at 0%.
 //   2. If the sidecar prefers its own zone, a side's local servers get the fraction
 //      min(1, 1.4 * number of zones * local weight / total weight) of the side's share. So if every zone's proxies get
-//      the same traffic, no task gets more than 1.4 times its fair load. A lone local server is not raised above half.
-//      Remote servers keep a weight of at least 1, so that HAProxy can retry on them.
+//      the same traffic, no task gets more than 1.4 times its fair load. If a side has only one local server, this
+//      preference raises it to at most half of the side's share. Remote servers keep a weight of at least 1, so that
+//      HAProxy can retry on them.
 //   3. The weights are scaled so that the largest is 256, or lower if integer weights then match the shares better.
 //
 // If only one side gets requests and it is not split by zone, the tasks keep their own weights.
@@ -27,7 +28,7 @@ inline constexpr std::uint16_t kWeightMax = 256;
 /// A Group holds a task's side and zone, which are derived from its tags.
 struct Group {
   Side side = kOthers;
-  bool is_local = false;   // The task is in the sidecar's zone. This is always false if zones are not in use.
+  bool is_local = false;   // True if the task is in the sidecar's zone. This is always false if zones are not in use.
   std::uint32_t zone = 0;  // This is a hash of the zone's name.
   friend bool operator==(const Group&, const Group&) = default;
 };

@@ -50,7 +50,8 @@ class Sidecar final : private Standings {
   /// Records connection `id` as the lifeline of `owner`. Returns the id of the connection that it replaces, or 0.
   std::uint64_t on_lifeline(Instant now, std::uint32_t owner, std::uint64_t id, SidecarOutbox& out);
   void on_lifeline_end(Instant now, std::uint32_t owner, std::uint64_t id, SidecarOutbox& out);
-  /// Call this after passing input to silent_hosts(), which the caller drives separately, with its own deadline.
+  /// The caller passes input to silent_hosts() directly, and runs its timer. Call this afterwards to act on the
+  /// results.
   void on_silent_hosts_changed(Instant now, SidecarOutbox& out);
   void on_deadline(Instant now, SidecarOutbox& out);
   [[nodiscard]] Instant next_deadline() const;

@@ -22,7 +22,8 @@ constexpr Duration kTrafficLasts = 30s;
 // A host that stays silent is probed at most this often. The same limit applies to extra reads of HAProxy's server
 // table.
 constexpr Duration kSlowGapMin = 1s;
-// The gaps grow with the cluster, which limits the cost to 25 probes and 500 table rows a second.
+// In a large cluster, the time between probes of a silent host grows with the number of probed hosts, and the time
+// between table reads with the number of servers. That limits the cost to 25 probes and 500 table rows a second.
 constexpr Duration kSlowGapPerHost = 40ms;
 constexpr Duration kReadGapPerServer = 2ms;
 // An abort is attempted several times, because a HAProxy reload may lose the command.
@@ -261,7 +262,8 @@ bool SilentHosts::may_have_requests(const TaskRecord& record) const {
 
 /// Returns true if every HAProxy has a responsive server on which to retry this task's requests. If all servers are
 /// silent, our own host is probably cut off, and the requests should wait. Hosts reappear one by one after such an
-/// outage, so a recovered server counts only after kAbortAfter, which gives the rest time to recover too.
+/// outage, so a server counts as responsive only once it has been back for kAbortAfter. Otherwise the first host to
+/// return would cause aborts on all the others.
 bool SilentHosts::can_retry_elsewhere(Instant now, const TaskRecord& record) const {
   const auto answers = [&](const Server& server) {
     const TaskRecord* const task = task_of(server, registry_);

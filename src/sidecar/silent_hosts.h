@@ -10,8 +10,8 @@
 // each server is also probed every 400 ms as a routine.
 //
 // A paused process does not look silent, because its kernel still responds. But a worker with a full listen queue drops
-// connects, just like a dead host. So a host whose lifeline responds never counts as silent. If a task has no lifeline,
-// its requests are aborted only if all of HAProxy's connections to it are stuck.
+// connects, just like a dead host. To tell the two apart, a host whose lifeline responds never counts as silent. If a
+// task has no lifeline, its requests are aborted only if all of HAProxy's connections to it are stuck.
 #pragma once
 
 #include <cstddef>
@@ -27,7 +27,7 @@ namespace shoal::sidecar {
 
 class SilentHosts {
  public:
-  // This gap fits more than kProbesMin probes into kSilentAfter.
+  // This is the time between probes of a suspected task. It lets more than kProbesMin probes fit into kSilentAfter.
   static constexpr Duration kProbeGap = 100ms;
   // A task becomes silent only if a probe sent this long after the silence began also fails, so that a network pause of
   // 1 s is tolerated. In `test/bench/run silent`, a dead host gets its last new request after 1.5 s.
@@ -37,8 +37,8 @@ class SilentHosts {
   // This tolerates a link that is down for 1 s and then needs another second for ARP. In `test/bench/run silent`, the
   // slowest retried request takes 3.6 s, compared with 30 s without aborts.
   static constexpr Duration kAbortAfter = 2800ms;
-  // Routine probes must be more frequent than the once-a-second keep-alive to be of use. The limit on servers keeps
-  // them to 50 connects a second.
+  // Routine probes run at this interval, so that they notice a dead host before the once-a-second keep-alive does. They
+  // are used for at most kRoundServersMax servers, which makes 50 connects a second.
   static constexpr Duration kRoundInterval = 400ms;
   static constexpr std::size_t kRoundServersMax = 20;
   static constexpr std::size_t kProbesOpenMax = 128;
@@ -77,8 +77,8 @@ class SilentHosts {
   /// Call this at next_deadline(), and also about once a second. Returns true if Core has new work to do.
   bool on_tick(Instant now, Effects& out);
   [[nodiscard]] Instant next_deadline() const { return next_at_; }
-  /// Returns true if the caller should read the TCP state of its `count` lifelines before on_tick(). Each lifeline
-  /// costs 2 us of CPU per second, and 1,000 of them triple an idle sidecar's CPU use. So a large cluster without
+  /// Returns true if the caller should read the TCP state of its `count` lifelines before on_tick(). Reading costs 2 us
+  /// of CPU per lifeline per second, and 1,000 lifelines triple an idle sidecar's CPU use. So a large cluster without
   /// traffic relies on gossip instead.
   [[nodiscard]] bool reads_lifelines(std::size_t count) const {
     return count <= kRoundServersMax || next_at_ != kNever;

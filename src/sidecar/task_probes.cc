@@ -53,8 +53,9 @@ void TaskProbes::on_result(Instant now, Connects::Asker asker, ConnectResult res
     } else if (result == ConnectResult::kRefused) {
       if (record.peer.worker == announce::WorkerKind::kChild) endpoints.doubt(now, index, Endpoints::Doubt::kCertain);
     } else if (endpoints[index].is_withheld(now)) {
-      // The gossip port timed out, so a firewall may be blocking the task's confirmation of its address. Stop keeping
-      // the server out of rotation for lack of that confirmation.
+      // The server is being kept out of rotation until its task confirms the address over gossip. But the gossip port
+      // is unreachable, perhaps behind a firewall, so that may never happen. End the wait by moving its deadline to
+      // now.
       endpoints.withhold(index, now);
     }
   });

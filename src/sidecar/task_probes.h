@@ -21,7 +21,8 @@ class TaskProbes {
   /// refused) or is only unreachable. Does nothing if the result would not affect its server.
   void probe_gossip_port(Instant now, const TaskRecord& record);
 
-  // These three handle the connections that this class has requested, which have the kind Connect::Before::kComing.
+  // These three methods handle the test connections that this class has requested. waits() returns true if the result
+  // of `connect` is still needed.
   [[nodiscard]] static bool is_to_gossip_port(Connects::Asker asker) { return asker.proxy != 0; }
   [[nodiscard]] bool waits(Instant now, const Connect& connect, Connects::Asker asker) const;
   void on_result(Instant now, Connects::Asker asker, ConnectResult result);

@@ -119,8 +119,8 @@ announce::Standing task_status(const Shared& shared, std::span<const HaproxyInst
   const bool departs = record.departs();
   const auto was_up = [](const HaproxyInstance& proxy) { return proxy.session().was_up(); };
   result.in_rotation = is_current && is_ours && !departs && result.proxies_up > 0;
-  // If no HAProxy is connected, the server counts as drained only if we have been connected to each of them before.
-  // Otherwise a stopping HAProxy that we never saw might still be sending it requests.
+  // Start from "drained", which any HAProxy can veto below. The exception is when no HAProxy is connected and at least
+  // one never has been. That HAProxy may be shutting down, with its socket closed but requests still in flight.
   result.out = result.drained = result.proxies_up > 0 || std::all_of(proxies.begin(), proxies.end(), was_up);
   for (const HaproxyInstance& proxy : proxies)
     proxy.status().add_to_status(result, record, is_ours ? name.view() : std::string_view(), is_current);

@@ -12,7 +12,7 @@ constexpr std::size_t kVersionsMax = 64;
 
 struct UnnamedVersion {
   std::string_view value;  // This is the value of the version tag. It is empty for tasks that lack the tag.
-  bool is_new = false;     // This version first appeared after the backend's traffic-splitting rule was set.
+  bool is_new = false;     // True if this version first appeared after the backend's traffic-splitting rule was set.
   std::uint32_t tasks = 0;
 };
 

@@ -9,14 +9,14 @@
 
 namespace shoal::sidecar {
 
-/// Returns the version that had 100% before the current version, which is where a rollback should send the requests.
-/// Returns nullopt if that version is unknown. Also returns nullopt if fewer than two unnamed versions are running,
-/// because there is then nothing to choose.
+/// Returns the version that had 100% before the current version, so that a rollback can name it in the rule. Returns
+/// nullopt if that version is unknown. Also returns nullopt if fewer than two unnamed versions are running, because a
+/// sole unnamed version gets the remaining requests anyway.
 [[nodiscard]] std::optional<share::Share> previous_version(const Core& core, const BackendRule& rule);
 
 /// Returns the rule without the shares that have expired ("lapsed") because their tasks are gone. An expired share
-/// below 100% becomes 0%. An expired 100% share is removed, unless an older idle version would then get requests
-/// alongside the newly deployed version. In that case the new version inherits the 100%.
+/// below 100% becomes 0%. An expired 100% share is normally removed, so that all unnamed versions get requests. But if
+/// both an old idle v1 and a newly deployed v3 are running, v3 inherits the 100%, so that v1 stays idle.
 [[nodiscard]] share::Rule without_lapsed_share(const Core& core, const BackendRule& rule);
 
 }  // namespace shoal::sidecar

@@ -35,8 +35,8 @@ struct FileState {
 
 class UnseenLoads {
  public:
-  /// A server is still tracked for this long after it has left the file. HAProxy loads 10,000 servers in this time on a
-  /// busy machine.
+  /// A server is still tracked for this long after it has left the file, because a starting HAProxy may have read the
+  /// earlier file. This is the time that HAProxy takes to load 10,000 servers on a busy machine.
   static constexpr Duration kLoadTakes = 2s;
   /// Each stage of a reload blocks drains for at most this long, so that a stuck reload (on a stalled disk, for
   /// example) does not block the drains of all services.

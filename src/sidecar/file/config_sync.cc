@@ -60,8 +60,8 @@ void ConfigSync::on_template_read(Instant now, const Result<std::string>& text) 
     disk_retry_.reset();
     due_ = std::min(due_, now);
     const auto bare = [this](const auto& source) { return source.render({}, options_.server_options).text; };
-    // Accept a template that is equivalent to the last good template at once. Otherwise the same failure would be
-    // retried under two separate back-offs.
+    // If the new template renders the same text as the last good one, accept it without a check. Otherwise, if HAProxy
+    // rejects that text, it would be retried twice as often, because each of the two templates has its own back-off.
     if (last_good_ && bare(*last_good_) == bare(*candidate_)) accept_candidate();
     return;
   }

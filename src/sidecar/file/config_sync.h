@@ -113,10 +113,10 @@ class ConfigSync {
 
   std::optional<haproxy::ConfigTemplate> last_good_;
   std::optional<haproxy::ConfigTemplate> candidate_;
-  std::uint64_t template_hash_ = 0;     // This is the hash of the template on disk, or 0 if that is unusable.
-  std::string template_error_;          // Explains why the template on disk could not be read or parsed.
-  bool is_fallback_ = false;            // A faulty template was reported, and no template has been accepted since.
-  bool was_candidate_refused_ = false;  // HAProxy rejected the candidate in the last attempt.
+  std::uint64_t template_hash_ = 0;  // This is the hash of the template on disk, or 0 if that is unusable.
+  std::string template_error_;       // Explains why the template on disk could not be read or parsed.
+  bool is_fallback_ = false;         // True if a faulty template was reported, and no template has been accepted since.
+  bool was_candidate_refused_ = false;  // True if HAProxy rejected the candidate in the last attempt.
   RetryState candidate_retry_, last_good_retry_, disk_retry_;
 
   std::uint64_t file_hash_ = 0;  // The hash is 0 if the file does not exist.

@@ -54,7 +54,8 @@ std::optional<FileServer> line_of(Instant now, const Core& core, const Server& s
   }
   const TaskRecord* const task = task_of(server, core.registry());
   FileServer line{server.backend, server.name, state.address, state.weight, state.is_closed()};
-  // Write the task's normal weight, so that the server has it when the operator ends the maintenance.
+  // If an operator has set the state by hand on HAProxy's socket, write the task's normal weight, so that the server
+  // gets requests again when the operator re-enables it.
   if (state.has_mark() && task != nullptr) line.weight = task->announcement->weight;
   line.speaks_http2 = server.speaks_http2 || (task == nullptr && present != nullptr && present->speaks_http2);
   return line;

@@ -32,7 +32,7 @@ class FailureReports {
     // Counts timer ticks since the task's last response. Unlike elapsed time, ticks do not add up while the sidecar is
     // paused.
     std::uint8_t rounds;
-    bool was_never_away;  // The task's lifeline has been open the whole time.
+    bool was_never_away;  // True if the task's lifeline has been open the whole time.
   };
   void dispute(Instant now, std::uint32_t index, Dispute begun);
   void fail(Instant now, std::uint32_t index);

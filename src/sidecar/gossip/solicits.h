@@ -2,10 +2,10 @@
 // and every `solicit_interval` for as long as is_known_well() is false.
 //
 // Solicits also guard against forged announcements. The first announcement after a task starts stays unconfirmed (see
-// registry.h) until the member responds to a solicit sent to its gossip address. That takes only one round trip, so no
-// work on the server begins before then. A shoal member must echo our nonce; from any other member, any response will
+// registry.h) until the member responds to a solicit sent to its gossip address. No work on the server begins before
+// then, which costs only one round trip. A shoal member must echo our nonce; from any other member, any response will
 // do. A stock serf agent may never respond. It is trusted once it has stayed alive for `quiet_peer_after`, because
-// gossip's own probes check the same name and address.
+// gossip would have declared it failed if no member of that name answered at that address.
 //
 // Finally, a task is solicited when it must prove that it still owns its address (see Endpoints), even if gossip
 // reports it as failed or it is known only from the state file. These solicits time out sooner.
@@ -58,7 +58,7 @@ class Solicits final {
     Instant first_try{};
     std::uint64_t nonce = 0;
     std::uint32_t tries = 0;
-    bool is_brief = false;  // The solicit only checks who owns an address, and uses the shorter timeouts.
+    bool is_brief = false;  // True if the solicit only checks who owns an address, and uses the shorter timeouts.
     Instant next_try{};
   };
 

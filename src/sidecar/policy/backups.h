@@ -1,5 +1,5 @@
-// BackupOrder decides which backup server (task.backup) gets requests. Backups serve only while no active server can,
-// and then only the first by name serves. This is step 6 of decide.h.
+// BackupOrder decides which backup server (a task with the setting task.backup) gets requests. Backups serve only while
+// no active server can, and then only the backup whose name sorts first. This is step 6 of decide.h.
 //
 // HAProxy's `backup` keyword does most of the work. This class covers three gaps:
 //
@@ -25,9 +25,9 @@ namespace shoal::sidecar {
 /// A Turn is the result for one server.
 struct Turn {
   std::uint16_t number = 0;  // Backups are numbered from 1. An active server has 0.
-  bool is_idle = false;      // The server is a backup, and other servers get the requests.
+  bool is_idle = false;      // True if the server is a backup, and other servers get the requests.
   bool has_weight = true;    // If false, the server needs weight 0, or it would get requests meant for another server.
-  bool must_wait = false;    // A server of higher priority has to be enabled first.
+  bool must_wait = false;    // True if a server of higher priority has to be enabled first.
 };
 
 class BackupOrder {

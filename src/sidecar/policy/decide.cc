@@ -138,8 +138,9 @@ class RolePlan {
         has_shares_(role == ServerRole::kActive && policy.rule != nullptr),
         ejects_(role == ServerRole::kActive && policy.ejects),
         floor_percent_(role == ServerRole::kActive || policy.backups.uses_all ? policy.floor_percent : 0) {
-    // Rolled-back servers are barred as soon as a backup seems to work, even if that backup is not fully healthy. Such
-    // a backup must then be allowed to take over from failing active servers, or nothing could replace them.
+    // A backup normally takes over from failing active servers only if it is fully healthy. After a rollback, it is
+    // enough that the backup seems to work. Such a backup already causes the rolled-back servers to be barred, so if it
+    // could not take over either, the failing servers would have no replacement.
     const bool must_relieve = role == ServerRole::kBackup && policy.rolled_back != 0;
     // While a hand-written server in haproxy.cfg serves, a backup in a `server-template` slot never gets a weight.
     // Count the backups as serving, so that failing active servers do not wait for them forever.
@@ -184,8 +185,9 @@ class RolePlan {
     }
   }
 
-  /// Visits the servers, best tier first. Within the first tier, the unready servers of a canary version come last.
-  /// Otherwise, when all tasks fail, they could be kept to meet the floor and get more than their share.
+  /// Visits the servers, best tier first, which is the order in which they are picked to meet the floor. Within the
+  /// first tier, the unready servers of a canary (a side with less than 50%) come last. Otherwise, when all tasks fail,
+  /// the floor might keep only the servers of a 5% canary, which would then get all requests.
   template <typename Visit>
   void each_by_tier(Visit&& visit) {
     for (const Tier tier : kTiersInOrder) {
@@ -228,8 +230,9 @@ class RolePlan {
     if (best && policy_.knows_all_sides) active_tier_ = best->second;
   }
 
-  /// Returns true if the server needs no standby server to replace it. A server whose probe is pending is assumed to be
-  /// fine, unless that assumption would keep a failing server in rotation.
+  /// Returns true if the server needs no standby server to replace it. A suspect server whose test connection is
+  /// pending is normally assumed to be fine. If other servers are failing, it may be replaced anyway, because one of
+  /// them would otherwise have to stay in rotation to meet the floor.
   [[nodiscard]] bool is_untroubled(const Candidate& server, Rank rank) const {
     const bool still_answers = rank <= Rank::kUnprobed && server.can_serve() && !needs_peers(server);
     if (policy_.outage == OutagePhase::kRecovery && still_answers) return true;
@@ -291,8 +294,9 @@ class RolePlan {
   /// Returns how many better servers must stay before a server of this rank can be taken out.
   [[nodiscard]] std::uint32_t enough_for(Rank rank) const {
     if (rank == Rank::kUseless && has_working_) return 1;
-    // For a server that is known to be failing, use a floor computed without the unreachable servers. The full floor is
-    // for servers that we have only lost contact with, in case the sidecar itself is cut off.
+    // Unreachable servers count toward the full floor, in case they are fine and the sidecar itself is cut off. That is
+    // no reason to keep a server that is known to be failing, so for these ranks use the lower floor that is computed
+    // from the reachable servers alone.
     if (rank == Rank::kUnready || (rank >= Rank::kOutlier && rank <= Rank::kUseless)) return least_of_living_;
     return rank >= Rank::kSilent ? summary_.least - std::min(summary_.least - 1, spare_standby_) : summary_.least;
   }
@@ -315,7 +319,8 @@ class RolePlan {
       if (is_needless_risk(server, relief)) return release(server, out);
       const bool is_ejected = is_ejection(server, rank);
       const bool awaits_probe = rank == Rank::kUnprobed && (tier_of(server) <= active_tier_ || !needs_no_standby_);
-      // Keep either all unproven servers or none, because any of their tasks may still respond.
+      // Keep either all unproven servers or none, because we cannot tell which of their tasks are alive. So compare
+      // `enough` with the healthy servers only, not counting the unproven servers that were already kept.
       const bool is_unproven = rank == Rank::kUnproven;
       const bool is_needed = awaits_probe || (is_unproven ? summary_.healthy : summary_.staying) < enough;
       const bool is_relieved = yields ? relief == Relief::kServing || has_sound_server_
@@ -364,9 +369,9 @@ class RolePlan {
     prefers_zone_ = local_with_errors == 0 || 2 * local_with_errors < local;
   }
 
-  /// Returns the side and zone under which the server's weight is computed. A guest counts as part of the lead side. A
-  /// failing server does too if its own side has the larger share, so that it does not get more requests than the
-  /// working servers.
+  /// Returns the side and zone under which the server's weight is computed. A guest counts as part of the lead side
+  /// (see choose_lead_side()). So does a failing server whose side has a larger share than the lead side. For example,
+  /// if all of v1 (95%) fails and v2 (5%) works, the v1 servers join v2's side instead of keeping 95%.
   [[nodiscard]] share::Group group_of(const Candidate& server, const Decision& out) const {
     share::Group group = server.group;
     group.is_local = group.is_local && prefers_zone_;
@@ -424,7 +429,7 @@ class RolePlan {
   BackendSummary summary_;
   Relief offer_ = Relief::kNone;
   unsigned ranks_ = 0;                // Has a bit for each Rank that some server has.
-  Tier active_tier_ = Tier::kChosen;  // Servers of later tiers are on standby.
+  Tier active_tier_ = Tier::kChosen;  // This is the tier that gets the requests. Servers of later tiers are on standby.
   Tier last_tier_ = Tier::kChosen;    // This is the last tier with a server that could help meet the floor.
   std::uint32_t least_of_living_ = 1;
   std::uint32_t serving_ = 0;  // Counts the staying servers that HAProxy shows in rotation.
@@ -435,7 +440,7 @@ class RolePlan {
   bool has_serving_ = false;
   bool has_serving_stray_ = false;
   bool needs_no_standby_ = false;
-  bool has_sound_server_ = false;  // A healthy or unproven server of any tier is in rotation.
+  bool has_sound_server_ = false;  // True if a healthy or unproven server of any tier is in rotation.
   bool is_frozen_ = false;
   bool prefers_zone_ = true;
   std::optional<share::Side> lead_side_;

@@ -128,12 +128,14 @@ struct Candidate {
   Position position = Position::kClosed;
   Expiry expiry = Expiry::kNone;
   Cause cause = Cause::kNone;
-  bool is_verified = false;  // The server has accepted a test connection.
-  // The task has responded since the most recent failure of any task, which shows that the sidecar is not cut off.
+  bool is_verified = false;  // True if the server has accepted a test connection.
+  // True if the task has responded since the most recent failure of any task, which shows that the sidecar is not cut
+  // off.
   bool is_fresh = false;
-  // The server is left out when the floor is computed, because it has been replaced or has never served.
+  // True if the server is left out when the floor is computed, because it has been replaced or has never served.
   bool is_uncounted = false;
-  /// Sticky clients can still reach the server, even if it gets no new clients. This matters only if is_suspect().
+  /// True if sticky clients can still reach the server, even if it gets no new clients. This matters only if
+  /// is_suspect().
   bool takes_bound_clients = false;
   share::Group group{};
   // The task announced this weight. It is 0 if the server has no valid task. Such a server can be left as it is or
@@ -207,13 +209,13 @@ struct Decision {
   Standby standby = Standby::kNo;
   Cause cause = Cause::kNone;
   bool may_open = false;     // If the goal is kDrain, this allows adding the server or ending its maintenance.
-  bool stands_in = false;    // This standby server serves in place of a failing server.
-  bool is_deferred = false;  // The server keeps its current weight until a later call.
+  bool stands_in = false;    // True if this standby server serves in place of a failing server.
+  bool is_deferred = false;  // True if the server keeps its current weight until a later call.
   std::uint16_t weight = 0;
   // The remaining fields are for backup servers (see backups.h).
   std::uint16_t backup_number = 0;  // Backups are numbered from 1. Other servers have 0.
-  bool is_idle_backup = false;      // This backup gets no requests, because other servers take them.
-  bool awaits_turn = false;         // This backup must not be enabled until the servers of higher priority are.
+  bool is_idle_backup = false;      // True if this backup gets no requests, because other servers take them.
+  bool awaits_turn = false;         // True if this backup must not be enabled until the servers of higher priority are.
 
   /// Returns true if the server stays in rotation although it is suspect.
   [[nodiscard]] bool is_kept() const { return hold == Hold::kWaiting || hold == Hold::kHeld; }
@@ -233,14 +235,14 @@ struct Listing {
 
   std::uint32_t line = kLast;  // This is the server's position in HAProxy's server list.
   bool is_slot = false;
-  bool is_up = false;        // The server is neither in maintenance nor marked down. Its weight may be 0.
-  bool is_expected = false;  // The server should enter rotation soon, so backups wait for it.
-  bool is_new = false;       // Neither the current HAProxy process nor the previous one has enabled the server.
+  bool is_up = false;        // True if the server is neither in maintenance nor marked down. Its weight may be 0.
+  bool is_expected = false;  // True if the server should enter rotation soon, so backups wait for it.
+  bool is_new = false;       // True if neither the current HAProxy process nor the previous one has enabled the server.
 };
 
 struct Backups {
   std::size_t count = 0;                // The last `count` servers passed to decide() are backups, in priority order.
-  bool uses_all = false;                // The backend has `option allbackups`.
+  bool uses_all = false;                // True if the backend has `option allbackups`.
   std::span<const Listing> listings{};  // If there are backups, this has an entry for every server.
 };
 
@@ -260,12 +262,13 @@ struct BackendPolicy {
   // Bit i is set if the rule's i-th version is at 0% because the operator rolled it back.
   std::uint8_t rolled_back = 0;
   bool ejects = false;
-  bool is_atomic = false;  // All changes take effect at once, as when HAProxy reloads a generated file.
+  bool is_atomic = false;  // True if all changes take effect at once, as when HAProxy reloads a generated file.
   // This is false at startup, when a version may have servers that are not discovered yet.
   bool knows_all_sides = true;
-  bool awaits_rules = false;  // The sidecar is still fetching the rules, so it enables no server and changes no weight.
+  // True if the sidecar is still fetching the rules, so it enables no server and changes no weight.
+  bool awaits_rules = false;
 
-  // A hand-written `server` in haproxy.cfg is serving, and takes priority over all backups.
+  // True if a hand-written `server` in haproxy.cfg is serving, and takes priority over all backups.
   bool has_static_server = false;
   OutagePhase outage = OutagePhase::kNone;
   Backups backups{};
@@ -280,7 +283,8 @@ struct BackendSummary {
   std::uint32_t staying = 0;  // Counts the healthy servers plus those kept to meet the floor.
   // Has a bit for each version (share::Side) with a server that stays in rotation or on standby.
   std::uint8_t sides = 0;
-  // Contact with some task is lost, so a standby server may stand in only if it `is_fresh`.
+  // True if contact with some task is lost. The sidecar itself may then be cut off, so only a standby server with
+  // `is_fresh` may replace a failing server.
   bool has_lost_server = false;
 };
 

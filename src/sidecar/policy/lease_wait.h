@@ -2,8 +2,8 @@
 //
 // If a task's address may have passed to another program, its server stays out of rotation until the task proves that
 // it is alive by renewing its lease. That can take many minutes, but ending the wait early risks sending requests to
-// the wrong service. So the wait ends early only if this server would get requests, and the backend has fewer usable
-// servers than its "floor" (the percentage in haproxy.removal_floor).
+// the wrong service. So the wait ends early only if this server would get requests (unlike an idle backup, for
+// example), and the backend has fewer usable servers than its "floor" (the percentage in haproxy.removal_floor).
 #pragma once
 
 #include <array>

@@ -12,8 +12,9 @@ using haproxy::Totals;
 // A counter's increase per reading is capped at this value, so that sums of increases fit into 32 bits.
 constexpr std::uint64_t kGrowthMax = 1 << 24;
 constexpr std::uint64_t kAverageWindow = 512;  // This is HAProxy's TIME_STATS_SAMPLES.
-// TCP connections on which the server sends nothing count as aborts only after a run of this many, because health
-// checks from upstream load balancers look the same. A server that has never sent a byte gets no such allowance.
+// A TCP connection on which the server sends nothing suggests a hang. But a health check from an upstream load balancer
+// also connects and closes without data. So such connections count as aborts only after this many in a row, or from the
+// first if the server has never sent a byte.
 constexpr std::uint32_t kMuteConnectionsMin = 8;
 // If the server has sent data again after a run of empty connections, tolerate a run this many times as long, up to 64.
 constexpr std::uint32_t kMuteRunFactor = 4;

@@ -61,8 +61,8 @@ class Ledger {
   std::uint32_t bound_ = 0;     // Counts the open attempts from sticky clients.
   std::uint32_t headless_ = 0;  // Counts the open attempts without final response headers.
   std::uint32_t tunnels_ = 0;   // Estimates how many of `headless_` are upgraded connections, such as WebSockets.
-  // This many of `headless_` may already have failed. The counters cannot confirm that while other responses are still
-  // being sent.
+  // This many of `headless_` may in fact have failed already. The counters show how many attempts are open but not
+  // which, so an attempt that is still sending its response body can be mistaken for one that awaits its headers.
   std::uint32_t maybe_broken_ = 0;
   Tally early_;                 // Holds bad outcomes that HAProxy counted while their attempts were still open.
   std::uint32_t mute_ = 0;      // Counts the connections that have ended since the server last sent a byte.

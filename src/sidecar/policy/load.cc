@@ -7,8 +7,8 @@
 namespace shoal::sidecar {
 namespace {
 
-// The baseline is a decaying sum of the backend's normal traffic. Keeping 90% of it every 2 s makes it cover about 20
-// s.
+// The baseline is a decaying sum of the backend's normal traffic.
+// Keeping 90% of it every 2 s makes it cover about 20 s.
 constexpr Duration kShiftEvery = 2s;
 constexpr double kKeptAtShift = 0.9;
 // Worse traffic enters the baseline after this long. Much sooner, an overload would pass for normal. Without a limit, a
@@ -17,13 +17,13 @@ constexpr Duration kWorseBecomesUsual = 5min;
 // A baseline without failures is treated as having at least this many requests, so that new failures are significant
 // even in a quiet backend.
 constexpr double kSpotlessRequests = 500;
-// A decaying count below this value is treated as zero. A server's count of one request falls this low in one or two
-// seconds.
+// A decaying count below this value is treated as zero. A count of one request falls this low in 1 to 2 s.
 constexpr double kRecent = 0.3;
 // It takes this many waiting requests to make a queue, because one or two may just be long requests.
 constexpr double kQueuedMin = 3;
-// The requests in flight must exceed their usual number by this many standard deviations. With the chaos test's mix of
-// requests, this and keeping isolated slow periods in the baseline cut false overloads from 392 to 24 in 1,000.
+// To count as a queue, the requests in flight must exceed their usual number by this many standard deviations. With the
+// chaos test's mix of requests, this threshold and the `stays_slow` condition below together cut false overloads from
+// 392 to 24 in 1,000.
 constexpr double kDeviationsByChance = 4;
 
 bool fails_more(const TrafficSums& sums, const TrafficSums& usual) {
@@ -81,9 +81,9 @@ void GroupLoad::add(const ServerTraffic& server) {
   const double limit_ms = 2 * usual_.response_ms() + static_cast<double>(to_ms(limits_.delay));
   // To tell a queue from one long request, require both a sustained delay and many requests in flight.
   const bool is_delayed = latest.mean_ms() > limit_ms / 2 && server.last().mean_ms > limit_ms;
-  // With low traffic and some long requests, the number in flight varies widely by chance, so raise the threshold to
-  // `by_chance`. Do that only while some requests are still quick. If all are slow, the higher threshold would hide a
-  // full but short queue.
+  // With low traffic and some long requests, up to `by_chance` requests can be in flight without any queue. Require
+  // that many only while some requests are still quick. If all are slow, there probably is a queue, and a server with a
+  // small queue limit might never reach `by_chance`.
   const double usual_in_flight = latest.requests * usual_.response_ms() / 1000;
   const double by_chance = usual_in_flight + kDeviationsByChance * std::sqrt(usual_in_flight);
   const bool has_quick_ones = server.quickest_ms() <= limit_ms / 2;

@@ -68,14 +68,16 @@ struct Options {
   EjectOptions eject;
   Method method = Method::kAuto;
   std::vector<BackendMethod> backend_methods;
-  bool needs_default_pool = false;  // The user set haproxy.backend, so that backend must exist in HAProxy.
-  // A server gets no requests until HAProxy's health check passes (haproxy.verify = "check").
+  bool needs_default_pool = false;  // True if the user set haproxy.backend, so that backend must exist in HAProxy.
+  // True if a server gets no requests until HAProxy's health check passes (haproxy.verify = "check").
   bool check_first = false;
-  bool has_keys = false;     // Servers are also discovered from etcd keys (see Core::on_key).
-  bool dry_run = false;      // The sidecar only reads from HAProxy, and reports the commands that it would have sent.
-  bool reads_only = false;   // The sidecar only reads from HAProxy, which gets its servers from the configuration file.
-  bool writes_file = false;  // haproxy.config_file is set.
-  bool meters_backends = false;  // metrics.cloudwatch_namespace is set.
+  bool has_keys = false;  // True if servers are also discovered from etcd keys (see Core::on_key).
+  // True if the sidecar only reads from HAProxy, and reports the commands that it would have sent.
+  bool dry_run = false;
+  // True if the sidecar only reads from HAProxy, which gets its servers from the configuration file.
+  bool reads_only = false;
+  bool writes_file = false;      // True if haproxy.config_file is set.
+  bool meters_backends = false;  // True if metrics.cloudwatch_namespace is set.
   // The sidecar may take over existing servers whose names match these patterns (haproxy.adopt).
   std::vector<NamePattern> adopt;
   // HAProxy's whole server table is re-read this often. For 1,000 servers, that costs the sidecar 2.7 ms of CPU and

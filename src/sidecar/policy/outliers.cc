@@ -20,17 +20,18 @@ constexpr share::Standard kFailingAlone{
 // Clients also abort requests to healthy servers, so the abort rate must exceed the peers' by 50 percentage points.
 constexpr share::Standard kAborted{.seen = {1, 0.5}, .proven = {}, .evidence_in_window = 19, .bad_min = 10};
 constexpr double kAbortsNewRequestsMin = 8;
-// The test for slowness counts polls of HAProxy's counters instead of requests. Over half of the polls must be slow,
-// and the evidence must rule out a true rate of a tenth. By Markov's inequality, up to a tenth of a healthy server's
-// polls can show kSlowdown times the mean response time.
+// The test for slowness counts polls of HAProxy's counters instead of requests. A poll is slow if the server took
+// kSlowdown times as long as its peers. By Markov's inequality, that can happen in up to 10% of a healthy server's
+// polls. So the fraction of slow polls must be significantly above 10% (`proven`), and measure over 50% (`seen`).
 constexpr share::Standard kSlower{.seen = {1, 0.5}, .proven = {1, 0.1}, .evidence_with_history = 14};
 constexpr double kSlowdown = 10;
-// After a slow response, a server counts as having long requests for this long. If that were forgotten quickly, an
-// occasional long request would get another server ejected.
+// A slow response is remembered for this long. If several servers have had one, long requests are normal for the
+// service, so is_slow() does not report a server merely because its requests are overdue.
 constexpr Duration kUnevenFor = 1min;
 // Status reports show a server as slow or aborted for this long, so that the finding does not flicker between polls.
 constexpr Duration kFindingLasts = 10s;
-// If the backend balances by URL, one broken URL fails on only one server. So a server must fail nearly all requests.
+// If the backend balances by URL, all requests for a broken URL hit the same server, through no fault of that server.
+// It then counts as an outlier only if it fails at least this fraction of its requests.
 constexpr double kShareMinByUrl = 0.9;
 // The test for failures restarts after this long, so that old requests do not dilute a new fault.
 constexpr Duration kWindowMax = 5min;
@@ -42,8 +43,7 @@ constexpr Duration kHistoryFadesIn = 10s;
 constexpr double kLatestRequests = 40;
 constexpr double kLatestFailuresMin = 8;
 constexpr double kShareForErrors = 0.2;
-// If at least this fraction of a poll's requests failed, the server counts as failing everything. The value is below 1
-// because some of the requests have only just begun.
+// If at least this fraction of a poll's requests failed, the server counts as failing everything.
 constexpr double kShareForUseless = 0.8;
 
 // A server stalls once it has not responded for one of these times, and for kStallResponseTimes times the usual
@@ -235,7 +235,8 @@ bool OutlierDetector::stalls(Instant now, const ServerTraffic& traffic, const Ba
       stall_.is_worse_than_peers(is_on_trial) || stall_.has_stopped_answering() || (is_on_trial && stall_.looks_hung());
   const bool is_outlier =
       hangs && backend.answering >= backend.waiting && waited >= (is_on_trial ? kStallMinOnTrial : kStallMin);
-  // In TCP mode, long-lived connections count as a stall only if the peers do close their connections.
+  // Only an HTTP server can count as stalled without being worse than its peers. In TCP mode, connections that stay
+  // open on every server are probably just long-lived.
   is_stalled_ = is_outlier || (traffic.is_http() && waited >= kStallMinWithoutPeers && stall_.looks_hung());
   return is_outlier;
 }

@@ -39,8 +39,8 @@ struct BackendSample {
   StallEvidence::Sample requests;
   Duration slow_above = 250ms;
   bool ejects_slow = false;
-  bool hashes_clients = false;  // The backend balances by a hash of the client, so every client is bound.
-  /// The backend balances by URL, so all requests for a broken URL hit the same server.
+  bool hashes_clients = false;  // True if the backend balances by a hash of the client, so every client is bound.
+  /// True if the backend balances by URL, so all requests for a broken URL hit the same server.
   bool hashes_urls = false;
 };
 
@@ -105,8 +105,8 @@ class OutlierDetector {
   std::uint32_t own_ms_ = 0;
   std::uint32_t peers_ms_ = 0;
   Outlier finding_ = Outlier::kNo;
-  // This is true if the last reading proved the server to be failing. The test then starts over, in case the server has
-  // to stay in rotation.
+  // True if the last reading proved the server to be failing. The test then normally starts over, so that a server that
+  // cannot be ejected is judged on fresh requests.
   bool is_proven_ = false;
   bool is_stalled_ = false;
 };
@@ -145,7 +145,8 @@ class Ejection {
   Instant until_ = kNever;
   Instant ended_at_{};
   std::uint32_t level_ = 0;
-  bool is_pardoned_ = false;  // The last ejection was pardoned, so the next ejection does not increment `level_`.
+  // True if the last ejection was pardoned, so the next ejection does not increment `level_`.
+  bool is_pardoned_ = false;
   bool is_lifted_ = false;
 };
 
@@ -174,10 +175,10 @@ struct EjectionState : Ejection, OutlierFacts {
   EjectionPause for_load;  // This pause begins if the other servers did no better while this server was ejected.
   Instant began_at{};
   double harm = 0;  // The server failed this fraction of the whole backend's requests.
-  // This is the server's first ejection and it is for slowness, so a cold start may explain it.
+  // True if this is the server's first ejection and it is for slowness, so a cold start may explain it.
   bool may_be_cold = false;
   bool may_blame_clients = false;
-  // An ejection has been proposed, and the next decision about the backend will accept or reject it.
+  // True if an ejection has been proposed, and the next decision about the backend will accept or reject it.
   bool is_proposed = false;
 };
 

@@ -57,7 +57,8 @@ class RuleCensus {
   share::RuleMemory found_;
   // Has a bit for each 0% share that will count as a rollback if the census finds a task of its version.
   std::uint8_t undecided_ = 0;
-  // The census adds no versions, because a newly deployed version is taking over and must still count as new.
+  // True if the census must add no versions to the memory. This is set if the rule changed while a newly deployed
+  // version was taking over, because listing that version would make it count as an old one.
   bool keeps_seen_ = false;
   bool awaits_late_tasks_ = false;
   std::uint8_t newly_at_zero_ = 0;  // Keeps the initial value of `undecided_` for add_late_tasks().
