@@ -16,18 +16,19 @@ inline constexpr Duration kDeploymentGap = 10min;
 
 class ShareLapse {
  public:
-  /// A share ends this long after a new version has replaced its last task. The delay lets the share survive a restart
-  /// of the whole service: if the share's tasks were merely the first to stop, the new version stops within this time
-  /// too.
+  /// A share ends this long after a new version has replaced its last task. The delay keeps a restart of the whole
+  /// service from looking like a replacement. If the share's tasks merely stopped first, the new version's tasks stop
+  /// during the delay, which cancels the countdown.
   static constexpr Duration kAfterReplacement = 10s;
   /// The caller must call update() at this interval while is_counting() is true.
   static constexpr Duration kUpdateEvery = 1s;
 
   struct Facts {
-    bool is_abandoned = false;  // The share's tasks are gone for good, and tasks that the rule does not name can serve.
-    bool is_partial = false;    // The share is below 100%.
-    bool has_new_version = false;  // Tasks of a new version are running.
-    bool has_successors = false;   // Tasks of a new version serve in place of the share's own tasks.
+    // True if the share's tasks are gone for good, and tasks that the rule does not name can serve.
+    bool is_abandoned = false;
+    bool is_partial = false;       // True if the share is below 100%.
+    bool has_new_version = false;  // True if tasks of a new version are running.
+    bool has_successors = false;   // True if tasks of a new version serve in place of the share's own tasks.
   };
   void update(Instant now, const Facts& facts);
 
@@ -39,9 +40,9 @@ class ShareLapse {
  private:
   Facts last_;
   Instant updated_at_{};
-  // The short delay kAfterReplacement does not apply before this time. The time is set when a new version disappears,
-  // because the whole service may be restarting. If the new version is the first to return, it has not replaced the
-  // share's tasks.
+  // Until this time, a share waits for kDeploymentGap instead of kAfterReplacement before it ends. The time is set when
+  // the new version's tasks disappear, because the whole service may be restarting. Those tasks may come back before
+  // the share's own tasks do, which would look like a replacement.
   Instant restart_until_{};
   Duration abandoned_for_{};
   Duration succeeded_for_{};

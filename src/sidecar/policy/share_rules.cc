@@ -15,9 +15,9 @@ namespace {
 // This is the time constant of the request rate's moving average. A larger value is steadier, but reacts later.
 constexpr double kRateSeconds = 5;
 
-/// Handles the end of a 100% share whose tasks were replaced by tasks of a new version (the successors). If the
-/// successors are fewer than the tasks that they replaced, `next` inherits the shortfall (`vacant`). That allows idle
-/// tasks to help when the successors are overloaded.
+/// Handles the end of a 100% share whose tasks were replaced by tasks of a new version (the successors). If three
+/// successors have replaced five tasks, `next` remembers that two tasks are missing (`vacant`). Up to two idle tasks
+/// may then be given requests if the successors are overloaded.
 void pass_places_to_successors(BackendRule& next, const BackendRule& last) {
   const share::Share* const ended = last.rule.whole();
   if (ended == nullptr || next.rule.find(*ended) != nullptr) return;
@@ -52,8 +52,9 @@ void inherit(BackendRule& next, const BackendRule& last) {
     if (last.rule.find(each) != nullptr) carry(next.rule.position_of(each), last.rule.position_of(each));
   }
   carry(share::kOthers, share::kOthers);
-  // A share expires some time after its tasks are gone (share_lapse.h). Reset those timers when a share rises to 100%,
-  // so that versions which came and went earlier do not delay the expiry.
+  // A share expires some time after its tasks are gone, and waits longer if another version has recently disappeared,
+  // which suggests that the whole service is restarting (share_lapse.h). When a share rises to 100%, forget such
+  // earlier disappearances.
   if (!keeps_whole && next.rule.whole() != nullptr)
     next.history.sides[next.rule.position_of(*next.rule.whole())].lapse = {};
   pass_places_to_successors(next, last);
@@ -146,9 +147,9 @@ bool ShareRules::set_rule(std::string_view backend, const share::Rule& rule, con
 /// Handles a rule whose text equals the known rule's. The counters and the history are kept.
 bool ShareRules::renew_rule(BackendRule& known, const RuleSource& source) {
   const bool is_set_again = std::exchange(known.version, source.version) != source.version;
-  // The census is the survey of which versions were running when the rule was set. A new revision of the rule restarts
-  // it, unless it is still waiting for the tasks. It may still be waiting if the rule was written into etcd by hand,
-  // and has just been assigned a revision number.
+  // The census records which versions were running when the rule was set, so setting the rule again starts a new
+  // census. But let an unfinished census continue, because the revision (`version`) also changes when shoal merely
+  // numbers a rule that was written into etcd by hand.
   if (is_set_again && known.census.memory().is_complete) known.census = begin_census(&known, known.rule, source);
   const bool has_learned = source.memory && known.census.adopt(*source.memory);
   if (!is_set_again && !has_learned) return false;

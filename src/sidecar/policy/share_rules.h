@@ -68,7 +68,7 @@ class RequestRate {
 
 struct RuleSource {
   std::uint64_t version = 0;  // This is the revision of a rule set by a command, or 0 for a rule from the settings.
-  bool is_new = false;        // The rule was set while this sidecar was running.
+  bool is_new = false;        // True if the rule was set while this sidecar was running.
   std::optional<share::RuleMemory> memory{};
 };
 
@@ -124,7 +124,8 @@ class ShareRules {
   void on_task_heard(Instant now, const TaskRecord& task);
   /// Call this when the task's port has refused a probe. That counts as a crash if contact with the task is lost too.
   void on_refused(TaskRecord& task);
-  /// Runs the census of the backend's rule if it is due. Returns true if it ran, or if late tasks changed the memory.
+  /// Runs the census of the backend's rule if it is due. Also adds to the memory any task that started before the rule
+  /// was set, but was discovered only later. Returns true if the census ran or the memory changed.
   /// REQUIRES: assign_group() has been called for the backend's tasks.
   bool take_census(Instant now, const Registry& registry, std::string_view backend);
   /// Returns the tag's value, or an empty string if the task lacks the tag or is unknown.

@@ -58,8 +58,9 @@ void StallEvidence::add(Instant now, const ServerTraffic& traffic, const Sample&
 
 bool StallEvidence::is_worse_than_peers(bool is_on_trial) const {
   if (balanced_ == 0) return false;
-  // `waits` estimates the probability that one request has to wait, assuming that all servers are alike. At this
-  // server, all `balanced_` requests had to wait.
+  // `waits` estimates the probability that a request has to wait if all servers are alike. It is the fraction of all
+  // requests that are waiting, with this server's requests counted at half weight. All `balanced_` requests at this
+  // server had to wait, and the chance of that is `waits` to the power of `balanced_`.
   const double waits = (peers_.waiting + balanced_ / 2) / (peers_.balanced + balanced_ / 2);
   const double evidence = balanced_ * std::min(-std::log(waits), kEvidencePerRequestMax);
   return evidence >= (is_on_trial ? kStallEvidenceOnTrial : kStallEvidence);

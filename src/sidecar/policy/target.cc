@@ -23,8 +23,9 @@ bool starts_from_table(const LineInputs& inputs) {
   return inputs.shown.takes_new_clients() && !inputs.is_down && !has_lost_weight;
 }
 
-/// Works like target_of(), but takes the current state from the server's haproxy.cfg line. A decision to keep the
-/// current weight carries the weight that HAProxy reported, so this function substitutes the line's weight.
+/// Works like target_of(), but takes the current state from the server's haproxy.cfg line. If the decision is to leave
+/// the server as it is, the line keeps its own weight, because `decision.weight` may come from a HAProxy process that
+/// has not loaded the latest file.
 ServerState target_of_line(Decision decision, const Endpoint& endpoint, ServerState line) {
   if (line.has_mark()) line.weight = 0;  // The operator's maintenance is in the file, but has ended in HAProxy.
   if (decision.is_deferred && wants_rotation(decision.goal) && line.is_at(endpoint)) return line;

@@ -33,7 +33,8 @@ struct ServerState {
   /// Returns true if no request reaches the server, not even from a sticky client.
   [[nodiscard]] bool is_closed() const { return admin == haproxy::AdminState::kMaint; }
   [[nodiscard]] bool takes_new_clients() const { return admin == haproxy::AdminState::kReady && weight > 0; }
-  /// Returns true if an operator has set the drain or maintenance. When shoal sets either state, it also sets weight 0.
+  /// Returns true if an operator, and not shoal, has set the drain or maintenance. The weight shows which of them did,
+  /// because shoal always combines these states with weight 0.
   [[nodiscard]] bool has_mark() const { return admin != haproxy::AdminState::kReady && weight > 0; }
   [[nodiscard]] bool is_at(const Endpoint& endpoint) const { return exists && same_place(address, endpoint); }
   friend bool operator==(const ServerState&, const ServerState&) = default;
@@ -53,8 +54,10 @@ struct LineInputs {
   ServerState shown;        // This is the state that HAProxy last reported.
   ServerState written;      // This is the state that the file currently has.
   Mark mark = Mark::kNone;  // This is the drain or maintenance that an operator has set on HAProxy's socket.
-  bool is_down = false;     // The server fails HAProxy's check.
-  bool uses_socket = true;  // Changes go through the runtime socket, which also corrects a new process.
+  bool is_down = false;     // True if the server fails HAProxy's check.
+  // True if shoal also sends changes through the runtime socket, and so can correct the server's state after HAProxy
+  // has loaded the file.
+  bool uses_socket = true;
 };
 
 /// Returns the state for the server's line in haproxy.cfg. A line cannot express a drain, so a drain becomes weight 0.

@@ -23,14 +23,15 @@ enum class Tier : std::uint8_t {
 inline constexpr std::array kTiersInOrder{Tier::kChosen, Tier::kUnnamed, Tier::kUndecided, Tier::kStaged,
                                           Tier::kRolledBack};
 
-/// Returns true if there is no sign that a server of this rank is failing, even if its task is unreachable.
+/// Returns true if there is no sign that a server of this rank is failing. Lost contact with its task is not such a
+/// sign, because the worker may still be serving.
 [[nodiscard]] constexpr bool seems_to_work(Rank rank) { return rank <= Rank::kLost || rank == Rank::kUnprobed; }
 
 class Tiers {
  public:
   explicit Tiers(const BackendPolicy& policy);
 
-  /// Returns the server's tier. A server without a task (weight 0) has an unknown version, and counts as kChosen.
+  /// Returns the server's tier. A server that has no task (shown by weight 0) counts as kChosen.
   [[nodiscard]] Tier of(const Candidate& server) const {
     return server.weight == 0 ? Tier::kChosen : by_side_[server.group.side];
   }
@@ -52,8 +53,8 @@ class Tiers {
   /// Returns true if a version that is not rolled back has a working server.
   [[nodiscard]] bool has_alternative() const { return has_alternative_; }
   /// Returns true if this server may return to rotation although its worker is unready. That is allowed when the
-  /// servers that replaced it (a later tier, or a canary) are failing too. Otherwise a version would keep the requests
-  /// merely because it was the last to fail.
+  /// servers that replaced it (a later tier, or a canary) are failing too. For example, v1 fails, the standby v2 takes
+  /// over, and v2 fails as well. The requests should go back to v1, which the rule prefers.
   [[nodiscard]] bool is_recalled(const Candidate& server) const;
 
  private:

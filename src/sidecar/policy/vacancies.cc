@@ -64,7 +64,8 @@ class Vacancies {
   struct SideCount {
     std::uint32_t wanted = 0;
     std::uint32_t present = 0;
-    // Counts the present tasks that are verified to own their address, so that no worker is counted twice.
+    // Counts the present tasks that are verified to own their address. `present` can be too high, because two task
+    // records may describe the same worker.
     std::uint32_t proven = 0;
     std::uint32_t not_gone = 0;
     std::uint32_t usable = 0;
@@ -101,7 +102,8 @@ class Vacancies {
   void adopt_places(SideHistory& past, std::uint32_t present) const {
     past.places = std::max(past.places, std::min(history_.found_serving, present + serving_new_ + serving_staged_));
     // If tasks with a share of 0% are serving, the previous sidecar had probably started a spill-over, so continue it.
-    // An empty side is the exception, because tasks at 0% replace it even without an overload.
+    // That does not follow if the side has neither tasks nor successors, because tasks at 0% then serve as a fallback
+    // even without an overload.
     if (present + serving_new_ == 0) return;
     if (serving_staged_ > 0 && past.places > present && !past.spills) past.spill(inputs_.now);
   }
@@ -151,8 +153,9 @@ class Vacancies {
     const SideHistory& past = history_.sides[side];
     const std::uint32_t open = past.vacant - std::min(past.vacant, past.successors);
     if (!inputs_.knows_all_sides || (past.knows_size && sides_[side].present + past.successors > 0)) return open;
-    // Set no limit, because the side may have been larger than this sidecar knows. Each idle task of a new version may
-    // have replaced one of the side's tasks.
+    // The side is empty, or may have lost tasks before this sidecar started. So allow any number of helpers if there is
+    // a sign that tasks have left. An idle task of a new version is such a sign, because a deployment usually stops an
+    // old task for each task that it starts.
     return open > 0 || (is_largest && new_tasks_ > past.successors) ? kEveryTask : 0;
   }
 
@@ -162,7 +165,8 @@ class Vacancies {
     past.load =
         inputs_.rate * sides_[side].wanted / share::kWhole / std::max(sides_[side].present + past.successors, 1U);
     if (open == 0) past.load_when_full = inputs_.knows_all_sides ? past.load : 0;
-    // End the spill-over when its time is up, unless the load is more than 10% above the load that overloaded the side.
+    // When the spill-over's time is up, test whether the side can cope alone again. Skip the test if the load has grown
+    // by more than 10% since the overload, because the side would almost certainly fail.
     const bool may_retry =
         inputs_.now >= past.spills_until && (past.load_at_spill == 0 || past.load <= 1.1 * past.load_at_spill);
     if (open == 0 || may_retry) past.spills = false;

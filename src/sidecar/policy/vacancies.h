@@ -24,19 +24,21 @@ namespace shoal::sidecar {
 
 /// Holds the facts about a server's task that Candidate lacks.
 struct TaskOrigin {
-  bool is_new_version = false;  // The rule does not name the task's version, which appeared after the rule was set.
-  bool is_lent = false;         // fill_vacancies() sets this if the server fills a vacancy.
+  // True if the task's version appeared after the rule was set, and is not named in the rule.
+  bool is_new_version = false;
+  bool is_lent = false;  // fill_vacancies() sets this if the server fills a vacancy.
 };
 
 /// Holds the history of one side. The history survives changes of the rule as long as the side's share is above 0%.
 struct SideHistory {
-  bool knows_size = false;   // This sidecar has run since the side got its share, so it has seen every task leave.
+  // True if this sidecar has run since the side got its share, and so has seen every task leave.
+  bool knows_size = false;
   std::uint32_t places = 0;  // This is the highest number of tasks that the side has had.
   std::uint32_t vacant = 0;
   std::uint32_t successors = 0;
   std::uint32_t spilled = 0;  // Counts the tasks that fill a vacancy by spill-over.
   bool is_counted = false;    // A change of the rule clears this, so that `places` is counted again.
-  bool may_spill = false;     // Spill-over is off, but the side has vacancies that idle tasks could fill.
+  bool may_spill = false;     // True if spill-over is off, but the side has vacancies that idle tasks could fill.
   bool spills = false;
   Instant shrunk_at{};
   Instant spills_until{};  // Spill-over lasts at least until this time, unless no vacancy is left.
@@ -71,8 +73,9 @@ struct VacancyInputs {
   bool knows_all_sides = true;
   // This has a bit for each side whose version the operator has rolled back.
   std::uint8_t rolled_back = 0;
-  // The sidecar has the record of which versions ran when the rule was set. Without that record, the weights that a new
-  // sidecar finds in HAProxy may result from a different rule.
+  // True if the sidecar has the record of which versions ran when the rule was set. Only with that record does a new
+  // sidecar infer the filled vacancies from the weights in HAProxy. Without it, those weights may be left over from a
+  // different rule.
   bool has_memory = true;
 };
 

@@ -1,6 +1,7 @@
 // Computes a cold server's "level": the fraction of its weight that it gets while it warms up. Its "peers" are the
-// other servers. With the constants in this file, rolling deployments of six kinds of cold worker lost at most 0.9% of
-// their requests, against 3 to 9% without a warm-up (docs/benchmarks.md).
+// other servers. The constants in this file were measured with six kinds of cold worker, in rolling deployments that
+// paused between replacements. At most 0.9% of the requests were lost, against 3 to 9% without a warm-up
+// (docs/benchmarks.md).
 #include "sidecar/policy/warm_up_level.h"
 
 #include <algorithm>

@@ -15,8 +15,8 @@
 
 namespace shoal::sidecar {
 
-// A much higher first level would overload a cold worker before the first reading. From this level, six readings can
-// reach the full weight.
+// A much higher first level would overload a cold worker before the first reading. Gaining 50% per reading, a server
+// rises from this level to its full weight in six readings.
 inline constexpr double kFirstWarmUpLevel = 0.1;
 // At the default weight of 100, this level gives weight 1, the lowest that still gets requests.
 inline constexpr double kLowestWarmUpLevel = 0.01;
@@ -27,8 +27,8 @@ struct WarmUpReading {
   // This is the mean number of waiting requests per peer, scaled to this server's full weight.
   double peers_waiting = 0;
   Duration unchanged_for{};       // This is the time since a reading last changed the level.
-  bool has_new_requests = false;  // The server has received a request since the previous reading.
-  bool has_new_losses = false;    // The server has failed or refused a request since the previous reading.
+  bool has_new_requests = false;  // True if the server has received a request since the previous reading.
+  bool has_new_losses = false;    // True if the server has failed or refused a request since the previous reading.
   // Both sums cover roughly the last second.
   TrafficSums traffic{};
   TrafficSums peers_traffic{};

@@ -26,7 +26,7 @@ struct Stranger {
   haproxy::BackendName pool;
   haproxy::ServerName server;
   announce::NodeName node;  // Names the task whose address the server has.
-  bool is_listed = true;    // The server has appeared in the server table that is currently being read.
+  bool is_listed = true;    // True if the server has appeared in the server table that is currently being read.
 };
 
 /// Each HAProxy has its own Adoption.
@@ -55,7 +55,7 @@ class Adoption {
   const Registry& registry_;
   ServerTable& table_;
   FixedVector<Stranger> strangers_{64};  // Servers beyond this capacity are not reported.
-  bool has_adopted_ = false;             // The last server table contained an adopted server.
+  bool has_adopted_ = false;             // True if the last server table contained an adopted server.
 };
 
 }  // namespace shoal::sidecar

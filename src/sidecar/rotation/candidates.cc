@@ -16,8 +16,8 @@ Mark mark_on(const Server& server) {
 
 namespace {
 
-// When a task changes its port, the server at the old port keeps serving for at most this long. This must exceed the 30
-// s (Renewer::kMoveMost) after which a task gives up on the new port, and returns to the old port.
+// When a task changes its port, the server at the old port keeps serving for at most this long. If the new port does
+// not work, the task returns to the old port after 30 s (Renewer::kMoveMost), so this time must be longer.
 constexpr Duration kFormerServesAtMost = 60s;
 
 class CandidateBuilder {
@@ -39,7 +39,7 @@ class CandidateBuilder {
     if (const TaskRecord* const moved = moved_task_of(server_, registry_)) {
       add_move(*moved, table);
     } else if (task_ != nullptr && task_->moved_to != Registry::kNone && out_.position == Position::kClosed) {
-      out_.intent = Intent::kRemove;  // The task's etcd key has changed its port twice since it used this server.
+      out_.intent = Intent::kRemove;  // This server is obsolete, because its task has since changed its port twice.
       out_.cause = Cause::kMoved;
     } else if (is_ousted && awaits_successor(table)) {
       out_.ownership = Ownership::kPending;
@@ -163,8 +163,9 @@ class CandidateBuilder {
 
   void add_doubt() {
     const Observed& observed = server_.observed();
-    // A server that is already down needs no maintenance, because CheckGaps keeps it down by stopping its health check.
-    // It can return quickly once the task proves that it still owns the address.
+    // Another program may have taken the server's address, so the server must get no requests. If it is already down,
+    // it needs no maintenance, because CheckGaps keeps it down by stopping its health check. It can return quickly once
+    // the task proves that it still owns the address.
     if (observed.is_unreachable() && observed.has_check && options_.may_change_haproxy()) {
       out_.ownership = Ownership::kPending;
     } else {
@@ -219,9 +220,9 @@ class CandidateBuilder {
     const bool is_needed = is_open && is_wanted && !has_arrived(moved, task, table);
     const Instant since = task_ != nullptr ? task_->membership.gone_since() : server_.task.unclaimed_since();
     const bool is_overdue = is_needed && has_come(earlier(since, now_) + kFormerServesAtMost);
-    // A program other than shoal may have written the etcd key, and would not return to the old port if the new port
-    // fails. So after the timeout, treat the old server as if its key had vanished: it stays only if the backend has
-    // too few other servers.
+    // The new port has not taken over in time, and the task is registered in etcd. A shoal task would have returned to
+    // the old port by now, but other programs that write keys do not. Treat the old server like any server whose key
+    // has vanished: it stays only if the backend has too few other servers.
     if (is_overdue && task_ != nullptr) return;
     out_.cause = Cause::kMoved;
     out_.intent = is_needed && !is_overdue ? Intent::kServe : Intent::kRemove;
@@ -258,8 +259,9 @@ class CandidateBuilder {
     if (&successor == task_ || !successor.announcement.exists()) {
       return task_ != nullptr && !has_come(registry_.claim_of(*task_).successor_due());
     }
-    // Two distinct tasks can share a worker only if they use --attach. A `server-template` slot is kept in any case,
-    // because it passes directly to the successor (SlotAllocator::assign).
+    // Wait only if both records may describe the same worker. Two gossip tasks each start their own worker, unless they
+    // use --attach. A `server-template` slot waits even if the workers differ, because the successor takes over the
+    // slot itself (SlotAllocator::assign).
     const bool is_attached = registry_.node_of(successor).peer.worker == announce::WorkerKind::kAttached;
     const bool may_be_one =
         task_ != nullptr ? task_->by_key || successor.by_key || server_.slot.exists() : !server_.task.is_superseded();

@@ -24,17 +24,19 @@ constexpr Duration kLastCheckPoll = 250ms;
 // After a health check is restarted, the server table shows it passing within this time. If the time were too short,
 // that recovery would count as a new gap, and the task would have to give a second proof.
 constexpr Duration kCheckPassesWithin = 10s;
-// Live tasks normally announce themselves to a restarted sidecar within this time. In test/bench, 10,000 tasks took 1.1
-// s.
+// Live tasks normally announce themselves to a restarted sidecar within this time. In test/bench, that took 1.1 s for
+// 10,000 tasks.
 constexpr Duration kClaimedWithin = 3s;
-// When HAProxy and its sidecar boot together, they start within this time of each other. A server that came up even
-// earlier is trusted more, because a previous sidecar was presumably watching it.
+// When HAProxy and its sidecar boot together, they start within this time of each other. So if a server came up more
+// than this long before the sidecar started, only the sidecar was restarted, and the previous sidecar has presumably
+// watched the server for gaps.
 constexpr Duration kBootTakes = 5s;
 // A new sidecar looks for earlier gaps only at servers that came up within this time. Without a limit, it would
 // distrust servers for old outages that the previous sidecar has already handled.
 constexpr Duration kRevivedWithin = 10min;
-// A reload resets HAProxy's counts of failed checks, so a new sidecar reads them at once if there are at most this many
-// servers. With more servers it waits for kClaimedWithin, and reads only the counts of servers without a task.
+// A new sidecar finds earlier gaps in HAProxy's counts of failed checks. With at most this many servers, it reads the
+// counts at once, before a reload can reset them. With more servers, it saves queries by waiting for kClaimedWithin,
+// and reading only the counts of servers that still have no task.
 constexpr std::size_t kEarlyHistoriesMax = 256;
 // We assume that even an infrequent health check fails within this time after a host stops responding. If the check
 // still passes after the sidecar's probes have timed out for this long, only the sidecar was cut off, and there was no
@@ -75,7 +77,8 @@ bool CheckGaps::shows_gap(Instant now, Instant asked_at, Server& server, const T
   state.is_check_stopped_ = was_stopped && observed.is_check_disabled;
   if (observed.in_maintenance()) {
     state.is_unreachable_ = false;
-    // It counts as a gap if the previous sidecar saved the task in its state file, but disabled the server afterwards.
+    // If a task is known only from the state file and its server is disabled, the previous sidecar took the server out
+    // after it wrote the file. The task may have died, so count this as a gap.
     return is_first && task != nullptr && task->is_remembered() && observed.is_taken_out() && !server.slot.exists();
   }
   if (observed.check_reach == haproxy::CheckReach::kUnknown) return false;
@@ -86,8 +89,8 @@ bool CheckGaps::shows_gap(Instant now, Instant asked_at, Server& server, const T
   }
   if (is_unreachable) {
     if (task == nullptr || registry_.claim_of(*task).needs_proof(now)) return false;
-    // A proof by etcd lease renewal takes seconds. So report the gap while the server is down and its check can be
-    // stopped, rather than after the server is up again.
+    // The server is still down. A proof by etcd lease renewal takes seconds, so demand it already, while stopping the
+    // check is enough to keep requests away. Once the server is up, it could get requests before the proof arrives.
     return !task->is_present() || (task->by_key && endpoints_.can_ask(task->index) &&
                                    !registry_.claim_of(*task).has_doubt() && task->reachability.has_failed());
   }
@@ -232,8 +235,9 @@ void CheckGaps::examine(Instant now, std::uint32_t row, const TaskRecord* task) 
   const TaskRecord* const moved = moved_task_of(server, registry_);
   if (moved != nullptr && !has_new_occupant(endpoint, *moved, registry_)) return;
   // This server has no task, but some task (the occupant) has its address. The server may still belong to the occupant,
-  // in a backend that the occupant has yet to announce. Different server names rule that out only if both are names of
-  // gossip tasks, rather than of etcd keys or `server-template` slots.
+  // in a backend that the occupant has yet to announce. A gossip task has the same server name in every backend, so a
+  // different name rules that out. The names of servers for etcd keys and of `server-template` slots allow no such
+  // conclusion.
   const TaskRecord& occupant = registry_[index];
   const bool is_named = !occupant.by_key && !server.slot.exists() && !has_name_of_a_key(server, registry_);
   const bool has_own_server = !server.slot.exists() && occupant.announcement->pool == server.backend.view();

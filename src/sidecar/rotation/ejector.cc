@@ -10,8 +10,9 @@ namespace shoal::sidecar {
 namespace {
 
 // An ejection takes a failing server out of rotation for a while, and is undone if it overloads the remaining servers.
-// These limits define that overload (OverloadLimits in load.h): the log-likelihood ratio required, the smallest rise in
-// the failure rate, and the extra response time. test/sim/releases checks that ejection then adds almost no failures,
+// They count as overloaded if their failure rate rises by at least kHarmMin, and the rise is unlikely to be chance (its
+// log-likelihood ratio reaches kEvidenceOfOverload). They also count as overloaded if their responses take twice the
+// usual time plus kDelayOfOverload. test/sim/releases checks that, with these limits, ejection adds almost no failures
 // even at high load.
 constexpr double kEvidenceOfOverload = 5;
 constexpr double kHarmMin = 0.05;
@@ -183,8 +184,8 @@ void Ejector::eject(Instant now, Server& server, Reporter& report) {
   backends_[server.backend_number].since_ejection = {};
   state.began_at = now;
   state.may_be_cold = state.cause != Outlier::kFails && state.level(now) == 0;
-  // A slow server's first ejection lasts twice as long. Each return to rotation delays some requests, and more frequent
-  // returns would show in the 99th percentile.
+  // The first ejection lasts twice as long for a slow server as for a failing server. Each time a server returns while
+  // it is still slow, it delays some requests, and frequent returns would raise the 99th percentile of response times.
   state.begin(now, rng_, state.cause == Outlier::kSlow ? 2 : 1);
   if (now < backends_[server.backend_number].pardons_until) state.pardon(now);
   server.stats->start_afresh();

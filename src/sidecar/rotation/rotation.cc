@@ -10,8 +10,8 @@
 namespace shoal::sidecar {
 namespace {
 
-// A new backup server waits at most this long for the active servers to enter rotation. This must be shorter than the 5
-// s for which packaging/hold.lua lets requests wait at an empty backend.
+// A new backup server waits at most this long for the active servers to enter rotation. packaging/hold.lua lets
+// requests wait at an empty backend for only 5 s, so this time must be shorter.
 constexpr Duration kBackupsWaitAtMost = 3s;
 // While there are backups, HAProxy's server table is polled at this interval. The sidecar may have to switch to a
 // backup itself, so the interval bounds the failover delay. It grows with the number of servers, so that HAProxy

@@ -41,8 +41,8 @@ class Rotation {
   /// Returns when HAProxy's server table should next be read, since decisions depend on the results of its health
   /// checks.
   [[nodiscard]] Instant next_poll(Instant now) const;
-  /// Begins a pass of the PlanSchedule. Decides the rows that are due, and adds to the pass any other row whose
-  /// decision changes as a result.
+  /// Updates the decisions about the rows that PlanSchedule lists as due, and begins the schedule's pass over those
+  /// rows. Any other row whose decision changes as a result is added to that pass.
   void update(Instant now, Reporter& report);
   /// Updates the decision about a server that shoal did not add. Call this after Adoption::update().
   void update_foreign(Instant now, std::uint32_t row, Reporter& report);

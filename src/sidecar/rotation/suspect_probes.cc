@@ -13,8 +13,8 @@ constexpr Duration kLifelineProbeMin = 5ms;
 constexpr Duration kIntervalWhileUnsure = 100ms;
 constexpr Duration kIntervalWhileAwaited = 500ms;
 // A service that stops deletes its etcd key first and exits soon after. We probe it often for this long, to notice the
-// exit early. Until the exit is noticed, the server counts as failed rather than gone, so haproxy.removal_floor could
-// keep the next stopping server in rotation.
+// exit early. Until then, its server still counts towards the backend's size. A percentage of that size must stay in
+// rotation (haproxy.removal_floor), so the next server that stops might not be allowed to leave.
 constexpr Duration kKeyOwnerStopsWithin = 60s;
 
 /// Returns true if no further probe could change the decision about the server.
@@ -77,7 +77,8 @@ void SuspectProbes::probe_if_due(Instant now, std::uint32_t row, std::uint8_t in
   if (now < due) return schedule_.plan_all_at(due);
   const Endpoint endpoint = endpoint_of(server, registry_);
   if (endpoint.port == 0 || endpoint.addr.empty()) {
-    probe.add(now, ConnectResult::kRefused);  // A server without an address cannot get requests either.
+    // Without an address, the server is as unusable as if it refused connections.
+    probe.add(now, ConnectResult::kRefused);
     return schedule_.plan_all();
   }
   probe.connect = connects_.ask(Connect::Before::kLeaving, {row, instance}, endpoint);

@@ -25,7 +25,8 @@ class SuspectProbes {
       : registry_(registry), table_(table), connects_(connects), schedule_(schedule) {}
 
   [[nodiscard]] static Probe result(Instant now, const Server& server);
-  /// Returns the interval for probing `servers` servers quickly. It grows with their number, up to `usual`.
+  /// Returns a shortened interval between two probes of a server. To limit the total rate of probes, the interval grows
+  /// with the number of `servers`, but never exceeds `usual`.
   [[nodiscard]] static Duration quick_interval(std::size_t servers, Duration usual);
 
   /// Records a timed-out probe if SilentHosts has already found the host unresponsive. Call this before deciding

@@ -11,8 +11,8 @@
 namespace shoal::sidecar {
 namespace {
 
-// Servers that join an empty backend within this time of each other all start at full weight. Otherwise the first would
-// get nearly all requests.
+// Servers that join an empty backend within this time of each other all start at full weight. The first server always
+// does, because it is alone, so it would get nearly all requests if the others started at a low weight.
 constexpr Duration kWarmUpHeadStart = 3s;
 // A server's "level" is the fraction of its weight that it gets while warming up. The level normally follows HAProxy's
 // counters, but those are not read in an idle backend. After this long without a reading, the level rises linearly with
@@ -56,7 +56,7 @@ struct WarmUps::Peers {
   double weight = 0;
   double waiting = 0;
   TrafficSums traffic;
-  bool has_head_start = false;  // Some server of the group is warm, or has served for kWarmUpHeadStart.
+  bool has_head_start = false;  // True if some server of the group is warm, or has served for kWarmUpHeadStart.
   float highest_level = 0;
 
   void add(Instant now, const Server& server, const Candidate& candidate) {

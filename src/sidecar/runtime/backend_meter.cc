@@ -9,8 +9,9 @@ namespace {
 // The counters are read more often than they are published, because a crash of HAProxy loses everything that it counted
 // since the last reading.
 constexpr Duration kMeterPause = 1s;
-// This shorter interval applies to processes that may exit, and lose their counters, before the next reading: old
-// processes after a reload, and any process that we reach through the master CLI.
+// This shorter interval applies to processes that may exit, and lose their counters, before the next reading. Those are
+// the old processes after a reload, and any process that we reach through the master CLI. In the latter case we have no
+// connection to the process itself, so a reload can end it before we read it again.
 constexpr Duration kShortMeterPause = 200ms;
 // A period without a reading is still published if HAProxy replied within this time, which spans several readings.
 // After a longer silence, zeros would make the backends look idle.
@@ -187,8 +188,9 @@ void BackendMeter::take(Instant now, TrafficByBackend& out) {
     auto& [name, backend] = *it;
     BackendTraffic& traffic = backend.traffic;
     const bool was_read = std::exchange(backend.was_read, false);
-    // A count can be negative if a request was published before it was subtracted as forwarded to the new process.
-    // Carry negative counts over to the next period.
+    // A request that an old process forwards is counted by both processes, so read() subtracts it once. If the
+    // subtraction falls into a later period than the request, that period's count can be negative. Publish 0 instead,
+    // and carry the negative count over to the next period.
     const BackendTraffic rest{.requests = std::min<std::int64_t>(traffic.requests, 0),
                               .errors = std::min<std::int64_t>(traffic.errors, 0),
                               .requests_per_task = std::min(traffic.requests_per_task, 0.0),

@@ -75,7 +75,7 @@ class BackendMeter {
     BackendTraffic traffic;
     std::uint32_t servers = 0;  // Counts the servers in rotation at the last reading, including static servers.
     bool is_published = false;
-    bool was_read = false;  // The backend's counters have been read since the last take().
+    bool was_read = false;  // True if the backend's counters have been read since the last take().
   };
 
   void on_up(Instant now, bool is_replaced);

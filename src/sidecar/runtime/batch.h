@@ -17,8 +17,8 @@ namespace shoal::sidecar {
 
 class Batch {
  public:
-  // With more steps than this, the whole server table is read instead of one row per step. A query for one row was
-  // measured to cost HAProxy 0.1 to 0.2 ms, and a table of 1,000 servers 1 to 2 ms.
+  // With more steps than this, the whole server table is read instead of one row per step, however large the table is.
+  // A query for one row was measured to cost HAProxy 0.1 to 0.2 ms, so this many take about 10 ms.
   static constexpr std::size_t kRowQueriesMax = 64;
   // Each batch reserves room for this many queries about draining servers.
   static constexpr std::size_t kDrainPollsMax = 256;
@@ -64,8 +64,8 @@ class Batch {
   [[nodiscard]] bool can_query_rows() const;
   void query_rows();
   void query_table();
-  /// Queries a server's `show stat` row after waiting for HAProxy's threads to catch up, so that the request counts are
-  /// complete. Returns false if the batch is full.
+  /// Queries a server's `show stat` row after each HAProxy thread has finished its current work. Otherwise a thread may
+  /// have assigned a request to the server without having counted it yet. Returns false if the batch is full.
   [[nodiscard]] bool query_counted_row(std::uint32_t row, std::uint32_t id);
   /// Queries a server's `show stat` row without waiting for HAProxy's threads. Returns false if the batch is full.
   [[nodiscard]] bool query_row(std::uint32_t row, std::uint32_t id);

@@ -14,8 +14,8 @@ namespace {
 constexpr Duration kAddressPoll = 10ms;
 // While HAProxy is unreachable, decisions are updated at most this often, so that a burst of changes shares one update.
 constexpr Duration kUnseenPassGap = 20ms;
-// shoal changes a drain that an operator has set only if it read the server's state at most this long ago. The older
-// the reading, the likelier shoal is to overwrite a newer command of the operator.
+// shoal sometimes turns an operator's drain into maintenance, or back. It does so only if it read the server's state at
+// most this long ago. The older the reading, the likelier shoal is to overwrite a newer command of the operator.
 constexpr Duration kMarkValidFor = 100ms;
 // If shoal manages servers only through haproxy.cfg, it reads HAProxy's server table this soon after a task changes, so
 // that the next file includes what an operator has just set by hand.
@@ -440,7 +440,7 @@ bool HaproxyInstance::plan_server(Instant now, std::uint32_t row, Reporter& repo
     if (options_.dry_run) return true;
     report.log(EventKind::kSlotFreed, server);
     reader_.on_absent(now, row, report);
-    if (server.used) schedule_.plan_all();  // The task has changed its address, and needs another slot.
+    if (server.used) schedule_.plan_all();  // If the row survives, its task has a new address and needs another slot.
     return true;
   }
   if (brings_in(planned.step) && server.decision().awaits_turn) return true;

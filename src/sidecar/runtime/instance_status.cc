@@ -62,8 +62,9 @@ void InstanceStatus::add_to_status(announce::Standing& status, const TaskRecord&
   const bool is_out_elsewhere = status.out;
   sidecar::add_to_status(status, task, server, is_current, visibility(), registry_.server_prefix(),
                          server != nullptr && is_excused(*server, table_, registry_));
-  // The server is still enabled only to work off the backend's queue. Report it as out of rotation anyway. A departing
-  // task that gets no such confirmation starts dropping new connections, so the queued requests would fail.
+  // If the server is still enabled only to work off the backend's queue, tell its departing task that it is out of
+  // rotation. Otherwise the task would try to force itself out by dropping new connections, and the queued requests
+  // would fail.
   if (const std::uint64_t left = server != nullptr && has_read_ ? queues_.requests_left(*server) : 0; left > 0) {
     status.out = is_out_elsewhere && task.departs() && !task.by_key;
     status.in_flight += static_cast<std::uint32_t>(left);

@@ -38,8 +38,8 @@ void ProcessVariables::on_pass(const Pass& pass) {
   if (stage_ == Stage::kUnused || stage_ == Stage::kFilled || pass.restores || pass.waits) return;
   const bool was_held = stage_ == Stage::kHeld;
   stage_ = Stage::kFilled;
-  // Declare the servers restored only if we know their list from a previous HAProxy process. In the first process, more
-  // tasks may still announce themselves.
+  // Both assignments release the requests that packaging/hold.lua has kept waiting. kRestored also tells the script
+  // that no more servers are coming. We know that only if we have the list of servers from a previous HAProxy process.
   if (has_predecessor_ || was_held)
     set(has_predecessor_ ? haproxy::Assignment::kRestored : haproxy::Assignment::kEndHold);
 }

@@ -23,13 +23,13 @@ class ProcessVariables {
  public:
   /// Summarizes one pass in which the sidecar has planned commands for HAProxy's servers.
   struct Pass {
-    bool adds = false;      // The pass brings servers into rotation.
-    bool restores = false;  // The pass restores servers that the previous process had.
-    bool waits = false;     // Some servers have to wait for a later pass.
+    bool adds = false;      // True if the pass brings servers into rotation.
+    bool restores = false;  // True if the pass restores servers that the previous process had.
+    bool waits = false;     // True if some servers have to wait for a later pass.
   };
 
-  /// HAProxy 3.4 leaks 32 bytes per `set var`. After this many renewals of the lease (one day, or 3 MB), we switch to
-  /// long leases.
+  /// HAProxy 3.4 leaks 32 bytes per `set var`, and the lease is normally renewed every second. After this many renewals
+  /// (one day, or 3 MB), we slow the leak by switching to leases that last an hour.
   static constexpr std::uint32_t kShortLeasesMax = 86400;
 
   explicit ProcessVariables(haproxy::RuntimeSession& session) : session_(session) {}
@@ -58,7 +58,7 @@ class ProcessVariables {
   haproxy::RuntimeSession& session_;
   Stage stage_ = Stage::kUnused;
   bool has_predecessor_ = false;
-  bool is_unlocked_ = false;    // `set var` has been enabled on this connection.
+  bool is_unlocked_ = false;    // True if `set var` has been enabled on this connection.
   std::uint32_t renewals_ = 0;  // Counts the lease renewals in the current process.
   Instant renew_at_{};
 };

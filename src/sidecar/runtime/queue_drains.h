@@ -48,7 +48,7 @@ class QueueDrains {
     std::uint32_t backend = 0;
     Instant poll_at;  // kNever means that the drain has finished.
     Instant ends_at;
-    std::uint64_t requests = 0;  // This is 0 until the first poll returns.
+    std::uint64_t requests = 0;  // Counts the queued and in-flight requests at the last poll, or is 0 before the first.
     std::uint64_t started_goal = 0;
     std::uint64_t failures = 0;  // This is the count of failed connections and retries at the first poll.
   };

@@ -69,7 +69,7 @@ class RequestCounter {
     std::uint64_t failures;
     std::uint64_t queued;
     std::uint32_t rows;  // Counts the rows of the last reply, including servers that have no task.
-    bool has_traffic;    // The backend has had traffic since its servers were last queried.
+    bool has_traffic;    // True if the backend has had traffic since its servers were last queried.
     bool has_failures;
   };
   /// Holds the schedule for one kind of query.
@@ -91,7 +91,8 @@ class RequestCounter {
   Poll traffic_poll_;
   Poll failures_poll_;
   std::uint32_t streams_ = 0;  // This is CumReq from the last `show info`.
-  // There is a weak sign of traffic: new streams that may not be from clients, or old requests still in flight.
+  // True if there is a weak sign of traffic: requests were still in flight at the last reading, or CumReq has risen.
+  // CumReq is no proof, because it also counts connections to runtime sockets.
   bool may_have_traffic_ = false;
   bool is_wanted_ = false;
   bool is_alert_ = false;

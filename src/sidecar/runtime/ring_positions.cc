@@ -26,8 +26,8 @@ void RingPositions::choose_id(std::uint32_t row) {
     const std::uint32_t holder = rows_.find(position, [&](std::uint32_t i) { return position_of(i) == position; });
     const Server& other = holder == ServerTable::kNone ? server : table_[holder];
     if (&other != &server && !same_place(endpoint_of(other, registry_), endpoint)) continue;
-    // `other` is either this server, or an older server at the same address that will be deleted. Share its position
-    // but not its id, because HAProxy logs an alert for a duplicate id.
+    // `other` is either this server, or an older server at the same address that will be deleted. Only the low bits of
+    // an id determine the position, so keep those and change the high bits. HAProxy logs an alert for a duplicate id.
     if (other.observed().present) id.follow(other.id());
     rows_.set(row, 0);  // Remove and reinsert the row, so that find() returns it first.
     rows_.set(row, position);

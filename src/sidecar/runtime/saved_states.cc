@@ -162,8 +162,9 @@ std::optional<PlannedStep> SavedStates::restoring_step(Instant now, const Server
   const ServerState state =
       state_to_restore(goal, endpoint, server.saved.observed().state(), server.observed().state());
   if (!state.exists || is_outdated(now, server)) return std::nullopt;
-  // Do not restore a server whose health check shoal itself has stopped. A later sidecar would think that an operator
-  // had disabled the check.
+  // shoal stops a health check while it suspects that another program has taken the server's address. Do not restore
+  // such a server. Its check would be disabled without a failure on record, which a later sidecar would take for an
+  // operator's choice.
   if (server.gaps.is_check_stopped() && !state.has_mark()) return std::nullopt;
   return restore_as(state.admin, state.weight);
 }
@@ -177,8 +178,8 @@ std::optional<PlannedStep> SavedStates::next_step(Instant now, std::uint32_t row
   // Put a slot with nothing to restore into maintenance, because HAProxy's state file may have enabled it.
   if (!step && server.slot.exists()) {
     step = restore_as(haproxy::AdminState::kMaint, 0);
-    // Overwrite the saved state too, to make this final. Otherwise the slot could be restored after all if its task's
-    // record, which holds the reason against restoring, is deleted first.
+    // Overwrite the saved state too, so that later calls also choose maintenance. The reason against restoring may be
+    // stored in the task's record, which can be deleted before HAProxy has applied the maintenance.
     server.saved.observed_.admin = haproxy::kAdminForcedMaint;
     server.saved.observed_.weight = 0;
   }

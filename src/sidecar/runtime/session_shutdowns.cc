@@ -28,7 +28,8 @@ bool SessionShutdowns::is_silent_and_out(std::uint32_t row) const {
 
 bool SessionShutdowns::add_commands(Instant now, haproxy::RuntimeSession& session) {
   if (now < next_deadline()) return false;
-  // Check the version again, because HAProxy may have been upgraded since request() was called.
+  // Only old HAProxy versions retry the aborted requests, and HAProxy may have been upgraded since request() was
+  // called.
   const bool retries = haproxy::retries_after_shutdown(session.info().version.view());
   bool has_added = false;
   for (std::uint32_t row = 0; due_.take(row);) {

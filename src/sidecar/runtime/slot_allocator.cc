@@ -179,8 +179,8 @@ std::uint32_t SlotAllocator::find_orphan(std::uint32_t record) const {
   const std::uint32_t backend_number = table_.backend_number(registry_[record].announcement->pool);
   if (slots_.pool(backend_number).slots == 0) return SlotTable::kNone;
   const Endpoint endpoint = registry_[record].endpoint();
-  // If the task's etcd key predates this sidecar, match free slots too. The previous sidecar may have disabled its
-  // slot.
+  // If the task's etcd key predates this sidecar, match free slots too. The previous sidecar may have disabled the
+  // task's slot, which makes the slot look free.
   const bool is_found_key = registry_.endpoints()[record].is_only_found();
   const auto is_orphan = [&](const Slot& slot) {
     if (slot.server == Slot::kNone) return !slot.is_free() || slot.row.weight > 0 || is_found_key;
@@ -297,7 +297,8 @@ bool SlotAllocator::on_fixed_weights(Server& server, std::uint64_t batch) {
   if (!server.slot.exists()) return false;
   PoolNote& backend = slots_.pool(server.backend_number);
   if (!std::exchange(backend.fixed_weights, true)) backend.fixed_batch = batch;
-  // A retry cannot help, because the refused command already had the allowed weight.
+  // The backend accepts only weight 0 and a slot's configured weight, as we learned in `fixed_batch`. A command from a
+  // later batch already respected that, so a retry cannot help.
   if (server.retry.last_batch() > backend.fixed_batch) return false;
   retry_differently(server);
   return true;

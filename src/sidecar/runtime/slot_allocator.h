@@ -42,7 +42,7 @@ class SlotAllocator {
   void end_table(Reporter& report);
   struct Match {
     std::uint32_t row = ServerTable::kNone;  // This is the ServerTable row of the server that owns the slot.
-    bool is_address_pending = false;         // HAProxy has accepted a new address, and does not show it yet.
+    bool is_address_pending = false;         // True if HAProxy has accepted a new address, but does not show it yet.
   };
   [[nodiscard]] Match match(Instant now, std::uint32_t slot);
 
@@ -52,8 +52,8 @@ class SlotAllocator {
   [[nodiscard]] std::uint32_t find_orphan(std::uint32_t record) const;
   void adopt(Instant now, std::uint32_t slot, std::uint32_t row);
   /// Returns true if the slot already had its mark when the task got it, and the task has since changed its address.
-  /// Such a mark applies only to the old address. It may have been meant for the task's previous run, because a
-  /// restarted task can announce itself before gossip reports its new address.
+  /// Such a mark must not follow the task, because it may have been meant for the task's previous run. A task that
+  /// restarts at a new address can briefly get its old slot, until gossip reports the new address.
   [[nodiscard]] bool has_left_inherited_mark(const Server& server) const;
 
   /// Returns true if a slot without a task may still have requests for `task`. If the task changed its IP address
@@ -73,7 +73,8 @@ class SlotAllocator {
 
   // The next four methods handle HAProxy's replies. `batch` is the number of the batch of commands being answered. A
   // result of true means that the error is handled, and the change will be retried at once in a different way.
-  /// Records that the backend accepts `add server`. It may have refused earlier, and been replaced at run time since.
+  /// Records that the backend accepts `add server`. This overrides an earlier refusal, because a backend can be deleted
+  /// and recreated with other settings at run time.
   void on_added(const Server& server, Reporter& report);
   void on_address_accepted(Instant now, const Server& server);
   [[nodiscard]] bool on_static_balance(Server& server, std::uint64_t batch, const haproxy::Traits& traits,
@@ -95,7 +96,7 @@ class SlotAllocator {
   PlanSchedule& schedule_;
   SlotTable slots_{ServerTable::kBackendsMax};
   bool has_read_ = false;
-  // The sidecar also managed the previous HAProxy process, so it knows every slot that should be in use.
+  // True if the sidecar also managed the previous HAProxy process, and so knows every slot that should be in use.
   bool knows_all_used_ = false;
 };
 

@@ -103,7 +103,8 @@ class StepWriter {
     if (planned_.weight == 0) return;
     if (planned_.state == AdminState::kReady) return serve();
     phase_ = Phase::kAdd;
-    // A weight above 0 shows that an operator, and not shoal, set this drain or maintenance.
+    // We are restoring a drain or maintenance that an operator has set. Restore the weight too, because with weight 0
+    // the state would look like shoal's own.
     set_weight(planned_.weight);
   }
 
@@ -111,8 +112,9 @@ class StepWriter {
     const bool drains = planned_.state == AdminState::kDrain;
     const bool may_be_leastconn = context_.backend == nullptr || context_.backend->algorithm.view() == "leastconn";
     // Before 3.2, HAProxy with leastconn can hang or crash if a cookie sends a request to a server that has never had a
-    // weight. So give a new server weight 1 for a moment. A server that starts as down gets its real weight before any
-    // request, and needs this workaround only if it is added in drain.
+    // weight above 0. So give a new server weight 1 for a moment. A server that starts as down (`is_gated_`) is safe,
+    // because it has its real weight by the time it comes up. The exception is a drained server, whose weight may stay
+    // 0.
     const bool needs_weight_once =
         is_new_ && (!is_gated_ || drains) && context_.traits.serves_first && may_be_leastconn;
     if (!drains || needs_weight_once) {
@@ -144,7 +146,8 @@ class StepWriter {
       phase_ = Phase::kRemove;
       return set_weight(0);
     }
-    // The server must wait for its health check, but an earlier batch was interrupted before marking it down.
+    // If the server must pass its health check first, mark it down before it gets a weight. The batch that enabled it
+    // may have been interrupted before doing so.
     if (is_gated_ && server_.observed().weight == 0) {
       if (slot_ == nullptr) add(CommandKind::kEnableHealth);
       close_gate();
@@ -160,8 +163,9 @@ class StepWriter {
     const haproxy::ServerOptions& options = context_.server_options;
     const bool had_weight = server_.observed().weight > 0 && planned_.step != Step::kRestore;
     command_.maxconn = slot_ == nullptr ? options.connections_max() : 0;
-    // When shoal emulates `slowstart` (slow_start.h), `maxconn` rises with the weight. An earlier sidecar may have
-    // begun that ramp. Set `maxconn` first, because only the weight is read back to confirm the change.
+    // When shoal emulates `slowstart` (slow_start.h), `maxconn` rises with the weight. Set it even at full weight,
+    // because this or an earlier sidecar may have lowered it. Send it before the weight. Only the weight is read back,
+    // so in this order a correct weight proves that both commands arrived.
     if (command_.maxconn > 0 && options.slowstart() > Duration{} && !options.has_minconn()) {
       const std::uint64_t full_weight = std::max(planned_.weight, planned_.full_weight);
       command_.maxconn = static_cast<std::uint32_t>(

@@ -35,10 +35,10 @@ struct StepContext {
   Endpoint endpoint;                  // Only Step::kAdd uses the endpoint.
   const PoolFact* backend = nullptr;  // This is null if the backend is unknown.
   const Slot* slot = nullptr;
-  bool check_first = false;  // The server must pass HAProxy's health check before it gets requests.
-  bool may_check = true;     // The health check may be enabled immediately.
-  // Omit the `check` keyword, because this backend's checks have crashed HAProxy. In 3.0 the keyword can cause the
-  // crash even if the check is never enabled.
+  bool check_first = false;  // True if the server must pass HAProxy's health check before it gets requests.
+  bool may_check = true;     // True if the health check may be enabled immediately.
+  // True to omit the `check` keyword, because this backend's checks have crashed HAProxy. In 3.0 the keyword can cause
+  // the crash even if the check is never enabled.
   bool omits_check = false;
   bool needs_cookie_key = false;
   bool speaks_http2 = false;

@@ -22,8 +22,8 @@ struct PoolFact {
   FixedString<15> algorithm;  // This is the `balance` algorithm, without the `hash-type`.
   bool has_cookie = false;
   bool is_published = true;    // Frontends skip a backend that is not published.
-  bool is_tried = false;       // We have tested whether added servers get a cookie value.
-  bool was_given_key = false;  // We have set a dynamic-cookie-key for the cookie test.
+  bool is_tried = false;       // True once we have tested whether added servers get a cookie value.
+  bool was_given_key = false;  // True once we have set a dynamic-cookie-key for the cookie test.
 
   [[nodiscard]] bool has_untried_cookie() const { return has_cookie && !is_tried; }
 };
@@ -108,13 +108,13 @@ class BackendCatalog {
   std::uint64_t names_hash_ = 0;
   FixedVector<PoolFact> facts_{ServerTable::kBackendsMax};  // This list omits `disabled` backends.
   bool has_facts_ = false;
-  bool is_new_connection_ = true;  // The backends' configuration has not been read on this connection yet.
+  bool is_new_connection_ = true;  // True until the backends' configuration has been read on this connection.
   // Lists the TLS files that server options refer to, but that HAProxy has not loaded.
   FixedVector<TlsFile> missing_files_{16};
   BackendOptions backend_options_{options_};
-  bool needs_hash_key_ = false;  // Servers need `hash-key addr-port` if their backend balances by a hash.
-  // These flags survive a reload, because the new process usually has the same configuration, and clients keep their
-  // cookies.
+  bool needs_hash_key_ = false;  // True if servers need `hash-key addr-port` in backends that balance by a hash.
+  // An entry is true if the cookie test showed that shoal must set that backend's dynamic-cookie-key. The entries
+  // survive a reload, because the new process usually has the same configuration, and clients keep their cookies.
   ZeroedArray<bool> needs_cookie_key_{ServerTable::kBackendsMax + 1};
   std::uint64_t reported_fault_hash_ = 0;
   std::string_view balance_fault_;

@@ -15,12 +15,14 @@ namespace shoal::sidecar {
 
 struct BackendConfig {
   haproxy::ServerWords default_server;  // This is empty unless haproxy.inherit_default_server is set.
-  bool has_application_check = false;   // The health check does more than connect, as with `option httpchk`.
-  bool lacks_cookie_key = false;        // The backend has a `cookie` line, but added servers would get no cookie value.
+  bool has_application_check = false;   // True if the health check does more than connect, as with `option httpchk`.
+  // True if the backend has a `cookie` line, but added servers would get no cookie value.
+  bool lacks_cookie_key = false;
   bool has_stick_rule = false;
   bool has_external_check = false;  // With `option external-check`, adding a server with `check` crashes HAProxy.
   bool uses_all_backups = false;
-  // The backend lacks the rule that lets requests wait for a server (lua.shoal_hold), although other sections have it.
+  // True if other sections have the rule that lets requests wait for a server (lua.shoal_hold), but this backend lacks
+  // it.
   bool lacks_hold = false;
 };
 /// Maps backend names to their settings. Backends that have only default values are omitted.

@@ -24,7 +24,8 @@ namespace shoal::sidecar {
 class Crashes {
  public:
   static constexpr std::uint32_t kNone = 0xffffffff;
-  // A single crash may be a coincidence, but each further crash takes all backends down.
+  // A backend loses its servers or its checks once it has been blamed for this many crashes. One crash may be a
+  // coincidence, and waiting for a third would take all backends down again.
   static constexpr std::uint32_t kFatalTimes = 2;
   // In careful mode, health checks start this long after the new process appears. A much shorter delay would blame the
   // checks when an operator restarts HAProxy repeatedly. A longer delay would leave the servers unchecked for longer.
