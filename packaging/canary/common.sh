@@ -36,7 +36,9 @@ roll_out() {
   fi
   if [ $code = 0 ]; then
     has_share 100 || finish 75 "$tag has passed, but does not get all requests; nothing was stopped"
-  elif [ $code = 1 ] && has_share 0; then # 1 also means a rule that someone changed, or a rollback that failed.
+  elif [ $code = 1 ] && has_share 0; then
+    # The share of 0 proves the rollback. `shoal rollout` also exits with 1 if its rollback has failed, or if someone
+    # else has changed the shares.
     stop_canary
     shoal wait --backend "$backend" --tag "$tag" --gone
     finish 1 "$tag is not released, and its tasks are stopped"

@@ -85,7 +85,7 @@ job "app" {
         data        = "SHOAL_GOSSIP_KEY={{ with nomadVar \"nomad/jobs\" }}{{ .gossip_key }}{{ end }}"
         destination = "secrets/shoal.env"
         env         = true
-        change_mode = "noop" # The default would restart all tasks at once.
+        change_mode = "noop" # By default, Nomad would restart all tasks at once when the key changes.
       }
     }
   }
