@@ -84,6 +84,20 @@ def to_run(text):
     return [b for b in read(text)[0] if b.language == RUN and b.reason is None]
 
 
+def expected_in(output, block):
+    """The first line of the block that the output has not, after those before it; … is anything, spaces are one."""
+    lines = [" ".join(line.split()) for line in output.splitlines()]
+    for wanted in filter(str.strip, block.lines):
+        if wanted.strip() == "…":
+            continue
+        pattern = ".*".join(re.escape(part) for part in " ".join(wanted.split()).split("…"))
+        place = next((i for i, line in enumerate(lines) if re.fullmatch(pattern, line)), None)
+        if place is None:
+            return wanted
+        lines = lines[place + 1:]
+    return None
+
+
 # --- what the program says of itself
 
 

@@ -169,20 +169,6 @@ exec "$@" bash -e ../document.sh </dev/null
 REPOSITORY = ("README.md", "docs", "packaging", "proto", "shoal.toml.example")
 
 
-def expected_in(output, block):
-    """The first line of the block that the output has not, after those before it; … is anything, spaces are one."""
-    lines = [" ".join(line.split()) for line in output.splitlines()]
-    for wanted in filter(str.strip, block.lines):
-        if wanted.strip() == "…":
-            continue
-        pattern = ".*".join(re.escape(part) for part in " ".join(wanted.split()).split("…"))
-        place = next((i for i, line in enumerate(lines) if re.fullmatch(pattern, line)), None)
-        if place is None:
-            return wanted
-        lines = lines[place + 1:]
-    return None
-
-
 def run_document(scene, text):
     """Each block of sh, top to bottom, in one bash that ends at the first command that fails."""
     machine = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
@@ -223,7 +209,7 @@ def run_document(scene, text):
     for block in documents.read(text)[0]:
         if block.language in documents.OUTPUT and block.follows and block.follows.line in outputs:
             printed = outputs[block.follows.line]
-            missing = expected_in(printed, block)
+            missing = documents.expected_in(printed, block)
             check(missing is None, f"{block.line}: {missing} is not in what was printed:\n{printed[-3000:]}")
 
 

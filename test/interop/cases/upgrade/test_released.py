@@ -118,7 +118,8 @@ def test_the_log_has_each_event_of_the_release(scene, commit):
 @test(seconds=150)
 def test_released_routes_metrics_etcd_values_and_stored_files_keep_their_form(scene, commit):
     then = offer.released(commit)
-    wrong = differences(then["metrics"], offer_cluster.documented_metrics(os.path.join(ROOT, "docs", "reference", "metrics.md")))
+    documented = offer_cluster.documented_metrics(os.path.join(ROOT, "docs", "reference", "metrics.md"))
+    wrong = differences(then["metrics"], documented)
     check(not wrong, f"docs/reference/metrics.md: {wrong}")
     cluster = offer_cluster.FullCluster(scene)
     until = time.monotonic() + 40  # The files and some fields take a while to appear.

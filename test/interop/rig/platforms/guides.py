@@ -17,17 +17,17 @@ def fresh_machine(tree, package, folder, name):
     os.symlink(tree, alias)
     machine = Machine(alias, f"{alias}.machine")
     try:
-        machine.give(package, f"cat >/root/{os.path.basename(package)}")
+        machine.give(package, f"cat >~root/{os.path.basename(package)}")
         yield machine
     finally:
         machine.end()
 
 
 def steps_of(page):
-    """Returns each `sh` block of the page, with the lines that the page shows as its output."""
+    """Returns each `sh` block of the page, with the block that shows its output, or None."""
     blocks = documents.read(documents.text_of(page))[0]
-    outputs = {block.follows: block.lines for block in blocks if block.language in documents.OUTPUT}
-    return [(block, outputs.get(block, [])) for block in blocks if block.language == documents.RUN]
+    outputs = {block.follows: block for block in blocks if block.language in documents.OUTPUT}
+    return [(block, outputs.get(block)) for block in blocks if block.language == documents.RUN]
 
 
 def run_step(machine, commands, expected):
@@ -35,10 +35,8 @@ def run_step(machine, commands, expected):
     # The machines reach no mirror. Their tree already has the Debian packages that the guides install.
     script = commands.replace("apt-get update\n", "")
     output = machine.run(f"cd && bash -e -o pipefail -c {shlex.quote(script)}").stdout
-    unread = (" ".join(line.split()) for line in output.splitlines())
-    for wanted in expected:
-        pattern = ".*".join(map(re.escape, " ".join(wanted.split()).split("…")))
-        check(any(re.fullmatch(pattern, line) for line in unread), f"{commands}did not print {wanted!r}:\n{output}")
+    missing = expected and documents.expected_in(output, expected)
+    check(not missing, f"{commands}did not print {missing!r}:\n{output}")
     return output
 
 
