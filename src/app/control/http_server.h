@@ -53,7 +53,7 @@ class HttpServer final : private reactor::StreamHandler {
     admin::HttpRequestParser parser{admin::HttpRequestParser::Asker::kAnybody};
     std::uint64_t waits_for = 0;  // This is the id of the request being handled, or 0 if there is none.
     Answer sending;
-    bool has_ended = false;  // The client has shut down its sending side.
+    bool has_ended = false;  // True if the client has shut down its sending side.
     Instant since{};
     Instant until = kNever;
   };
@@ -93,7 +93,7 @@ class HttpServer final : private reactor::StreamHandler {
   reactor::Timer timer_;
   std::vector<std::unique_ptr<Client>> clients_;  // A client has the same index as its stream in `streams_`.
   std::vector<Shared> shared_;
-  bool is_local_ = false;  // The server listens only on a loopback address.
+  bool is_local_ = false;  // True if the server listens only on a loopback address.
 };
 
 }  // namespace shoal::app

@@ -11,9 +11,10 @@ namespace shoal::app {
 namespace {
 
 /// These are the timeouts of a query's three attempts. Their sum must stay below the control socket's 12 s timeout, so
-/// that the user learns that it is the task that does not respond.
+/// that the user sees "the task does not answer" instead of a generic timeout.
 constexpr std::array<Duration, 3> kRenewWaits = {1s, 1s, 3s};
-// The shared QueryClient allows 48 pending queries, of which SteerApi and ServersApi may need 41.
+// The shared QueryClient allows 48 pending queries. SteerApi and ServersApi may need 41, and this limit fits into the
+// rest.
 constexpr std::size_t kRenewsPendingMax = 6;
 constexpr std::size_t kRenewReportBytesMax = 32'768;
 
@@ -35,8 +36,8 @@ void RenewApi::on_request(const admin::RenewRequest& request, admin::ApiReply re
 void RenewApi::fetch(const admin::RenewRequest& request, const std::string& received, admin::ApiReply reply) {
   if (request.action == admin::RenewAction::kReload) return reply.fail(400, "send a reload to the task's own socket");
   const serf::Member* const member = gossip_.node().members().get(request.name);
-  // An unknown task is a temporary error, because this node may have just restarted. A task that gossip has declared
-  // failed is still queried, because it may respond.
+  // An unknown task is a temporary error (503), because this node may have just restarted and not yet learned of all
+  // members. A task that gossip has declared failed is still queried, because gossip can be wrong about that.
   if (member == nullptr) return reply.fail(503, "the task is not in the member list");
   if (member->status == serf::Status::kLeft) {
     return reply.json(to_json(admin::RenewReport{admin::RenewState::kStopping, "the task has exited"}));

@@ -12,8 +12,8 @@ namespace {
 /// These are the timeouts of a query's three attempts. The first exceeds ServersTeller::kConfirmMost, the time for
 /// which a sidecar may delay its response.
 constexpr std::array<Duration, 3> kPageWaits = {400ms, 600ms, 1s};
-// This limits fetching all pages from all sidecars. `shoal drain` may afterwards wait 5 s for a task, and both waits
-// must fit within the control socket's 12 s timeout.
+// All pages from all sidecars must arrive within this time. `shoal drain` uses the lists to find a task, and may then
+// wait 5 s for that task. Together the two waits must fit within the control socket's 12 s timeout.
 constexpr Duration kSurveyTimeout = 4s;
 constexpr std::size_t kReasonCut = 200;  // Long texts are cut to this size, so that a server fits in a page.
 /// Older sidecars do not report the age of their cached list, so assume half of ServersTeller::kShareFor.

@@ -27,8 +27,9 @@ class ServersTeller {
   // The list is cached for up to this long, so that all its pages come from the same snapshot. A client that needs
   // longer to fetch them has to start over.
   static constexpr Duration kShareFor = 3s;
-  // A query for the first page refreshes a list older than this, so a burst of queries costs only one refresh. While
-  // another client is paging through the list, the age limit is half of kShareFor instead.
+  // A query for the first page reuses a list that is younger than this, so a burst of queries costs only one refresh.
+  // While another client is paging through the list, the age limit rises to half of kShareFor, because a refresh would
+  // force that client to start over.
   static constexpr Duration kRenewAfter = 150ms;
 
   ServersTeller(reactor::Loop& loop, GossipDriver& gossip, RoleView& view);

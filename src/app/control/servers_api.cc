@@ -57,8 +57,8 @@ void ServersApi::ask_one_sidecar(admin::ApiReply reply) {
   const std::vector<const serf::Member*> sidecars = sidecars_to_ask();
   const auto without_sidecar = [this, reply] {
     if (!gossip_.is_observer()) return list_own(reply);
-    // A command that runs with --join has no servers of its own. Fail, because an empty list would suggest that all
-    // servers are gone.
+    // An observer only queries the cluster for a CLI command (--join), so it has no servers of its own to fall back on.
+    // Fail, because an empty list would suggest that all servers are gone.
     reply.fail(504, "no sidecar returned its servers; check their status (`shoal members`) and version");
   };
   if (sidecars.empty() && gossip_.is_observer() && shares_.store() != nullptr) {
@@ -101,8 +101,8 @@ void ServersApi::survey(admin::ApiReply reply) {
     if (is_sidecar) skipped.emplace_back(gossip_.name());
     for (const serf::Member* const member : members) skipped.emplace_back(member->name.view());
     store->ask_servers(std::move(skipped), [this, add](RuleStore::Lists found) {
-      // If gossip is enabled, ignore etcd errors. In that setup, shoal's etcd account is not required to have
-      // permission for this query.
+      // If gossip is enabled, ignore etcd errors. Gossip reaches the sidecars too, so the operator may never have given
+      // shoal's etcd account the permission for this query.
       if (!found.error.empty() && !gossip_.is_on()) found.sidecars.push_back({"*", found.error, {}, 0, {}});
       add(found.sidecars);
     });

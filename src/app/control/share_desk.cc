@@ -15,8 +15,8 @@ constexpr std::size_t kDeskQueriesMax =
     ShareDesk::kCommandsMax * SharesSurvey::kAtOnce + share::RuleSync::kExchangesMax;
 // Each QueryClient in a process needs its own lane, which is a range of query ids.
 constexpr std::uint8_t kDeskLane = 1;
-// Commands report a failed sidecar for this long, because its HAProxy may still split traffic by an old rule. A much
-// longer time would let a sidecar that is gone for good keep failing deployments.
+// Commands report a failed sidecar for this long, because its HAProxy may still split traffic by an old rule. Such a
+// report can make a deployment fail, so a sidecar that is gone for good must not be reported for much longer.
 constexpr Duration kLostIsNewsFor = 10min;
 
 std::string check_backend(const admin::ShareRequest& request) {
@@ -223,7 +223,8 @@ void ShareDesk::on_request(const admin::ShareRequest& asked, admin::ApiReply rep
 void ShareDesk::begin(Command& command, const share::VersionedRule* rule) {
   command.sets = rule != nullptr;
   if (rule != nullptr) {
-    // With etcd but no gossip, the rule is not applied here, because a failed write to etcd must change nothing.
+    // With etcd but no gossip, this member adopts the rule only once etcd has stored it. Adopting it here would leave
+    // it in effect on this member even if the write, and so the command, failed.
     if (!is_store_alone()) merge(*rule, gossip_.name());
     command.answer.version = rule->version;
     command.answer.rule = rule->text.view();

@@ -84,8 +84,9 @@ class ShareDesk {
   void on_rollout(std::string_view json);
   /// `member` is null if the member has been removed from the member list.
   void on_member(std::string_view name, const serf::Member* member) { exchanges_.on_member(name, member); }
-  /// on_query and on_response return false if the caller must pass the message to another handler. That includes the
-  /// message in which a task announces its server, although they first store any rules that it carries.
+  /// on_query and on_response return false if the caller must pass the message to another handler. A task's
+  /// announcement of its server can also carry share rules. For such a message, both methods store the rules and still
+  /// return false.
   [[nodiscard]] bool on_query(std::uint64_t ref, const serf::QueryEvent& query);
   [[nodiscard]] bool on_response(std::uint64_t token, std::string_view from, Bytes payload);
   /// Returns true if the setting gossip.allow permits the sender's address.

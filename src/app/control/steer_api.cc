@@ -37,10 +37,11 @@ SteerApi::SteerApi(reactor::Loop& loop, const config::Config& config, GossipDriv
 
 void SteerApi::steer(const admin::SteerRequest& request, admin::ApiReply reply) {
   announce::Steering wish;
-  wish.wish = announce::wish_of(request.wish);  // "ready" ends a drain or maintenance.
+  wish.wish = announce::wish_of(request.wish);  // "ready" becomes Wish::kNone, which ends a drain or maintenance.
   wish.stop = request.stop;
   wish.weight = request.weight;
-  // A node name is in the member list, so resolving it needs no query to a sidecar.
+  // If the operator gave a member's name, the task is already identified. Any other name, such as a server's, must be
+  // looked up in the sidecars' server lists.
   if (gossip_.node().members().get(request.name) != nullptr) return steer_node(reply, request.name, wish);
   const cli::SteerCommand command{request.wish, request.name, request.stop, request.weight};
   servers_.ask_all_sidecars([this, reply, wish, command](const ServersSurvey::Servers& of_sidecars) {

@@ -72,7 +72,8 @@ LocatedConfig locate_config_of(const admin::ProxyRow& proxy, const config::Hapro
     info.version.assign_cut(proxy.version);
   }
   LocatedConfig out = locate_config(*running, settings);
-  // HAProxy itself did not respond, so we cannot be sure that the local process with this pid is the right one.
+  // Without a backend list from HAProxy itself, only the pid that the sidecar reported links these files to that
+  // HAProxy. In our pid namespace, the same pid could belong to a different process.
   if (!running->report.backends && settings.config_paths.empty()) out.is_guess = true;
   out.is_hidden_from_sidecar = proxy.config_files.empty();
   return out;
@@ -91,7 +92,8 @@ void complete_config_findings(const std::string& control_socket, const std::stri
       if (!setup || proxy.socket != setup->socket) continue;
       const LocatedConfig config = locate_config_of(proxy, settings);
       if (config.is_found()) doctor::add_new_findings(all_findings(config, *setup), own);
-      // Keep the sidecar's finding if haproxy.config_paths is set, because that setting still needs correcting.
+      // Remove the sidecar's "not checked" finding if doctor could check the files instead. But if the sidecar has
+      // haproxy.config_paths set, that setting failed to lead it to the files, so keep the finding to get it corrected.
       return config.is_found() && !setup->has_config_paths;
     }
     return false;

@@ -243,7 +243,9 @@ class InputFinder {
     }
     if (Result<void> editable = check_origin(path, bytes, is_running); !editable.ok()) return editable;
     if (!is_template && haproxy::ConfigTemplate::parse(bytes, settings().server_prefix).ok()) {
-      is_template = !settings().template_file.empty() && !is_running;  // The file is a copy of the template.
+      // The file has shoal's template marker. If the settings name a template, and the file was not found through a
+      // running HAProxy, assume that it is the user's copy of that template.
+      is_template = !settings().template_file.empty() && !is_running;
       if (!is_template) {
         notes_.push_back(path +
                          " has the line `# shoal: servers`, so it is a template for shoal or was written from one; if "

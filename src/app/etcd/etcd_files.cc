@@ -122,8 +122,8 @@ bool EtcdCredentials::has_new_certificate() {
   return !stalls.has_met_one() && std::exchange(certificate_, hash) != hash;
 }
 
-/// Hashes both the certificate and its key. The two files are rarely replaced at the same instant, so a change of
-/// either must be noticed.
+/// Hashes both the certificate and its key, because the two files are replaced one after the other. If only the
+/// certificate were hashed, we could reconnect while the key is still the old one, and then miss the new key.
 std::uint64_t EtcdCredentials::hash_certificate() const {
   std::uint64_t hash = 0;
   if (etcd_.cert_file.empty()) return hash;

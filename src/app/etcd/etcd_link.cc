@@ -342,10 +342,10 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
   Duration connect_deadline_{};
   bool started_ = false;
 
-  bool is_looking_up_ = false;  // The attempt is waiting for DNS.
-  bool is_trying_ = false;      // A TCP connect is in progress.
-  bool is_connected_ = false;   // TCP is connected, though the TLS handshake may be incomplete.
-  bool has_heard_ = false;      // The peer has sent at least one byte.
+  bool is_looking_up_ = false;  // True while the connection attempt waits for DNS.
+  bool is_trying_ = false;      // True while a TCP connect is in progress.
+  bool is_connected_ = false;   // True if TCP is connected, even during the TLS handshake.
+  bool has_heard_ = false;      // True if the peer has sent at least one byte.
   Instant attempt_ends_{};
   std::vector<Endpoint> addresses_;  // The current attempt tries these addresses in order.
   std::size_t next_address_ = 0;

@@ -122,9 +122,9 @@ void EtcdRuleStore::settle() {
 }
 
 /// Adds an error entry to `sidecars` for each sidecar that stopped responding and then vanished from etcd before
-/// applying the latest traffic share rule. A frozen sidecar's lease expires after 10 s, and without the entry a command
-/// would conclude that all sidecars have the rule. A sidecar is tracked until it applies the rule, a new rule is set,
-/// or kAwaitedFor has passed.
+/// applying the latest traffic share rule. A frozen sidecar vanishes when its etcd lease expires, after 10 s. Without
+/// the entry, a command would see only the remaining sidecars and conclude that all have the rule. A sidecar is tracked
+/// until it applies the rule, a new rule is set, or kAwaitedFor has passed.
 void EtcdRuleStore::follow_awaited(const std::string& backend, bool sets_rule,
                                    std::vector<admin::SidecarShares>& sidecars) {
   const Instant now = loop_.now();
@@ -141,7 +141,8 @@ void EtcdRuleStore::follow_awaited(const std::string& backend, bool sets_rule,
       awaited.is_silent = !listed->error.empty();
       if (!awaited.is_silent && (listed->backends.empty() || listed->backends.front().waits_for.empty())) continue;
     } else if (awaited.backend == backend) {
-      if (!awaited.is_silent) continue;  // The sidecar responded until it vanished, so it has shut down.
+      // A sidecar that vanished without first missing a survey is assumed to have shut down normally, so forget it.
+      if (!awaited.is_silent) continue;
       admin::SidecarShares& lost = sidecars.emplace_back();
       lost.name = awaited.name;
       lost.error = "it does not answer, and its lease in etcd has expired";

@@ -66,7 +66,7 @@ class EtcdRuleStore final : public RuleStore {
     std::string backend;
     std::string name;
     Instant since;
-    bool is_silent = false;  // The sidecar did not answer in the last survey that listed it.
+    bool is_silent = false;  // True if the sidecar did not answer in the last survey that listed it.
   };
   void begin(etcd::Survey::Options options, Done done);
   void settle();

@@ -32,7 +32,7 @@ class EtcdTls {
   tls::Files good_;  // Holds the last valid files, except the system's CA bundle, which is large.
   bool has_good_ = false;
   std::string told_;  // Holds the last logged error, to avoid repeating it.
-  // Records, for each host, the workarounds learned from failed handshakes.
+  // Records, for each host, the workarounds learned from failed handshakes, such as not offering RSA-PSS.
   std::map<std::string, tls::Client::Memory> memories_;
 };
 

@@ -118,7 +118,8 @@ void ClusterJoiner::on_resolved(const reactor::Resolved& answer) {
     if (!has_joined_) troubles_.on_seed_unresolved(loop_.now(), seed.text, answer.error.view());
     return;
   }
-  // This usually starts the node, which was waiting to choose its own address.
+  // The node cannot start until it has chosen its own address, which depends on the route to a seed. This call supplies
+  // the seed's addresses, so the node has usually started by the next line.
   if (!runner_.started()) address_.on_resolved(endpoints);
   if (runner_.started()) join_seed(answer.token, endpoints, answer.preferred);
 }
@@ -184,9 +185,11 @@ void ClusterJoiner::report_join(const serf::JoinEvent& join) {
 }
 
 void ClusterJoiner::on_stranger(const serf::StrangerEvent& stranger) {
-  // An unknown node has pinged us. If the ping is addressed to a name other than ours, it may come from an unrelated
-  // cluster, so we ignore it if we can find our cluster through the seeds. Otherwise we contact the sender, because we
-  // may be a restarted seed, which has no other quick way to find members that run older releases.
+  // An unknown node has pinged us, and normally we exchange member lists with it. `is_for_another` means that the
+  // sender, an older shoal or a plain serf agent, expected a node with a different name at our address. Such a sender
+  // may belong to an unrelated cluster, so we ignore it while our seeds can still lead us to our own cluster. With no
+  // seed left to try, we take the risk: we may be the cluster's seed, restarted under a new name, and these pings are
+  // then our only quick way to find such members again.
   const bool has_nobody_to_join =
       config_.gossip.join.empty() || (config_.role == config::Role::kSidecar && gate_.is_open());
   if (stranger.is_for_another && !has_nobody_to_join) return;

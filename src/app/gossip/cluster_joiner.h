@@ -79,7 +79,7 @@ class ClusterJoiner {
   gossip::StrangerPacer strangers_;
   std::unique_ptr<serf::Seeds> seeds_;          // This is null until `start` or `start_alone` is called.
   std::vector<serf::SnapshotNode> remembered_;  // These members of the snapshot have not been tried yet.
-  Endpoint rejoining_;                          // This member of the snapshot is being tried.
+  Endpoint rejoining_;                          // Holds the address of the snapshot member being tried, if any.
   bool has_joined_ = false;
   bool is_contact_stale_ = true;
   reactor::Resolver resolver_;

@@ -93,7 +93,8 @@ void EcsTags::on_result(const Result<admin::EcsTask>& task) {
   } else {
     set_problem(task.error());
   }
-  // Every ECS task has a revision, so a missing revision is worth a retry. A missing zone may be permanent.
+  // Every ECS task has a revision, so a response without one is incomplete and worth a retry. A missing zone alone is
+  // not retried, because some tasks may never have one.
   is_retrying_ = !missing().empty() && (!task.ok() || task.value().revision.empty());
   if (is_retrying_) {
     mark_pending();

@@ -128,8 +128,8 @@ void GossipAddress::choose(std::span<const Endpoint> peers) {
     // that uses only etcd is the exception. Its local etcd may be part of a cluster that other machines read, so the
     // task needs an external address.
     //
-    // A sidecar that uses only etcd never publishes its address. It keeps loopback, because a sidecar on loopback
-    // accepts servers with loopback addresses.
+    // A sidecar that uses only etcd needs no such exception, because it never publishes its address.
+    // Staying on loopback also makes the sidecar accept servers with loopback addresses, as a one-machine setup needs.
     const bool may_stay_local = config_.gossip.enabled || config_.role == config::Role::kSidecar;
     const bool seeds_hide = may_stay_local && !peers.empty() && peers.front().addr.is_loopback() &&
                             gossip::listen_on_loopback_alone(peers, listeners_here());

@@ -34,7 +34,7 @@ class OutboundLifelines {
   void end_opening();
 
   [[nodiscard]] bool uses(std::uint32_t slot) const { return numbers_[slot] != 0; }
-  /// Frees the slot, and returns the number of its lifeline for a call of hand_over.
+  /// Frees the slot, and returns its lifeline's number, which the caller must then pass to hand_over.
   [[nodiscard]] std::uint64_t release(std::uint32_t slot) { return std::exchange(numbers_[slot], 0); }
   void hand_over(std::uint64_t number, reactor::OwnedFd connection) { done_(number, std::move(connection)); }
   /// Reports a failure if the slot's stream was meant to become a lifeline.

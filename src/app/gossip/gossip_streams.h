@@ -44,7 +44,7 @@ class GossipStreams final : private reactor::StreamHandler {
  private:
   struct Slot {
     swim::StreamId id = 0;        // The id is 0 while the node does not use the slot.
-    bool has_peer_ended = false;  // The peer sent EOF while we were still writing.
+    bool has_peer_ended = false;  // True if the peer sent EOF while we were still writing.
   };
 
   void on_accepted(reactor::TcpStream& stream) override;
@@ -70,7 +70,8 @@ class GossipStreams final : private reactor::StreamHandler {
   std::vector<Slot> slots_;  // A slot has the same index as its stream in `pool_`.
   OutboundLifelines outbound_lifelines_;
   InboundLifelines inbound_lifelines_;
-  const reactor::TcpStream* reading_ = nullptr;  // The handler is processing this stream's bytes.
+  // Points to the stream whose bytes the handler is processing, or is null.
+  const reactor::TcpStream* reading_ = nullptr;
   std::uint64_t bytes_in_ = 0;
   std::uint64_t bytes_out_ = 0;
 };

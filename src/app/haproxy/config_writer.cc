@@ -28,7 +28,8 @@ constexpr Duration kFilePollInterval = 1s;
 // The file's servers are compared with HAProxy's this often, to detect a missed reload. The comparison visits every
 // server, so it does not run at every poll.
 constexpr Duration kCompareInterval = 5s;
-// keeps_foreign_file() is polled this often. There is no hurry, because the servers in the existing file keep serving.
+// While keeps_foreign_file() protects a file that another tool wrote, that decision is checked this often. There is no
+// hurry, because the servers in that file keep serving.
 constexpr Duration kKeysPollInterval = 250ms;
 /// The first write waits up to kMaxWaitForConfig for the names of HAProxy's files, and up to kMaxWaitForTable for
 /// HAProxy's server states. The second wait is longer because, without those states, the file could enable a server
@@ -220,7 +221,7 @@ bool ConfigWriter::read_changed_files() {
     // If reading the template hangs, keep writing server changes using the last valid template.
     if (stalls.has_met_one()) return static_cast<bool>(sync_->last_good());
     template_mark_ = mark;
-    // Retry at every poll, because a fix such as chmod may not register as a change of the file.
+    // Retry at every poll, because a fix such as chmod changes neither the file's size nor its modification time.
     if (!text.ok()) template_mark_.reset();
     if (text.ok()) read_default_servers(text.value());
     sync_->on_template_read(loop_.now(), text);
@@ -308,8 +309,9 @@ std::string ConfigWriter::why_without_shares(std::string_view backend) const {
   const ConfigSync::Faults& faults = sync_->faults();
   const std::string& fault = faults.of_disk.empty() ? faults.of_last_good : faults.of_disk;
   // A traffic share rule that was applied through the runtime socket still counts as pending until the file reflects
-  // it, because a reload would briefly restore the old weights. Stop waiting after a write error or a timeout, so that
-  // an unwritable file cannot make the rollback of a release fail.
+  // it, because a reload would briefly restore the old weights. Stop waiting after a write error or a timeout.
+  // Otherwise the command that set the rule, which may be rolling back a bad release, would fail although HAProxy
+  // already uses the new weights.
   const bool uses_socket = !core_->options().reads_only;
   const bool is_overdue = seen_shares_ == core_->shares().changes() && loop_.now() >= shares_due_at_;
   if (uses_socket && (is_overdue || !fault.empty())) return {};

@@ -32,8 +32,8 @@ class ConfigWriter {
   ConfigWriter(reactor::Loop& loop, const config::Config& config, Log& log);
 
   /// Starts keeping haproxy.config_file in sync with the servers in `core`, or does nothing if that setting is empty.
-  /// Also starts reaping child processes, which a sidecar needs only if it writes the file. `core` must stay alive
-  /// while this object is in use.
+  /// Also starts reaping this process's children, because writing the file involves running `haproxy -c`. `core` must
+  /// stay alive while this object is in use.
   void follow(const sidecar::Core& core);
   /// Checks whether the servers have changed. Call this after each iteration of the event loop.
   void poll();
@@ -112,7 +112,8 @@ class ConfigWriter {
   std::uint64_t seen_changes_ = 0;
   std::uint64_t rendered_shares_ = 0;  // This is the value of ShareRules::changes() when the file was last rendered.
   std::uint64_t seen_shares_ = 0;      // This is the value of ShareRules::changes() at the last poll.
-  // In mode "runtime", a new share rule counts as applied after this time, even if the file does not reflect it yet.
+  // If the runtime socket has applied a new share rule, why_without_shares() waits only until this time for the file to
+  // contain the rule's weights too.
   Instant shares_due_at_{};
   Instant poll_at_{};
   Instant compare_at_{};

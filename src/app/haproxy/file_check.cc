@@ -23,7 +23,8 @@ std::string absolute_path(const std::string& path) {
   return path.starts_with('/') ? path : reactor::real_path(".") + "/" + path;
 }
 
-/// Returns true if `haproxy -c` ran to completion and rejected the files. Only then is it worth trying other files.
+/// Returns true if `haproxy -c` ran to completion and rejected the files. Only then is it worth repeating the check
+/// with a different set of files.
 bool is_refusal(const reactor::ProcessResult& answer) {
   return answer.status != 0 && !answer.timed_out && !answer.is_missing();
 }

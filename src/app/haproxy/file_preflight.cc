@@ -60,8 +60,9 @@ void check_written_file(config::Loaded& loaded) {
     add_problem(loaded, "haproxy.template", "is not checked, nor is the written file: " + answer.output,
                 loaded.warnings);
   } else if (!answer.succeeded()) {
-    // Only warn if the configuration has no frontend. It is then probably one of several files, and a running sidecar
-    // would get the names of the other files from HAProxy.
+    // If the configuration has no frontend, report a warning instead of an error. The template is then probably one of
+    // several files, and invalid only by itself. A running sidecar would learn of the other files from HAProxy, and
+    // check them all together.
     const haproxy::Configuration config = check.configuration_with(rendered.text);
     const bool is_whole = std::any_of(config.sections().begin(), config.sections().end(),
                                       [](const haproxy::ConfigSection& section) { return section.is_frontend(); });

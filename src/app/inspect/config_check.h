@@ -16,9 +16,9 @@ namespace shoal::app {
 /// that reports this and includes `setup`, so that `shoal doctor` can run the check itself.
 [[nodiscard]] std::vector<admin::Finding> check_loaded_config(const LocatedConfig& config,
                                                               const admin::SidecarSetup& setup);
-/// Returns `loaded`, the result of check_loaded_config, unless the files have been edited since they were read. After
-/// an edit, returns the findings for the edited files, the errors in the running configuration, and a finding that
-/// reports the edit.
+/// `loaded` is the result of check_loaded_config, and is returned unchanged unless the files have been edited since
+/// they were read. After an edit, returns the findings for the edited files, plus a finding that asks for a reload.
+/// Errors that the edit has corrected are also reported if the running HAProxy is known to still have them.
 [[nodiscard]] std::vector<admin::Finding> check_config_on_disk(const LocatedConfig& config,
                                                                const admin::SidecarSetup& setup,
                                                                std::vector<admin::Finding> loaded);

@@ -90,9 +90,10 @@ std::string root_of(const VisibleProcess& process) {
 /// Returns the working directory that HAProxy had when it read its files, or an empty string if that is unknown.
 std::string directory_of(const VisibleProcess& process, const std::string& root, const haproxy::ProcessReport& report) {
   if (std::string cwd = proc_path(process.master, "cwd"); reactor::owner_of(cwd)) return cwd;
-  // HAProxy's `chroot` also changes its working directory, so /proc/PID/cwd is usable only if there was no chroot. The
-  // root directory does not reveal `chroot /`, which HAProxy 3.4 recommends over no chroot. We assume `chroot /` if the
-  // working directory is the root and a relative configuration path does not exist there.
+  // HAProxy's `chroot` also changes its working directory, so /proc/PID/cwd is usable only if there was no chroot.
+  // Usually a changed /proc/PID/root reveals a chroot. But `chroot /`, which HAProxy 3.4 recommends over no chroot,
+  // leaves the root as it was and still moves the working directory to "/". We assume that case if the working
+  // directory is "/" and a relative configuration path does not exist there.
   std::string cwd = proc_path(process.pid, "cwd");
   const auto is_missing = [&](const std::string& path) {
     return path[0] != '/' && !reactor::owner_of(cwd + "/" + path);
@@ -130,8 +131,9 @@ class Locator {
       wrong_setting = "haproxy.config_paths: " + (named.is_found() ? tolerated_ : named.problem);
     }
     discover();
-    // The files in haproxy.config_paths may lack some running backends. Assume that those backends were added at run
-    // time, unless the discovered files define more backends.
+    // If `named` was found, the files in haproxy.config_paths lack some backends that HAProxy runs. Either those
+    // backends were added at run time, or the setting names the wrong files. Trust the setting unless discover() has
+    // found files that define more backends.
     if (named.is_found() && (!out_.is_found() || count_backends(out_) <= count_backends(named))) return named;
     // With several HAProxies, a mismatch is no error, because haproxy.config_paths may describe a different HAProxy.
     if (out_.is_found()) out_.problem = settings_.sockets.size() > 1 ? "" : wrong_setting;

@@ -50,7 +50,8 @@ struct LocatedConfig {
   std::string edited_file;
   // This is true if HAProxy may be in another container, where the same paths hold different files.
   bool is_guess = false;
-  // Explains why no files were found. If files were found, explains why haproxy.config_paths was ignored.
+  // If no files were found, this explains why. Otherwise it is empty, unless haproxy.config_paths was wrong and the
+  // files were found another way. It then describes what is wrong with that setting.
   std::string problem;
   // This is true if `shoal doctor` could read the files but the sidecar could not.
   bool is_hidden_from_sidecar = false;

@@ -53,8 +53,8 @@ void IdleWatch::on_closed(const Error& /*why*/) {
 }
 
 /// Returns true if a client's socket still has response data in its send queue. The kernel may hold megabytes of a
-/// download that HAProxy considers finished. That data is lost if HAProxy exits and the client then sends anything, as
-/// every HTTP/2 client does.
+/// download that HAProxy considers finished. If HAProxy exits and the client then sends anything, as every HTTP/2
+/// client does, the kernel resets the connection and discards that data.
 bool IdleWatch::has_undelivered_response() const {
   bool is_found = false;
   for (const std::optional<Endpoint>& listener : {config_.proxy.http, config_.proxy.https}) {

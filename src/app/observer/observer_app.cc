@@ -22,8 +22,8 @@ namespace {
 // The command fails if no host in gossip.join responds within this time. It allows for two lost SYNs, without keeping
 // the user waiting for long.
 constexpr Duration kSeedsWait = 5s;
-// This shorter timeout applies once every host in gossip.join, or the only etcd endpoint, has failed. It leaves time to
-// try a host's other addresses.
+// This shorter timeout applies once every host in gossip.join, or the only etcd endpoint, has had a failed attempt. The
+// command does not fail at once, because a host name may have further addresses that are still being tried.
 constexpr Duration kSeedsWaitIfRefused = 1500ms;
 constexpr Duration kEtcdWait = 8s;  // This is long enough to try four endpoints, with a connect timeout of 2 s each.
 // Pings are repeated every kLookEvery for this long. That makes 12 rounds, so a few lost packets or dead members are

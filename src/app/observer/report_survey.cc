@@ -21,8 +21,8 @@ constexpr Duration kReportsTimeout = 9s;
 constexpr std::size_t kReportQueriesMax = 64;
 // This limit per sidecar keeps one long report from using all of kReportQueriesMax.
 constexpr std::size_t kReportQueriesEach = 16;
-// A sidecar may miss this many requests through etcd before it is reported as unresponsive. Each request waits only 1.5
-// s, and a long report can take longer on a busy host.
+// A sidecar is reported as unresponsive once it has missed this many requests through etcd. One miss is not enough,
+// because each request waits only 1.5 s, and building a long report can take longer on a busy host.
 constexpr int kEtcdMissesMax = 3;
 // Each QueryClient in a process needs its own lane, which is a range of query ids.
 constexpr std::uint8_t kReportsLane = 3;
@@ -125,8 +125,8 @@ void ReportSurvey::on_etcd_answers(const EtcdRuleStore::Answers& answers) {
       fetch.etcd_offset.reset();
     }
   }
-  // All sidecars use the same part size, so one request fetches the next part from every sidecar that is at this
-  // offset.
+  // Request the lowest offset that any sidecar has yet to send. All sidecars use the same part size, so their offsets
+  // line up, and one request can fetch a part from many sidecars.
   std::optional<std::uint32_t> next;
   for (const auto& [name, fetch] : fetches_) {
     if (fetch.etcd_offset && (!next || fetch.etcd_offset < next)) next = fetch.etcd_offset;

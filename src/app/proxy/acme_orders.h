@@ -79,10 +79,10 @@ class AcmeOrders {
   reactor::Timer timer_;
   proxy::OrderBook book_;
   Stage stage_ = Stage::kIdle;
-  std::string host_;  // A certificate for this host is being ordered.
+  std::string host_;  // Names the host whose certificate is being ordered.
   std::string fault_;
   bool ends_waits_ = false;
-  bool is_woken_ = false;  // Something changed during the running check, so the check must be repeated.
+  bool is_woken_ = false;  // True if something changed during the running check, which must then be repeated.
   bool is_lego_5_ = false;
   std::uint64_t succeeded_ = 0;
   std::uint64_t failed_ = 0;

@@ -27,7 +27,8 @@ void MixedBackendWatch::find_trouble(std::vector<admin::Finding>& out) const {
   for (std::uint32_t id = 0; id < registry_.size(); ++id) {
     const route::Router::Task* const task = router_.admitted_task(id);
     // Skip a task's entry in the registry if another entry already owns the same address. The same task can appear
-    // through both gossip and etcd, and an etcd key written by a third-party tool lacks the task's routes.
+    // through both gossip and etcd. An etcd key written by a third-party tool lacks the task's routes, so the duplicate
+    // would look like a different service.
     if (task == nullptr || registry_.claim_of(registry_[id]).is_taken()) continue;
     // Skip a backup server that declares no route, such as a maintenance page, because it is meant to serve any route.
     if (registry_[id].announcement->role.is_backup && task->declaration.routes.empty()) continue;

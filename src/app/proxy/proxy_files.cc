@@ -24,8 +24,9 @@ std::string challenge_socket_of(const config::Config& config) {
   if (config.acme.email.empty() || reactor::RemoteMounts().remote_mount_of(dir).empty()) {
     return proxy::Files(dir).challenge_socket;
   }
-  // proxy.dir is on a remote mount, so put the socket in /dev/shm. Any client can make HAProxy connect to this socket,
-  // and if the mount hung, that connect would block all of HAProxy's requests.
+  // proxy.dir is on a remote mount, so put the socket in /dev/shm. Any client can make HAProxy connect to this socket
+  // by requesting an ACME challenge URL. If the mount hung, looking up the socket's path would block HAProxy, and with
+  // it all other requests.
   const std::string local = reactor::real_path("/dev/shm") + "/shoal-" + std::to_string(::geteuid());
   const bool is_ours = reactor::make_directory(local, kPrivateDirectory).ok() && reactor::real_path(local) == local &&
                        reactor::owner_of(local) == ::geteuid();

@@ -26,7 +26,8 @@ constexpr Duration kLostReloadCheck = 5s;
 /// This bounds how long the first reload waits for known tasks to reconnect, since some may be gone for good. In a
 /// benchmark, 10,000 tasks had reconnected 1.1 s after the sidecar restarted.
 constexpr Duration kRejoinWaitMax = 3s;
-// A task receives its first response from this sidecar within this time after joining.
+// After the last known task has reconnected, the first reload waits this much longer, so that the task has received its
+// first response from this sidecar. reload_if_adopted() explains why that matters.
 constexpr Duration kAnnounceWait = 250ms;
 // A reload is postponed while too many old HAProxy processes are draining. The wait ends once one of them has been
 // draining for this long, because that process probably holds WebSockets and will not exit soon.
@@ -99,8 +100,9 @@ void ProxyReloads::poll() {
 void ProxyReloads::reload_if_adopted() {
   if (has_checked_origin_ || !core_.proxy_up(0) || !core_.instance(0).has_read()) return;
   // Delay the reload until the known tasks have reconnected. Our first response tells each task which HAProxy process
-  // is running. If that process is new to the task, the task must assume that the old process still has requests that
-  // no sidecar counts. For the next ten minutes, any drain of that task would be slow.
+  // is running. If we reloaded first, the task would see a different process than before, and conclude that HAProxy was
+  // reloaded while no sidecar was counting the old process's requests. The task would then distrust our request counts
+  // for ten minutes, and any drain in that time would be slow.
   for (std::uint32_t i = 0; i < core_.registry().size(); ++i) {
     if (core_.registry()[i].used && core_.registry()[i].is_remembered()) tasks_missed_at_ = loop_.now();
   }
