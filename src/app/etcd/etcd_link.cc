@@ -205,7 +205,7 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
 
   void try_known_addresses() {
     is_looking_up_ = false;
-    is_trying_ = true;
+    is_connecting_ = true;
     addresses_ = known_[client_->endpoint()];
     const auto last = std::find(addresses_.begin(), addresses_.end(), used_[client_->endpoint()]);
     if (last != addresses_.end()) std::rotate(addresses_.begin(), last + 1, addresses_.end());
@@ -256,14 +256,14 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
     stream_.close();
     address_timer_.stop();
     is_looking_up_ = false;
-    is_trying_ = false;
+    is_connecting_ = false;
     is_connected_ = false;
-    has_heard_ = false;
+    has_received_bytes_ = false;
   }
 
   void on_opened() override {
     address_timer_.stop();
-    is_trying_ = false;
+    is_connecting_ = false;
     is_connected_ = true;
     const config::EtcdEndpoint& endpoint = config_.endpoints[client_->endpoint()];
     if (!endpoint.tls) {
@@ -276,7 +276,7 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
     drive();
   }
   void on_bytes(Bytes bytes) override {
-    has_heard_ = true;
+    has_received_bytes_ = true;
     if (tls_ == nullptr) {
       client_->on_bytes(loop_.now(), bytes);
     } else {
@@ -299,7 +299,7 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
     give_up(why.empty() ? "connection closed by peer" : why);
   }
   void on_closed(const Error& why) override {
-    if (is_trying_) {
+    if (is_connecting_) {
       note(why);
       try_next_address();
     } else {
@@ -307,7 +307,7 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
       const std::string name = authority_of(config_.endpoints[client_->endpoint()]) + ": ";
       const std::string what = why.message.rfind(name, 0) == 0 ? why.message.substr(name.size()) : why.message;
       // A server without TLS typically closes the connection without responding.
-      const bool is_mute = tls_ != nullptr && !has_heard_;
+      const bool is_mute = tls_ != nullptr && !has_received_bytes_;
       give_up(is_mute ? what + "; if it does not use TLS, write http://" : what);
     }
     drive();
@@ -320,16 +320,16 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
     }
     if (client_->is_up()) {
       if (std::exchange(was_up_, true)) return;
-      told_.clear();
+      logged_errors_.clear();
       const std::size_t index = client_->endpoint();
       log_.info("etcd answers", {{"endpoint", config_.endpoints[index].text}, {"addr", to_text(used_[index])}});
       return;
     }
     was_up_ = false;
     const std::string_view trouble = client_->trouble();
-    if (trouble.empty() || told_.size() == kCausesMax) return;
-    if (std::find(told_.begin(), told_.end(), trouble) != told_.end()) return;
-    told_.emplace_back(trouble);
+    if (trouble.empty() || logged_errors_.size() == kCausesMax) return;
+    if (std::find(logged_errors_.begin(), logged_errors_.end(), trouble) != logged_errors_.end()) return;
+    logged_errors_.emplace_back(trouble);
     log_.warn("no connection to etcd; tried again for ever", {{"reason", trouble}});
   }
 
@@ -343,9 +343,9 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
   bool started_ = false;
 
   bool is_looking_up_ = false;  // True while the connection attempt waits for DNS.
-  bool is_trying_ = false;      // True while a TCP connect is in progress.
+  bool is_connecting_ = false;  // True while a TCP connect is in progress.
   bool is_connected_ = false;   // True if TCP is connected, even during the TLS handshake.
-  bool has_heard_ = false;      // True if the peer has sent at least one byte.
+  bool has_received_bytes_ = false;
   Instant attempt_ends_{};
   std::vector<Endpoint> addresses_;  // The current attempt tries these addresses in order.
   std::size_t next_address_ = 0;
@@ -355,7 +355,7 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
 
   bool was_up_ = false;
   bool had_old_password_ = false;
-  std::vector<std::string> told_;  // These errors have been logged during the current outage.
+  std::vector<std::string> logged_errors_;  // These errors have been logged during the current outage.
 
   EtcdTls certificates_;
   std::unique_ptr<tls::Client> tls_;  // This is null unless an https:// endpoint is connected.
