@@ -33,7 +33,8 @@ inline constexpr std::array kCausesOfSidecar = {kCauseEtcd,       kCauseHaproxy,
                                                 kCauseConfigFile, kCauseReload,  kCauseNotLoaded, kCauseJoin};
 
 struct Blocker {
-  /// The code that detects a fault may log the fault's start, or its start and end. BlockerLog then skips those lines.
+  /// Logged records what the code that detects the fault already logs by itself: nothing, the fault's start, or its
+  /// start and end. BlockerLog does not repeat those lines.
   enum class Logged : std::uint8_t { kNothing, kStart, kStartAndEnd };
 
   std::string cause;
@@ -54,8 +55,8 @@ Blocker& add_blocker(Blockers& out, std::string_view cause, std::string_view abo
 /// blocker has `fails_ready` set.
 [[nodiscard]] Health with_blockers(Health ready, const Blockers& blockers);
 /// Returns the result of /joinedz, a health check for load balancers. The check fails only while the sidecar has not
-/// joined the cluster or a HAProxy is unreachable. Other blockers are ignored, because they can affect all proxies at
-/// once even though the proxies still serve requests.
+/// joined the cluster or a HAProxy is unreachable. Other blockers, such as an etcd outage, are ignored. They can affect
+/// all proxies at once, and the load balancer would then drop every proxy although each still serves requests.
 [[nodiscard]] Health sidecar_joined(const SidecarFacts& facts, const Blockers& blockers);
 [[nodiscard]] Finding finding_of(const Blocker& blocker);
 /// Writes the gauge shoal_blocked. `causes` lists every cause that is possible in this process's role.

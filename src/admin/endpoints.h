@@ -45,7 +45,7 @@ struct ApiEndpoint {
   Method method;
   std::string_view path;
   bool is_public = false;   // Anyone who can reach http.bind may call a public endpoint, so it must be read-only.
-  bool takes_from = false;  // The path may be followed by ?from=NUMBER.
+  bool takes_from = false;  // If true, the path may be followed by ?from=NUMBER.
   Needs needs = Needs::kNothing;
   /// Returns an error message, or an empty string if the body is valid. The pointer is null if the endpoint takes no
   /// body.

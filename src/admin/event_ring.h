@@ -21,8 +21,8 @@ class EventRing {
   [[nodiscard]] std::uint64_t next() const { return first_ + count_; }
 
   /// Returns the events numbered `from` and higher, as {"events": [...], "next": 17, "missed": 0}. "missed" counts the
-  /// requested events that were already dropped. If `from` is greater than next(), the client got it before this
-  /// process restarted, so all events are returned.
+  /// requested events that were already dropped. A `from` greater than next() must date from before this process
+  /// restarted and began numbering at 1 again, so in that case all events are returned.
   [[nodiscard]] std::string to_json(std::uint64_t from) const;
 
  private:

@@ -55,7 +55,7 @@ struct Finding {
   /// A sidecar that cannot read HAProxy's configuration sets `setup`, so that `shoal doctor`, which may have more
   /// permissions, can run the checks instead.
   std::optional<SidecarSetup> setup{};
-  bool intended = false;  // An operator requested this state, for example with a drain or a stop.
+  bool intended = false;  // True if an operator requested this state, for example with a drain or a stop.
   /// If this is true, the part of `seen` after the first colon may quote whole lines of the configuration. The flag is
   /// not serialized.
   bool quotes_lines = false;

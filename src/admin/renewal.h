@@ -17,7 +17,7 @@ enum class RenewAction : std::uint8_t {
   kCheck,   // The task reports whether it can renew its worker, and changes nothing.
   kBegin,   // The task starts a renewal, unless it has already seen the request's id.
   kPoll,    // The task reports on the renewal with the request's id.
-  kReload,  // The task rereads its settings and keys before renewing, as `systemctl reload` requests.
+  kReload,  // Like kBegin, but the task first rereads its settings and keys. `systemctl reload` uses this action.
   kUnknown,
 };
 
@@ -58,7 +58,7 @@ struct RenewReport {
   bool old_worker_serves = false;      // This is meaningful only if the renewal failed.
   std::vector<std::uint32_t> ports{};  // After a success, HAProxy reaches the new worker at these ports.
   LastOutput output{};
-  // In a response to kCheck, this lists the task's backends, separated by spaces as in kBackendsTag.
+  // In a response to kCheck, this lists the task's backends, separated by spaces.
   std::string backends{};
 };
 

@@ -50,16 +50,17 @@ struct RouteLookup {
   std::vector<RouteClaim> claims{};    // These routes would match the request if they were granted.
   std::string default_backend{};
   bool is_haproxy_gone = false;
-  bool is_outside_domains = false;  // The setting proxy.domains forbids tasks to request routes for this host.
-  bool has_static_servers = false;  // The route's backend has enabled servers that shoal does not manage.
+  // True if the setting proxy.domains forbids tasks to request routes for the requested host.
+  bool is_outside_domains = false;
+  bool has_static_servers = false;  // True if the route's backend has enabled servers that shoal does not manage.
 
-  // The remaining fields are set only if `is_proxy` is true, because an ordinary sidecar does not know HAProxy's
-  // frontends.
+  // `is_proxy` is true if the response comes from `shoal proxy`, which writes HAProxy's configuration itself. The
+  // remaining fields are set only in that case, because an ordinary sidecar does not know HAProxy's frontends.
   bool is_proxy = false;
-  bool is_own_backend = false;  // The user defined the route's backend in the setting proxy.lines.sections.
-  bool has_own_rules = false;   // The user added HAProxy rules that may respond to the request or divert it.
+  bool is_own_backend = false;  // True if the user defined the route's backend in the setting proxy.lines.sections.
+  bool has_own_rules = false;   // True if the user added HAProxy rules that may respond to the request or divert it.
   bool is_behind_balancer = false;
-  bool is_challenge = false;    // The path is an ACME challenge, which the proxy serves itself.
+  bool is_challenge = false;    // True if the path is an ACME challenge, which the proxy serves itself.
   std::uint16_t http_port = 0;  // A port is 0 if its protocol is off.
   std::uint16_t https_port = 0;
   bool has_certificate = false;

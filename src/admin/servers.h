@@ -77,14 +77,14 @@ struct SidecarServers {
   std::vector<Server> servers;
 };
 
-/// This gossip tag lists a task's backends, separated by spaces. It is needed because a task announces a backend to the
-/// sidecars only once the worker is ready to serve that backend.
+/// This gossip tag lists a task's backends, separated by spaces. It shows where a task that is still starting belongs.
+/// The sidecars' server lists cannot show that, because a task gets a server only once its worker is ready.
 inline constexpr std::string_view kBackendsTag = "shoal_backends";
 /// In the value of kBackendsTag, this name stands for each sidecar's default backend (the setting haproxy.backend).
 inline constexpr std::string_view kDefaultBackend = "(default)";
 
-/// This gossip tag records how and when (in Unix milliseconds) a task's worker last failed, as in "exited with status 3
-/// @1700000000000".
+/// This gossip tag records how and when (in Unix milliseconds) a task's worker last failed, for example:
+///   exited with status 3 @1700000000000
 inline constexpr std::string_view kFailureTag = "shoal_failure";
 
 /// A stopping task rejects commands with this message. The text is the same in every release, so clients can match it.

@@ -32,8 +32,8 @@ struct ShareSide {
   // These two counters cover only the last 10 to 20 seconds.
   std::uint32_t recent_requests = 0;
   std::uint32_t recent_failures = 0;
-  // `unanswered` is a sum over the servers. Each server contributes the greater of two numbers: its requests in flight,
-  // and the requests sent to it since its last response.
+  // `unanswered` estimates how many requests have had no response. Each server in rotation adds the greater of two
+  // numbers: its requests in flight, and the requests sent to it since its last response.
   std::uint32_t unanswered = 0;
   // Older sidecars do not send the remaining fields. share/counts.h describes the counters up to `cold_ejections`.
   std::uint64_t aborts = 0;
@@ -78,8 +78,9 @@ struct BackendShares {
   // `serving` lists the tags of the tasks that get requests. An empty string stands for tasks that lack the tag on
   // which the rule splits.
   std::vector<std::string> serving{};
-  // If several running versions of the service are not named in the rule, `previous` is the tag of the version that
-  // last had 100%.
+  // `previous` is the tag, such as "version=v1", of the version that had 100% before the current version. A rollback
+  // returns to it. The field is set only if a rollback has a choice, that is, if two or more versions are running
+  // besides those that the rule names.
   std::string previous{};
   std::vector<std::string> warnings{};  // These describe problems after a rollback, as "PROBLEM; FIX".
   // `rollout` is set only in GET /v1/shares, and only while the rollout command keeps polling.

@@ -39,11 +39,13 @@ struct SidecarReport {
 
   bool keeps_routes = false;
   std::vector<RouteRow> routes{};
-  std::string refusal{};     // This explains why the sidecar refuses to remove the route.
-  bool needs_route = false;  // The settings or a task still declare the route, so no proxy should remove it.
+  std::string refusal{};  // This explains why the sidecar refuses to remove the route.
+  // True if the settings or a task still declare the route, so that no proxy should remove it.
+  bool needs_route = false;
   std::vector<Finding> findings{};
-  /// `failed_sidecars` is sent in response to kAskFindings. A client outside the cluster needs the list because, 30 s
-  /// after a node fails, only existing members still know that the node was a sidecar.
+  /// `failed_sidecars` lists the sidecars that gossip has declared failed, and is sent in response to kAskFindings. A
+  /// client outside the cluster cannot find them itself. Gossip stops passing on a failed node's details after about
+  /// 30 s, so only members that knew the node earlier still know that it was a sidecar.
   std::vector<FailedSidecar> failed_sidecars{};
   std::optional<RouteLookup> lookup{};
 };

@@ -15,8 +15,8 @@ enum class ServerState : std::uint8_t {
   // The server's task is reported gone or unready, but the server stays in rotation. Removing it would leave fewer
   // servers than the setting haproxy.removal_floor requires.
   kHeld,
-  // The server is healthy but idle. Its share of the traffic is 0%, or it is an unused backup, or its task serves
-  // another of the alternative backends listed in the setting health.any_of.
+  // The server is healthy but idle. Its share of the traffic is 0%, or it is an unused backup, or its task currently
+  // serves a different backend. (The setting health.any_of lists backends of which a task needs to serve only one.)
   kStandby,
   kWaiting,   // The server is not in rotation yet, but will be without an operator's help.
   kRefused,   // The server gets no requests until an operator fixes the cause.

@@ -32,8 +32,8 @@ void Announcer::begin_move(Instant now, std::uint16_t port) {
 
 void Announcer::follow_move(Instant now, Sidecar& sidecar, const AnnounceAnswer& answer) {
   if (answer.move == MoveStage::kUnsupported) {
-    // kUnsupported alone does not prove that the sidecar is too old. A current sidecar also omits the move stage when
-    // it rejects a query without consulting its HAProxies.
+    // The response has no move stage. Either the sidecar is too old to support moves, or it rejected the query without
+    // consulting its HAProxies. An acceptance or a count of HAProxies rules out the second case.
     if (answer.accepted || answer.proxies_total > 0) sidecar.is_too_old_to_move = true;
     if (answer.accepted || answer.by_operator) sidecar.move = MoveStage::kDone;
     if (answer.reason == Reason::kFix && !sidecar.had_us) sidecar.move = MoveStage::kDone;

@@ -70,8 +70,8 @@ AnnouncerSet::Effects AnnouncerSet::on_solicit(Instant now, std::uint64_t query_
                                                Bytes payload) {
   backends_.front().announcer->each_sidecar([&](const Announcer::SidecarView& sidecar) {
     const bool had_accepted = sidecar.name == from && sidecar.answered == Announcer::Answered::kAccepted;
-    // If a sidecar requests an announcement although it has already accepted this task, it has probably restarted. This
-    // inference is not made for sidecars of shoal's Go prototype, which report 0 proxies.
+    // If a sidecar requests an announcement although it has already accepted this task, it has probably restarted and
+    // forgotten the task. The test of `proxies_total` excludes sidecars of shoal's Go prototype, which never set it.
     if (had_accepted && sidecar.proxies_total > 0) history_.on_forgotten_by(now, sidecar.gossip);
   });
   return for_each_backend([&](std::size_t i, Announcer& announcer, AnnouncerOutbox& out) {
@@ -86,7 +86,8 @@ AnnouncerSet::Effects AnnouncerSet::on_response(Instant now, std::uint64_t token
     announcer.on_response(now, token / kBackendsMax, from, payload, out);
     announcer.each_sidecar([&](const Announcer::SidecarView& sidecar) {
       if (sidecar.name != from || sidecar.answered_at != now) return;
-      // The response proves which name is current if a restart has left two sidecar names at this address.
+      // A sidecar that restarts under a new name appears twice at one address for a while. Record the name that
+      // responded, because it belongs to the running process.
       if (is_here(sidecar.status)) history_.on_member(from, sidecar.gossip, true);
       history_.on_answer(sidecar.gossip, sidecar.watch);
     });

@@ -22,7 +22,7 @@ class AnnouncerSet {
   static constexpr std::size_t kBackendsMax = 16;
 
   struct Target {
-    std::size_t service = 0;  // A service can be in several backends.
+    std::size_t service = 0;  // This is an index into the task's services. Several targets may have the same service.
     std::string pool;         // This is the backend's name, or empty for the sidecar's default backend.
     BackendRole role{};
   };
@@ -47,7 +47,8 @@ class AnnouncerSet {
   // sidecar's gossip tag `shoal`, or 0 if the sidecar is not a shoal process.
   [[nodiscard]] Effects on_sidecar(Instant now, std::string_view name, const Endpoint& gossip, MemberStatus status,
                                    std::uint32_t version);
-  /// `port` belongs to the first service. This call lets sidecars learn the port before the worker is ready.
+  /// Sets the details that the task gives to a sidecar that asks before the worker is ready. `port` is the port that
+  /// the task's first service will announce.
   void describe_task(std::uint16_t port, WorkerKind worker) {
     backends_[0].announcer->describe_task(port, static_cast<std::uint16_t>(backends_.size()), worker,
                                           PoolName(backends_[0].of.pool));
@@ -74,7 +75,11 @@ class AnnouncerSet {
   /// never announced are ignored.
   [[nodiscard]] bool is_accepted_everywhere() const;
   [[nodiscard]] bool is_confirmed(Instant since) const;
-  // These four methods return the least favourable result among all backends.
+  // Each of the next four methods combines the results of all backends:
+  // - can_move() is true if every backend lets the task change its port without an outage.
+  // - move_progress() describes the backend that is slowest to switch to the new port.
+  // - others() tells whether other servers can take over from this task. kNone in any backend wins, then kUnknown.
+  // - holds_requests() is true if, in every backend, HAProxy makes requests wait while the backend has no server.
   [[nodiscard]] bool can_move() const;
   [[nodiscard]] MoveProgress move_progress() const;
   [[nodiscard]] Others others() const;

@@ -16,7 +16,7 @@ namespace shoal::announce {
 
 class DirectQueries {
  public:
-  // This leaves room for a query to each of 32 sidecars, plus 8 commands to tasks (see app/control/steer_api.cc).
+  // This must hold at least 40 queries: one to each of 32 sidecars, and 8 to tasks (see app/control/steer_api.cc).
   static constexpr std::size_t kPendingMax = 48;
 
   struct Request {

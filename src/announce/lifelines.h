@@ -20,8 +20,8 @@ namespace shoal::announce {
 class Lifelines {
  public:
   static constexpr std::size_t kMost = 64;  // This matches the maximum number of sidecars that Announcer tracks.
-  /// The first attempt is delayed because a sidecar accepts few connections at a time. When many tasks start together,
-  /// their joins are more urgent than lifelines.
+  /// The first attempt is delayed because a sidecar accepts few new connections at a time. Many tasks may start
+  /// together, and their lifelines must not crowd out the connections with which they join the cluster.
   static constexpr Duration kFirstWait = 500ms;
   // The retry delay grows between these bounds. A long delay is acceptable, because gossip still detects a dead task.
   static constexpr Duration kRetryMin = 1s;

@@ -7,9 +7,10 @@
 namespace shoal::announce {
 namespace {
 
-// After a sidecar restarts, its request counts are distrusted for this long, since they may miss old HAProxy processes.
-// The value matches kWatchIsNewFor in haproxy/runtime/runtime_session.cc, the period during which newer sidecars report
-// this risk themselves.
+// If HAProxy reloads while its sidecar is down, the restarted sidecar cannot count the requests that the old HAProxy
+// process is still finishing. We therefore distrust the counts for this long after a restart. This timer is used only
+// for older sidecars, which do not report which processes they monitor. Newer sidecars keep an equal timer themselves
+// (kWatchIsNewFor in haproxy/runtime/runtime_session.cc).
 constexpr Duration kUnsureAfterRestart = 10min;
 
 }  // namespace
@@ -52,8 +53,8 @@ void SidecarHistory::on_answer(const Endpoint& gossip, const ProcessWatch& watch
   const bool is_new_watch = sidecar->has_answered && watch.id != 0 && watch.id != sidecar->watch.id;
   sidecar->has_answered = true;
   if (is_new_watch && watch.processes != sidecar->watch.processes) {
-    // The sidecar may have missed old HAProxy processes. Distrust its request counts until a later response resets
-    // `unsure_until`.
+    // HAProxy was replaced while the sidecar was not monitoring it, so the old process may have requests that nobody
+    // counts. Distrust the sidecar's counts until it responds with a `watch.id` of 0, which it does after ten minutes.
     sidecar->unsure_until = kNever;
   } else if (watch.processes != 0 || watch.id != 0) {
     sidecar->unsure_until = Instant{};

@@ -22,7 +22,8 @@ class CommandContext {
     std::vector<std::string> arguments;
     std::vector<std::string> environment;
     SettingsInput input;
-    bool is_supervised = false;  // This process is a sidecar whose parent is a shoal process that also runs HAProxy.
+    // True if this process is a sidecar, started by a parent shoal process that also runs HAProxy.
+    bool is_supervised = false;
   };
 
   CommandContext(cli::CommandTable commands, cli::Invocation& invocation, Start& start)

@@ -76,7 +76,8 @@ int run_role(CommandContext& context, bool replaces) {
   const bool is_parent = !loaded.config.haproxy.command.empty() && !start.is_supervised;
   const bool is_task = *loaded.config.role == config::Role::kTask;
   if (is_parent && !is_task) {
-    reactor::relay_appended_stdout();  // The haproxy.cfg that ships with shoal logs to stdout.
+    // HAProxy may log to our stdout. It would then clear O_APPEND and overwrite a log file that was opened with `>>`.
+    reactor::relay_appended_stdout();
     return run_parent(loaded.config, start.arguments, start.input);
   }
   if (is_task) reactor::give_dynamic_user_a_home();

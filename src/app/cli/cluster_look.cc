@@ -12,8 +12,9 @@
 namespace shoal::app {
 namespace {
 
-/// After waiting this long for fresh server lists, we accept stale data. A sidecar normally caches its list for 150 ms,
-/// but an older sidecar's list is always assumed to be 1.5 s old, so the wait must be longer than 1.5 s.
+/// This limits the wait for server lists that were built after the wait began. A list qualifies once the time waited
+/// exceeds the list's age. Older sidecars do not report an age, and their lists always count as 1.5 s old, so the limit
+/// must be longer than that.
 constexpr Duration kFreshListWait = 2s;
 constexpr Duration kFreshListPoll = 50ms;
 

@@ -313,7 +313,8 @@ std::vector<Result<cli::ControlReply>> ask_each(const std::vector<std::string>& 
 }
 
 std::vector<ControlPlace> fitting_places(const std::vector<std::string>& sockets, const config::Loaded& loaded) {
-  // Filter by gossip port only if the user set it. With the default, a shoal may have moved on to the next free port.
+  // Filter by gossip port only if the user set it. Otherwise the port is unknown, because a shoal that finds the
+  // default port in use takes the next free port.
   std::uint16_t port = 0;  // The value 0 matches any port.
   for (const config::Given& value : loaded.values) {
     if (value.setting->key == "gossip.bind" && value.origin.kind != config::Origin::Kind::kDefault)

@@ -289,8 +289,9 @@ class DeployDriver {
   const cli::DeployOptions& options_;
   const bool json_;
   const config::Loaded& loaded_;
-  // These settings pin the control socket of the member that we query. Choosing a socket again later could be
-  // ambiguous, because a new task that fails to join looks like a second cluster.
+  // These settings name the control socket of the member that we query, so that run_share() and run_rollout() do not
+  // search for a socket. That search fails if this host's shoals are in different clusters, and a new task that has not
+  // managed to join counts as a separate cluster.
   config::Loaded member_;
   reactor::Loop loop_;
   reactor::Timer timer_{loop_, [this] { loop_.stop(); }};
@@ -303,7 +304,7 @@ class DeployDriver {
   std::set<std::string> local_new_tasks_;  // These are the control sockets of the new version's tasks on this host.
   std::string untold_failure_;
   int signal_ = 0;
-  bool is_port_taken_ = false;  // The output of the user's command reported that a port is in use.
+  bool is_port_taken_ = false;  // True if the output of the user's command reported that a port is in use.
   bool has_looked_ = false;
   // `has_stopped_member_` is true if the member that we query is an old task that this deployment has stopped. Queries
   // are then expected to fail, and fall back on `last_`.

@@ -13,7 +13,8 @@ std::vector<LocalTask> local_tasks(const config::Loaded& loaded, const std::vect
   std::vector<std::string> sockets = control_sockets_here(any_task);
   const std::string& named = loaded.config.control.socket;
   if (!named.empty() && std::find(sockets.begin(), sockets.end(), named) == sockets.end()) sockets.push_back(named);
-  // A task may delay its status by 500 ms to consult the sidecars. A hung task costs the whole timeout.
+  // The timeout must exceed the 500 ms for which a task may consult the sidecars before it responds. It is kept short
+  // because one hung task makes us wait for the whole timeout.
   const std::vector<Result<std::string>> bodies = ask_each_for(sockets, "/v1/status", 2s);
   std::vector<LocalTask> tasks;
   for (std::size_t i = 0; i < sockets.size(); ++i) {

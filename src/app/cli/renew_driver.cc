@@ -190,7 +190,8 @@ cli::Outcome run_renew(const RenewRun& run, std::vector<cli::TaskRenewal> tasks)
     if (task.result == RenewResult::kSkipped) {
       OneRenewal(run, task).say_skipped();
     } else if (task.socket.empty()) {
-      // Without gossip, tasks on other hosts are always unreachable, so this refusal does not block the local tasks.
+      // We have no way to reach this task, which is normal for a task on another host when gossip is off. Unlike other
+      // refusals, this one therefore does not keep the remaining tasks from being renewed.
       task.result = RenewResult::kRefused;
       task.report.reason = "it is known only from etcd; run `shoal renew` on its host or in its container";
     } else if (!run.is_reload) {

@@ -30,7 +30,7 @@ struct ReachableTasks {
   std::vector<admin::Member> members;
   std::map<std::string, std::string> sockets;  // This maps each member's name to the control socket that reaches it.
   std::vector<admin::Server> servers;
-  bool has_sidecar = false;  // At least one sidecar returned its server list.
+  bool has_sidecar = false;  // True if at least one sidecar returned its server list.
 };
 
 /// Finds this host's tasks when gossip is off. No member can relay requests in that case, so each task must be reached
@@ -148,8 +148,8 @@ std::optional<cli::Outcome> find_tasks_to_renew(const cli::SteerOptions& choice,
   }
   cli::TaskChoice chosen = cli::choose_tasks(choice, reach.members, reach.servers, shares);
   for (const std::string& warning : chosen.warnings) print_problem("warning: ", warning);
-  // Check that a sidecar is up, because a task without gossip cannot detect this itself. The task would switch to its
-  // new worker's port while HAProxy kept using the old port.
+  // A task without gossip cannot tell whether any sidecar is running, so check on its behalf. If none were running, the
+  // task would switch to its new worker's port while HAProxy kept using the old port.
   if (!reach.has_sidecar && choice.names.empty() && !chosen.tasks.empty() &&
       cli::is_without_gossip({reach.members[0]})) {
     chosen.errors.emplace_back(

@@ -31,7 +31,7 @@ constexpr Duration kProgressEveryMost = 10s;
 /// short because nobody monitors the new tasks meanwhile.
 constexpr Duration kMemberLostAfter = 5s;
 // Sidecars get this long to catch up before a rollout is refused, because they lag briefly whenever a task starts or
-// stops. Without the wait, one in twelve rollouts that began right after a new task was refused.
+// stops. Without the wait, a rollout that directly followed a task's start was refused one time in twelve.
 constexpr Duration kFitWait = 5s;
 constexpr int kExitSignalled = 128;
 
@@ -149,7 +149,7 @@ class RolloutDriver {
     if (begins_step) {
       const std::string which = std::to_string(rollout_.step() + 1) + " of " + std::to_string(steps);
       // For `shoal deploy`, describe the step instead of printing the traffic rule. The user of that command wrote no
-      // rule, and may not know that "100%" in a rule means all remaining requests.
+      // rule, and would be puzzled by "version=v1 100% version=v2 5%", in which 100% means all remaining requests.
       const std::string what = command_.deployment_began_at
                                    ? tag() + " gets " + share::amount_text(rollout_.amount()) + " of the requests"
                                    : set_rule_;

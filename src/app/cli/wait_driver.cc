@@ -21,9 +21,10 @@ namespace {
 
 // This default for --timeout must allow for a worker to start, or for its requests to drain.
 constexpr Duration kWaitByDefault = 2min;
-// Each query gets at least this timeout, because the queried member takes 2 s to report an unresponsive sidecar.
+// A query's timeout is the time left until --timeout, clamped between kLookLeast and kLookMost. The lower bound lets
+// even the last query name an unresponsive sidecar, which the queried member reports after 2 s.
 constexpr Duration kLookLeast = 3s;
-// The queried member may take 4 s to collect the server lists of all sidecars, so this timeout must be longer.
+// This upper bound on a query's timeout exceeds the 4 s that a member may take to collect all sidecars' server lists.
 constexpr Duration kLookMost = 6s;
 // The poll interval grows between these bounds, so a quick change is noticed early and a slow one causes little load.
 constexpr Duration kFirstPause = 50ms;
@@ -34,8 +35,9 @@ constexpr Duration kBackendsCachedFor = 5s;
 /// If a sidecar vanishes from the member list, we keep expecting it for this long, because the queried member may have
 /// just restarted and not know all sidecars yet. A sidecar that is really gone delays the command by the same time.
 constexpr Duration kSidecarMissedFor = 5s;
-/// We give up on a rejected task only after this long, because a proxy may briefly reject a backend's first task until
-/// it has received the task's routes. A longer time would delay the error for a misspelled backend.
+/// The wait fails early if the backend does not exist and a proxy has been rejecting its task for this long. A brief
+/// rejection is normal, because the proxy creates the backend only once it has received the task's routes. A longer
+/// time would delay the error for a misspelled backend.
 constexpr Duration kRefusalLasts = 3s;
 constexpr std::size_t kMissingShownMost = 50;
 

@@ -70,9 +70,11 @@ inline int print_diff(const cli::Outcome& diff) {
   return printed != 0 ? printed : diff.exit_code;
 }
 
-/// Runs the checks on this host, or against a cluster if the command line or settings point to a cluster. HAProxy files
-/// given as arguments are always checked locally. If the settings describe a local shoal that is down, this host is
-/// checked even though the settings also name a cluster.
+/// Runs the checks, by default on this host. A cluster is checked instead if no HAProxy files are given, and either:
+/// - the command line names a cluster, or
+/// - no shoal runs here, and the settings only say how to reach a cluster. If they also configure a shoal for this
+///   host,
+///   that shoal is down, so this host is checked.
 inline int examine(const Options& options, const CommandContext& context, config::Loaded& loaded) {
   if (options.diff) {
     if (!loaded.errors.empty()) return fail_with(loaded);

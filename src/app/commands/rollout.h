@@ -56,9 +56,10 @@ inline constexpr std::size_t kStepsMax = 100;
 
 using Options = cli::RolloutOptions;
 
-/// Splits the value of --steps, allowing for decimal commas. If the value has semicolons, they separate the steps, so
-/// "2,5;25" means 2.5 and 25. Otherwise commas separate the steps, with one exception: "A,B%" is read as the decimal
-/// A.B if A is 0 or B is at most A, because A and B could not be increasing steps. So "5,5%,25%" means 5.5 and 25.
+/// Splits the value of --steps, in which a comma may also be a decimal point. If the value has semicolons, they
+/// separate the steps, so "2,5;25" means 2.5 and 25. Otherwise commas separate the steps. The exception is a pair
+/// "A,B%" that would be invalid as two steps, which must be above 0 and increasing. So "0,5%" means 0.5 and "7,5%"
+/// means 7.5, but "2,5%" means 2 and 5.
 inline std::vector<std::string_view> split_steps(std::string_view value) {
   if (value.find(';') != std::string_view::npos) return config::split(value, ';');
   std::vector<std::string_view> steps;

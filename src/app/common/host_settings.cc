@@ -10,15 +10,17 @@
 namespace shoal::app {
 namespace {
 
-/// Returns true if only tasks on this host could join this proxy or sidecar, because it would advertise a public
-/// address but rejects gossip from public addresses. This is typical of a fresh installation on a rented server.
+/// Returns true if tasks on other hosts could not join this proxy or sidecar. It would advertise a public address, so
+/// those tasks would reach it from their own public addresses, from which it rejects gossip. This is typical of a fresh
+/// installation on a rented server.
 bool serves_only_this_host(const config::Loaded& loaded) {
   const config::Config& config = loaded.config;
   if (config.role != config::Role::kSidecar || !config.gossip.refuses_public()) return false;
   for (const char* key : {"node.local", "gossip.bind", "gossip.advertise", "gossip.join", "gossip.allow"}) {
     if (loaded.is_given(key)) return false;
   }
-  // Predict the default of gossip.advertise. It prefers the first address with a default route, and IPv4 sorts first.
+  // Predict which address gossip will advertise. It prefers our address on a default route, and IPv4 over IPv6.
+  // default_route_addresses() returns the addresses in that order.
   std::vector<IpAddress> addresses = reactor::default_route_addresses();
   if (addresses.empty()) addresses = host_addresses();
   std::erase_if(addresses, [](const IpAddress& address) { return address.is_loopback() || address.is_link_local(); });
@@ -41,8 +43,8 @@ config::Loaded load_for_host(config::Sources sources) {
   config::Loaded loaded = config::load(sources);
   if (loaded.errors.empty() && serves_only_this_host(loaded)) {
     sources.is_local = true;
-    // If node.local conflicts with another setting, silently keep the first result, because the operator never asked
-    // for node.local.
+    // No other host can join anyway, so load again with node.local, which binds gossip to loopback. If that conflicts
+    // with another setting, silently keep the first result, because the operator never asked for node.local.
     if (config::Loaded local = config::load(sources); local.errors.empty()) loaded = std::move(local);
   }
   if (loaded.config.gossip.is_allow_implied) config::allow_own_addresses(loaded.config.gossip, host_addresses());

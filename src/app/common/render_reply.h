@@ -5,7 +5,8 @@
 
 namespace shoal::app {
 
-inline constexpr int kReplyReload = 50;    // The parent should reload HAProxy.
-inline constexpr int kReplyNoReload = 51;  // The template is rejected, or the sidecar reloads HAProxy itself.
+inline constexpr int kReplyReload = 50;  // The parent should reload HAProxy.
+// The parent should not reload HAProxy, because the template was rejected or the sidecar does the reload itself.
+inline constexpr int kReplyNoReload = 51;
 
 }  // namespace shoal::app

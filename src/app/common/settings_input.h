@@ -1,8 +1,8 @@
 // SettingsInput reads the settings file named by -c, at startup and on each reload. It also passes the settings from a
 // supervising shoal process to the sidecar that it spawns.
 //
-// Empty settings are dangerous, because they let anyone join the cluster. A pipe is therefore never read twice, and a
-// file that becomes empty is rejected as partially written.
+// Loading empty settings by accident is dangerous, because without a gossip key anyone can join the cluster. A pipe is
+// therefore never read a second time, when it would be empty. A file that becomes empty is rejected as half written.
 #pragma once
 
 #include <string>
