@@ -28,7 +28,8 @@ std::string several_backends_warning(const SteerOptions& command, const std::vec
     tasks_of[server.pool].insert(task);
     all.insert(task);
   }
-  // A task with several ports is in several backends. Do not warn if a single backend contains all the selected tasks.
+  // Do not warn if one backend contains all the selected tasks. They are then probably one application, which appears
+  // in several backends only because it has several ports.
   const auto has_all = [&all](const auto& backend) { return backend.second.size() == all.size(); };
   if (all.empty() || std::any_of(tasks_of.begin(), tasks_of.end(), has_all)) return {};
   std::string out = "the tasks" + choice_text(command.tags, {}) + " belong to several backends: ";

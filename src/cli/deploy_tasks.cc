@@ -32,8 +32,8 @@ class TaskMerger {
   }
 
  private:
-  /// Creates or updates the task's entry. Returns null if the task has not yet received its version tag from ECS,
-  /// because it could belong to either the old or the new version.
+  /// Creates or updates the task's entry. Skips the task and returns null if it is still waiting for its version tag
+  /// from ECS, because there is no telling yet whether it is an old or a new task.
   DeployTask* add(const std::string& name, const admin::TagPairs& tags) {
     const auto value_of = [&tags](std::string_view key) {
       const auto found = std::find_if(tags.begin(), tags.end(), [key](const auto& tag) { return tag.first == key; });

@@ -16,8 +16,8 @@ namespace shoal::cli {
 struct DeployLook {
   ClusterLook cluster;
   admin::ShareAnswer shares;  // This holds the sidecars' reports on the share rule of the backend being deployed.
-  /// These are the backends whose share rules also mention the version being deployed. A task of that version in such a
-  /// backend may belong to another service's deployment.
+  /// These are the backends whose share rules also mention the version being deployed, say v2. A v2 task that starts in
+  /// another backend normally indicates a mistake, but in these backends it may be another service's own v2.
   std::set<std::string> backends_with_version;
 };
 

@@ -150,8 +150,8 @@ DeployStep Deployment::begin() {
 
 std::uint32_t Deployment::count_replaced_tasks() const {
   if (!has_amount(share::kWhole)) return count_where(tasks_, is_chosen_old_task);
-  // An earlier run has already given the new version 100%, so count the tasks of the version that a rollback would
-  // restore.
+  // The tasks being replaced are normally the old tasks that get requests. Here none do, because an earlier run has
+  // already given the new version 100%. So count the tasks of the version that a rollback would restore.
   const Result<share::Rule> back = plan_rollback(look_, options_.backend);
   if (!back.ok()) return count_where(tasks_, is_chosen_old_task);
   const share::Share* const previous = back.value().whole();
@@ -161,7 +161,8 @@ std::uint32_t Deployment::count_replaced_tasks() const {
 }
 
 DeployStep Deployment::stage() {
-  // Pin the old version at 100%, so that a new task that is started with the wrong tag gets no requests either.
+  // Setting the new version to 0% is not enough, because a new task with a mistyped tag would still get requests. So
+  // also pin the old version at 100%.
   share::Share old;
   if (rule_.whole() == nullptr && old_versions_.size() == 1 &&
       share::parse_tag(std::string(options_.tag.tag.view()) + "=" + *old_versions_.begin(), old).empty() &&
@@ -181,9 +182,9 @@ DeployStep Deployment::start_tasks() {
   if (is_overtaken()) return give_way();
   const std::uint32_t running = count_where(tasks_, is_viable_task);
   const bool starts = running < count_ && !options_.command.empty();
-  // An interrupted earlier run may have started tasks that have not joined yet, so wait before starting more. Such a
-  // run has normally added the new version to the traffic-splitting rule. A backend's first deployment sets no rule
-  // beforehand, so always wait in that case.
+  // An interrupted earlier run may have started tasks that have not joined yet, so wait before starting more. The sign
+  // of an earlier run is that the traffic-splitting rule already names the new version. A backend's first deployment
+  // starts its tasks without setting a rule and so leaves no such sign. In that case, always wait.
   const bool may_be_rerun = first_rule_.find(options_.tag) != nullptr || old_versions_.empty();
   if (starts && may_be_rerun && now_ - entered_at_ < StartWatch::kJoinTime) return {};
   enter(Phase::kStarting);

@@ -17,7 +17,7 @@ namespace shoal::cli {
 
 class ExitWatch {
  public:
-  /// This is the second for which a task answers pings after leaving, plus a margin.
+  /// A task keeps running for 1 s after it has left the cluster, to answer pings. This adds a margin to that time.
   static constexpr Duration kExitAfterLeave = 1500ms;
 
   /// REQUIRES: `names` are sorted.

@@ -14,9 +14,10 @@ namespace shoal::cli {
 struct RenewedRotation {
   /// The values go from best to worst.
   enum class Kind : std::uint8_t {
-    kSettled,  // Every HAProxy uses the new worker, or waiting would not help.
-    kAbsent,   // Some HAProxy does not use the new worker, and did not use the old one either.
-    kLost,     // Some HAProxy used the old worker, and does not use the new one.
+    // Every HAProxy uses the new worker, or there is nothing to wait for, as when an operator has drained the task.
+    kSettled,
+    kAbsent,  // Some HAProxy does not use the new worker, and did not use the old one either.
+    kLost,    // Some HAProxy used the old worker, and does not use the new one.
   };
   Kind kind = Kind::kSettled;
   std::string note{};  // This says why the task gets no requests. It is empty if the task serves everywhere.

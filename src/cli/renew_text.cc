@@ -73,8 +73,8 @@ void tell_renewal_problem(const TaskRenewal& task, std::vector<std::string>& lin
 }
 
 /// Returns true if `output` contains one of `phrases` at the start of a word, so "lock" does not match "block" or
-/// "package-lock.json". A match right after a quotation mark is ignored, because shoal's own advice quotes these
-/// errors.
+/// "package-lock.json". A match right after a quotation mark is ignored, because `output` may include shoal's own log,
+/// whose hints contain text such as: if it said "Address already in use".
 bool speaks_of(std::string_view output, std::initializer_list<std::string_view> phrases) {
   const std::string text = " " + config::lowered(output);
   for (const std::string_view phrase : phrases) {

@@ -37,7 +37,7 @@ struct TaskRenewal {
 
 /// Adjusts the advice in report.fix. When a new worker fails while the old worker is running, the task suggests that a
 /// lock or pid file is the cause. This function removes the suggestion if the worker's output shows no sign of such a
-/// conflict. The task cannot make that check, because it cannot always read the output.
+/// conflict. The task cannot make that check itself, because only the command fetches output from the systemd journal.
 void fit_fix_to_output(admin::RenewReport& report);
 
 [[nodiscard]] Outcome tell_renewals(const std::vector<TaskRenewal>& tasks, Format format);

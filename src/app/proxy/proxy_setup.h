@@ -21,9 +21,9 @@ void name_proxy_files(config::Loaded& loaded);
 /// first start: the route map, the certificates and the template of haproxy.cfg.
 [[nodiscard]] Result<void> prepare_proxy(const config::Config& config,
                                          const std::function<Result<void>(const std::string& path)>& take_lock);
-/// Checks that it is safe to replace a running proxy (--replace). Returns an error if the user's custom haproxy.cfg
-/// lines would be lost because -c is missing, or if any machine could join the gossip cluster because --local or the
-/// gossip key is missing.
+/// Checks that replacing a running proxy (--replace) loses no protection by accident. Returns an error if:
+///   - the old proxy had custom haproxy.cfg lines, and the new proxy has none and no settings file (-c); or
+///   - the old proxy kept strangers out of gossip, such as with --local or a key, and the new proxy would not.
 [[nodiscard]] Result<void> check_replacement(const config::Config& config, bool has_settings_file);
 /// Returns a message, with the flag to change, for each of the proxy's ports that cannot be bound. Call this only after
 /// HAProxy has failed. Before that, the test can mislead: HAProxy may have a capability that shoal lacks, or may

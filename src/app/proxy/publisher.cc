@@ -43,7 +43,8 @@ void Publisher::poll(const sidecar::Core& core, bool may_send) {
     is_any_up = true;
     asked_ = {core.session(i).info().pid, core.session(i).replacements(), sending_number_};
     if (synced_[i] == asked_) continue;
-    // A new HAProxy process may have loaded a file that is newer than `sending_`. Start over with the latest version.
+    // A new HAProxy process may have loaded a file that is newer than `sending_`, and sending `sending_` would undo
+    // those changes. Start over with the latest version.
     if (sending_number_ != saved_number_ && synced_[i].pid != asked_.pid) break;
     if (may_retry || is_disk_fault_) ask(i, {});
     return;

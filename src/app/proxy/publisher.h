@@ -57,7 +57,7 @@ class Publisher {
   struct Process {
     std::uint64_t pid = 0;
     std::uint64_t replacements = 0;
-    std::uint64_t publication = 0;  // Publications are numbered in the order in which they were saved.
+    std::uint64_t publication = 0;  // This is the sequence number of the publication that the process has.
     friend bool operator==(const Process&, const Process&) = default;
   };
 

@@ -12,8 +12,8 @@
 namespace shoal::app {
 namespace {
 
-/// Undecided route requests are reviewed this often, because time alone can change the router's decision. The interval
-/// adds little to the 5 s that a request may have to wait anyway (route::Router::kNewOwnerWaitMs).
+/// A task that asks for another backend's route may get it after a wait of 5 s (route::Router::kNewOwnerWaitMs). No
+/// event marks the end of such a wait, so undecided routes are reviewed at this interval.
 constexpr Duration kReviewInterval = 250ms;
 /// Dropping the route declarations of departed tasks only frees space, so it can run rarely.
 constexpr Duration kSweepInterval = 1min;
@@ -102,8 +102,8 @@ void RouteDesk::poll(bool is_catching_up) {
     const std::vector<std::uint32_t> changed = router_.review(reactor::wall_clock_ms());
     news_.insert(news_.end(), changed.begin(), changed.end());
   }
-  // Do not publish while routes are still being fetched from other proxies. A request for a missing route would match a
-  // shorter route and reach the wrong backend.
+  // Do not publish while routes are still being fetched from other proxies. If example.com/api had not arrived yet, its
+  // requests would match the route example.com and reach the wrong backend.
   if (!is_catching_up && std::exchange(seen_changes_, router_.changes()) != router_.changes()) publisher_.invalidate();
   publisher_.poll(core_, reloads_ == nullptr || !reloads_->is_loading());
   const auto* const published = static_cast<const Snapshot*>(publisher_.published());

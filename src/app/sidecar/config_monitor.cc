@@ -48,8 +48,9 @@ struct ConfigMonitor::Instance {
   // This is true while the sidecar manages an HAProxy process whose configuration it has not read.
   bool is_late = false;
   bool is_awaited = false;
-  // This is set when the wait for the configuration times out, and disables further waits until a read succeeds.
-  // Otherwise a socket that accepts only one connection at a time would delay every reload.
+  // This is set when the wait for the configuration times out, and disables further waits until a read succeeds. A read
+  // needs a second connection to HAProxy. If HAProxy allows only one, every reload would otherwise cause another futile
+  // wait.
   bool has_waited_in_vain = false;
   std::uint32_t failures = 0;
 

@@ -21,8 +21,8 @@ class ConfigMonitorHandler {
  public:
   /// Runs after an attempt to read the configuration of HAProxy number `proxy`. `config.is_found()` is true on success.
   virtual void on_config_read(std::size_t proxy, const LocatedConfig& config) = 0;
-  /// Reports whether sidecar::Core should wait because the configuration of the current HAProxy process (or, while
-  /// disconnected, of the next process) has not been read yet.
+  /// `is_awaited` is true while the configuration of the current HAProxy process (or, while disconnected, of the next
+  /// process) is still to be read. Meanwhile, sidecar::Core must not add servers that have a health check.
   virtual void on_config_awaited(std::size_t proxy, bool is_awaited) = 0;
   /// Runs when the sidecar may start to use the connection that ConfigMonitor::on_connected() delayed.
   virtual void on_connection_released(std::size_t proxy) = 0;

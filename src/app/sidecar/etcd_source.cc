@@ -212,8 +212,9 @@ std::int64_t EtcdSource::lease_of(const sidecar::TaskRecord& record) const {
   return watcher_->lease_of(facts_.key_of(record.node));
 }
 
-/// Polls the leases of keys whose address may have been taken over by another program. A lease renewal proves that the
-/// key's task is still alive.
+/// A key outlives a dead task until its lease expires, and another program may take over the task's address in that
+/// time. Where the sidecar suspects this, it polls the key's lease, because a renewal proves that the task is still
+/// alive.
 void EtcdSource::check_leases() {
   using Finding = etcd::LeaseProbe::Finding;
   using Kind = sidecar::LeaseFact::Kind;

@@ -32,7 +32,7 @@
 
 namespace shoal::app {
 
-/// Returns true if all etcd endpoints are on loopback. In that case servers may have loopback addresses too.
+/// Returns true if all etcd endpoints are on loopback. The sidecar then accepts servers with loopback addresses.
 [[nodiscard]] bool is_local(const config::Etcd& etcd);
 
 class EtcdSource {
@@ -50,8 +50,8 @@ class EtcdSource {
   /// Call this at the end of each event loop iteration. No key is reported to the core before `tell_from`. The first
   /// report also waits, for a limited time, until the traffic-splitting rules have been read from etcd.
   void settle(Instant tell_from);
-  /// Removes this sidecar from etcd's list of running sidecars. Call this before close(). `done` is called within 300
-  /// ms, possibly before this returns.
+  /// Removes this sidecar from etcd's list of running sidecars. Call this before close().
+  /// `done` is called within 300 ms, possibly before this returns.
   void leave(std::function<void()> done);
   void close();
 
@@ -105,7 +105,8 @@ class EtcdSource {
   std::unique_ptr<etcd::SidecarRenewals> renewals_;
   Routing* routing_ = nullptr;
   Instant rules_awaited_until_ = kNever;  // This deadline is set when the keys are first read.
-  std::uint64_t lease_questions_ = 0;     // This is the last seen value of Endpoints::lease_questions().
+  // This is the last seen value of a counter that the core increments whenever it wants a key's lease checked.
+  std::uint64_t lease_questions_ = 0;
   sidecar::KeyFacts facts_;
   const sidecar::Core* core_ = nullptr;
   bool has_told_ = false;

@@ -10,9 +10,10 @@
 namespace shoal::app {
 namespace {
 
-// A failing task is notified when most workers of its backend are failing too, so that the task stops doubling its
-// restart delay. The notice is repeated on a timer, because further crashes cause no new announcement. The interval
-// must stay below the 5 s after which etcd::SidecarNotices drops a notice that is not repeated.
+// A task doubles its restart delay each time its worker fails. If most workers of the backend are failing, the cause is
+// probably external, so the sidecar sends a notice that stops the doubling. Notices are repeated at this interval,
+// because the sidecar is not told of each further crash. etcd::SidecarNotices drops a notice that is not repeated
+// within 5 s.
 constexpr Duration kNoticesEvery = 2s;
 /// A scan visits every task, so scans are rate-limited. The pause grows with the number of notices in the last scan.
 constexpr Duration kScanRestMin = 200ms;

@@ -1,6 +1,7 @@
 // FailureDesk exchanges messages about failures between a sidecar and tasks, by gossip (notice_sender.h) or through
 // etcd (etcd/notices.h). It notifies a failing task when most workers of the same backend are failing too (a "shared
-// failure"). It also receives a task's request, after `shoal ready`, to put an ejected server back into rotation.
+// failure"). It also receives a task's request, after `shoal ready`, to restore a server that the sidecar has
+// "ejected", that is, taken out of rotation for failed or slow responses.
 #pragma once
 
 #include <cstddef>

@@ -13,8 +13,9 @@ Tags OwnTags::all() {
   is_joining_ = !gossip_.gate().is_open();
   Tags tags = tags_of(gossip_.operator_tags(), "sidecar", is_joining_ ? gossip::kStateJoining : "ready");
   digest_ = desk_.digest_tag();
-  // Gossip limits the total size of the tags. The digest always fits, because check_tags() reserves space that a ready
-  // sidecar does not use: for the tag that `shoal drain` sets on tasks, and for state names longer than "ready".
+  // Gossip limits the total size of the tags. The digest always fits, because check_tags() has verified that there is
+  // room for the state "starting" and for a tag that only tasks use. The digest takes the place of that tag, plus the
+  // bytes by which "ready" is shorter.
   if (!digest_.empty() && !is_joining_) tags.emplace_back(share::kDigestTag, digest_.view());
   return tags;
 }

@@ -50,8 +50,9 @@ sidecar::Options sidecar_options(const config::Config& config, const Endpoint& a
   options.policy.forget_after = config.gossip.reap_after;
   options.policy.removal_floor = config.haproxy.removal_floor;
   options.policy.allow_loopback = advertise.addr.is_loopback();
-  // Except in runtime mode, servers reach HAProxy through its configuration file, and HAProxy treats them as up until a
-  // check fails. So in those modes Verify::kCheck makes the sidecar try a connection before it adds a server.
+  // Verify::kCheck normally keeps a new server out of rotation until HAProxy's health check passes. That works only in
+  // runtime mode. In the other modes, HAProxy loads servers from its configuration file and treats them as up at once,
+  // so the sidecar must test a connection itself before it adds a server.
   options.reads_only = config.haproxy.mode != config::Mode::kRuntime;
   const bool is_checked = config.haproxy.verify == config::Verify::kCheck;
   options.policy.verify = config.haproxy.verify == config::Verify::kConnect || (is_checked && options.reads_only);

@@ -28,7 +28,8 @@ void SidecarShares::on_settings_changed() {
   for (const config::Tag& tag : tags_.of_sidecar()) {  // These tags include those from ECS metadata.
     if (zone.empty() && tag.name == config_.haproxy.prefer) zone = tag.value;
   }
-  // If the zone is unknown because ECS did not supply it, prefer no task.
+  // haproxy.prefer names a tag, such as a zone, and favours tasks that have the same value as the sidecar. If the
+  // sidecar has no value for that tag, treat all tasks alike.
   const std::string_view preferred = zone.empty() ? std::string_view() : config_.haproxy.prefer;
   tell_core_({}, [&](sidecar::ShareRules& rules) { return rules.set_zone(preferred, zone); });
   std::vector<std::string> backends;
@@ -62,8 +63,9 @@ void SidecarShares::follow_core() {
   end_lapsed_shares();
 }
 
-/// Publishes the list of task versions that existed when the backend's traffic-splitting rule was set. ShareDesk
-/// forwards the list to etcd, to the state file, and to tasks that have not fetched the rule yet.
+/// Publishes the "memory" of the backend's traffic-splitting rule: the list of service versions that were running when
+/// the rule was set, which tells leftover versions from new releases. ShareDesk forwards the list to etcd, to the state
+/// file, and to tasks that have not fetched the rule yet.
 void SidecarShares::publish_memory(std::string_view backend) {
   const sidecar::BackendRule* const known = core_->shares().find(backend);
   if (known == nullptr || is_from_settings(backend) || config_.haproxy.dry_run) return;
@@ -80,7 +82,8 @@ void SidecarShares::end_lapsed_shares() {
     const std::string text = share::to_text(without_lapsed_share(*core_, rule));
     if (next.text == text || !next.text.assign(text)) continue;
     next.memory.reset();
-    // Rule versions are timestamps. Adding 1 gives the same result on every sidecar, and any later command still wins.
+    // A rule's `version` is the time at which it was set, and the highest wins. Add 1 instead of reading the clock, so
+    // that all sidecars produce the same rule, and any later command from an operator still overrides it.
     ++next.version;
     log_.info("share ended", {{"backend", rule.backend},
                               {"rule", share::to_text(rule.rule)},
@@ -101,8 +104,9 @@ void SidecarShares::update(std::string_view backend) {
   const share::VersionedRule command =
       is_from_settings(backend) ? share::VersionedRule() : *desk_->rules().find(backend);
   const std::uint64_t version = command.version;
-  // Decide whether the rule has just been set. During startup the sidecar also receives old rules, so a rule counts as
-  // new only if its version, which is a timestamp, is later than the sidecar's start. After startup every rule is new.
+  // Decide whether the rule was set while this sidecar was running. A starting sidecar also receives older rules from
+  // other members, so compare `version`, the time at which the rule was set, with the sidecar's start time. Once the
+  // sidecar has caught up, any rule that arrives must be new.
   const bool is_settled = loop_.now() >= core_->shares().all_heard_at() && !core_->shares().is_awaited();
   const bool is_new = started_ms_ != 0 && (is_settled || version == 0 || version >= started_ms_);
   tell_core_(backend, [&](sidecar::ShareRules& rules) {

@@ -32,11 +32,12 @@ class SidecarShares {
   /// Call this before the core learns of any task. Both arguments must stay valid while this object is in use.
   void start(const sidecar::Core& core, ShareDesk& desk);
   void on_settings_changed();
-  /// Restores a share::RuleMemory, the list of task versions that existed when a rule was set, from the state file.
-  /// This applies only to a rule from the settings, and only if that rule is unchanged.
+  /// Restores from the state file the list of service versions that were running when a rule was set
+  /// (share::RuleMemory). Does nothing unless the backend's current rule comes from the settings and has the same text
+  /// as `saved`.
   void restore_memory(const share::VersionedRule& saved);
-  /// Call this when part of a rule has expired because its tasks were replaced, or when a share::RuleMemory has
-  /// changed. The work is deferred, so it is safe to call this from inside the core.
+  /// Call this when a share::RuleMemory has changed, or when part of a rule has become obsolete, as `version=v2 100%`
+  /// does once v3 has replaced all v2 tasks. The work is deferred, so it is safe to call this from inside the core.
   void on_rule_event() { event_timer_.at(loop_.now()); }
   /// Pass true while other members have rules that this sidecar has not received. Until false is passed, no server
   /// enters rotation and no weight changes, so the caller must apply a timeout. REQUIRES: start() has been called.

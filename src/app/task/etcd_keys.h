@@ -44,14 +44,15 @@ class EtcdKeys {
   void hold_requests(bool holds);
   void set_wish(bool is_out);
   void leave();
-  /// Asks the sidecars to put the task's ejected servers back into rotation.
+  /// Asks the sidecars to restore any of the task's servers that they took out of rotation for failed or slow
+  /// responses.
   void readmit();
   /// Returns a bit mask, indexed by service. A bit is set if, since the last call, a sidecar has reported that most
   /// workers in that service's backend are failing too.
   [[nodiscard]] std::uint32_t take_shared_failures();
 
-  /// If `roll_call` is due, asks the sidecars whether they support a task changing its port. `roll_call` receives the
-  /// responses, and must stay valid until the event loop has stopped.
+  /// Asks the sidecars whether they support a task changing its port, unless `roll_call` needs no new responses yet.
+  /// `roll_call` receives the responses, and must stay valid until the event loop has stopped.
   void call_roll(etcd::RollCall& roll_call);
   /// Sets whether a port change counts as complete only after a sidecar has confirmed it.
   void require_confirmation(bool is_required);
@@ -60,11 +61,12 @@ class EtcdKeys {
   /// Returns true if, during the current drain, a sidecar has reported that this task is a backend's only server.
   [[nodiscard]] bool is_needed() const;
 
-  // is_aside() returns true if every key's server is out of rotation. is_over() returns true if the task may exit,
-  // because it has finished waiting for its keys to be deleted.
+  // is_aside() returns true once the proxies have had time to take every key's server out of rotation. is_over()
+  // returns true if the task may exit, because its keys are deleted or the wait for that has timed out.
   [[nodiscard]] bool is_aside() const;
   [[nodiscard]] bool is_over() const;
-  /// registered() returns the worst registration state among the keys, and trouble() returns the first key error.
+  /// registered() returns the first of kNo, kOutOfReach, kUnwanted and kYes that applies to any key, so kYes means that
+  /// all keys are registered. trouble() returns the first key error.
   [[nodiscard]] admin::Registered registered() const;
   [[nodiscard]] std::string_view trouble() const;
 

@@ -3,8 +3,9 @@
 namespace shoal::app {
 namespace {
 
-/// task::LastResort puts a draining task back into rotation if its backend has no other server. It has no timer, so it
-/// must be polled at an interval well below its smallest time margin, which is 250 ms.
+/// task::LastResort puts a draining task back into rotation if its backend has no other server. It must take the task
+/// out again as little as 250 ms before the drain's deadline, and it acts only when polled, so this interval must be
+/// well below that.
 constexpr Duration kLastResortPoll = 100ms;
 
 }  // namespace
@@ -45,8 +46,9 @@ void TaskDeparture::follow() {
   std::optional<Statement> statement;
   if (phase != (is_stop_ ? Phase::kDepart : Phase::kWithdraw)) statement = last_resort_.end();
   drain_.follow(last_resort_.serves());
-  // The drain has ended. Announce that the task is out of rotation only if it is stopping or has no ready worker yet.
-  // Otherwise the supervisor announces the next state itself.
+  // `statement` is set if the drain has just ended and the task must still announce that it leaves rotation. Do that if
+  // the task is stopping, or must stay out until its next worker is ready (kWithdrawn). In the other phases, the
+  // supervisor has moved on to a new state, which it announces itself.
   if (statement && (is_stop_ || phase == Phase::kWithdrawn)) say(*statement);
 }
 
@@ -84,8 +86,9 @@ void TaskDeparture::poll() {
 void TaskDeparture::say(Statement statement) {
   using Depart = EtcdRegistrar::Depart;
   if (statement == Statement::kReady) return statements_.say_all();
-  // Announce "unready" by gossip only. In etcd it would delete the key, and sidecars would then be slow to notice when
-  // the task finally leaves.
+  // The task is still serving as the backend's last server. "Unready" lets the sidecars drop it as soon as another task
+  // can serve. Announce this by gossip only: in etcd, "unready" deletes the key, and the task's real departure could
+  // then no longer be signalled promptly by changing the key.
   if (statement == Statement::kUnready) return task_.announcements.set_unready();
   task_.etcd.depart(!is_stop_ ? Depart::kForAWhile : timeout_ == Duration{} ? Depart::kAtOnce : Depart::kForGood);
   task_.announcements.depart(timeout_, statement == Statement::kWithdraw);

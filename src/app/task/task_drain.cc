@@ -32,8 +32,9 @@ TaskDrain::TaskDrain(const TaskParts& task)
 void TaskDrain::follow(bool is_paused) {
   follow_former();
   drain_.set_phase(loop_.now(), is_paused ? Drain::Phase::kNone : supervisor_.drain_phase());
-  // Once the final drain has ended, never lift a block on new connections. The worker may continue to accept for a
-  // while after its stop signal, and a passing HAProxy health check would put it back into rotation.
+  // If an HAProxy cannot be told of the drain, shoal blocks new connections so that HAProxy's health check fails. After
+  // the final drain, never lift that block. The worker may continue to accept for a while after its stop signal, and a
+  // passing check would put it back into rotation.
   if (supervisor_.is_stopping() && supervisor_.drain_phase() == Drain::Phase::kNone) block_.make_final();
   keeps_block_ = supervisor_.awaits_old_workers_end();
   update_block();

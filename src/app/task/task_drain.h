@@ -77,7 +77,8 @@ class TaskDrain {
   std::uint32_t former_ = 0;
   // This is the number of connections that the last former worker had when it was stopped.
   std::uint64_t former_left_ = 0;
-  std::vector<pid_t> successor_;  // These are the replacement worker's processes. The drain ignores their connections.
+  // These are the processes of the worker that replaces the draining one. The drain ignores their connections.
+  std::vector<pid_t> successor_;
   reactor::ConnectionBlock block_;
   bool is_blocking_ = false;
   bool keeps_block_ = false;  // If true, new connections stay blocked after the drain, until the old worker has exited.

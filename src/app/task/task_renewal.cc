@@ -49,8 +49,8 @@ task::RenewalWay TaskRenewal::way() const {
   const task::RenewalWay allowed = task_.services.renewal_way();
   if (allowed != task::RenewalWay::kNewPort) return allowed;
   const Announcements& gossip = task_.announcements;
-  // A worker that inherits its socket from shoal needs no new port, because it can share the socket with the new
-  // worker. So use a new port only if every HAProxy's sidecar can confirm the switch.
+  // If workers inherit their socket from shoal, the old and the new worker can safely share it. Prefer a new port over
+  // sharing only if every HAProxy's sidecar can confirm the switch.
   if (task_.services.first().is_passed())
     return gossip.can_move() && !gossip.history().has_lost() && !task_.etcd.is_on() ? allowed
                                                                                     : task::RenewalWay::kSameSocket;
@@ -115,7 +115,8 @@ void TaskRenewal::on_worker_gone(std::uint32_t generation) {
   const bool may_be_used = task_.etcd.is_on() || task_.announcements.history().has_lost() ||
                            move_progress().stage != announce::MoveStage::kDone;
   while (kept_ports_.size() > (may_be_used ? kKeptPortsMax : 0)) {
-    // Release the oldest port last, because an HAProxy that has permanently lost its sidecar still points at that port.
+    // Release the oldest port last. An HAProxy whose sidecar is gone has missed all later port changes, so it still
+    // sends its requests to the oldest port.
     const auto released = kept_ports_.begin() + (kept_ports_.size() > 1 ? 1 : 0);
     task_.services.release(*released);
     kept_ports_.erase(released);

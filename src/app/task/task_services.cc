@@ -11,7 +11,7 @@ etcd::Binding binding_of(const config::Config& config, std::size_t service) {
   using Access = etcd::Binding::Access;
   const config::Service& its = config.task.services[service];
   const Kind advertise = config.gossip.advertise.kind;
-  // An explicitly advertised address may belong to a NAT gateway.
+  // An explicitly advertised address may belong to a NAT gateway, which forwards connections to the listen address.
   if (advertise == Kind::kAddress) return {its.listen.addr, Access::kForwarded};
   // With task.attach, shoal does not start the server. A loopback address then only tells shoal where to reach the
   // server, which may listen on other addresses too.

@@ -7,8 +7,8 @@ namespace shoal::app {
 TaskStatements::TaskStatements(const TaskParts& task) : task_(task), worker_id_base_(reactor::entropy_u64()) {}
 
 void TaskStatements::say(std::size_t service) {
-  // If no worker accepts connections for a secondary service, leave its announced state unchanged, because a new worker
-  // may be about to take the service over.
+  // A new worker may start to accept connections for the other services a little later than for service 0. Until it
+  // does, leave their announced state unchanged.
   if (service > 0 && !accepts_at(service)) return;
   if (!is_well(service)) return say_unready(service);
   const std::uint16_t port = task_.services.port(service);

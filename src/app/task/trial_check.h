@@ -16,7 +16,8 @@ class TrialCheck {
   /// `context` describes the new worker, and must outlive this object.
   TrialCheck(reactor::Loop& loop, const config::Config& config, std::size_t service, CheckContext& context);
 
-  /// `accepts` is false if the worker does not accept connections for this service. The check then passes immediately.
+  /// `accepts` is false if the worker has not been seen to accept connections for this service. There is then nothing
+  /// to check, so the check is skipped and result() is kPassed.
   void start(bool accepts);
   void stop();
   [[nodiscard]] task::Renewer::Check result() const { return result_; }

@@ -141,7 +141,8 @@ void AttachedServer::on_ready(std::size_t service, task::ReadyBy by) {
 void AttachedServer::tell(std::size_t service) {
   if (!was_ready_) return;
   if (service == 0) return handler_.on_stopped_or_continued();
-  // While service 0 is down, all services are out of rotation. They are announced again when it recovers.
+  // While the main service (index 0) is down, the whole task is out of rotation, so there is no need to report the
+  // other services. They are all announced again when the main service recovers.
   if (is_away()) return;
   handler_.on_service(generation_, service, ports_[service].attachment.serves());
 }
@@ -180,7 +181,8 @@ void AttachedServer::fill_status(Instant /*now*/, std::uint32_t /*serving*/, boo
   out.attached = first.serves() ? "serving" : first.listens() ? "starting" : "absent";
 }
 
-// Polling ends when the task begins to stop, so attachment.serves() still reflects the state at that time.
+// Returns true if the server stopped listening during the final drain. Polling ends when the task begins to stop, so
+// `attachment` still holds the state from before the drain.
 bool AttachedServer::has_left_early() const {
   for (std::size_t i = 0; i < ports_.size(); ++i) {
     bool listens = false;

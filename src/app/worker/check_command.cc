@@ -41,8 +41,8 @@ task::WorkerSurroundings CheckContext::describe(const config::Config& config, st
   for (const std::string& variable : config.worker.env) {
     around.own_variables.push_back(config::fill_variable(variable, {address_text.view(), services}));
   }
-  // A check command gets neither the listening socket nor NOTIFY_SOCKET, with which it could report the worker as
-  // ready.
+  // A check command does not get the listening socket. Nor does it get NOTIFY_SOCKET, so that it cannot send READY=1 in
+  // the worker's name.
   around.socket_is_passed = false;
   around.output_is_read = true;
   environment = task::worker_environment(around);

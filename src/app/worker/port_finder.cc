@@ -20,8 +20,9 @@ constexpr int kSurveyPauseShare = 10;
 // Longer waits would delay the worker's readiness, and shorter waits could mistake a metrics port for the service.
 constexpr Duration kMetricsAnswerWithin = 2s;
 constexpr Duration kMetricsBodyWithin = 100ms;
-// Wait this long before reporting a worker that has bound $PORT only on loopback, because the report can cause a
-// restart. The worker may still be about to accept on the socket that it inherited from shoal.
+// A worker gets both an inherited socket and a free port in $PORT. If it binds $PORT only on an address that HAProxy
+// cannot reach, it may be restarted without that port. Wait this long first, because the worker may be about to accept
+// on the inherited socket as well.
 constexpr Duration kOfferMisusedAfter = 5s;
 
 struct PortReach {
@@ -127,8 +128,8 @@ void PortFinder::look(Search& search) {
   if (elapsed > config_.worker.ready_timeout) return stop();
   timer_.at(loop_.now() + std::clamp<Duration>(elapsed / kSurveyPauseShare, kSurveyPauseMin, kSurveyPauseMax));
   if (search.is_ready) {
-    // Once the worker is ready, a survey can only switch it to the port that shoal offered in $PORT. Skip the expensive
-    // survey unless something listens on that port.
+    // The worker already serves on some port. The only port that a survey could still prefer is the one that shoal
+    // offered in $PORT, so skip the expensive survey unless something listens there.
     const std::uint16_t offered = search.offered.bound().port;
     bool is_open = false;
     if (search.probed_port == offered) return;
@@ -163,7 +164,8 @@ task::PortLook PortFinder::survey(const Search& search) const {
     if (is_port_of_check(config_, port) || config::tells_port_to_bind(config_.worker)) {
       hint = std::max(hint, task::PortHint::kNoService);
     }
-    // With SO_REUSEPORT, the previous worker may still listen on the same port.
+    // Rule out a port on which another program listens too. The previous worker's port is exempt, because the other
+    // listener may be that worker (SO_REUSEPORT).
     if (reach.reaches_stranger && port != search.previous_port) hint = task::PortHint::kNoService;
     // If no file descriptor was found, the socket was attributed to the worker only by its user ID, which is
     // unreliable.
@@ -209,7 +211,8 @@ void PortFinder::follow(Search& search, const task::PortVerdict& verdict, const 
 }
 
 /// Tests, once per port, whether the port has another purpose than serving requests, such as exporting metrics. Returns
-/// false while the test is pending. Returns true if no test is needed, or if the latest survey() has used the result.
+/// true if the test is finished or not needed, whatever its result. survey() reads the result, and ranks the port
+/// accordingly.
 bool PortFinder::is_examined(Search& search, const task::OpenPort& port) {
   if (port.at.port == search.previous_port || port.hint > task::PortHint::kNamed) return true;
   if (std::exchange(search.asked_port, port.at.port) != port.at.port) {

@@ -55,8 +55,8 @@ class PortFinder {
     Instant told_at{};
     std::uint16_t asked_port = 0;  // GET /metrics was sent to this port, to detect a port that only serves metrics.
     Instant answer_by{};
-    // This is true if `asked_port` is probably not the service's port: either the worker's program appears to support a
-    // passed socket, or the port did not respond to HTTP.
+    // This is true if `asked_port` is probably not the service's port: it did not respond to HTTP, or the worker's
+    // program has code for a passed socket and so will probably serve there instead.
     bool has_doubt = false;
   };
 

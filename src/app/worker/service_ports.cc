@@ -7,8 +7,8 @@
 namespace shoal::app {
 namespace {
 
-/// Ports are kept for at most this many workers, which bounds the use of file descriptors. The limit covers the 6
-/// workers that can run at once, plus the 8 exited workers whose ports TaskRenewal may keep reserved.
+/// Ports are kept for at most this many workers, which bounds the use of file descriptors. The limit covers the six
+/// workers that can run at once, plus the eight exited workers whose ports TaskRenewal may keep reserved.
 constexpr std::size_t kGenerationsKept = 16;
 
 }  // namespace
@@ -62,7 +62,8 @@ task::RenewalWay ServicePorts::renewal_way() const {
   const bool can_move = !keeps_socket && serving().source() != task::PortSource::kOwn &&
                         std::none_of(services.begin(), services.end(), &config::has_fixed_port);
   if (can_move) return Way::kNewPort;
-  // Two workers can bind one port if both set SO_REUSEPORT, which only the user can know.
+  // Two workers can bind the same port only if both set SO_REUSEPORT. shoal cannot know whether they will, so the user
+  // must opt in with worker.renewal = "overlap".
   return sockets_[0].is_passed() || wanted == config::WorkerRenewal::kOverlap ? Way::kSameSocket : Way::kStopFirst;
 }
 
@@ -78,8 +79,8 @@ Result<void> ServicePorts::prepare(std::uint32_t generation, bool overlaps, bool
   GenerationPorts next{generation, before.given, before.offered, {}};
   const bool moves = overlaps && renewal_way() == task::RenewalWay::kNewPort;
   for (std::size_t i = 0; i < size(); ++i) {
-    // Replace an inherited socket that the previous worker ignored, because shoal's probe connections are still queued
-    // on it.
+    // If the previous worker ignored its inherited socket, give the next worker a fresh socket. The old socket's accept
+    // queue still holds shoal's unanswered probe connections.
     const bool is_new = next.given[i].is_passed() ? (moves && own_port) || !before.used[i].is_passed() : moves;
     if (!is_new) continue;
     if (auto bound = bind_anew(i, next.given[i]); !bound.ok()) return bound;

@@ -28,7 +28,8 @@ struct GenerationPorts {
   bool is_gone = false;
   bool is_released = false;
 
-  /// Returns kNone unless the worker was ready.
+  /// Returns whether the worker serves on the passed socket, on a port from shoal, or on a port of its own choice.
+  /// Returns kNone if the worker has never been ready.
   [[nodiscard]] task::PortSource source() const;
 };
 

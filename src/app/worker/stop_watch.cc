@@ -20,7 +20,8 @@ namespace {
 constexpr Duration kFirstScanAfter = 1s;
 // When a child stops or continues, wait briefly for the signal to reach the rest of its process group.
 constexpr Duration kScanAfterSignal = 50ms;
-// A constantly busy worker is still scanned this often. A higher limit would save CPU, but delay finding a suspension.
+// Unaccepted connections trigger a scan, because they suggest a suspended worker. A merely busy worker has them too, so
+// the pause between scans grows, up to this limit. A higher limit would save CPU, but delay finding a suspension.
 constexpr Duration kScanBackoffMax = 1min;
 // A possible suspension is polled this often, which adds little to the 1.5 s that task::StopDetector takes to decide.
 constexpr Duration kPollUndecided = 100ms;

@@ -32,8 +32,8 @@ class WorkerHandler {
   /// Reports that a ready worker has changed its port, by starting to accept connections on the socket that it
   /// inherited from shoal or on the port in $PORT.
   virtual void on_worker_moved(std::uint32_t /*generation*/) {}
-  /// Reports that a ready worker has started to accept connections for an additional service (`accepts` is true), or
-  /// has not accepted them for several seconds (false).
+  /// Reports on a service other than service 0. `accepts` is true if the ready worker has started to accept that
+  /// service's connections, and false if it has still not done so after several seconds.
   virtual void on_service(std::uint32_t generation, std::size_t service, bool accepts) = 0;
   /// `in_background` is true if the worker daemonized: its main process exited with status 0 during or right after
   /// startup, and left a server running.

@@ -30,9 +30,10 @@ std::vector<ListeningSocket> other_listeners(const reactor::WorkerSockets& socke
   return out;
 }
 
-/// Returns true if a launcher seems to have inherited shoal's socket without passing it on to the real server. If
-/// `elsewhere` is empty, the result is only a guess, because a child process without the socket could also be a helper
-/// of a server that is still starting.
+/// Returns true if a launcher, such as a wrapper script, seems to have inherited shoal's socket without passing it on
+/// to the real server. The real server is taken to be the owner of the first socket in `elsewhere`, the worker's other
+/// listeners. If there are none, this guesses true if the main process has the socket and has children that all lack
+/// it.
 bool is_closed_by_launcher(const reactor::WorkerSockets& sockets, const WatchedWorker& worker,
                            const std::vector<ListeningSocket>& elsewhere) {
   const std::uint64_t ours = reactor::inode_of(worker.listener_fd);

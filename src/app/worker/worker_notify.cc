@@ -14,7 +14,8 @@ namespace {
 // The user IDs of the worker's processes are looked up at most this often. A lookup reads all of /proc, and any local
 // process can trigger one by sending a message.
 constexpr Duration kBetweenLooks = 200ms;
-// This allows for the serving worker, its replacement, and two abandoned workers that may still send messages.
+// Each worker that may still send messages needs its own socket: the serving worker, its replacement, and up to two
+// earlier workers that have not exited yet.
 constexpr std::size_t kSockets = 4;
 
 bool has_ended(pid_t pid) { return ::getpgid(pid) < 0 && errno == ESRCH; }

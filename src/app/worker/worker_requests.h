@@ -32,9 +32,10 @@ class WorkerRequests {
   WorkerRequests(std::uint16_t port, reactor::Binds binds, int listener)
       : port_(port), binds_(std::move(binds)), listener_(listener) {}
 
-  /// Adds this port's requests to `traffic`, and appends its connections to `open` if given. If the kernel provides no
-  /// per-connection statistics, a port with any connection counts as one request, or as none if `strictest` is
-  /// Evidence::kClear.
+  /// Adds this port's requests to `traffic`, and appends its connections to `open` if given. `strictest` matters only
+  /// if the kernel provides no per-connection statistics, so that busy and idle connections look alike. A port with any
+  /// connection then counts as one request, unless `strictest` is Evidence::kClear, which counts only unmistakable
+  /// requests.
   void count(Instant now, task::Evidence strictest, const EvidenceOf& evidence_of, task::Drain::Traffic& traffic,
              std::vector<task::LongRequests::Connection>* open = nullptr);
   /// Returns true if the last count() saw a seemingly idle connection and the worker's protocol is still unknown. With
