@@ -41,8 +41,8 @@ route::Router::BackendLines lines_by_backend(const Lines& lines) {
       const std::string line = normal_form(take_until(rest, '\n'));
       std::string_view words = line;
       const std::string_view keyword = take_word(words);
-      // A backend's own section discards the lines from its TOML table. Those lines are already in `out`, because the
-      // key "backend.NAME" sorts before "sections".
+      // At a `backend NAME` header, `= {}` discards the lines collected from that backend's TOML table. The table is
+      // always visited first, because its key in `lines`, "backend.NAME", sorts before "sections".
       if (haproxy::begins_section(keyword)) {
         const bool is_backend = keyword == "backend" || keyword == "listen";
         its_lines = is_backend ? &(out[std::string(take_word(words, " \"'#"))] = {}) : nullptr;

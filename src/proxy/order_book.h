@@ -20,7 +20,7 @@ class OrderBook {
   struct Attempt {
     std::int64_t at_ms = 0;  // Times are in milliseconds since the Unix epoch.
     std::int64_t retry_at_ms = 0;
-    std::uint32_t count = 0;  // This counts consecutive attempts that have not yielded a certificate in use.
+    std::uint32_t count = 0;  // This counts the attempts since the host began to need a new certificate.
     std::string error;        // This is the error of the last finished attempt, or empty if it succeeded.
     friend bool operator==(const Attempt&, const Attempt&) = default;
   };

@@ -135,8 +135,9 @@ class ConfigText {
     lines({"mode http", "timeout connect 4s   # The kernel repeats a SYN that a full listen queue has dropped."});
     lines({"timeout client 1h", "timeout server 1h", "timeout tunnel 1h", "timeout queue 5s",
            "timeout http-request 75s", "timeout check 1s"});
-    // Behind a trusted load balancer, our idle timeout must be longer than the balancer's, so that the balancer closes
-    // first. Cloudflare's is 15 minutes. The default of 75 s outlasts the 60 s of an AWS ALB.
+    // Our idle timeout must be longer than that of a load balancer in front of us, or we could close a connection just
+    // as the balancer reuses it. 75 s outlasts an AWS ALB's 60 s. If the user has configured trusted balancers, we also
+    // allow for Cloudflare's 15 minutes.
     line({"timeout http-keep-alive ", options_.trusted.empty() ? "75s" : "16m"});
     lines({".if version_atleast(2.9)", "timeout client-hs 75s", ".endif"});
     line({"# These end an exchange when one side is gone, so the timeouts can be long."});
@@ -336,7 +337,9 @@ class ConfigText {
     write_delivery_limit(own);
     user_lines(own.substr(own.starts_with('\n') ? 1 : 0));
     if (mentions(own, "cookie") || mentions(lines_for(lines_, "defaults"), "cookie")) {
-      // Copying the Cookie header can double the size of the headers, so the limit is below half of tune.bufsize.
+      // Shoal-Cookie carries a copy of the cookies when a request is forwarded to the new HAProxy process after a
+      // reload. The copy can double the size of the headers, so it is made only if they fill less than half of
+      // tune.bufsize.
       line({"http-request set-header Shoal-Cookie %[req.fhdr(Cookie)] if ", kGoesToNext,
             " { req.fhdr_cnt(Cookie) eq 1 } { req.hdrs,length lt 30000 }"});
       line({"ignore-persist if ", haproxy::kIsStale});

@@ -9,8 +9,9 @@ namespace shoal::reactor {
 /// writers. Returns a closed OwnedFd if `fd` is neither a pipe nor a terminal, or belongs to another user.
 [[nodiscard]] OwnedFd reopen_without_waiting(int fd);
 
-/// Makes writes to `fd` fail instead of blocking. This is meant for a child between fork and exec. A socket cannot be
-/// reopened, so it becomes non-blocking for every process that shares it.
+/// Makes writes to `fd` fail instead of blocking. This is meant for a child between fork and exec. A pipe or terminal
+/// is reopened, so that other writers are not affected. A socket cannot be reopened, so it becomes non-blocking for
+/// every process that shares it.
 void stop_waiting_for_reader(int fd);
 
 /// Returns true if a write to `fd` would currently block.

@@ -8,8 +8,8 @@
 
 namespace shoal::route {
 
-/// This option is not encoded as NAME=VALUE in files and on the wire, because older shoal releases expect its original
-/// encoding.
+/// In files and on the wire, this option keeps the encoding that older shoal releases expect, such as the bare word
+/// "strip" (see options.h). All other options are encoded as NAME=VALUE.
 inline constexpr std::string_view kStripPrefix = "strip_prefix";
 
 struct OptionSpec {

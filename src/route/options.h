@@ -47,8 +47,9 @@ class Options {
   [[nodiscard]] Options checked(OptionTable table, std::string* wrong = nullptr) const;
   /// Returns an option that is marked `tasks_must_agree` and has a different value in `other`, or null.
   [[nodiscard]] const OptionSpec* conflict_with(const Options& other) const;
-  /// Defines a total order, which breaks the tie when two proxies have different options for a route. Older releases
-  /// drop the pairs, so options with pairs rank above the same options without them.
+  /// Returns true if these options win the tie when two proxies have different options for a route. The order is total.
+  /// An older release forwards a route without its pairs. That copy must not replace the original, so options with
+  /// pairs rank above the same options without them.
   [[nodiscard]] bool outranks(const Options& other) const;
 
   friend bool operator==(const Options&, const Options&) = default;

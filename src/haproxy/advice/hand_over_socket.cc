@@ -6,7 +6,7 @@ namespace shoal::haproxy {
 
 SocketDirectory::SocketDirectory(const Configuration& config, std::string_view other_socket) {
   const ConfigLine* const pidfile = config.find_global("pidfile");
-  // A variable that could not be resolved usually holds an absolute path.
+  // A path such as "$RUN_DIR/admin.sock" starts with a variable that we could not resolve. Assume that it is absolute.
   const bool is_absolute = other_socket.starts_with('/') || other_socket.starts_with('$');
   if (is_absolute && other_socket.find('/') != std::string_view::npos) {
     path = other_socket.substr(0, other_socket.rfind('/'));

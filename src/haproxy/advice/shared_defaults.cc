@@ -118,8 +118,8 @@ struct SharedSection {
 };
 
 /// Returns a new shared section with the backend's lines. If those lines forward requests to the new HAProxy process
-/// after a reload, the section also gets the `allow` rules that keep other rules from running twice. This backend may
-/// not need them all, but backends and rules that are added later may.
+/// after a reload, the section also gets the `allow` rules that keep other rules from running twice. It gets them even
+/// for stages in which this backend has no rules, because the user may add such rules later.
 SharedSection section_for(const SharingBackend& backend) {
   SharedSection shared{{}, backend.is_http, backend.lines, {}};
   const auto hands_over = [](const SharedLine& line) {

@@ -59,8 +59,8 @@ bool starts_held(const ConfigReview& review) {
 }
 
 void write_steering_variable(const ConfigReview& review, Fix& fix) {
-  // An initial value in the future makes a new HAProxy delay requests until the sidecar has restored its servers. The 5
-  // s match the usual limit on that delay (LONGEST_MS in hold.lua).
+  // The variable is a deadline. If it starts in the future, a new HAProxy delays requests until the sidecar has
+  // restored the servers or the deadline passes. The 5 s match LONGEST_MS in hold.lua.
   const std::string_view value = review.must_start_held ? "date(5000,ms)" : "int(0)";
   const ConfigLine* const line = review.config.find_global(kSteeringLine);
   if (line == nullptr) return review.write_global(fix, concat({kSteeringLine, " ", value}));

@@ -16,21 +16,23 @@ inline constexpr std::string_view kSteeringLine = "set-var proc.shoal_hold_until
 inline constexpr std::string_view kIsEmpty = "{ nbsrv le 1 } { be_conn_free eq 0 } !{ stopping }";
 /// Matches while the sidecar is still restoring servers after a start or reload.
 inline constexpr std::string_view kIsFilling = "{ var(proc.shoal_hold_until) -m int gt 0 }";
-/// Limits the waiting requests per backend, because each occupies a connection. packaging/haproxy.cfg allows 8,000
-/// connections in all.
+/// Limits the waiting requests per backend, because each occupies one of HAProxy's connections (8,000 in all with
+/// packaging/haproxy.cfg).
 inline constexpr std::string_view kHasRoom = "{ be_conn lt 1000 }";
-/// Matches in an old process that has no free server, or whose servers the sidecar has stopped confirming.
+/// Matches when an old HAProxy process must hand a request over: the backend has no free server, or the deadline
+/// proc.shoal_serve_until has passed. The sidecar extends that deadline while the process's servers are safe to use.
 inline constexpr std::string_view kIsStale =
     "{ stopping } !{ date(0,ms),sub(proc.shoal_serve_until) lt 0 } || { stopping } { be_conn_free eq 0 }";
 inline constexpr std::string_view kGoesToNext = "{ var(txn.shoal_next) -m found }";
 inline constexpr std::string_view kCameFromOld = "{ var(txn.shoal_backend) -m found }";
-/// This is the id of the server through which the hand-over forwards requests. No other server may ever have had it,
-/// because a stick table would send that server's clients here once the server is removed. 2^20 is safe, since HAProxy
+/// This is the id of the server through which the hand-over forwards requests. Stick tables remember servers by id, so
+/// reusing the id of a removed server would send its former clients here. No other server gets 2^20, since HAProxy
 /// assigns ids from 1 upwards and shoal avoids multiples of 2^20 for tasks (server_id.h).
 inline constexpr std::string_view kHandOverId = "id 1048576";
 
-/// Returns the number of connections above which requests for an empty backend fail instead of waiting (unless HAProxy
-/// has just started). This leaves a quarter of `maxconn` for other backends. hold.lua uses the same ratio.
+/// Returns a threshold for HAProxy's total number of connections. Above it, requests for an empty backend fail instead
+/// of waiting (unless HAProxy has just started), which leaves a quarter of `maxconn` for other backends. hold.lua uses
+/// the same ratio.
 [[nodiscard]] constexpr std::uint32_t crowded_at(std::uint32_t maxconn) { return maxconn - maxconn / 4; }
 
 /// Returns true if a new HAProxy process makes requests wait for the sidecar even when the backend has servers.

@@ -86,8 +86,8 @@ class ConfigLayout {
   [[nodiscard]] std::size_t place_of(const ConfigEdit& edit) const {
     std::size_t at = edit.line;
     while (opened_by_[at] > edit.header) at = opened_by_[at];
-    // Never insert directly below a `# shoal: servers` comment, because shoal generates its `server` lines there.
-    // Insert above the comment instead.
+    // If the edit refers to a comment line, that line is the marker `# shoal: servers`. The lines below the marker are
+    // reserved for shoal's generated `server` lines, so even kInsertBelow inserts above it.
     if (edit.kind == EditKind::kInsertBelow && !content(at).starts_with('#')) {
       const auto end = closed_at_.find(at);
       return end == closed_at_.end() ? at : end->second;

@@ -33,7 +33,8 @@ CommandLine parse_command_line(std::span<const std::string> arguments) {
       for (const std::string& path : arguments.subspan(i + 1)) out.paths.push_back(path);
       break;
     }
-    // These options take a value. HAProxy looks only at their first letter.
+    // Skip all but the options that take a value (-f, -C, -n and so on). HAProxy recognises those by their first
+    // letter.
     if (word.size() < 2 || word[0] != '-' || std::string_view("fCnmNLpxS").find(word[1]) == std::string::npos) continue;
     const std::string& value = arguments[++i];
     if (word[1] == 'f') out.paths.push_back(value);
@@ -56,7 +57,8 @@ bool is_loaded_from_directory(std::string_view name) {
 bool is_among_paths(std::string_view file, std::span<const std::string> paths) {
   const std::string_view directory = file.substr(0, file.rfind('/'));
   return std::any_of(paths.begin(), paths.end(), [&](const std::string& path) {
-    // A trailing slash needs no special handling, because for `-f dir/` HAProxy reports the file as `dir//name`.
+    // A `path` with a trailing slash matches too. For `-f dir/`, HAProxy reports the file as "dir//name", which makes
+    // `directory` "dir/".
     return path == file || path == directory;
   });
 }

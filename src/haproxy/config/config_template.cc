@@ -19,7 +19,6 @@ namespace {
 constexpr std::string_view kBlanks = " \t\r\n";
 constexpr const char* kHowTo = "write `# shoal: servers` in a line of its own inside a `backend` section";
 
-/// These are the keywords that begin a section, as of HAProxy 3.3.
 constexpr std::array<std::string_view, 20> kAllSections = {
     "global",   "defaults",  "frontend",  "backend", "listen",      "peers",       "mailers",
     "userlist", "resolvers", "cache",     "ring",    "log-forward", "log-profile", "http-errors",

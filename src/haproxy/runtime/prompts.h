@@ -31,8 +31,8 @@ struct Framing {
 enum class Greeting : std::uint8_t { kIncomplete, kWorker, kMaster };
 [[nodiscard]] Greeting parse_greeting(std::string_view text);
 
-/// Returns true if `text` ends with the master's prompt. During a session with a worker through the master's socket,
-/// this means that the session has ended.
+/// Returns true if `text` ends with the master's prompt. If the master was relaying this connection to a worker, the
+/// return of its own prompt means that the relaying has ended.
 [[nodiscard]] bool ends_with_master_prompt(std::string_view text);
 /// Returns true if the master replied that the addressed worker does not exist.
 [[nodiscard]] bool is_no_such_worker(std::string_view reply);

@@ -21,13 +21,14 @@ constexpr Duration kMasterStartMax = 3s;
 // as long on a busy machine, so a shorter wait risks reloading twice.
 constexpr Duration kRepeatLostAfter = 2s;
 // If an HAProxy gets a new process within this time of a reload request, we conclude that our requests reach it. The
-// time exceeds kConfirmTimeout, so that a slow reload command counts too.
+// time exceeds kConfirmTimeout, so that even a reload that completes after its timeout counts as evidence.
 constexpr Duration kFollowsWithin = 60s;
 // If HAProxy does not match the file, we request up to this many extra reloads. One is not enough, because HAProxy
 // ignores a request while it is still loading an older file.
 constexpr int kRepeatsMax = 2;
-// We stop waiting for an HAProxy after it has missed this many reloads that worked for the other HAProxies. Each miss
-// costs kConfirmTimeout, so the limit is only 1 for an HAProxy that we have never reloaded successfully.
+// We stop waiting for an HAProxy after it has missed this many reloads that worked for the other HAProxies. This
+// applies once one of our requests has reloaded that HAProxy. Until then we give up after a single miss, because the
+// reload command may not cover that HAProxy at all, and each miss makes us wait for kConfirmTimeout.
 constexpr int kMissesMax = 5;
 
 }  // namespace
@@ -56,7 +57,8 @@ void Reloader::observe(Instant now, std::size_t index, Process process, bool is_
     // which file it loaded, and the request may have failed only because it was down.
     socket.progress = Progress::kNotAwaited;
     target->repeats = 0;
-    // A starting master ignores the reload signal and may have read an older file, yet the command reports success.
+    // An HAProxy that appears soon after the request may have been starting at the time. It may have read the previous
+    // file and ignored the signal, so reload again even though the reload command reported success.
     const bool was_starting =
         is_new && now < target->requested_at + kConfirmTimeout && !any(*target, Progress::kReplaced);
     const bool is_unconfirmed =
@@ -224,7 +226,9 @@ void Reloader::time_out(Instant now, Target& target) {
     is_answering = is_answering || socket.process.pid != 0;
     if (!any(target, Progress::kReplaced)) continue;
     if (socket.process.pid == 0) {
-      socket.progress = Progress::kWasDown;  // An HAProxy that is down must not make us reload the working ones again.
+      // Stop waiting for an HAProxy that is down. Otherwise the reload would count as failed, and the retry would
+      // reload the working HAProxies again.
+      socket.progress = Progress::kWasDown;
     } else if (--socket.misses_left == 0) {
       socket.progress = Progress::kNotAwaited;
       socket.is_reported = false;

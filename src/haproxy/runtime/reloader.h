@@ -4,14 +4,15 @@
 // A "target" is the set of HAProxies that one reload request covers. If the operator has configured a reload command,
 // all HAProxies form a single target. Otherwise, each HAProxy that has a master socket or is supervised by shoal is its
 // own target. Targets are independent. Each runs one reload at a time, because HAProxy loses a signal that arrives
-// during a reload. A reload is confirmed when a new process responds on the runtime socket, even after the timeout.
+// during a reload. A reload has succeeded once a new process responds on the runtime socket, however late that is.
 //
-// Most reload commands just send SIGUSR2, which HAProxy's master ignores until shortly after its new worker process
-// starts responding. We therefore delay a request until the master is ready. If we cannot inspect the master and
-// HAProxy has only just started, we send the request anyway, and repeat it soon if nothing happens.
+// Most reload commands just send SIGUSR2. While HAProxy's master is starting or reloading, it ignores that signal, and
+// still does so for a moment after the runtime socket responds. We therefore delay a request until the master is ready.
+// If we cannot tell whether it is ready and HAProxy has only just started, we send the request anyway, and repeat it
+// soon if nothing happens.
 //
-// A failed reload is retried with a back-off, even if the servers change in the meantime. While the file is unchanged
-// the back-off grows longer still, because HAProxy may refuse connections during each attempt.
+// A failed reload is retried with a back-off, because HAProxy may refuse connections during each attempt. The back-off
+// grows to about a minute even if the file keeps changing, and to kSameFileMaxWait if the file stays the same.
 //
 // We do not know which HAProxies the reload command affects. If it keeps reloading some but not others, we declare the
 // others "out of reach" and stop waiting for them.
@@ -43,8 +44,8 @@ class Reloader {
     std::vector<bool> is_master;  // For each runtime socket, this says whether it is a master socket.
     bool has_command = false;
     bool is_supervised = false;  // If true, shoal itself runs the HAProxy behind the first socket.
-    // If true, a reload follows a write without delay. Set this only if the caller batches its writes and can inspect
-    // the master.
+    // If true, skips the short pause between writing the file and requesting a reload. The pause merges bursts of
+    // writes and lets the master get ready, so the caller must instead batch its writes and call observe_master().
     bool is_prompt = false;
   };
   struct Process {
@@ -111,7 +112,8 @@ class Reloader {
     Process last_process{};  // Unlike `process`, this keeps its value while HAProxy is down.
     Instant first_seen{};    // This is when last_process first responded.
     Master master = Master::kReady;
-    bool may_have_missed = false;  // The master may have been starting, and so ignored the last request.
+    // True if the master may still have been starting at the last reload request, and so may have ignored it.
+    bool may_have_missed = false;
     Progress progress = Progress::kNotAwaited;
     int misses_left = 0;  // The HAProxy may miss this many more reloads. At 0 it is out of reach.
     bool is_crowded = false;
@@ -124,7 +126,7 @@ class Reloader {
     Instant deadline = kNever;
     Instant requested_at{};
     Instant held_since = kNever;
-    bool is_outdated = false;  // The file has changed since the request.
+    bool is_outdated = false;  // True if the file has changed since the last reload request.
     int repeats = 0;           // This counts the mismatches that compare() has found for the current file.
     RetryState retry{};
     std::uint32_t same_file_failures = 0;

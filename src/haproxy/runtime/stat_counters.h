@@ -19,7 +19,8 @@ struct Totals {
   std::uint64_t refused = 0;     // `econ` counts failed connects that were not retried.
   // `eresp` rises by 1 or 2 for each missing or incomplete response. HAProxy 3.x also counts some retries here.
   std::uint64_t broken = 0;
-  std::uint64_t retries = 0;        // This is `wretr`. A retried response adds 2 to `wretr` + `wredis`.
+  // This is `wretr`. Each retry caused by a server's response raises the sum of `wretr` and `wredis` by 2, not by 1.
+  std::uint64_t retries = 0;
   std::uint64_t redispatches = 0;   // This is `wredis`.
   std::uint64_t server_aborts = 0;  // `srv_abrt` counts responses that broke off or timed out after the headers.
   // `cli_abrt` rises by 1 or 2 for each abort. HAProxy 3.0 also counts server timeouts after the headers here.

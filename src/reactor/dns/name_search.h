@@ -2,12 +2,12 @@
 // and with each search domain appended) at each name server.
 //
 // glibc sends these queries one after another, so an unresponsive server costs a full timeout per search domain. We
-// overlap the queries, and use their order only to choose between answers:
+// overlap the queries, and use the order of servers and candidates to choose between answers:
 //
 // - We start with the first server and add another every kStagger. After the first kStagger, we query all
 //   candidates in parallel.
-// - A positive answer from any server is accepted at once. "No such name" is final only after all earlier servers
-//   have failed or timed out, because a public resolver may be listed after the one that knows private names.
+// - A positive answer from any server settles a candidate. After "no such name", we still wait for the servers that
+//   resolv.conf lists earlier, because a public resolver may be listed after the one that knows private names.
 // - A candidate's answer is used only after all earlier candidates have failed or turned out not to exist.
 // - Once we have a routable IPv4 address, we wait at most kStagger for AAAA, because some servers drop AAAA queries.
 #pragma once
@@ -29,8 +29,8 @@ class NameSearch {
   /// An unresponsive server delays the search by this long, which must be well below the 2 s allowed for connecting to
   /// etcd. A much shorter time would send needless queries while a healthy server is still answering.
   static constexpr Duration kStagger = 250ms;
-  /// After a negative answer, we wait for earlier servers only until the search has run for this long. The value equals
-  /// resolv.conf's default timeout.
+  /// After one server's negative answer, the servers listed before it may still find the name until the search has run
+  /// for this long. The value equals resolv.conf's default timeout.
   static constexpr Duration kBetterAnswerWait = 5s;
 
   enum class Kind : std::uint8_t { kHost, kSrv, kSrvTarget };

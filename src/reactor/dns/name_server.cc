@@ -187,7 +187,8 @@ void NameServer::open(const ResolvConf& conf, const std::string& address, std::u
   int given = ARES_OPT_FLAGS | ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES | ARES_OPT_UDP_PORT | ARES_OPT_TCP_PORT |
               ARES_OPT_SOCK_STATE_CB;
 #ifdef ARES_OPT_MAXTIMEOUTMS
-  settings.maxtimeout = kResendFirstMs << kSendsMax;  // By default, c-ares caps the resend interval at 5 s.
+  // Raise c-ares's default cap of 5 s on the resend interval, so that the interval keeps doubling.
+  settings.maxtimeout = kResendFirstMs << kSendsMax;
   given |= ARES_OPT_MAXTIMEOUTMS;
 #endif
   channel_ = make_channel(settings, given);

@@ -25,8 +25,9 @@ class ForkedCall {
  public:
   using Work = std::function<Result<std::string>()>;
 
-  /// Starts `work` in a child. If forking fails, `work` runs synchronously in this process instead, so its changes to
-  /// memory may or may not be visible to the caller. `path` names the file being accessed, for use in messages.
+  /// Starts `work` in a child, where its changes to memory are invisible to the caller. Do not rely on that isolation,
+  /// because `work` runs synchronously in this process if forking fails. `path` names the file being accessed, for use
+  /// in messages.
   ForkedCall(std::string path, const Work& work, KeptFds kept_fds);
   /// Kills the child if it is still running. This does not wait for the exit, because the child may be stuck in the
   /// kernel.

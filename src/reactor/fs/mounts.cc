@@ -15,8 +15,8 @@ namespace shoal::reactor {
 namespace {
 
 constexpr int kLinksMax = 40;  // This matches the kernel's limit on symbolic links in one path.
-/// These file system types are local, so a lookup never waits for a server. All other types count as remote, which
-/// makes access slower but is always safe.
+/// These file system types are local, so a lookup never waits for a server. All other types count as remote. Mistaking
+/// a local type for a remote one is harmless, and only makes shoal access it more slowly, from a forked child.
 constexpr std::string_view kLocalTypes =
     " bcachefs btrfs cgroup cgroup2 devpts devtmpfs erofs ext2 ext3 ext4 f2fs overlay proc ramfs squashfs sysfs tmpfs "
     "xfs zfs ";

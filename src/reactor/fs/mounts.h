@@ -16,8 +16,8 @@ class RemoteMounts {
   explicit RemoteMounts(const char* table = "/proc/self/mounts");
 
   /// Resolves `path`, following symlinks, and returns the first remote mount point that it crosses, or an empty string.
-  /// The root file system counts as local, because this program was loaded from it. The result is valid until the next
-  /// call.
+  /// The root file system always counts as local. This program is loaded from there, so it could not avoid a hang of
+  /// that file system anyway. The result is valid until the next call.
   [[nodiscard]] std::string_view remote_mount_of(std::string_view path);
 
  private:

@@ -27,7 +27,7 @@ class FilteredStderr {
   using Drops = std::function<bool(std::string_view line)>;
 
   FilteredStderr() = default;
-  /// Call this before this process becomes a subreaper.
+  /// Starts the relay. Call this before this process becomes a subreaper, or it would adopt the relay as its child.
   explicit FilteredStderr(const Drops& drops);
 
   /// Returns the descriptor to write to, or -1 if no relay process was started.

@@ -1,8 +1,9 @@
-// ParkedFile keeps a file open, and therefore locked, without keeping a descriptor for it in this process.
+// ParkedFile keeps a file open without keeping a descriptor for it in this process. A lock on the file stays held.
 //
 // On NFS or FUSE, close() waits for the server. If we held such a descriptor while the server hangs, every forked child
 // would block when closing its copy, and this process would block on exit. So we "park" the descriptor: we send it over
-// a socket pair (SCM_RIGHTS) and leave the message unread. A forked child can obtain a copy by peeking at the message.
+// a socket pair (SCM_RIGHTS) and leave the message unread, which makes the kernel keep the file open. A forked child
+// can obtain a descriptor by peeking at the message.
 #pragma once
 
 #include <array>

@@ -16,7 +16,8 @@ using StallClock = std::chrono::steady_clock;
 constexpr Duration kPatienceMost = 500ms;
 // With less budget than this, a call fails at once instead of forking a child that would have little time to finish.
 constexpr Duration kPatienceLeast = 100ms;
-constexpr int kTimePerPatience = 5;  // The loop spends at most a fifth of its time waiting for one mount.
+// The budget refills by 1 ms every 5 ms, so one mount can block the loop for at most a fifth of the time.
+constexpr int kTimePerPatience = 5;
 // The budget is charged in whole steps of this length, so a call that finishes sooner is free.
 constexpr Duration kPatienceSlice = 20ms;
 // A child that only waits for a CPU gets this much extra time. Without a limit, it could block the loop indefinitely.

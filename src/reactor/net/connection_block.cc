@@ -18,8 +18,8 @@
 namespace shoal::reactor {
 namespace {
 
-// Attaches a filter that drops SYN packets. All other packets must pass, because connections whose handshake is in
-// progress inherit the filter. Offsets are relative to the TCP header.
+// Attaches a filter that drops SYN packets. A connection whose handshake is in progress inherits the listener's filter,
+// so dropping any other packets would break that connection. Offsets are relative to the TCP header.
 bool attach_syn_filter(int fd) {
   constexpr unsigned kFlagsOffset = 13;
   constexpr unsigned kSyn = 0x02;
@@ -119,10 +119,12 @@ Result<void> ConnectionBlock::add(int listener) {
   return {};
 }
 
-// Adds one sink (a dummy listener that drops SYNs) per real listener. With N listeners on an address, the listeners
-// have the indexes 0 to N-1 and the sinks N to 2N-1, and SYNs end up steered to index N. When a listener closes, the
-// kernel moves the last sink into its position. Having N sinks ensures that index N still exists until the last
-// listener closes.
+// Adds one sink (a dummy listener that drops SYNs) per real listener. With N listeners on an address, their
+// SO_REUSEPORT group has the listeners at indexes 0 to N-1 and the sinks at N to 2N-1. The k-th call steers all SYNs to
+// index k, so the last call selects the first sink.
+//
+// A single sink would not be enough. When a listener closes, the kernel moves the group's last socket into the gap, so
+// index N would cease to exist. With N sinks, index N remains a sink until the last listener closes.
 Result<void> ConnectionBlock::add_sink(Blocked& blocked) const {
   blocked.reused_port = get_int_option(blocked.listener, SOL_SOCKET, SO_REUSEPORT);
   set_int_option(blocked.listener, SOL_SOCKET, SO_REUSEPORT, 1);

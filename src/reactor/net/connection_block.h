@@ -34,7 +34,8 @@ class ConnectionBlock {
   void suspend(bool is_suspended);
   /// Ends the block, and closes our copies of the listeners.
   void clear();
-  /// Closes our copies of the listeners, which stay blocked for at least as long as this object lives.
+  /// Makes the block irreversible: suspend() and clear() cannot lift it, and it lasts at least as long as this object.
+  /// Also closes our copies of the listeners.
   void make_final();
 
  private:

@@ -25,7 +25,7 @@ class HangUps {
 
   /// Watches a connected socket until the peer closes or resets it, or is silent for two minutes despite TCP keep-alive
   /// probes. The probes also stop firewalls from dropping the connection. They are sent every minute, or every second
-  /// if `probes_often` is set, which each_quiet() requires. Returns 0 if the connection cannot be added.
+  /// if `probes_often` is set. each_quiet() covers only connections with that flag. Returns 0 on failure.
   [[nodiscard]] Id add(OwnedFd fd, std::uint32_t whose, bool probes_often = false);
   /// Calls `visit` for each connection with an unanswered keep-alive probe, passing the time of the first such probe.
   /// When a connection recovers, `visit` is called once more, with kNever. A healthy connection costs at most one

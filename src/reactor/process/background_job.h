@@ -29,7 +29,7 @@ class BackgroundJob {
   void set_path(std::string path) { path_ = std::move(path); }
 
   /// Runs `work` in a child that keeps only the standard streams and `kept_fds` open. If forking fails, `work` runs
-  /// synchronously in this process instead, so its changes to memory may or may not be visible to the caller.
+  /// synchronously in this process instead. Only in that case does the caller see its changes to memory.
   /// REQUIRES: !is_running().
   void start(const Work& work, KeptFds kept_fds = kNoFds);
   /// Works like start(), but `work` returns bytes, which the `done` callback can fetch with take_output().

@@ -1,7 +1,8 @@
 // DetachedProcess runs a program that may outlive this process, or whose children may.
 //
-// The program gets its own session, so Ctrl-C does not reach it. Its output goes to a temporary file. A pipe would
-// break when this process exits, and if the program inherited our stderr, ssh or a shell pipeline would wait for it.
+// The program gets its own session, so Ctrl-C does not reach it. Its output goes to a temporary file, because a pipe to
+// this process would break when we exit. Sharing our stderr is no better, because whoever reads that (ssh or a shell
+// pipeline) would see no EOF until the program exits too.
 #pragma once
 
 #include <sys/types.h>

@@ -10,8 +10,8 @@
 namespace shoal::reactor {
 namespace {
 
-// Three scans are enough for a daemon that forks twice. A limit is needed because a zombie triggers a rescan every
-// time.
+// left_behind_by() scans our children again if it finds that one has exited. An unreaped zombie would cause rescans
+// forever, so their number is limited. Three scans are enough to follow a daemon that forks twice.
 constexpr int kScansMax = 3;
 
 /// Returns the process's name, or an empty string if it is gone or a zombie.

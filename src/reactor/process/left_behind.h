@@ -14,9 +14,10 @@ struct LeftBehind {
   std::string name;  // This is the process name that ps shows.
 };
 
-/// Returns the processes left running by `leader`, a child of ours that has exited. These are our children that are in
-/// its process group or have inherited its LISTEN_PID variable. If `any` is true, all our children count, which is
-/// correct only if `leader` was our only child. This needs /proc, and become_subreaper() so that we adopt orphans.
+/// Returns the processes left running by `leader`, a child of ours that has exited. The caller must have called
+/// become_subreaper(), so that these orphans become our children. We recognise them through /proc: they are in the
+/// leader's process group, or have its pid in the environment variable LISTEN_PID. If `any` is true, all our children
+/// are returned, which is correct only if we started no child besides `leader`.
 [[nodiscard]] std::vector<LeftBehind> left_behind_by(pid_t leader, bool any);
 
 }  // namespace shoal::reactor
