@@ -149,22 +149,22 @@ class ConfigParser {
     // HAProxy treats an empty word as the end of the line.
     line.words.erase(std::find(line.words.begin(), line.words.end(), std::string()), line.words.end());
 
-    const ConditionResult counts = active();
-    if (counts.holds && !line.is_certain) note_unresolved(line);
-    line.is_certain = line.is_certain && counts.is_certain;
-    if (!counts.holds && counts.is_certain) return;
+    const ConditionResult branch = active();
+    if (branch.holds && !line.is_certain) note_unresolved(line);
+    line.is_certain = line.is_certain && branch.is_certain;
+    if (!branch.holds && branch.is_certain) return;
     const auto* const keyword = std::find(kSectionKeywords.begin(), kSectionKeywords.end(), line.word(0));
     if (keyword != kSectionKeywords.end()) {
       const auto index = std::min(keyword - kSectionKeywords.begin(), std::ptrdiff_t{5});
-      if (counts.holds) begin_section(static_cast<SectionKind>(index), std::move(line));
+      if (branch.holds) begin_section(static_cast<SectionKind>(index), std::move(line));
       return;
     }
     if (!is_in_section_) return;
     ConfigSection& section = out_.sections_.back();
     section.is_certain = section.is_certain && line.is_certain;
-    if (section.kind == SectionKind::kGlobal) change_variables(line, counts.holds);
+    if (section.kind == SectionKind::kGlobal) change_variables(line, branch.holds);
     hide_secrets(line);
-    if (counts.holds) section.lines.push_back(std::move(line));
+    if (branch.holds) section.lines.push_back(std::move(line));
   }
 
   void parse_directive(const ConfigLine& line) {
@@ -215,13 +215,13 @@ class ConfigParser {
     is_in_section_ = true;
   }
 
-  /// Applies a line that changes the environment, such as `setenv`. `counts` is false if the line is in an `.if` branch
-  /// that we only guess is inactive. In that case the variable keeps its value but is marked uncertain.
-  void change_variables(const ConfigLine& line, bool counts) {
+  /// Applies a line that changes the environment, such as `setenv`. `is_active` is false if the line is in an `.if`
+  /// branch that we only guess is inactive. In that case the variable keeps its value but is marked uncertain.
+  void change_variables(const ConfigLine& line, bool is_active) {
     const auto change = [&](std::string_view name, std::optional<std::string> value) {
       ConfigVariable& variable = variables_.entry(name);
       if (std::exchange(variable.was_read, false)) changed_after_use_.emplace_back(name);
-      if (counts) variable.value = std::move(value);
+      if (is_active) variable.value = std::move(value);
       variable.is_certain = line.is_certain;
     };
     const std::string_view keyword = line.word(0);
@@ -237,12 +237,12 @@ class ConfigParser {
     } else if (keyword == "unsetenv") {
       for (std::size_t i = 1; i < line.words.size(); ++i) change(line.word(i), std::nullopt);
     } else if (keyword == "resetenv") {
-      reset_variables(line, counts);
+      reset_variables(line, is_active);
     }
   }
 
-  void reset_variables(const ConfigLine& line, bool counts) {
-    if (!counts) return;
+  void reset_variables(const ConfigLine& line, bool is_active) {
+    if (!is_active) return;
     for (std::size_t i = 1; i < line.words.size(); ++i) variables_.entry(line.word(i));
     for (auto entry = variables_.by_name.begin(); entry != variables_.by_name.end();) {
       const std::string& name = entry->first;
