@@ -9,9 +9,9 @@
 //
 // notices.h and renewal_flags.h describe the other flags.
 //
-// A flag's lease ID is the key's lease ID XOR the Flag value, so old flags do not apply once the key has a new lease. A
-// lease without keys needs no permission in etcd. A process that misses a flag behaves as if its peer did not support
-// flags.
+// A flag's lease ID is the key's lease ID XOR the Flag value, so each lease of a key has its own flags, apart from the
+// collision that Flag describes. A lease without keys needs no permission in etcd. A process that misses a flag behaves
+// as if its peer did not support flags.
 #pragma once
 
 #include <cstddef>
