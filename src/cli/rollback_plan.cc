@@ -16,8 +16,8 @@ const share::Share* share_to_roll_back(const share::Rule& rule) {
   return newest;
 }
 
-/// Returns the versions that served before the version `bad` did, and still have a healthy task. An empty string stands
-/// for the tasks without a version tag.
+/// Returns the versions that a rollback of the version `bad` can return to. They served before `bad` did, and still
+/// have a healthy task. An empty string stands for the tasks without a version tag.
 std::set<std::string> previous_versions(const DeployLook& look, const std::string& backend, const share::Rule& rule,
                                         const share::Share& bad, const share::RuleMemory& memory) {
   std::set<std::string> versions;

@@ -30,8 +30,8 @@ struct RolloutOptions {
   // A check that runs longer than this counts as failed, so too short a timeout rolls back a good version.
   Duration check_timeout = 1min;
   std::vector<std::string> notes;  // These notes warn the user of arguments that look like mistakes.
-  /// If the rollout runs as part of `shoal deploy`, this is the time when the deployment began. In that case `shoal
-  /// deploy` prints the final line of output, and the rollout does not.
+  /// If the rollout runs as part of `shoal deploy`, this is the time when the deployment began. In that case the
+  /// rollout leaves the final line of output to `shoal deploy`.
   std::optional<Instant> deployment_began_at;
 };
 

@@ -12,8 +12,8 @@ namespace {
 /// A backend's rule splits its requests between "sides", which are groups of tasks with the same tag. A SideSum
 /// combines the figures for one side from all sidecars that have the same rule.
 struct SideSum {
-  // Across the sidecars, `possible` and `healthy` are minimums, `tasks` and `held` are maximums, and the `recent_`
-  // counters are sums.
+  // `side` has the lowest `possible` (the share that the weights achieve) and `healthy` that any sidecar reports, and
+  // the highest `tasks` and `held` (failing tasks kept in rotation). Its `recent_` counters are sums.
   admin::ShareSide side;
   std::uint32_t possible_max = 0;
   // These are the lowest and highest number of working tasks that a sidecar reports. Unlike `healthy`, they exclude
@@ -80,8 +80,7 @@ void note_sides(const BackendSum& sum, std::vector<std::string>& notes) {
   const bool keeps_clients = sum.has_cookie && !sum.newest->rule.ends_with(share::kMoveClients);
   for (const SideSum& each : sum.sides) {
     const admin::ShareSide& side = each.side;
-    // Only a side at 0% needs this note, because the sidecars themselves report any other side that has no tasks. The
-    // note says that no task "is ready", which is true whether the tasks are still starting or have exited.
+    // Only a side at 0% needs this note, because the sidecars themselves report any other side that has no tasks.
     if (!side.tag.empty() && side.tasks == 0 && side.wanted == 0)
       add_note(notes,
                "backend " + backend + ": no task with " + side.tag + " is ready; its 0% applies to any that join");

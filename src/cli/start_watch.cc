@@ -29,8 +29,8 @@ StartWatch::StartWatch(const DeployOptions& options, std::uint32_t count, const 
     // A task that already runs the new version also counts as a leftover of an earlier deployment. The user's start
     // command may replace that task, and its exit alone must not fail this deployment.
     expects_leftovers_ = expects_leftovers_ || has_just_failed || task.runs;
-    // If the user gave no start command, no other tasks will appear. Clearing `last_` makes the first check() report
-    // the worker that is already failing.
+    // Without a start command from the user, no other tasks will appear, so a worker that is already failing must
+    // count. check() reports only failures that are not in `last_`, so we clear `last_`.
     if (task.runs && !task.failure.empty() && options.command.empty()) last_.clear();
   }
 }
@@ -75,9 +75,9 @@ bool StartWatch::is_overdue(const DeployLook& look, const DeployTasks& tasks) co
 bool StartWatch::has_failed_anew(const DeployTask& task) const {
   const DeployTask* const last = find_task(last_, task.name);
   if (task.failure.empty() || (last != nullptr && last->failure == task.failure)) return false;
-  // When `shoal deploy` joins the cluster itself (--join), it may learn late of a task that left before the deployment
-  // began. So for a stopped task that we have not seen before, we check the failure's timestamp. We otherwise avoid the
-  // timestamp here, because the task's clock may be wrong.
+  // A failure that we see for the first time normally counts as new, whatever its timestamp, because the task's clock
+  // may be wrong. The exception is a stopped task that we have not seen before. It may have left before the deployment
+  // began, and `shoal deploy --join` can learn of that late. Only the timestamp can tell.
   return task.runs || last != nullptr || failed_at_ms(task.failure) >= began_ms_;
 }
 
@@ -106,9 +106,11 @@ void StartWatch::note_failure(const std::string& name, const std::string& what) 
 
 bool StartWatch::is_outlived(Instant now, const DeployTasks& tasks, bool command_runs) {
   if (!survivors_) {
-    // Postpone the decision while the user's start command runs, because the command may not have started its tasks
-    // yet. Stop postponing once a newly joined task has restarted a crashed worker. Leftovers of an earlier deployment
-    // rejoin only if they exit on a crash, so this task must come from the start command.
+    // A task has failed, but it may be left over from an earlier deployment, so we decide by counting the new tasks
+    // that survive. We postpone that count while the user's start command runs, because its tasks may not exist yet.
+    //
+    // One sign shows that they do exist: a newly joined task that has restarted its own crashed worker. A leftover task
+    // that restarts its worker would never have exited, so it would not be newly joined.
     bool may_start_more = command_runs;
     for (const DeployTask& task : tasks) {
       if (task.is_new() && !task.crashes.empty() && is_newcomer(task)) may_start_more = false;
@@ -123,7 +125,8 @@ bool StartWatch::is_outlived(Instant now, const DeployTasks& tasks, bool command
 std::string StartWatch::find_mistake(const DeployLook& look, const DeployTasks& tasks) const {
   if (count_where(tasks, [](const DeployTask& task) { return task.is_viable(); }) > 0) return {};
   const auto is_old = [](const DeployTask& task) { return task.is_old(); };
-  // We compare counts so that a restarted old task is not mistaken for a new task with the wrong tag.
+  // A newly joined task without the new version's tag is either a new task that the user tagged wrongly, or an old task
+  // that has restarted. Only the first case raises the number of tasks that look old.
   const bool has_more_old = count_where(tasks, is_old) > count_where(before_, is_old);
   const std::string tag = share::tag_text(options_.tag);
   for (const DeployTask& task : tasks) {

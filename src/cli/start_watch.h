@@ -56,7 +56,8 @@ class StartWatch {
   bool expects_leftovers_ = false;
   std::string failure_;  // This describes the latest failure.
   Instant judge_at_ = kNever;
-  // This names the new tasks that were ready or starting at `judge_at_`, and have not failed since.
+  // If tasks of an earlier attempt may be present, we wait until `judge_at_` before we act on a failure. This list
+  // names the new tasks that were ready or starting at that time, and have not failed since.
   std::optional<std::vector<std::string>> survivors_;
   std::string mistake_;
   Instant mistake_since_ = kNever;

@@ -231,7 +231,8 @@ class UrlJudge {
       if (!lookup_.has_certificate || lookup_.is_challenge) return;
       route::Url target = url_;
       target.scheme = "https";
-      // A client leaves the default port out of its Host header.
+      // The proxy puts its HTTPS port into the redirect only if that port is not 443 and the request's Host header has
+      // a port. A client that connects to port 80 sends no port in that header. Port 0 here means a URL without a port.
       target.port = port == 80 || lookup_.https_port == 443 ? std::uint16_t{0} : lookup_.https_port;
       out_.redirect = target.text();
     }

@@ -45,8 +45,8 @@ struct WaitVerdict {
   std::string summary;  // An example is "2 tasks with version=v2 serving or on standby, 3 wanted".
   // Each line names a task or sidecar that we still wait for, and says why. The lines are safe to print.
   std::vector<std::string> missing;
-  // These backends have a task that is not serving at some sidecar. The caller should check whether each sidecar has
-  // these backends at all.
+  // These backends have a task that is not serving at some sidecar. A sidecar that lacks the backend need not be waited
+  // for, so the caller should record such sidecars in ClusterLook::absent_backends and call judge_wait() again.
   std::set<std::string> backends;
 };
 

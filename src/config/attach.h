@@ -13,8 +13,9 @@ namespace shoal::config {
 /// Parses "9000", ":9000", "10.0.0.5:9000" or "[::1]:9000". Returns an error message, or "" on success.
 [[nodiscard]] std::string read_attach(std::string_view text, std::optional<Endpoint>& out);
 
-/// Points the task's services at the attached server. Returns the problems found, such as settings that apply only to a
-/// worker that shoal starts. The caller must ignore problems with settings that the user has not set.
+/// Points the task's services at the attached server, and returns the problems found. The result always includes
+/// warnings for the settings that apply only to a worker that shoal starts. The caller must show such a warning only if
+/// the user has set that setting.
 /// REQUIRES: task.attach is set, and task.services has been filled in.
 [[nodiscard]] std::vector<CheckProblem> settle_attach(Config& config);
 

@@ -126,8 +126,9 @@ class CheckRules {
   }
 
  private:
-  /// Returns true if the check would connect to a listening socket that shoal passes to the worker. With worker.socket
-  /// = "auto", a check without a port is exempt, because it adapts at run time to whichever socket the worker uses.
+  /// Returns true if the check would connect to a listening socket that shoal passes to the worker. A check without a
+  /// port of its own gives false if worker.socket is "auto". Only at run time do we learn whether such a worker uses
+  /// the passed socket, and the check is adjusted then.
   [[nodiscard]] bool connects_to_passed_socket(const Check& check) const {
     if (!check.has_port()) return config_.worker.socket == WorkerSocket::kPass;
     return config_.worker.gets_socket() && service_at(check) != nullptr;

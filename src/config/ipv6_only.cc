@@ -26,8 +26,8 @@ void default_to_ipv6(Loaded& loaded, bool has_v4_loopback) {
     if (address.is_unspecified()) address = *IpAddress::parse("::");
   };
   if (!spells_out_ipv4(loaded, "gossip.bind")) widen(config.gossip.bind.addr);
-  // With task.attach we replace even an explicit 0.0.0.0. The attached server binds its own port, so in that setting
-  // 0.0.0.0 only means "any address" and does not select IPv4.
+  // With task.attach we replace even an explicit 0.0.0.0. shoal does not bind that address, since the attached server
+  // has its own socket. So the user's 0.0.0.0 means "the server listens on any address", and is not a choice of IPv4.
   const auto widen_service = [&](Endpoint& listen, bool is_bare) {
     if (listen.port == 0 || is_bare || config.task.attach) widen(listen.addr);
   };

@@ -7,8 +7,8 @@
 namespace shoal::config {
 
 /// Switches the defaults to IPv6. `has_v4_loopback` says whether the host has 127.0.0.1. Does nothing if gossip.join
-/// has the IPv4 address of another host, because we then assume that this host is still waiting for its own IPv4
-/// address.
+/// has the IPv4 address of another host. Such a setting shows that the network uses IPv4, so this host probably just
+/// has not been given its IPv4 address yet.
 /// REQUIRES: `loaded` has no errors.
 void default_to_ipv6(Loaded& loaded, bool has_v4_loopback);
 

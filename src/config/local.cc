@@ -71,8 +71,8 @@ void keep_services_local(Loaded& loaded) {
   const IpAddress& home = loaded.config.gossip.bind.addr;
   for (Service& service : task.services) {
     Endpoint& listen = service.listen;
-    // Replace a wildcard address with loopback if the wildcard is only implied, that is, if the user gave no address,
-    // gave only a port, or uses task.attach.
+    // Replace a wildcard address with loopback, unless the user has asked shoal to bind the wildcard, as in
+    // 0.0.0.0:8080. That case is refused below. With task.attach, shoal does not bind the address at all.
     if (listen.addr.is_unspecified() && (listen.port == 0 || service.has_bare_port || task.attach)) listen.addr = home;
     if (same_host(listen.addr, home)) continue;
     const bool is_attached = task.attach && task.attach->port == listen.port;
@@ -85,8 +85,9 @@ void keep_services_local(Loaded& loaded) {
   }
   if (task.services.empty()) return;
   task.listen = task.services.front().listen;
-  // Record the effective task.listen for `shoal config print`, unless the printed value would conflict with another
-  // setting.
+  // Make `shoal config print` show the loopback address in task.listen. Its output must work as a settings file, so we
+  // skip this with task.attach or named services, which conflict with a non-default task.listen. A port that the user
+  // gave without an address also stays as written.
   if (task.attach || !task.services.front().name.empty() || task.services.front().has_bare_port) return;
   for (Given& value : loaded.values) {
     if (value.setting->key == "task.listen") value.words = {std::string(to_text(task.listen).view())};

@@ -136,10 +136,10 @@ constexpr std::int64_t kDay = 24 * kHour;
 constexpr std::string_view kTime = "DURATION";
 
 // This is the default of haproxy.server_options. It uses an L4 check, because an L7 check with a short timeout would
-// mark all busy single-threaded workers down. `fastinter` and `downinter` recheck a failing server quickly. Without
-// `downinter`, a new server also waits 2 s for its first check. The `pool-` options enable connection reuse, which
-// dynamically added servers otherwise lack in HAProxy 2.6. `observe` marks a dead server down after a few failed
-// connections. In a test with `error-limit 3`, that cut the redispatched requests from 5,071 to 36.
+// mark all busy single-threaded workers down. `fastinter` and `downinter` recheck a failing server quickly. `downinter`
+// also spares a new server a wait of 2 s for its first check. The `pool-` options enable connection reuse, which
+// dynamically added servers otherwise lack in HAProxy 2.6. `observe` marks a dead server down after `error-limit`
+// failed connections. In a test (with a limit of 3 instead of 5), that cut the redispatched requests from 5,071 to 36.
 constexpr std::string_view kServerOptions =
     "check inter 2s fastinter 200 downinter 200 rise 1 fall 3 pool-max-conn -1 pool-purge-delay 5s observe layer4 "
     "error-limit 5 on-error mark-down";
@@ -266,8 +266,8 @@ constexpr Setting kWrittenRows[] = {
     {.key = "etcd.prefix", .unit = "PREFIX", .fallback = "/services/backend/", .example = "\"/services/web/\"",
      .help = "Key prefix for servers; a task appends its node name.",
      .apply = &set_text<&check_etcd_prefix, &Config::etcd, &Etcd::prefix>},
-    // The default outlasts a change of etcd's leader, measured at under 4 s. By default, etcd raises any TTL to 2 s or
-    // more.
+    // A lease cannot be renewed while etcd changes its leader, which was measured at under 4 s, so the default is well
+    // above that. The minimum is 2 s because etcd, with its default settings, grants no shorter lease.
     {.key = "etcd.ttl", .type = Type::kDuration, .concerns = Concerns::kTask, .unit = kTime, .fallback = "10s",
      .example = "\"10s\"", .help = "Lease TTL: how long a dead task's key remains.", .least = 2 * kSecond,
      .most = kHour, .apply = &set_duration<&Config::etcd, &Etcd::ttl>},
@@ -383,7 +383,8 @@ constexpr Setting kWrittenRows[] = {
      .unit = "COMMAND ARGS...", .otherwise = "none",
      .example = "[\"haproxy\", \"-W\", \"-db\", \"-f\", \"/etc/haproxy/haproxy.cfg\"]",
      .help = "HAProxy command for shoal to run and supervise; follows --.", .apply = &set_haproxy_command},
-    // A lower percentage lets a gossip outage remove more working servers. A higher one keeps more dead servers.
+    // The default is a compromise, because a gossip outage makes working tasks look failed. A lower percentage lets
+    // such an outage remove more working servers. A higher one keeps more servers whose tasks have really failed.
     {.key = "haproxy.removal_floor", .concerns = Concerns::kSidecar, .unit = "PERCENT", .fallback = "50%",
      .example = "\"50%\"",
      .help = "Part of a backend's servers that stays in rotation when tasks fail, unless they refuse connections.",

@@ -35,7 +35,7 @@ void FileBlockers::compare(Instant now, const Wanted& wanted) {
   const sidecar::ConfigSync::Faults& faults = sync_.faults();
   const bool may_lag = !faults.of_disk.empty() || !faults.of_last_good.empty() || !sync_.last_good();
   is_file_behind_ = may_lag && (!sync_.last_good() || digest_of(wanted()) != in_file_);
-  // The sidecar has not generated the file yet, so there is nothing to compare with HAProxy.
+  // Until the sidecar has generated the file, there is nothing to compare with HAProxy.
   if (!sync_.last_good()) return;
   for (std::size_t i = 0; i < core_.proxies(); ++i) {
     if (!core_.proxy_up(i) || !core_.instance(i).has_read()) continue;
@@ -85,9 +85,9 @@ void FileBlockers::add_to(admin::Blockers& out) const {
       add_blocker(out, admin::kCauseReload, socket, "HAProxy is not reloaded: " + std::string(failure), kServersStay,
                   haproxy::Reloader::kFix, load.in_haproxy() != in_file_);
     } else if (load.is_stuck() && core_.proxy_up(i)) {
-      // The last argument says whether this fault makes the sidecar unready. It does so only if a reload has had no
-      // effect, or if HAProxy has no servers at all. Otherwise the reload may just be slow, or be another program's
-      // job.
+      // The last argument says whether this fault makes the sidecar unready. It is true if HAProxy was reloaded and
+      // still lacks the file's servers, or if it has no servers at all. In other cases HAProxy still serves, and the
+      // reload may yet come, perhaps from another program.
       add_blocker(out, admin::kCauseNotLoaded, socket, "HAProxy has not loaded the servers in " + settings_.config_file,
                   kServersStay,
                   "make sure that HAProxy is reloaded after each change, and loads this file; in a container, mount "

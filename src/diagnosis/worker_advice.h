@@ -22,18 +22,19 @@ struct ProbedPort {
   // This is true if shoal listens and passes the socket to the worker, and false if the worker binds the port itself.
   bool is_passed = false;
   bool accepts = false;
-  bool is_queued = false;    // The test connection is still in the accept queue.
-  bool is_optional = false;  // The worker may ignore the passed socket and bind a port itself.
+  bool is_queued = false;    // This is true if the test connection is still in the accept queue.
+  bool is_optional = false;  // This is true if the worker may ignore the passed socket and bind a port itself.
 };
 
 /// A ListenerSurvey says where the worker's processes listen, as far as /proc shows it.
 struct ListenerSurvey {
   // These are the addresses and socket paths on which the worker listens, other than the service's port.
   std::vector<std::string> elsewhere{};
-  int pid = 0;                         // This process listens on `elsewhere[0]`.
-  bool has_tcp_port = false;           // `elsewhere` holds TCP addresses rather than Unix sockets.
-  bool is_ipv4_only = false;           // shoal reserved the port for IPv6, but the worker bound it for IPv4.
-  bool is_closed_by_launcher = false;  // A launcher such as npm closed the passed socket before it started the server.
+  int pid = 0;                // This is the ID of the process that listens on `elsewhere[0]`.
+  bool has_tcp_port = false;  // This is true if `elsewhere[0]` is a TCP address rather than a Unix socket.
+  bool is_ipv4_only = false;  // This is true if shoal reserved the port for IPv6, but the worker bound it for IPv4.
+  // This is true if a launcher such as npm closed the passed socket before it started the server.
+  bool is_closed_by_launcher = false;
 };
 
 /// A ReadyCheck is the readiness check of one service, taken from the service's own settings or from worker.ready.

@@ -39,8 +39,9 @@ struct HoldScript {
   // This is the path of the loaded script if it is an old version that releases waiting requests before all servers are
   // restored. Otherwise it is empty.
   std::string outdated{};
-  bool lacks_last_try = false;   // The loaded script lacks the action `shoal_last_try`.
-  bool ignores_maxconn = false;  // The loaded script makes requests wait even when HAProxy is close to its `maxconn`.
+  bool lacks_last_try = false;  // This is true if the loaded script is too old to have the action `shoal_last_try`.
+  // This is true if the loaded script makes requests wait even when HAProxy is close to its `maxconn`.
+  bool ignores_maxconn = false;
 };
 
 }  // namespace shoal::doctor

@@ -18,8 +18,9 @@ namespace {
 
 using haproxy::ConfigAdvice;
 
-// These limits ensure that planning terminates even if fixes keep undoing each other. They must not be much lower,
-// because a fix that builds on another needs one more round, and a fix that fails needs one more attempt.
+// These limits ensure that planning terminates even if fixes keep undoing each other. A round reviews the files and
+// applies the suggested fixes, so each fix that builds on another costs a round. An attempt starts over from the
+// original files, which is needed whenever a fix turns out not to work.
 constexpr int kPatchRoundsMax = 16;
 constexpr int kPatchAttemptsMax = 16;
 
@@ -100,8 +101,9 @@ class PatchAttempt {
         (advice.is_hint ? patch_.hints : patch_.left).push_back(std::move(advice));
         continue;
       }
-      // A fix that adds a HAProxy rule may be needed twice, because a later fix can insert another rule ahead of that
-      // rule. If the finding appears a third time, its fix does not work.
+      // We allow a fix to be applied twice. The order of HAProxy's rules matters, so a fixed finding can come back when
+      // another fix inserts a rule above the rule that this fix added. If the finding appears a third time, we conclude
+      // that its fix does not work.
       if (times_applied_[identity] == 2) ineffective_.insert(identity);
       if (!reserve(advice.settings, identity)) continue;
       applied.insert(identity);

@@ -35,12 +35,14 @@ struct PatchTarget {
   HoldScript hold_script;
   bool has_lua = true;
   bool is_hidden_from_sidecar = false;
-  // This is true if it is safe to check the files with `haproxy -c`, which runs their Lua scripts as our user.
+  // This is true if the files belong to a user whom we trust. Only then may we check them with `haproxy -c`, because
+  // that runs their Lua scripts as our user.
   bool is_trusted = true;
   std::vector<admin::BackendSetup> in_use;  // These are the backends and task counts that a running sidecar reports.
   // In these backends, tasks are going to replace the static `server` lines. The names are sorted.
   std::vector<std::string> to_fill;
-  std::string only_backend;  // If tasks could join only one backend, this is its name. Otherwise it is empty.
+  // If the configuration has just one backend for tasks to join, this is its name. Otherwise it is empty.
+  std::string only_backend;
 };
 
 struct PatchInputs {

@@ -438,7 +438,8 @@ void Client::Impl::check_deadlines() {
     // We do not blame the server if the call spent most of its timeout waiting to be sent.
     is_slow |= call.method == Method::kLeaseKeepAlive || now - call.sent >= options.call_deadline / 2;
   }
-  // A server without quorum blocks each call for 7 s, so try another server.
+  // After a timeout we try another server, because this server may have lost quorum, and would then block every call
+  // for 7 s.
   if (is_slow) leave("request timed out");
   if (now < state_until) return;
   switch (state) {

@@ -55,15 +55,15 @@ class Client final : public Calls {
     // This timeout applies to every call but a watch, and includes the wait for a connection. It is well below the 7 s
     // for which a server without quorum blocks a call.
     Duration call_deadline = 3s;
-    // The longest delay before a reconnect doubles from `backoff_first` to `backoff_most`. The low cap gets the client
-    // back within about 3 s after the cluster recovers.
+    // The delay before a reconnect is random, up to a limit that starts at `backoff_first` and doubles until it reaches
+    // `backoff_most`. The low cap lets the client reconnect within about 3 s after the cluster recovers.
     Duration backoff_first = 250ms;
     Duration backoff_most = 3s;
-    // A connection that lasts this long resets the backoff. If any connection did, we would keep reconnecting rapidly
-    // to a server that drops each connection at once.
+    // The reconnect delay is reset only after a connection has lasted this long. If merely connecting reset it, we
+    // would keep reconnecting rapidly to a server that drops each connection at once.
     Duration steady_after = 10s;
-    // Only pings detect a frozen server during a watch, which takes up to the sum of these two times. etcd disconnects
-    // a client whose pings are less than 5 s apart.
+    // An idle watch is as silent as a frozen server. So we send a ping after `ping_interval` of silence, and disconnect
+    // if there is no reply within `ping_deadline`. etcd disconnects a client whose pings are less than 5 s apart.
     Duration ping_interval = 10s;
     Duration ping_deadline = 5s;
     // This bounds the memory for responses, with ample room: reading the keys of 20,000 servers returned 796 KB.

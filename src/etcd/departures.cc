@@ -44,7 +44,8 @@ void Departures::on_answers(Instant now, const Servers& servers) {
     const Duration age = now - it.since;
     const bool is_serving = it.reason != Reason::kUnknown && ((rotation == Rotation::kLeaving && age < kWaitMax) ||
                                                               (rotation == Rotation::kUnseen && age < kUnseenFor));
-    // An unready task may stay in rotation and decide to stop at any later time, so we watch it without a time limit.
+    // This is true if the task may still set a flag in etcd to say why its key is gone. There is no time limit for a
+    // task that has reported being unready, because it may stay in rotation and report much later that it is stopping.
     const bool may_say_more = it.reason == Reason::kUnready || (it.reason == Reason::kUnknown && age < kWaitMax);
     if (is_serving) {
       flags_.raise(now, {lease, Flag::kServing});

@@ -1,7 +1,8 @@
 // Departures implements the sidecar's part of draining a task that is registered in etcd. The task and the sidecar
-// signal each other with flags in etcd (lease_flags.h). When a task's key disappears, the sidecar reads the task's
-// flags to learn why. It then keeps its own flag set while HAProxy still sends requests to the task. Without that flag,
-// the task could stop before a HAProxy reload has removed its server.
+// signal each other with boolean flags in etcd (lease_flags.h). When a task's key disappears, the sidecar reads the
+// task's flags to learn why. The sidecar then sets a flag of its own for as long as HAProxy still sends requests to the
+// task, and the task waits for that flag to clear. Otherwise the task could stop before a HAProxy reload has removed
+// its server.
 #pragma once
 
 #include <cstddef>
@@ -25,8 +26,8 @@ class Departures {
   // We wait at most this long for the task to set a flag, and as long again for its server to leave rotation. A longer
   // wait would be useless, because the task waits at most 8 s for the sidecars (ServiceKey::kSidecarsWaitMax).
   static constexpr Duration kWaitMax = 10s;
-  // If we cannot query HAProxy, we assume that it loads the updated configuration within this time. With 10,000
-  // servers, checking haproxy.cfg and reloading took about 3 s on a busy machine.
+  // If we cannot query HAProxy, we assume that it loads the updated configuration within this time. On a busy machine
+  // with 10,000 servers in haproxy.cfg, checking the file and reloading took about 3 s.
   static constexpr Duration kUnseenFor = 3s;
 
   enum class Reason : std::uint8_t { kUnknown, kUnready, kLeaving };

@@ -49,7 +49,7 @@ class GrpcConnection {
   struct Request {
     std::string_view path;  // An example is "/etcdserverpb.KV/Range".
     std::string_view token;
-    // A streaming call stays open for many responses. We ask etcd to fail it if the server has no leader.
+    // If this is true, the call stays open for many responses, and we ask etcd to fail it if the server has no leader.
     bool streaming = false;
     Duration timeout{};         // This is sent as `grpc-timeout`, unless it is zero.
     std::string_view messages;  // Build this with append_message().
@@ -67,7 +67,7 @@ class GrpcConnection {
   struct End {
     StreamId stream = 0;
     CallEnd end;
-    bool untouched = false;  // The server refused the stream without processing the request.
+    bool untouched = false;  // This is true if the server refused the stream without processing the request.
   };
   /// Pops the next finished stream into `end`. Returns false if there is none.
   [[nodiscard]] bool take_end(End& end);
