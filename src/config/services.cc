@@ -75,7 +75,7 @@ std::string read_service(std::string_view word, Service& out) {
 }
 
 /// Returns the port that will be announced to HAProxy, or 0 if the port is not known until the socket is bound.
-std::uint16_t told_port(const Service& service) { return service.advertise_port.value_or(service.listen.port); }
+std::uint16_t announced_port(const Service& service) { return service.advertise_port.value_or(service.listen.port); }
 
 std::string check_pair(const Service& one, const Service& other) {
   const std::string both = in_quotes(one.name) + " and " + in_quotes(other.name);
@@ -87,9 +87,9 @@ std::string check_pair(const Service& one, const Service& other) {
       return "has two services with the route " + in_quotes(route) + ", " + both + "; give it to one";
   }
   const bool is_one_port = one.listen.port != 0 && one.listen.port == other.listen.port;
-  const bool is_told_twice = told_port(one) != 0 && told_port(one) == told_port(other);
-  if (is_one_port || is_told_twice)
-    return "has two services with port " + std::to_string(is_one_port ? one.listen.port : told_port(one)) + ", " +
+  const bool is_announced_twice = announced_port(one) != 0 && announced_port(one) == announced_port(other);
+  if (is_one_port || is_announced_twice)
+    return "has two services with port " + std::to_string(is_one_port ? one.listen.port : announced_port(one)) + ", " +
            both + "; one service may have several backends: backend = [\"web\", \"mobile\"]";
   return {};
 }

@@ -74,8 +74,8 @@ struct GrpcConnection::Impl {
     std::erase_if(streams, [id](const Stream& s) { return s.id == id; });
   }
   // This enum selects when end() sends RST_STREAM to the server: never, only if our side is still open, or always.
-  enum class Tell : std::uint8_t { kNothing, kIfOpen, kCancel };
-  void end(StreamId id, const CallEnd& how, Tell tell, bool untouched = false);
+  enum class Reset : std::uint8_t { kNone, kIfOpen, kAlways };
+  void end(StreamId id, const CallEnd& how, Reset reset, bool untouched = false);
   void fail(std::string_view why) {
     if (failure.empty()) failure = call_end(Code::kUnavailable, why).text.view();
   }
@@ -103,8 +103,8 @@ struct GrpcConnection::Impl {
   std::string output;
   std::size_t output_taken = 0;
   std::string failure;
-  std::string goaway_reason;  // This is the reason for the GOAWAY that the server sent.
-  std::string broken_rule;    // This is the protocol error for which we sent GOAWAY.
+  std::string goaway_reason;   // This is the reason for the GOAWAY that the server sent.
+  std::string protocol_error;  // This is the protocol error for which we sent GOAWAY.
   bool heard = false;
   bool up = false;
   bool too_many_pings = false;
@@ -145,7 +145,7 @@ GrpcConnection::Impl::Impl(Options given, Receiver& who) : options(std::move(giv
       callbacks, [](nghttp2_session*, std::int32_t id, std::uint32_t error_code, void* self) {
         auto* const impl = static_cast<Impl*>(self);
         if (impl->find(id) != nullptr) {
-          impl->end(id, reset_end(error_code), Tell::kNothing, error_code == NGHTTP2_REFUSED_STREAM);
+          impl->end(id, reset_end(error_code), Reset::kNone, error_code == NGHTTP2_REFUSED_STREAM);
         }
         return 0;
       });
@@ -162,13 +162,13 @@ GrpcConnection::Impl::Impl(Options given, Receiver& who) : options(std::move(giv
   SHOAL_ASSERT(nghttp2_session_set_local_window_size(session, NGHTTP2_FLAG_NONE, 0, kConnectionWindow) == 0);
 }
 
-void GrpcConnection::Impl::end(StreamId id, const CallEnd& how, Tell tell, bool untouched) {
+void GrpcConnection::Impl::end(StreamId id, const CallEnd& how, Reset reset, bool untouched) {
   forget(id);
   ends.push_back({.stream = id, .end = how, .untouched = untouched});
   // A server may finish a call while our side of the stream is still open. Unless we reset the stream, it would stay
   // open for the life of the connection.
-  const bool open = tell == Tell::kCancel || nghttp2_session_get_stream_local_close(session, id) == 0;
-  if (tell != Tell::kNothing && open) nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, id, NGHTTP2_CANCEL);
+  const bool open = reset == Reset::kAlways || nghttp2_session_get_stream_local_close(session, id) == 0;
+  if (reset != Reset::kNone && open) nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, id, NGHTTP2_CANCEL);
 }
 
 void GrpcConnection::Impl::fill_output() {
@@ -184,7 +184,9 @@ void GrpcConnection::Impl::fill_output() {
   }
   reading = false;
   if (nghttp2_session_want_read(session) == 0 && nghttp2_session_want_write(session) == 0) {
-    fail(!broken_rule.empty() ? broken_rule : !goaway_reason.empty() ? goaway_reason : "the HTTP/2 session ended");
+    fail(!protocol_error.empty()  ? protocol_error
+         : !goaway_reason.empty() ? goaway_reason
+                                  : "the HTTP/2 session ended");
   }
 }
 
@@ -235,12 +237,12 @@ bool GrpcConnection::Impl::begin_message(Stream& stream) {
   std::size_t half_read = 0;
   for (const Stream& other : streams) half_read += other.message.empty() ? 0 : other.message_size;
   if (compressed) {
-    end(stream.id, call_end(Code::kInternal, "unexpected compressed response"), Tell::kCancel);
+    end(stream.id, call_end(Code::kInternal, "unexpected compressed response"), Reset::kAlways);
   } else if (!stream.streaming && stream.answered) {
-    end(stream.id, call_end(Code::kInternal, "a second response to one request"), Tell::kCancel);
+    end(stream.id, call_end(Code::kInternal, "a second response to one request"), Reset::kAlways);
   } else if (stream.message_size > options.message_bytes_max - half_read) {
     const std::string text = "a response of " + std::to_string(stream.message_size) + " bytes exceeds the limit";
-    end(stream.id, call_end(Code::kResourceExhausted, text), Tell::kCancel);
+    end(stream.id, call_end(Code::kResourceExhausted, text), Reset::kAlways);
   } else {
     return true;
   }
@@ -271,7 +273,7 @@ void GrpcConnection::Impl::on_headers_end(Stream& stream) {
   const bool interim = stream.http_status >= 100 && stream.http_status < 200;
   if (!interim && !stream.is_grpc()) {
     // The body is probably an HTML error page, which we do not need.
-    end(stream.id, http_end(stream.http_status, stream.content_type), Tell::kCancel);
+    end(stream.id, http_end(stream.http_status, stream.content_type), Reset::kAlways);
   }
 }
 
@@ -291,7 +293,7 @@ void GrpcConnection::Impl::on_stream_end(Stream& stream) {
   } else if (how.code == Code::kOk && !stream.streaming && !stream.answered) {
     how = call_end(Code::kInternal, "empty response");
   }
-  end(stream.id, how, Tell::kIfOpen);
+  end(stream.id, how, Reset::kIfOpen);
 }
 
 void GrpcConnection::Impl::on_goaway(const nghttp2_goaway& frame) {
@@ -320,9 +322,9 @@ void GrpcConnection::Impl::on_frame(const nghttp2_frame& frame) {
 void GrpcConnection::Impl::on_frame_sent(const nghttp2_frame& frame) {
   // nghttp2 sends GOAWAY by itself when the server violates the protocol. We record the reason for our error message.
   if (frame.hd.type != NGHTTP2_GOAWAY || frame.goaway.error_code == NGHTTP2_NO_ERROR) return;
-  broken_rule = std::string("HTTP/2 protocol error: ") + nghttp2_http2_strerror(frame.goaway.error_code);
+  protocol_error = std::string("HTTP/2 protocol error: ") + nghttp2_http2_strerror(frame.goaway.error_code);
   if (frame.goaway.opaque_data_len > 0) {
-    broken_rule += " (" + std::string(text_of(frame.goaway.opaque_data, frame.goaway.opaque_data_len)) + ")";
+    protocol_error += " (" + std::string(text_of(frame.goaway.opaque_data, frame.goaway.opaque_data_len)) + ")";
   }
 }
 
