@@ -68,7 +68,8 @@ void read(const std::string& text) {
                  (edited.text() == files[i].text));
   }
   static_cast<void>(candidate_backends(config, use));
-  // Pretend that about three lines in four were added by a suggested fix, because any line could have been.
+  // The code below rearranges and explains the lines that shoal's suggested edits have added. To test it on arbitrary
+  // lines, pretend that about three input lines in four were added that way.
   const IsAdded is_added = [&text](const ConfigLine& line) { return (line.number + text.size()) % 4 != 0; };
   for (const ConfigEdit& edit : move_into_defaults(config, files, is_added)) {
     shoal::EditedText edited(files.at(edit.file).text);

@@ -35,8 +35,8 @@ class Conversation final : private HostClient, private HaproxyWatcher {
   /// Stops dropping, delaying and duplicating messages.
   void calm_down() { options_.lost_ppm = options_.repeated_ppm = options_.late_ppm = 0; }
 
-  /// Adds a task to the cluster and returns its index. If `counts` is true, the task's messages carry a start id that
-  /// differs after each restart, as in shoal. Otherwise the start id is always 0.
+  /// Adds a task to the cluster and returns its index. If `counts` is true, the task's messages carry an id that
+  /// changes with each restart, as those of `shoal task` do. Otherwise this start id is always 0.
   std::size_t join(bool counts);
   /// Restarts the task under the same member name, whether or not its previous run has announced a departure.
   void begin(std::size_t task);
@@ -69,12 +69,11 @@ class Conversation final : private HostClient, private HaproxyWatcher {
     bool counts = true;
     bool lives = true;
     Wants wants = Wants::kNothing;
-    bool is_final = false;   // The task has departed, and announces nothing more until it restarts.
+    bool is_final = false;   // True if the task has departed and will announce nothing more until it restarts.
     std::uint64_t life = 0;  // Counts how often the task has started.
     std::unique_ptr<announce::Announcer> announcer;
     std::unique_ptr<announce::AnnouncerOutbox> out;
-    // Holds the tokens of the queries that have been answered, because serf delivers only the first response to a
-    // query.
+    // Holds the tokens of the queries that have had a response. Further responses to them are dropped, as in serf.
     std::set<std::uint64_t> answered;
   };
 

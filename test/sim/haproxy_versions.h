@@ -16,18 +16,18 @@ struct VersionFacts {
   std::string_view release;  // This version's responses are recorded in test/vectors/haproxy/<release>.txt.
 
   // ---- differences in behaviour
-  bool sets_cookie = true;    // `add server` assigns a cookie value if the backend's cookie is `dynamic`.
-  bool has_idle_pool = true;  // An added server keeps idle connections even without `pool-max-conn`.
-  bool closes_idle = true;    // `del server` closes idle connections instead of failing because of them.
-  bool idles_late = true;     // A request that ends while its server is in maintenance leaves an idle connection.
-  bool moves_late = true;     // `set server ... addr` takes effect shortly after HAProxy has responded.
+  bool sets_cookie = true;    // True if `add server` assigns a cookie value when the backend's cookie is `dynamic`.
+  bool has_idle_pool = true;  // True if an added server keeps idle connections even without `pool-max-conn`.
+  bool closes_idle = true;    // True if `del server` closes idle connections instead of failing because of them.
+  bool idles_late = true;     // True if a request that ends during maintenance leaves an idle connection open.
+  bool moves_late = true;     // True if `set server ... addr` takes effect only shortly after HAProxy's response.
 
   // ---- differences in the responses on the runtime socket
-  bool ends_with_empty_line = true;  // Every response ends with an empty line, including that of `del server`.
-  bool names_changes_alone = true;   // The response to `set server ... addr` mentions only what changed.
-  // For a new server, `show stat` reports the weight given to `add server` instead of 1.
+  bool ends_with_empty_line = true;  // True if every response ends with an empty line, even for `del server`.
+  bool names_changes_alone = true;   // True if the response to `set server ... addr` mentions only what changed.
+  // True if `show stat` reports a new server with the weight given to `add server`. Otherwise it reports weight 1.
   bool tells_first_weight = false;
-  // If `add server` fails because of a static balancing algorithm, the error names the backend.
+  // True if the error message names the backend when `add server` fails because of a static balancing algorithm.
   bool names_static_pool = false;
   std::string_view info_of_bytes;    // Names the `show info` field for spliced bytes, which 2.6 misspells.
   std::string_view more_info;        // These extra lines appear at the end of `show info`.

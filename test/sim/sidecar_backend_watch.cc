@@ -5,12 +5,13 @@
 namespace shoal::test {
 namespace {
 
-// A round passes each time the sidecar reads HAProxy's server table. The slowest change takes four rounds: the sidecar
-// sets a server's address, enables it, sets its weight, and then disables the server that it replaces. A connection
-// probe may take 1 s beforehand, which is up to four more rounds.
+// The sidecar gets this many rounds to react to a change. A round passes each time it reads HAProxy's server table, but
+// at most once per kShortestRound. The slowest reaction begins with a connection probe, whose 1 s can span four rounds.
+// Four steps of one round each follow: the sidecar sets a server's address, enables it, sets its weight, and disables
+// the server that it replaces.
 constexpr std::uint64_t kRoundsToEstablish = 8;
 constexpr Duration kShortestRound = 250ms;
-// The sidecar retries a command that HAProxy refused within 30 s. The rest is a margin.
+// After HAProxy refuses a command, the sidecar waits up to 30 s before it retries. The other 10 s are a margin.
 constexpr Duration kLongestRefusalBackoff = 40s;
 // A new sidecar waits 3 s after discovering its first task before it falls back on versions with a 0% traffic share
 // (docs/reference/shares.md).
@@ -198,9 +199,9 @@ TaskView BackendWatch::view_task(const World& world, HostState& host, std::size_
 
   task.is_unready = is_known && told.state == announce::TaskState::kUnready && is_there(told.status) &&
                     !told.needs_word && !told.is_asked && start.has_passed_probe;
-  // The sidecar keeps a minimum percentage of a backend's servers in rotation. The total to which that percentage
-  // applies still includes servers that were removed because their host stopped responding
-  // (docs/reference/removal-floor.md).
+  // The sidecar keeps a minimum percentage of a backend's servers in rotation. It still counts a server in the total
+  // after removing it because its host stopped responding (docs/reference/removal-floor.md). So never treat the task of
+  // such a host as gone.
   state.was_silent = state.was_silent || !start.host_lives;
   const bool is_gone = state.gone.update(!start.task_lives && server == nullptr && listed.elsewhere == nullptr &&
                                              world.options().verify_is_sure && !state.was_silent &&

@@ -4,8 +4,8 @@
 // A sidecar needs time to react, and injected faults can delay it indefinitely. Its deadlines are therefore measured in
 // rounds instead of seconds. A *round* passes each time the sidecar reads HAProxy's server table and is able to change
 // it. A condition becomes *established* once it has been true for several rounds. It stays established, even across
-// reloads and outages, until it becomes false. For example, once it is established that the active version has enough
-// healthy tasks, any command that sends requests to a standby version is a violation.
+// reloads and outages, until it becomes false. For example, suppose that version v2 should get all the traffic. Once it
+// is established that v2 has enough healthy tasks, any command that sends requests to v1 is a violation.
 #pragma once
 
 #include <cstddef>
@@ -41,14 +41,14 @@ struct TaskView {
   const VersionRole* role = nullptr;
   const ModelServer* server = nullptr;  // This is null if HAProxy has no server at the task's address.
   bool gets_requests = false;
-  bool is_known = false;    // The sidecar knows that the server belongs to this task.
-  bool is_healthy = false;  // For several rounds, the task has been able to take requests and the sidecar has known it.
-  bool is_unready = false;  // The task has told the sidecar that it is unready, and nothing else is wrong with it.
-  // The sidecar keeps a minimum percentage of a backend's servers in rotation (the removal floor). This is true if the
-  // task may be part of the total to which that percentage applies.
+  bool is_known = false;    // True if the sidecar knows that the server belongs to this task.
+  bool is_healthy = false;  // True if the task can take requests, and the sidecar has known so for several rounds.
+  bool is_unready = false;  // True if the task has told the sidecar that it is unready, and has no other fault.
+  // The sidecar keeps a minimum percentage of a backend's servers in rotation (the removal floor), such as 50% of
+  // 6 servers. True if the sidecar might count this task in that total.
   bool counts_for_floor = false;
-  // The checkers must tolerate this server being in rotation. For example, an operator may have enabled it, and the
-  // sidecar has not yet had time to react.
+  // True if the checkers must tolerate this server being in rotation. For example, an operator may have enabled it, and
+  // the sidecar has not yet had time to react.
   bool is_excused = false;
 
   [[nodiscard]] bool is_backup() const { return start->kind.is_backup; }
@@ -64,7 +64,7 @@ struct BackendView {
   Rounds rounds;
   std::vector<TaskView> tasks;  // A task keeps its index from one view to the next.
   std::size_t unclaimed = 0;    // Counts the servers whose task, and therefore version, is unknown to the sidecar.
-  bool is_served = false;       // At least one server is in rotation, whether or not shoal manages it.
+  bool is_served = false;       // True if any server is in rotation, whether or not shoal manages it.
 
   [[nodiscard]] std::string name_of(const TaskView& task) const;
 };
@@ -97,7 +97,7 @@ class BackendWatch final : public WorldObserver {
     bool was_known = false;
     bool was_silent = false;
     bool is_disturbed = false;
-    bool is_blocked = false;  // When last seen in HAProxy, the server was down or an operator had taken it out.
+    bool is_blocked = false;  // True if the server was down, or taken out by an operator, when last seen in HAProxy.
   };
   struct HostState {
     Rounds rounds;

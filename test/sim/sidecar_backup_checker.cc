@@ -6,7 +6,8 @@ namespace shoal::test {
 namespace {
 
 // When traffic is split between versions, a version with a 0% share may be the first to recover from an outage. The
-// sidecar then waits 5 s for the versions that should get the traffic (docs/reference/precedence.md).
+// sidecar then waits 5 s for the versions that should get the traffic (docs/reference/precedence.md). This checker
+// allows the same delay before a healthy backup must take over.
 constexpr Duration kWaitForChosenTasks = 5s;
 
 bool is_eligible_task(const TaskView& task) { return task.is_healthy && !task.role->may_be_rolled_back(); }
@@ -30,8 +31,9 @@ void BackupChecker::check_order(World& world, const BackendView& backend) {
   }
   for (std::size_t i = 0; i < backend.tasks.size(); ++i) {
     const TaskView& task = backend.tasks[i];
-    // HAProxy cannot fail over to a server that is kept in reserve at weight 0, because the sidecar must first raise
-    // the weight. So the deadline for using such a server starts only when a backup begins to get requests.
+    // A healthy server may be kept in reserve at weight 0. When the serving servers fail, HAProxy skips it and may use
+    // a lower-priority backup until the sidecar raises the weight. To tolerate that, start the sidecar's deadline for
+    // such a server only when a backup begins to get requests.
     const bool is_open = task.server != nullptr && task.server->serves();
     const bool is_due =
         is_eligible_task(task) && (is_open || serving != nullptr || !may_lack_weight(world, *task.start, world.now()));

@@ -27,9 +27,10 @@ void IdentityChecker::on_told(World& world, std::size_t node) {
 
 /// Returns true if the sidecar knows of a running task that has taken over the server's address, `place`.
 ///
-/// While gossip considers the server's own task alive, only tasks that the sidecar discovered after it count. The
-/// reason is that the simulator lets two tasks listen on one address at once. If the newer task dies, connections still
-/// reach the older one, so the sidecar can learn of the death only through gossip.
+/// While gossip considers the server's own task alive, only tasks that the sidecar discovered later count. The reason
+/// is that the simulator lets two tasks listen on one address at once. Suppose that the sidecar discovers task A and
+/// then task B there, and B dies. B's server still passes its health checks, because they reach A, and no new task has
+/// appeared. So the sidecar has no reason to suspect that server until gossip reports B's death.
 bool IdentityChecker::has_heard_of_a_member_at(const World& world, const ModelServer& server, const Endpoint& place) {
   const std::size_t own = world.start_of(server.who());
   const bool counts_as_alive = own != Node::kNoStart && is_there(world.told(world.starts()[own].node).status);
@@ -91,7 +92,8 @@ void IdentityChecker::judge(World& world, std::size_t host, const ModelPool& poo
   const bool is_down = server.check_down && server.check_status == 8;
   watched.down_since = is_down ? std::min(watched.down_since, world.now()) : kNever;
   const Instant read_at = can_act ? world.core().compared_at(host) : kNever;
-  // A response from the server's task may still be in transit after the task has ended.
+  // Count the failed health check as seen only if the sidecar read the table at least `margin` later. Until then, the
+  // table may be outdated, or a delayed response from the ended task may still confirm the address.
   const Duration margin = stale_ + world.options().word_delay_max;
   if (read_at != kNever && read_at - margin > watched.down_since) watched.seen_down_by = world.sidecar_started();
 

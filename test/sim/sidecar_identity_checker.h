@@ -24,7 +24,8 @@ class IdentityChecker final : public WorldObserver {
  private:
   struct Watched {
     Instant down_since = kNever;  // HAProxy's health check has been failing since this time.
-    // If a sidecar saw the health check fail after the server's task had ended, this is that sidecar's start time.
+    // Identifies, by its start time, the sidecar process that saw the health check fail after the server's task had
+    // ended. A restarted sidecar does not inherit that knowledge.
     Instant seen_down_by = kNever;
     // Since this time, the sidecar has been able to detect and correct the misdirected server.
     Instant known_since = kNever;

@@ -62,8 +62,8 @@ void WorldRules::command(const std::string& backend, const share::Rule& change) 
 void WorldRules::set(const std::string& backend, const share::Rule& rule) {
   Entry& entry = entries_[backend];
   entry.commanded = rule;
-  // The sidecar compares a rule's `version` with each task's start id, as both are timestamps. Make the rule newer than
-  // every task started so far.
+  // `entry.version` is the rule's timestamp, and `start.id` is a task's. The sidecar compares them to tell which tasks
+  // predate the rule, so make the rule newer than every task started so far.
   for (const Start& start : world_.starts()) entry.version = std::max(entry.version, start.id);
   ++entry.version;
   entry.starts_before = world_.starts().size();

@@ -34,11 +34,11 @@ inline constexpr std::array<std::string_view, 3> kTaskVersions{"v1", "v2", "v3"}
 struct VersionRole {
   share::Side side = share::kOthers;
   bool is_rolled_back = false;
-  bool has_existed = false;  // The version certainly had tasks when the rule was set.
-  // The latest rule set this version to 0%. That counts as a rollback if the version has tasks.
+  bool has_existed = false;  // True if the version certainly had tasks when the rule was set.
+  // True if the latest rule set this version to 0%. That counts as a rollback if the version has tasks.
   bool is_newly_at_zero = false;
-  // The next three fields record when a state ended. Each is kNever while its state lasts, and empty if the state never
-  // began.
+  // These are the times when the version stopped being on standby, on standby with `--move-clients`, and possibly
+  // rolled back. Each is kNever while that state lasts, and empty if the state never began.
   std::optional<Instant> standby_until;
   std::optional<Instant> moves_clients_until;
   std::optional<Instant> rollback_until;
@@ -48,7 +48,8 @@ struct VersionRole {
   [[nodiscard]] bool may_be_rolled_back() const { return rollback_until == kNever; }
   [[nodiscard]] bool is_chosen() const { return standby_until != kNever; }
   [[nodiscard]] bool moves_clients() const { return moves_clients_until == kNever; }
-  /// Returns true if this version may be new, so that its tasks may enter rotation when tasks of a chosen version stop.
+  /// Returns true if this standby version is not named in the rule and might have first appeared after the rule was
+  /// set. The sidecar takes such a version for a rolling deployment, and lets its tasks replace chosen tasks that stop.
   [[nodiscard]] bool may_succeed() const { return !is_chosen() && side == share::kOthers && !has_existed; }
 };
 
@@ -90,7 +91,8 @@ class WorldRules final : public sidecar::TagSource {
     RuleInForce in_force;
     std::uint64_t version_in_force = 0;
     bool awaits_census = false;
-    // The same version has 100% before and after the latest change, so a rolling deployment in progress continues.
+    // True if the same version has 100% before and after the latest change. A rolling deployment that is replacing that
+    // version then continues.
     bool keeps_successors = false;
   };
 

@@ -83,7 +83,8 @@ inline constexpr std::uint64_t kPlainSeeds[] = {
     42290,
     // Two tasks shared an address, and the checker did not expect a restarted sidecar to discover the newer task first.
     14839, 35437,
-    // The simulated socket's privilege level rose between the commands that enable a server and set its weight.
+    // The simulator raised the socket's privilege level between two commands that belong together, `enable server` and
+    // the setting of its weight.
     76354, 90366,
     // The checker confused a drained task's slot with the slot of the previous or next task at the same address.
     15617, 76319,
@@ -91,7 +92,8 @@ inline constexpr std::uint64_t kPlainSeeds[] = {
     28064,
     // A task took over a slot with an override, and the checker expected the override to remain after that task ended.
     99927,
-    // In an exited HAProxy process, a server whose address had been taken was checked against its task's new address.
+    // A server was taken out because another task took its address. Its HAProxy process had exited, and the checker
+    // wrongly used the address to which the server's own task had moved.
     81362,
     // The checker expected a task that still responded to lose its address to an unready task.
     57113,
@@ -116,7 +118,8 @@ inline constexpr std::uint64_t kPlainSeeds[] = {
     // Sidecar bug: a task was reported as drained while the previous task's slot at the same address still had
     // requests.
     67370,
-    // The checker forgot an earlier sidecar that had responded to a task without putting the task in rotation.
+    // A task distrusts a restarted sidecar's report of a drain if it ever had a response from the previous sidecar. The
+    // checker counted only responses that accepted the task.
     9571,
     // The checker missed a failed health check of a server that was already down.
     45426,
@@ -141,10 +144,11 @@ inline constexpr std::uint64_t kStandbySeeds[] = {
     382, 1017,
     // While the preferred backup took over, a lower-priority backup got the requests between two commands.
     1008, 1057,
-    // After a task changed its address, its disabled server kept other versions from serving an empty backend.
+    // A task changed its address, and its server was disabled. That server still prevented the sidecar from falling
+    // back on other versions, so nothing served the backend.
     2214, 2771,
-    // The sidecar assumed that all tasks had the same outage, so a healthy backup of the active version never took
-    // over.
+    // The sidecar does not fail over during an outage that affects all tasks. It assumed such an outage although a
+    // backup of the serving version was healthy, so that backup never took over.
     3716, 4784,
     // In a backend with a static server, a backup's slot kept weight 0, so it never replaced a rolled-back task's slot.
     10618,
@@ -152,8 +156,8 @@ inline constexpr std::uint64_t kStandbySeeds[] = {
     10075, 10345,
     // A new sidecar detected a rollback, but forgot it if the rule changed immediately afterwards.
     12768,
-    // A standby version served because the active version had no tasks. A new sidecar assumed that overload was the
-    // cause.
+    // A standby version served because the version that should get the traffic had no tasks. A new sidecar mistook this
+    // for an overflow from overloaded servers.
     14139,
     // After a reload, a backup that was about to leave was restored earlier than the active servers.
     15817,
@@ -166,7 +170,8 @@ inline constexpr std::uint64_t kStandbySeeds[] = {
     618,
     // The checker did not expect the restoring of a backup to wait for a new active server.
     2719,
-    // Later shares used up all the traffic of a version that was set to 100%. The checker mistook that for a rollback.
+    // In a rule, 100% means whatever the other shares leave. When they left nothing, as in "v1 100%, v2 50%, v3 50%",
+    // the checker wrongly treated v1 as rolled back.
     4224,
     // When computing the removal floor, the checker omitted a server that was removed because its host did not respond.
     10209,

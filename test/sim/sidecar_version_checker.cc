@@ -14,14 +14,15 @@ constexpr Duration kBackupsWaitForActive = 3s;
 
 struct ChosenTasks {
   std::size_t healthy = 0;
-  // The sidecar keeps a minimum percentage of the servers in rotation (the removal floor). That percentage applies to a
-  // total of at most this many servers.
+  // The sidecar keeps a minimum percentage of the servers in rotation (the removal floor). The checker cannot tell
+  // exactly which servers the sidecar counts in the total, so this counts every server that might be included.
   std::size_t floor_total = 0;
   // Counts the unhealthy or ended tasks of the versions that should get traffic. At most this many tasks of a newly
   // deployed version may enter rotation in their place.
   std::size_t vacated = 0;
   std::size_t serving_successors = 0;
-  // A version that should get traffic has no healthy task, so any number of a new version's tasks may take over.
+  // True if a version that should get traffic has no healthy task. Any number of a new version's tasks may then take
+  // over.
   bool has_empty_group = false;
 };
 

@@ -157,7 +157,7 @@ class EtcdCalls final : public etcd::Calls {
     std::vector<std::string> requests;  // These requests have not been answered yet.
     Instant deadline = kNever;
     bool was_sent = false;
-    bool is_lost = false;  // The connection that carried this call was lost.
+    bool is_lost = false;  // True if the connection that carried this call was lost.
     bool wants_progress = false;
     EtcdStore::Watch watch;
   };

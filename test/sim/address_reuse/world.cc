@@ -24,7 +24,8 @@ constexpr Duration kTtl = 10s;
 constexpr Duration kRenewEvery = 3300ms;  // A lease is renewed after about a third of its TTL.
 constexpr Duration kMissingKeyGrace = 8s;
 constexpr Duration kStateFileEvery = 5s;
-// The sidecar assumes that keys written for one address within this time belong to the same worker.
+// Every task runs for at least this long. If two tasks wrote their keys for one address within 500 ms, the sidecar
+// would assume that both keys belong to the same worker.
 constexpr Duration kShortestLife = 1s;
 constexpr Duration kOutWithin = 3s;
 constexpr Duration kInWithin = 12s;
@@ -37,7 +38,7 @@ struct Key {
   std::string backend;
   Instant put_at;
   Instant expires;
-  bool is_alive = true;  // The task that wrote the key is still running.
+  bool is_alive = true;  // True if the task that wrote the key is still running.
 };
 using Keys = std::map<std::string, Key>;
 
@@ -199,8 +200,9 @@ class World {
     note("HAProxy is reloaded");
   }
 
-  /// Simulates a leader election in etcd, which extends all leases. Only one election is allowed per run, because the
-  /// sidecar trusts a dead task's key again if the key survives for 30 s.
+  /// Simulates a leader election in etcd, which extends all leases, even those of dead tasks. Only one election is
+  /// allowed per run. Several could keep a dead task's key for 30 s, after which the sidecar assumes that the task must
+  /// be alive.
   void change_leader() {
     if (std::exchange(has_changed_leader_, true)) return;
     for (auto& [name, key] : keys_) key.expires = now() + kTtl + 1s;

@@ -49,16 +49,16 @@ class Failures {
 
 struct Haproxy {
   bool is_master = false;
-  bool is_reachable = false;  // The sidecar is configured with a way to reload this HAProxy.
+  bool is_reachable = false;  // True if the sidecar is configured with a way to reload this HAProxy.
   Duration load_time{};
   Reloader::Process process;
   std::string loaded;  // Holds the configuration text that the running process has loaded.
   bool is_running = true;
   bool is_silent = false;
   bool is_loading = false;
-  bool is_port_taken = false;  // Reloads fail because a port is in use, which `haproxy -c` cannot detect.
+  bool is_port_taken = false;  // If true, reloads fail because a port is in use, which `haproxy -c` cannot detect.
   bool is_crowded = false;
-  bool is_reported = false;  // The sidecar has logged that it cannot reload this HAProxy.
+  bool is_reported = false;  // True if the sidecar has logged that it cannot reload this HAProxy.
   std::uint64_t pid_at_request = 0;
   Failures failures;
 
@@ -454,8 +454,9 @@ class World {
   void run_command() {
     require(!std::exchange(is_command_running_, true), "two reload commands run at once");
     require(now_ < rest_at_, "reloads without end");
-    // The sidecar gives up on an HAProxy after five reload commands have had no effect on it. If this file failed to
-    // load earlier, each attempt may wait for the longest backoff, so extend the deadline.
+    // If the reload command does not reach some HAProxy, the sidecar runs it five times before it gives up. After
+    // earlier failures to load the same file, these attempts can be minutes apart. So postpone `rest_at_`, the time by
+    // which all reloads must have stopped, to allow for the next attempt.
     const Instant next_try = now_ + 10s + 2 * Reloader::kConfirmTimeout + Reloader::kSameFileMaxWait * 5 / 4;
     const bool misses_one = std::ranges::any_of(haproxies_, [](const Haproxy& h) { return !h.is_reachable; });
     if (misses_one && next_try > rest_at_ && ++late_misses_ < 5) rest_at_ = next_try;

@@ -121,15 +121,16 @@ bool Checker::may_still_send(const Proxy& proxy) const {
 }
 
 /// Returns the time until which the task may legitimately wait for sidecars or etcd, in an operation that started at
-/// `began`. Returns kNever if a sidecar has died, because the task may then wait indefinitely.
+/// `began`. Returns kNever if a sidecar has died, because only the drain's timeout then limits the wait.
 Instant Checker::witnesses_settled(Instant began) const {
   if (world_.has_lost_sidecar()) return kNever;
   const Instant gossip = std::max(began, world_.gossip_disturbed_until());
   return scenario_.has_etcd ? std::max(gossip, world_.key().aside_at()) : gossip;
 }
 
-// Checks that a task that is replacing a healthy worker sends `depart` only when it is already out of rotation. A
-// sidecar obeys `depart` even for a backend's last server, so an earlier `depart` could empty the backend.
+// Checks the order of the steps when a task replaces a healthy worker. The task must first report itself unready, and
+// send `depart` only after that has taken it out of rotation. A sidecar keeps a backend's last server in rotation when
+// it is unready, but always obeys `depart`. An early `depart` could therefore empty the backend.
 void Checker::check_withdrawal() {
   const Worker* const serving = world_.serving_worker();
   if (serving == nullptr || !serving->healthy || serving_worker_died_ == timeline_.now() || !serving->ready) return;

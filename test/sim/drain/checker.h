@@ -5,8 +5,8 @@
 // There are three kinds of failure:
 //
 //   too early  The task signals its worker while any HAProxy process has a request in flight or can still send one.
-//              It is also too early if a renewal starts to drain a task that is still in rotation, or if the task
-//              exits before it has left the cluster.
+//              It is also too early if the task exits before it has left the cluster. In a renewal, the task must first
+//              leave rotation by reporting itself unready, and it is too early to request a drain before that.
 //   too late   The signal or the exit is delayed by more than the polling intervals after it has become safe. Waiting
 //              for idle connections is allowed only with etcd or the prototype. If a sidecar has died, any delay of
 //              the signal is allowed.
@@ -15,7 +15,7 @@
 // The task may cut a drain short in these cases, provided that it logs doing so:
 //   - The drain has timed out.
 //   - A second stop signal has arrived.
-//   - During a restart or renewal, an HAProxy keeps sending requests and none of them is long-running.
+//   - During a restart or renewal, an HAProxy keeps sending new requests, and no request in flight is long-running.
 //
 // The task may skip the drain after SIGQUIT, if the serving worker has died, or if no worker was ready when the stop
 // began.

@@ -243,8 +243,8 @@ void World::when_thawed(std::size_t host, const std::function<void()>& action) {
 }
 
 void World::transmit(std::size_t host, Duration retry_within, std::function<void()> arrive) {
-  // A frozen sidecar can force a retry just as a lost message does. The task remembers only its last few queries, so it
-  // ignores late responses to older ones.
+  // Allow time for a retry if the message is lost, and also if the sidecar is frozen. A frozen sidecar does respond
+  // later, but the task remembers only its last few queries and may ignore that response.
   const bool is_lost = rng_.chance_ppm(scenario_.loss_ppm);
   if (is_lost || timeline_.now() < proxies_[host].frozen_until) {
     const Instant retry = std::max(timeline_.now(), proxies_[host].frozen_until) + retry_within;

@@ -28,18 +28,19 @@ struct Scenario {
   std::vector<Source> proxies;
   bool has_etcd = false;
   task::Supervisor::Options supervisor;
-  bool restarts_unhealthy = false;  // An unhealthy worker is restarted (see the setting `worker.health_action`).
-  // The task is its backend's only server, so sidecars keep it in rotation even when it is unready.
+  bool restarts_unhealthy = false;  // If true, an unhealthy worker is restarted (see `worker.health_action`).
+  // True if the task is its backend's only server. Sidecars then keep it in rotation even when it is unready.
   bool is_alone_in_backend = false;
   std::uint32_t loss_ppm = 0;   // The network drops this many queries and responses per million.
   Duration request_gap{};       // Each HAProxy waits at most this long between two requests.
   Duration keep_alive{};        // HAProxy keeps an idle connection open for this long.
-  bool is_multiplexed = false;  // One connection carries concurrent requests, as in HTTP/2.
-  bool has_one_host = false;    // All HAProxies connect from the same address.
-  bool can_block = true;        // The task can make its listener drop new connections.
+  bool is_multiplexed = false;  // True if one connection carries concurrent requests, as in HTTP/2.
+  bool has_one_host = false;    // True if all HAProxies connect from the same address.
+  bool can_block = true;        // True if the task can make its listener drop new connections.
   bool has_dead_sidecars = false;
   bool has_two_backends = false;
-  // Some requests immediately follow a response. The task finds these the hardest to detect from TCP statistics.
+  // If true, some requests immediately follow a response. These are the hardest for the task to detect, because it
+  // infers the requests in flight from TCP statistics.
   bool has_follow_ups = false;
 
   [[nodiscard]] static Scenario draw(Rng& rng);
@@ -48,14 +49,14 @@ struct Scenario {
 
 struct Proxy {
   Source source = Source::kSidecar;
-  std::size_t backend = 0;  // If the task is in two backends, an HAProxy has one Proxy for each. This is 0 or 1.
+  std::size_t backend = 0;  // This is the backend's index, 0 or 1. An HAProxy has one Proxy per backend of the task.
   // This is the index in World::proxies() of the first Proxy that belongs to the same HAProxy. The fields from
   // `frozen_until` onwards apply to the whole HAProxy, and are valid only in that first Proxy.
   std::size_t host = 0;
   bool in_rotation = false;
   std::uint64_t version = 0;  // This is the sequence number of the last announcement or etcd change that was applied.
   Instant frozen_until{};     // The sidecar is frozen until this time, while HAProxy keeps serving.
-  bool is_dead = false;       // The sidecar is dead, while HAProxy keeps serving.
+  bool is_dead = false;       // True if the sidecar is dead. HAProxy keeps serving.
   std::uint32_t sidecar_starts = 1;
   std::uint32_t process = 1;  // Numbers the current HAProxy process. Each reload increments it.
   bool check_fails = false;
@@ -64,13 +65,13 @@ struct Proxy {
 struct Request {
   Instant began;
   Instant ends;
-  bool pauses = false;  // The response headers are sent immediately, and then nothing is sent until `ends`.
+  bool pauses = false;  // If true, the response headers are sent immediately, and then nothing until `ends`.
 };
 
 struct Connection {
   std::size_t proxy = 0;
   std::uint32_t process = 0;
-  bool is_watched = true;  // A sidecar can query the HAProxy process that owns this connection.
+  bool is_watched = true;  // True if a sidecar can query the HAProxy process that owns this connection.
   std::uint32_t generation = 0;
   std::vector<Request> requests;  // The requests are sorted by start time.
   Instant closes;
@@ -84,7 +85,7 @@ struct Connection {
 struct Worker {
   std::uint32_t generation = 0;
   bool alive = true;
-  bool accepts = false;  // The worker accepts connections, which it may do before it is ready.
+  bool accepts = false;  // True if the worker accepts connections, which it may do before it is ready.
   bool ready = false;
   bool healthy = true;
   bool signalled = false;

@@ -28,7 +28,8 @@ TEST_CASE("of one of four that fails everything, at most ten errors get through;
   }
   MESSAGE("at worst ", errors, " errors; late in ", late, " of 200");
   CHECK(errors <= 10);
-  // Detection may be late by chance. In about 1% of runs, the faulty server fails fewer than 20 of its 100 requests.
+  // The faulty server gets 100 requests in 10 s, and fails 30 of them on average. In about 1% of runs it happens to
+  // fail fewer than 20, which delays the detection. So tolerate a few late runs.
   CHECK(late <= 4);
 }
 

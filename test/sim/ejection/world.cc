@@ -289,7 +289,8 @@ class World {
     const bool has_room = useful() > std::max(2U, least(static_cast<std::uint32_t>(workers_.size())));
     if (!is_one || !has_room || !serves(chosen) || !chosen.is_member()) return;
     // If taking a failing server out of rotation did not help, the sidecar puts it back and leaves it in for a cooldown
-    // period. The cooldown grows each time, and 150 s covers the second one.
+    // period. Skip the check during that period. It grows each time, and 150 s is enough for a server's second
+    // cooldown.
     if (stage_.now - chosen.undone_at < 150s) return;
     const Instant end = stage_.now + (fault == Fault::kOneFailsSome ? 20s : 5s);
     while (serves(chosen) && stage_.now < end) pass(kTick);

@@ -21,8 +21,8 @@ enum class Plant : std::uint8_t {
   kBlindToErrors,    // 5xx responses are counted as successes.
   kBlindToRetries,   // Retried requests are counted as successes.
   kBlamesTheFirst,   // All errors are counted for one server.
-  kForgetsAtReload,  // The sidecar restarts with each reload.
-  kKeepsWeight,      // A server in maintenance keeps its weight.
+  kForgetsAtReload,  // The sidecar restarts with each reload, and so forgets which servers it has ejected.
+  kKeepsWeight,      // An ejected server keeps its weight, so it looks as if an operator had disabled it.
   kNeverEnables,     // A server that was ejected cannot be enabled.
 };
 

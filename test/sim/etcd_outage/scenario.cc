@@ -23,8 +23,8 @@ Incident draw_incident(Rng& rng, Instant begins) {
 
 Scenario draw_scenario(Rng& rng) {
   Scenario out;
-  // The TTL is at least 8 s. A shorter lease could expire during an etcd freeze that is too brief for the sidecar's
-  // periodic probe to detect.
+  // The TTL is at least 8 s. A shorter lease could expire during an etcd freeze that is too brief for the sidecar to
+  // detect. The sidecar would then blame the missing key on the task, and remove a healthy server.
   out.ttl = std::chrono::seconds(8 + rng.below(std::uint64_t{5}));
   Instant at = Instant{} + between(rng, 1s, 5s);
   for (std::uint64_t left = 1 + rng.below(std::uint64_t{3}); left > 0; --left) {

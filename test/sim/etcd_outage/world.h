@@ -21,7 +21,7 @@ enum class Plant : std::uint8_t {
   kNoExtension,       // The grace period is not extended when another outage begins.
   kNoGraceAtStart,    // A restarted sidecar gives no grace period to the servers in its state file.
   kOldCopyIsCurrent,  // The sidecar trusts stale data from an etcd member that has no quorum.
-  kGraceForAll,       // Even keys that were written after the outage get the grace period.
+  kGraceForAll,       // Every deleted key gets the grace period, even if no outage can explain the deletion.
   kGraceTooLong,
   kNoSecondRead,  // When its watch resumes, the sidecar does not read the keys again to look for missing ones.
 };

@@ -90,7 +90,8 @@ bool is_distinct_state(const Candidate& s) {
          s.position == (s.health == Health::kEjected ? Position::kClosed : Position::kServing);
 }
 
-// The empty rule tests zone-aware weights without any split between versions.
+// "none" means that there is no rule. The empty rule "" splits no traffic between versions either, but makes `decide`
+// prefer servers in the local zone.
 constexpr std::array kRules{"none", "v=2 100%", "v=2 100% move-clients", "v=2 80%", ""};
 
 constexpr std::array kVersionRules{"v=2 100% v=3 0% v=4 0%", "v=2 100% v=3 0% v=4 0% move-clients"};

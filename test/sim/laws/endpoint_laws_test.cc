@@ -17,11 +17,11 @@ enum class Source : std::uint8_t { kGossip, kEtcd, kStateFile };
 struct Setup {
   std::array<Source, 2> sources;
   bool shares_gossip_port;
-  // Both tasks have etcd keys for the same backend, so it is enough if either task owns the address.
+  // True if both tasks have etcd keys for the same backend. It is then enough if either task owns the address.
   bool shares_backend = false;
 };
 
-// The six events before kOfATask can happen to either task. They are encoded as task * kOfATask + event.
+// These events can happen to either task, and kOfATask is their count. They are encoded as task * kOfATask + event.
 enum Event : std::uint8_t { kStarts, kGetsReady, kAnswers, kIsAsked, kIsCalledFailed, kIsForgotten, kOfATask };
 enum : std::uint8_t { kListenerDies = 2 * kOfATask, kStrangerStarts, kGapIsSeen, kSecondPasses, kEvents };
 constexpr std::array kEventNames{
@@ -165,7 +165,7 @@ class World {
       SHOAL_ASSERT(registry_.on_announcement(now_, name(who), announcement(who)) == WordVerdict::kTaken);
       task.is_announced = true;
       task.add_proof(now_);
-      // Let 1 s pass, because the Registry assumes that keys written within 1 s of each other belong to the same
+      // Let time pass, because the Registry assumes that keys written for one address within 500 ms belong to the same
       // worker.
       if (is_key(who)) now_ += 1s;
     } else if (event == kAnswers) {

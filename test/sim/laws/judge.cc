@@ -107,10 +107,11 @@ const char* Judge::breach_of(const Servers& servers) {
     const char* const breach = breach_of_start(is, by_socket);
     return breach != nullptr ? breach : breach_of_start(is, by_file);
   }
-  // Except with Layout::kAdded, the sidecar enforces the priority of backup servers through their weights. In two cases
-  // the priority cannot be checked, so check only that the decisions converge:
+  // With Layout::kAdded, HAProxy lists the backups in order of priority and picks the right one by itself. In the other
+  // layouts, the sidecar enforces the priority by setting weights to 0. It cannot do so in two cases, so check only
+  // that the decisions converge:
   //   - A server has no task, so the sidecar leaves its weight alone.
-  //   - A server's task is unready or lost, and the sidecar's first connection probe has not finished.
+  //   - A server's task is unready or lost, and its priority depends on a connection probe that has not finished.
   const auto is_unprobed = [](const Candidate& s) {
     return s.suspicion > Suspicion::kUnproven && s.probe == Probe::kUnknown;
   };

@@ -33,8 +33,8 @@ struct Task {
   std::uint16_t port = kFirstPort;
   std::set<std::uint16_t> held_ports{kFirstPort};
   std::uint64_t seq = 1;
-  bool stands_by = false;  // The task's version gets 0% of the traffic.
-  bool is_marked = false;  // An operator has put the task's server into maintenance through HAProxy's socket.
+  bool stands_by = false;  // True if the task's version gets 0% of the traffic.
+  bool is_marked = false;  // True if an operator has put the task's server into maintenance through HAProxy's socket.
 };
 
 struct VersionInName final : sidecar::TagSource {
@@ -155,9 +155,9 @@ class Run {
     word.has_moved = task.port != kFirstPort && plant_ != Plant::kKeepsItsName;
     if (source_ == Source::kGossip) return h_.announce(task.name, word);
     if (source_ == Source::kKeys) return put_key(task);
-    // If the etcd key arrives before the gossip announcement, the sidecar briefly treats the key as a separate task. So
-    // send the key first only if the task is not in manual maintenance and no version has a 0% share. The checks of
-    // both would fail otherwise.
+    // If the etcd key arrives before the gossip announcement, the sidecar briefly treats the key as a separate task.
+    // That would fail this test's checks of manual maintenance and of traffic shares. So send the key first only if
+    // neither is in use.
     const bool is_key_first = !task.is_marked && !tasks_.back().stands_by && rng_.one_in(3);
     if (is_key_first) note("key first");
     is_key_first ? put_key(task) : h_.announce(task.name, word);

@@ -87,8 +87,8 @@ void Cluster::set_rule(const share::Rule& rule, std::uint64_t version, const std
   rule_version_ = version;
   stage_.change_shares("shoal", [&](sidecar::ShareRules& rules) {
     // `is_new` distinguishes a rule that was just set from one that predates the sidecar. In its first seconds, a
-    // sidecar decides this by comparing the rule's timestamp, `version`, with its own start time. Later, every rule
-    // that arrives is new. SidecarShares uses the same logic.
+    // sidecar is still receiving the existing rules, so it compares the rule's timestamp, `version`, with its own start
+    // time. Later, every rule that arrives is new. The real SidecarShares class uses the same logic.
     const bool is_new = stage_.now >= rules.all_heard_at() || version >= sidecar_started_ms_;
     return rules.set_rule("shoal", rule_, {version, is_new, memory});
   });

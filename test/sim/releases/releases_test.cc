@@ -116,8 +116,9 @@ class Service {
     const int restarts = restarts_;
     const std::uint64_t failed = cluster_.served().failed;
     roll(version);
-    // Failures are expected if the sidecar restarted during the deployment, because it then does not know how many
-    // tasks the old version had (see "Limits" in docs/reference/shares.md).
+    // As the old version shrinks, the sidecar must let requests spill over to the new version despite its 0% share. A
+    // restarted sidecar does not know how many tasks the old version had, so it may react late and requests may fail
+    // (see "Limits" in docs/reference/shares.md).
     if (restarts_ != restarts) excused_ += cluster_.served().failed - failed;
     cluster_.share(version, share::kWhole);
   }

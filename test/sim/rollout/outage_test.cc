@@ -27,7 +27,7 @@ struct Task {
   Duration recovers_at{};
   Instant ejected_until{};
   bool is_broken = false;
-  bool is_failing = false;  // The sidecar has noticed that the task is broken.
+  bool is_failing = false;  // True if the sidecar has noticed that the task is broken.
   bool is_open = true;
   std::uint32_t in_flight = 0;
 };

@@ -125,7 +125,8 @@ class Simulation {
 
   /// Samples the mean response time of a batch of requests, and returns it as a multiple of the long-run mean.
   double time_factor(std::uint64_t requests) {
-    // Draw at most 8 samples. The cap only adds variance, so it does not make the test easier.
+    // Draw at most 8 samples, however large the batch. The mean is then noisier than in reality, which only makes the
+    // rollout's decision harder.
     const std::uint64_t drawn = std::clamp<std::uint64_t>(requests, 1, 8);
     double sum = 0;
     for (std::uint64_t i = 0; i < drawn; ++i)

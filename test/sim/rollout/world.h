@@ -35,10 +35,10 @@ struct World {
   std::uint32_t new_tasks = 2;
   double response_seconds = 0.05;
   Duration hold = 2min;
-  bool is_noisy = false;     // Each version's error rate varies randomly every second, between 0 and twice `baseline`.
-  bool has_outages = false;  // About every 2 minutes, both versions hang or fail requests for up to 10 s.
-  bool has_hiccups = false;  // About every 10 minutes, each task fails all its requests for a second or two.
-  bool has_churn = false;    // Sidecars sometimes stop reporting for up to 10 s, and may lose their counters.
+  bool is_noisy = false;     // If true, each version's error rate is drawn every second from 0 to twice `baseline`.
+  bool has_outages = false;  // If true, both versions hang or fail requests for up to 10 s, about every 2 minutes.
+  bool has_hiccups = false;  // If true, each task fails all its requests for a second or two, about every 10 minutes.
+  bool has_churn = false;    // If true, sidecars sometimes stop reporting for up to 10 s, and may lose their counters.
   double not_found = 0;      // Both versions respond with 4xx to this fraction of their requests.
   double unevenness = 0;     // Response times are log-normal, and this is the standard deviation of their logarithm.
   double slowdown = 1;       // The new version's response time is multiplied by this factor.

@@ -11,8 +11,8 @@
 namespace shoal::test::routes {
 namespace {
 
-// The backend "owner" must keep this route although other backends request it. The task of "owner" can always reach the
-// first proxy, which never restarts.
+// The backend "owner" must keep this route although other backends request it. A backend may lose a route when it has
+// no tasks, so the test keeps the task of "owner" connected to the first proxy, and never restarts that proxy.
 const std::string kept_route = "kept.example.com";
 // The task that declared these two routes stops before the faults begin. An operator may later remove `removed_route`,
 // while `idle_route` must survive.

@@ -17,9 +17,9 @@ namespace shoal::test::rules {
 /// A Plant is a deliberately injected bug that the simulation must detect.
 enum class Plant : std::uint8_t {
   kNone,
-  kTiesStay,   // When two different rules have the same version number, each member keeps the rule that it already has.
-  kOnlyPulls,  // A member ignores the rules that are included in a sync request.
-  kClockAlone,       // A new rule's version number comes from the local clock alone, even if a higher version exists.
+  kTiesStay,         // When two rules have the same timestamp, each member keeps the rule that it already has.
+  kOnlyPulls,        // A member ignores the rules that are included in a sync request.
+  kClockAlone,       // A new rule is stamped with the local time, even if the current rule has a later timestamp.
   kNeverWaits,       // A new sidecar enables servers without waiting for the rules.
   kAnnouncesNothing  // Announcements carry no rule.
 };
@@ -33,7 +33,7 @@ class Member final : private share::RuleSync::Host {
   const std::string name;
   const bool is_sidecar;
   bool is_alive = true;
-  bool is_released = false;  // The task runs an older release of shoal that does not support rules.
+  bool is_released = false;  // True if the task runs an older release of shoal that does not support rules.
   int side = 0;              // The member is on this side of a network partition.
   std::int64_t clock_ms = 0;
   share::RuleBook book;
