@@ -33,8 +33,8 @@ struct Task {
   std::uint16_t port = kFirstPort;
   std::set<std::uint16_t> held_ports{kFirstPort};
   std::uint64_t seq = 1;
-  bool stands_by = false;  // True if the task's version gets 0% of the traffic.
-  bool is_marked = false;  // True if an operator has put the task's server into maintenance through HAProxy's socket.
+  bool has_zero_share = false;         // True if the task's version gets 0% of the traffic.
+  bool in_manual_maintenance = false;  // True if an operator has set maintenance through HAProxy's socket.
 };
 
 struct VersionInName final : sidecar::TagSource {
@@ -54,7 +54,7 @@ class Run {
         h_(options()) {
     for (int host = 1 + static_cast<int>(rng_.below(3)); host > 0; --host)
       tasks_.push_back({.name = "web" + std::to_string(host), .host = host});
-    if (rng_.one_in(3)) tasks_.push_back({.name = "standby", .host = 9, .stands_by = true});
+    if (rng_.one_in(3)) tasks_.push_back({.name = "standby", .host = 9, .has_zero_share = true});
     h_.leaving_result = ConnectResult::kConnected;
     h_.time_outs_take_a_second = true;
     h_.haproxy().amend = [this](const std::string&, std::string&) { judge(); };
@@ -112,9 +112,9 @@ class Run {
         serves = serves || FakeHaproxy::serves(server);
       }
       if (h_.now < filled_at_) continue;
-      expect(serves || task.stands_by || task.is_marked, kGap);
-      expect(!serves || !task.stands_by, "a version without a share got requests");
-      expect(!serves || !task.is_marked, "an operator's maintenance was lost");
+      expect(serves || task.has_zero_share || task.in_manual_maintenance, kGap);
+      expect(!serves || !task.has_zero_share, "a version without a share got requests");
+      expect(!serves || !task.in_manual_maintenance, "an operator's maintenance was lost");
     }
   }
 
@@ -158,7 +158,7 @@ class Run {
     // If the etcd key arrives before the gossip announcement, the sidecar briefly treats the key as a separate task.
     // That would fail this test's checks of manual maintenance and of traffic shares. So send the key first only if
     // neither is in use.
-    const bool is_key_first = !task.is_marked && !tasks_.back().stands_by && rng_.one_in(3);
+    const bool is_key_first = !task.in_manual_maintenance && !tasks_.back().has_zero_share && rng_.one_in(3);
     if (is_key_first) note("key first");
     is_key_first ? put_key(task) : h_.announce(task.name, word);
     h_.run(rng_.below(Duration(30ms)));
@@ -175,7 +175,7 @@ class Run {
     h_.change_shares("shoal", [this](sidecar::ShareRules& rules) {
       share::Rule rule;
       rules.set_tag_source(&tags_);
-      return tasks_.back().stands_by && share::parse_rule("version=v1 100%", rule).empty() &&
+      return tasks_.back().has_zero_share && share::parse_rule("version=v1 100%", rule).empty() &&
              rules.set_rule("shoal", rule, {});
     });
     h_.file_servers(file_);
@@ -217,7 +217,7 @@ class Run {
     if (rng_.one_in(4)) {
       note("reload");
       reload();
-    } else if (source_ == Source::kGossip && !task.is_marked && h_.now >= filled_at_ && rng_.one_in(4)) {
+    } else if (source_ == Source::kGossip && !task.in_manual_maintenance && h_.now >= filled_at_ && rng_.one_in(4)) {
       note("the sidecar restarts");
       h_.start_sidecar();
       meet_tasks();
@@ -226,9 +226,9 @@ class Run {
 
   void renew(Task& task) {
     const std::uint16_t old_port = task.port;
-    if (!tasks_.back().stands_by && rng_.one_in(8)) {
+    if (!tasks_.back().has_zero_share && rng_.one_in(8)) {
       note("mark");
-      task.is_marked = true;
+      task.in_manual_maintenance = true;
       change_server(task, old_port, [](Shown& server) { server.admin = 1; });
       run(15s);
     }
