@@ -26,7 +26,6 @@ TEST_CASE("an alarm takes five seconds however many requests fail, and twenty wi
   CHECK(seconds_to_alarm({{50000, 50000}, {950000, 0}}) == 5);
   CHECK(seconds_to_alarm({{50, 10}, {950, 0}}) == 5);
   const int alone = seconds_to_alarm({{1000, 1000}, {}}, false);
-  // In floating point, adding 1/20 of the alarm threshold 20 times may fall just short of the threshold.
   CHECK((alone == 20 || alone == 21));
 }
 

@@ -45,7 +45,8 @@ TEST_CASE_FIXTURE(Fixture, "Single rows are asked for only where that is cheaper
   batch.query_rows();
   CHECK(table[row].retry.expects_row());
   const std::vector<std::string> lines = send();
-  REQUIRE(lines.size() == 2);  // The first command only synchronizes HAProxy's threads.
+  // lines[0] waits for HAProxy's threads, so that the counters that lines[1] reads are up to date.
+  REQUIRE(lines.size() == 2);
   CHECK(lines[1] == "show stat shoal 4 1");
 }
 

@@ -55,7 +55,8 @@ TEST_CASE("lifeline: a place that refuses a moment later, or late, is seen soon 
     h.run(later);
     CHECK(serves(h, "web-1"));
     h.leaving_result = ConnectResult::kRefused;
-    h.run(2 * later + 5ms);  // The delay between probes equals the time since the lifeline closed.
+    // The sidecar doubles the delay after each probe, so the next probe is at most about `later` away.
+    h.run(2 * later + 5ms);
     CHECK(!serves(h, "web-1"));
   }
 }

@@ -253,7 +253,8 @@ TEST_CASE("A later key for another backend suspends an earlier one, unless both 
   s.key(leased_key("new", "other"));
   s.run(20ms);
   CHECK(!s.standing("etcd:old", 0).in_rotation);
-  // The sidecar assumes that a dead task's etcd key expires within 30 s, so it then trusts the old key again.
+  // Both keys name the same address, so the old key's task may be dead. But a dead task's key would expire within 30 s,
+  // so the sidecar trusts the old key again if it still exists after that time.
   s.run(31s);
   CHECK(s.standing("etcd:old", 0).in_rotation);
 }
@@ -287,7 +288,8 @@ TEST_CASE("Keys of two tasks that a new sidecar finds at one endpoint serve only
   s.lease(Kind::kRenewed, "etcd:new");
   s.run(1s);
   CHECK((!serves("etcd:old") && serves("etcd:new")));
-  // Both leases have been renewed, so both keys must belong to the same live worker.
+  // Only a live task renews its lease. Once both leases are renewed, neither key can be a dead task's leftover, so both
+  // get requests.
   s.lease(Kind::kRenewed, "etcd:old");
   s.run(1s);
   lose_etcd();
@@ -479,8 +481,8 @@ TEST_CASE("A key with a lease stays down after a lapse until that is renewed, or
   REQUIRE(server.is_check_stopped);
   CHECK(s.registry().endpoints().lease_questions() == 1);
   CHECK(!s.is_asked());
-  // The next renewal of the lease is far off. The sidecar still waits for it, because half of the backend's servers
-  // remain in rotation.
+  // The server stays down until its task proves that it is alive by renewing its lease, and kLongWait reports that this
+  // will take long. The sidecar can afford to wait, because half of the backend (task `a`) is still in rotation.
   s.lease(Kind::kLongWait, "etcd:k");
   s.run(1s);
   CHECK(server.is_check_stopped);

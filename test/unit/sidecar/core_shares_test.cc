@@ -548,8 +548,8 @@ TEST_CASE("The written file has the shares, and the standby steps in there too")
   h.shown("v1-a1").check_down = true;
   h.run(300ms);
   CHECK(weights() == "256 100 ");
-  // Each call of weights() reloads HAProxy. The weights stay the same, although the new process has not yet marked
-  // v1-a1 down.
+  // The previous call of weights() reloaded HAProxy, and the new process shows v1-a1 as up until it has checked that
+  // server. This must not send v2-a1, which has taken over, back to weight 0.
   CHECK(weights() == "256 100 ");
   h.depart("v1-a1", 1, 2);
   h.start("v1-a2");

@@ -101,7 +101,8 @@ TEST_CASE("The mark on an earlier start's slot does not keep out the next start 
       CHECK(h.standing("a", 2).server.view() == "shoal-2");
       h.run(10s);
       CHECK(h.standing("a", 2).in_rotation);
-      // No task has slot 1's address, so the slot goes into maintenance even if the operator had only drained it.
+      // The task has left slot 1's address. A drained slot (admin 8) would still send sticky clients there, so the
+      // sidecar puts the slot into maintenance (admin 1).
       CHECK(slot_at(h, 1).admin == 1);
       CHECK(slot_at(h, 1).weight > 0);
     }
@@ -147,7 +148,8 @@ TEST_CASE("Nor before an old process has ended that slot's requests") {
   put_slot(h, 1).sessions = 1;
   h.run(100ms);
   h.haproxy().reload();
-  // Leave slot 1 out of the new HAProxy process. Otherwise the sidecar would put that slot back into rotation.
+  // Give the new HAProxy process only slot 2. If it also had slot 1, the sidecar would restore that slot's state from
+  // before the reload, and the slot would get new requests.
   put_free_slot(h, 2);
   h.run(1s);
   h.member("a", 2);

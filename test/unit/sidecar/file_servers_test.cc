@@ -96,8 +96,8 @@ TEST_CASE("In each mode, tasks that delete their keys to leave go at once, also 
     p.put(4);
     CHECK(p.after(2s) == std::set{4});
     p.lose(4);
-    // Unlike its first key, task 4's second key vanished by accident. The task therefore stays in rotation, because it
-    // is the backend's last server.
+    // This time the key has vanished without the task asking to leave, so the task may still be running. In that case
+    // the sidecar keeps the backend's last server in rotation.
     CHECK(p.after(2min) == std::set{4});
   }
 }

@@ -116,7 +116,9 @@ TEST_CASE("A key serves while it is there, with the weight and in the pool that 
   s.run(50ms);
   CHECK(s.h.sent("shoal-etcd:web-1-8080 weight 7") == 1);
   CHECK(s.serving() == 2);
-  s.remove("web-1");  // By default, the harness makes a leaving server's port refuse connections.
+  // The sidecar probes the port of a server whose key has vanished. In this harness the port refuses connections by
+  // default, so the server leaves at once.
+  s.remove("web-1");
   s.run(50ms);
   CHECK(s.serving() == 1);
   light = Store::at(2);
@@ -297,7 +299,9 @@ TEST_CASE("Gossip that finds a key's task later takes over without a gap") {
   s.h.member("web-1", 1);
   s.h.announce("web-1", Harness::word(1, 1));
   s.run(500ms);
-  CHECK(s.serving("etcd:") == 1);  // The key's server stays until the test connection to the new server succeeds.
+  // The server that was added for the etcd key stays until a test connection to the task succeeds. Only then does the
+  // server that gossip announced replace it.
+  CHECK(s.serving("etcd:") == 1);
   s.h.answer_coming = true;
   s.run(1min);
   CHECK(s.serving("shoal-web-1-") == 1);

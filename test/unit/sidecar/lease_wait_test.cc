@@ -11,8 +11,9 @@
 namespace shoal::sidecar::lease_wait_test {
 namespace {
 
-/// Returns true if the sidecar stops waiting for the first task in `tasks` to renew its etcd lease. Each letter
-/// describes one task of the backend, and is upper case if that task is able to serve:
+/// If a task's address may have passed to another program, its server stays out of rotation until the task renews its
+/// etcd lease. Returns true if the sidecar ends this wait early for the first task in `tasks`, because the backend
+/// needs the server. Each letter describes one task of the backend, and is upper case if that task is able to serve:
 ///   c  The task's version is chosen to get requests.
 ///   s  The task's version is on standby, with 0% of the requests.
 ///   b  The task is a backup server.

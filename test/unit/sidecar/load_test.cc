@@ -79,7 +79,8 @@ TEST_CASE("overload: long requests that meet by chance are seldom taken for a qu
   for (std::uint64_t seed = 1; seed <= 1000; ++seed) {
     UnevenServer server(seed);
     static_cast<void>(server.run(60s));
-    // Run for 10 s, which is how long the sidecar initially keeps a failing server out of rotation.
+    // While a failing server is out of rotation, the sidecar watches the remaining servers for overload. The first such
+    // removal lasts 10 s, so count the false alarms in that time.
     mistaken += server.run(10s) ? 1 : 0;
     server.limit_to(14);
     found += server.run(10s) ? 1 : 0;

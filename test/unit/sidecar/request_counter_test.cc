@@ -61,8 +61,8 @@ TEST_CASE_FIXTURE(Counting, "Without servers there is nothing to ask, and nothin
 
 TEST_CASE_FIXTURE(Counting, "Counters are read while there is traffic, and not when there is none") {
   add_serving(1);
-  // HAProxy reports a new stream but no open client connection. Such a stream comes from a runtime socket, or from a
-  // client that has already disconnected.
+  // HAProxy's stream counter has risen, but no client is connected. That does not prove traffic, because connections to
+  // the runtime socket also count as streams, so no extra poll is scheduled.
   tell_info(1, 0);
   CHECK(counter.next_deadline() == kNever);
   CHECK(ask(true) == Lines{"show stat -1 2 -1"});

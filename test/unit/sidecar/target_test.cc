@@ -31,8 +31,7 @@ std::vector<ServerState> all_states() {
   return states;
 }
 
-/// Returns every combination of the Decision fields that affect a server's target state. Backup servers need no extra
-/// case, because a backup that is idle while another backup serves gets Standby::kWithoutWeight, which is covered here.
+/// Returns every combination of the Decision fields that affect a server's target state.
 std::vector<Decision> all_decisions() {
   std::vector<Decision> decisions;
   for (const Goal goal : {Goal::kNone, Goal::kUnverified, Goal::kInRotation, Goal::kOut, Goal::kDrain, Goal::kAbsent}) {

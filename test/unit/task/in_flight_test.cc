@@ -20,7 +20,8 @@ Conversation seen(std::uint64_t received, Duration since_received, Duration sinc
 
 TEST_CASE("a connection that is kept for later has no request, but for a moment after its last answer") {
   CHECK(has_request(seen(3264, 100ms, 100ms, 60ms)));
-  // The client acknowledged the response about 40 ms after it sent the request.
+  // The last request and response fall in the same clock tick, but an ACK arrived about 40 ms later. So the response
+  // came last, because a new request would have carried that ACK itself.
   CHECK_FALSE(has_request(seen(3264, 1436ms, 1436ms, 1392ms)));
   CHECK_FALSE(has_request(seen(68, 1536ms, 1428ms, 1428ms)));  // The worker responded 108 ms after the request.
   CHECK_FALSE(has_request(seen(0, 20ms, 20ms, 20ms)));         // The client has connected but sent nothing.
@@ -44,8 +45,8 @@ TEST_CASE("a request in the same tick as the answer before it is in flight for a
   it.packets_sent = 113;
   CHECK(has_request(it));
   it.since_received = it.since_sent = it.since_acked = 6s;
-  // After 6 s the connection counts as idle. The statistics are ambiguous, because an idle connection looks the same if
-  // its earlier requests spanned several packets.
+  // The timestamps are equal, so they do not show whether a request or a response came last. The connection may
+  // therefore be idle, and it counts as busy for only 6 s.
   CHECK_FALSE(has_request(it));
 }
 
@@ -83,7 +84,9 @@ TEST_CASE("an answer that took long is over soon for who has seen it being made"
   CHECK(has_request(it));  // This could be a pause in a response that has streamed for 3 s.
   it.since_waiting = 750ms;
   CHECK_FALSE(has_request(it));
-  it.since_waiting = 3s;  // The response may have been streaming ever since the client was last seen waiting, 3 s ago.
+  // If the client was last seen waiting 3 s ago, the response may have streamed for 2.3 s, which allows a pause of
+  // 700 ms.
+  it.since_waiting = 3s;
   CHECK(has_request(it));
 }
 

@@ -11,8 +11,8 @@ namespace {
 struct Draining {
   explicit Draining(bool is_stop) { core.begin(now, now + 20s, is_stop); }
 
-  /// Runs until `end`, and returns the states that the task announced, each preceded by its time in milliseconds. The
-  /// simulated sidecars do not apply "unready", because they keep a backend's last server in rotation.
+  /// Runs until `end`, and returns the states that the task announced, each preceded by its time in milliseconds.
+  /// Announcing "unready" leaves the task in rotation here, because sidecars keep a backend's last server.
   std::string until(Duration end) {
     constexpr const char* kWords[] = {"ready", "unready", "withdraw", "depart"};
     std::string said;
