@@ -35,7 +35,7 @@ TEST_CASE("a byte-order mark goes, at the start and where files were put togethe
                        "a = 1\n\xef\xbb\xbf"
                        "b = 2\n") == "a = 1\nb = 2\n");
   CHECK(text_from_file("\xef\xbb\xbf\xef\xbb\xbf") == "");
-  // A byte-order mark in the middle of a line is an error in the file, so it is kept.
+  // Concatenating files leaves a byte-order mark only at the start of a line, so a mark elsewhere is kept.
   CHECK(text_from_file("a\xef\xbb\xbf") == "a\xef\xbb\xbf");
 }
 

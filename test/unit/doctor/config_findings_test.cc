@@ -98,7 +98,8 @@ TEST_CASE_FIXTURE(Review, "an error that an edit corrects is reported until the 
   CHECK(count_seen(found, "old warning") == 0);
   CHECK(found.back().about == "b.cfg");
 
-  // If a.cfg changed after HAProxy started, HAProxy may never have loaded the version that had the error.
+  // `loaded` holds the findings from an earlier reading of a.cfg. If a.cfg had already been edited since HAProxy
+  // started, HAProxy may never have run the version with the old error, so that error is not reported.
   context.edited_file = "a.cfg";
   CHECK(count_seen(review_edited_config(parsed(), "b.cfg", context, setup, loaded), "old error") == 0);
 }

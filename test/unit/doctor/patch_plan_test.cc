@@ -169,8 +169,9 @@ TEST_CASE("TCP backends share one frontend for the hand-over") {
                           "listen web from shoal-tcp", "~left:"});
   const std::string earlier = patched(inputs_for(first));
   expect(earlier + second, {" name db.example\n", " name web\n", "\ndefaults", "~left:"});
-  // After a reload, the old HAProxy process passes connections to the new one through the backend's `server next`. If a
-  // user copies a patched backend, that line still leads to the original backend, so the patch must replace it.
+  // The patch gives each backend a `server next` line, through which an old HAProxy process passes connections to the
+  // same backend in the new process after a reload. If a user copies a patched backend, the copy's line still leads to
+  // the original backend, so the next patch must replace it.
   const std::string copy = "listen db.example" + earlier.substr(earlier.find("listen web") + 10);
   expect(earlier + copy,
          {"listen db.example", "  server next unix@/var/run/haproxy/handover-db.example-", "#server next", "~left:"});

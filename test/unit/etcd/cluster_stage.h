@@ -46,7 +46,7 @@ class ClusterStage : public CredentialFiles, public ClientStage {
     for (int turns = 0;; ++turns) {
       settle();
       store.pass(now);
-      SHOAL_ASSERT(turns < 100);  // More turns at one instant indicate a busy loop.
+      SHOAL_ASSERT(turns < 100);  // 100 iterations without the clock advancing indicate a busy loop.
       if (serve()) continue;
       const Instant next = std::min({core_deadline_(), client.next_deadline(), until});
       if (next > now) turns = 0;

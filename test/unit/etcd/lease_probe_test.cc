@@ -160,7 +160,8 @@ TEST_CASE("the first answer may have the thawed leader's TTL under the new term"
     etcd.probe.remove(1);
   }
   // Imitate an etcd 3.4.23 follower after a leader change. It reports the old leader's TTL of 3 s and then the new
-  // leader's TTL of 8 s, both in Raft term 3, although nobody has renewed the lease.
+  // leader's TTL of 8 s, both in the new Raft term. A TTL that rises within one term looks like a renewal, but nobody
+  // has renewed the lease.
   ++etcd.term;
   etcd.expires_at = etcd.now + 3500ms;
   etcd.add();

@@ -65,8 +65,8 @@ TEST_CASE("a real etcd is understood however its words are cut") {
   CHECK(alive.ttl == 0);
   CHECK(whole.back() == "4 ends: 5 etcdserver: requested lease not found");
 
-  // Split everything except the first piece. That piece holds etcd's HTTP/2 SETTINGS frame and must arrive separately,
-  // because the client sends no requests before it.
+  // Split everything except the first piece, which holds etcd's HTTP/2 SETTINGS frame. The client sends its requests
+  // only after that frame, so a response in the same read would arrive before its request was sent.
   std::string rest;
   for (std::size_t i = 1; i < recorded.size(); ++i) rest += recorded[i];
   std::vector<std::string> bytes = {recorded[0]};

@@ -74,8 +74,8 @@ class Weather {
                                    Method::kLeaseKeepAlive};
     constexpr Code kCodes[] = {Code::kUnknown, Code::kUnavailable, Code::kNotFound, Code::kInternal};
     const Method method = kMethods[rng_.below(std::size(kMethods))];
-    // Put and LeaseRevoke get only the first two codes. For these methods kNotFound means that the lease is gone. The
-    // registration has to trust that error, and a real etcd never returns it for a live lease.
+    // Put and LeaseRevoke get only the first two codes, so that they never get a false kNotFound. For these methods
+    // that code means that the lease is gone, and a real etcd never returns it for a live lease.
     const std::size_t codes = method == Method::kPut || method == Method::kLeaseRevoke ? 2 : std::size(kCodes);
     calls_.refuse(method, kCodes[rng_.below(codes)], "no");
   }

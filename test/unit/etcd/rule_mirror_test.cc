@@ -70,7 +70,8 @@ TEST_CASE("a hand-written rule is in force at once, and gets the time as its ver
     CHECK(s.a.rule() == "version=v2 0% @11");
     s.run(3s);
     CHECK(s.all_have("version=v2 0% @1000000"));
-    // The wall clock is fixed at 1000000, which is already the rule's version, so the next version is 1000001.
+    // A rule that is written without a version gets the current time as its version, but versions must also rise. The
+    // test's clock is fixed at 1000000, so this second rule gets 1000001.
     s.put("version=v2 1%");
     CHECK(s.all_have("version=v2 1% @1000001"));
   }

@@ -126,8 +126,8 @@ TEST_CASE("an unready key is out of rotation a second after etcd confirms it, an
   t.pass(11s);
   const std::size_t calls = t.calls.started(Method::kLeaseTimeToLive);
   t.pass(1min);
-  // A few calls remain. The task signals "unready" to the sidecars by holding an extra etcd lease, and it keeps
-  // checking that this lease exists.
+  // The LeaseTimeToLive calls become rare, but do not stop. The task signals "unready" to the sidecars by holding an
+  // extra etcd lease, and it keeps checking that this lease exists.
   CHECK(t.calls.started(Method::kLeaseTimeToLive) - calls < 30);
 }
 

@@ -185,8 +185,9 @@ TEST_CASE("a backend that sends a request to more than two workers is reported")
                {without + "tcp-response content accept\n", "write `retries 1`"},
                {without + "retries 1\n", ""},
                {without + "retry-on conn-failure 503\n", ""},
-               // The lua.shoal_last_try rule limits retries, but does not work in `defaults`. The Lua action has to
-               // yield, and HAProxy skips the rules in `defaults` when it resumes.
+               // The lua.shoal_last_try rule limits retries, but not if it is in `defaults`, so the finding remains.
+               // The Lua action pauses and must be called again, and HAProxy does not return to a paused rule in
+               // `defaults`.
                {replaced(without, "defaults shoal-http from common\n", "defaults shoal-http from common\n" + last_try),
                 "more than two workers"}});
 }
