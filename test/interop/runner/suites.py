@@ -14,7 +14,8 @@ SUBJECTS = {
     "extra": """acme background chaos cut ecs examples first_https floor gvisor launchers look many_services
         mixed_cluster packaging page pairs passed_socket reference route_limits services sidecar_killed
         twin_whole_file worker_environment zoo""",
-    # These run with Debian sid's programs, which have more features to test. They do not target quirks of old versions.
+    # These run with the HAProxy, serf and etcd of Debian sid, because newer versions have more features to test, and
+    # none of these tests is about a quirk of an old version.
     "newest": """address_reuse config_advice config_reading cookies eject etcd_auth etcd_faults etcd_modes etcd_proxy
         etcd_shares etcd_tls hold operator refusals releases reload_state reports retries server_options shares slots
         sorry storm twin""",

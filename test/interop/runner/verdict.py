@@ -1,8 +1,8 @@
 """Runs one test in this process and determines its result.
 
 A crash or a sanitizer report fails a test even if its own checks passed. A failed test may be retried only if a busy
-machine can explain the failure. That requires that a wait timed out, that nothing crashed, and that the test sent no
-client request, which might have been lost or misrouted."""
+machine can explain the failure, which means that a wait timed out and nothing crashed. A test that has sent client
+requests is never retried, because a retry could hide a bug that loses or misroutes a request."""
 import enum
 import glob
 import os

@@ -52,7 +52,8 @@ class Rule:
     backend: str
     shares: dict  # Maps versions to their percentage of the requests. Unlisted versions get 0%.
     start: float
-    end: float = math.inf  # The time at which the command that set this rule succeeded.
+    # The time at which the command that set this rule succeeded. The rule stays in effect afterwards.
+    end: float = math.inf
     rolled_back: list = ()
     moves_clients: bool = False
 

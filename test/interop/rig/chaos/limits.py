@@ -10,10 +10,15 @@ from rig.documents import anchor, text_of
 AT_ONCE = 1        # The time allowed for a change that should reach HAProxy immediately.
 SILENCE = 2        # The servers of an unresponsive host leave rotation within this time.
 CHECK_FAILS = 5    # HAProxy marks a dead server down after up to 2 s until its next check, plus three timeouts.
-CHECK_PASSES = 1.2  # HAProxy marks a server up after a pending check has timed out and the next check has passed.
+# A recovered server is marked up within this time: a pending check times out, and the next one passes.
+CHECK_PASSES = 1.2
 ABORTED = 5        # A request that is stuck at an unresponsive host is aborted and retried within this time.
-SUSPENDED = 3      # A suspended worker is detected after 1.5 s. The rest is for the task's next poll and its report.
-STALLED = 6        # A hung server is detected after ten times the response time, which slow requests may have raised.
+# A suspended worker leaves rotation within this time. It must have been suspended for 1.5 s, and the rest allows for
+# its task to notice that and to tell the sidecar.
+SUSPENDED = 3
+# A hung server is detected within this time. The sidecar waits for ten times the backend's response time, which the
+# test's few slow requests may have raised.
+STALLED = 6
 POLL = 2           # The sidecar reads HAProxy's counters at this interval.
 EJECTION, LONGEST_EJECTION = 10, 300  # A failing server is ejected (taken out) for 10 s at first, and 300 s at most.
 # Standby servers (those of a version at 0%) replace an ejected server, and keep serving this long after its return.
@@ -24,7 +29,8 @@ FLOOR = 2          # The sidecar keeps at least this many servers in rotation, w
 DECLARED_FAILED = 60  # Gossip declares a dead task failed within this time.
 LEASE = 10         # This is the default of etcd.ttl.
 TOLERATED = 3      # A task that is frozen or disconnected for less than this can still renew its etcd lease in time.
-# A frozen etcd leader may revoke a lease if it resumes this long after a renewal was due. etcd 3.5.16 also does so.
+# If etcd's leader is frozen for this long, it may revoke a healthy task's lease when it resumes, because it has missed
+# the task's renewals. This was seen even with etcd 3.5.16.
 STALE_LEADER = 6
 KEY_GRACE = 8      # If a key expired while etcd was unreachable, its server stays for this much longer.
 ETCD_TIMEOUT = 3   # A call to a frozen etcd member times out after this long.
@@ -38,7 +44,8 @@ TO_STANDBY = 3     # A restarted sidecar waits this long for missing tasks befor
 RECONNECT = 5
 FULL_SYNC = 30     # Gossip's periodic full sync delivers the updates that a member has missed within this time.
 DRAIN = 20         # A stopping task waits at least this long for its requests in flight.
-# With etcd, if no sidecar takes a stopping task out, HAProxy sends it requests for this long, until its check fails.
+# With etcd, a HAProxy whose sidecar is down keeps sending requests to a stopping task for this long. By then, the task
+# has made HAProxy's health check fail by dropping new connections.
 UNTOLD = 15
 # These values match the shipped haproxy.cfg.
 CONNECT_TIMEOUT, KEEP_ALIVE, SERVER_TIMEOUT, RETRIES = 1, 10, 30, 3

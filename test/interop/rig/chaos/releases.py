@@ -101,8 +101,8 @@ class ReleaseFaults(Faults):
         return [proxy for proxy in self._free_proxies() if proxy.host.address not in blind]
 
     def _share(self, words, rule):
-        """Retries `shoal share` until it reports that the rule is set, even if a faulty sidecar has not confirmed
-        it."""
+        """Retries `shoal share` until the rule is set. The command may fail only because a faulty sidecar has not
+        confirmed the rule. That counts as success, because the rule stays set."""
         for _ in range(ATTEMPTS):
             proxies = yield from until(self._connected_proxies, 250, "a sidecar without a fault")
             with self._claim(self._operator.choice(proxies)) as proxy:

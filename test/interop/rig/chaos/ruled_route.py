@@ -94,8 +94,9 @@ class RuledRoute(Route):
     def _may_be_lost_in(self, cut, task, second):
         """Returns true if the sidecar may have stopped using the task because of the network partition `cut`.
 
-        A partition alone never moves traffic to another version. Traffic can move if another fault coincides with it,
-        or when the partition ends and a standby task is the first to respond."""
+        A partition alone does not move traffic to another version while it lasts, but may do so together with another
+        fault. Traffic can also move as the partition ends, if the sidecar hears from a standby task before this
+        task."""
         return (second + 1 >= cut.end - SLACK or not self.visits(task, cut.start - 1, cut.start) or
                 self.pauses(AWAY, cut.start - TO_STANDBY, cut.start) or
                 any(fault.task is None or self.owns(fault.task)
@@ -175,8 +176,8 @@ class RuledRoute(Route):
     # --- when a task without a share may serve
 
     def _seems_to_queue(self, task, second):
-        """Returns true if the task has enough long requests to look overloaded. That normally takes two, but one is
-        enough for a recently started sidecar, which has seen few long requests finish."""
+        """Returns true if the task has enough long requests in flight to look overloaded. That normally takes two. One
+        is enough for a recently started sidecar, which has seen too few long requests to know that they are normal."""
         long = sum(request.seconds > LONG and request.ended > second - 1 and task in dict(request.visits)
                    for request in self.requests(second - SERVER_TIMEOUT, second + 1))
         is_young = second < self.ledger.requests[0].sent + USUAL_LOAD or self.restarts(second - USUAL_LOAD, second)
@@ -213,7 +214,8 @@ class RuledRoute(Route):
     def _need(self, rule, version, second):
         """Returns the Limit that lets this version serve without a share in this second, or None."""
         chosen, standby = self._usable(rule, second)
-        if version == BACKUP:  # HAProxy uses a backup before the sidecar can enable a standby server.
+        # Standby tasks are ignored here, because HAProxy switches to a backup before the sidecar can enable them.
+        if version == BACKUP:
             return None if chosen else Limit.BACKUP_NEEDED
         if version in rule.rolled_back:
             has_backup = any(self._can_serve(task, second) for task in self._of_versions([BACKUP]))
@@ -227,8 +229,10 @@ class RuledRoute(Route):
         return next((past for past in seconds if self._need(rule, version, past)), None)
 
     def _has_closed(self, task, since, now):
-        """Returns true if the requests show that the sidecar has put this healthy task back on standby. After that, an
-        outage of the sidecar cannot justify a request to the task."""
+        """Returns true if this healthy task has been skipped by so many requests that it must be back on standby.
+
+        An outage of the sidecar can delay the return to standby, but cannot undo it. So once this is true, such an
+        outage is no reason for the task to get a request."""
         left = self.last_visit(task, since, now)
         return (self.is_sound(task, since, now) and not self._may_be_unknown(task, since) and
                 self.passed_over(left, now, 2 * TURN))

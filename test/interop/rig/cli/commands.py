@@ -22,7 +22,7 @@ def with_warning(shoal, *words):
 
 
 def begin(member, *words):
-    """Starts a command against `member`. The command uses the binary under test, even if `member` runs another."""
+    """Starts a command against `member`. It uses the binary under test, even if `member` runs another release."""
     return subprocess.Popen(asking(member, *words), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
 

@@ -1,9 +1,8 @@
-"""Programs run without capabilities, as shoal is shipped, also when root runs the tests.
+"""Runs the tests' programs without Linux capabilities, as shoal runs in production, even if root runs the tests.
 
-Tests start shoal in many ways: directly, by a shell, in a namespace. So `drop_for_all_children` changes
-subprocess.Popen itself, and a test that forgets about capabilities has none. A command keeps some only if it sets up
-the host (HOST_TOOLS), or begins with `keeping(...)` or AS_ROOT.
-"""
+Tests start shoal directly, through a shell or in a namespace. To cover all these cases, `drop_for_all_children`
+replaces subprocess.Popen itself. A command keeps capabilities only if it is one of HOST_TOOLS, which set up the host,
+or if it begins with `keeping(...)` or AS_ROOT."""
 import functools
 import os
 import pathlib

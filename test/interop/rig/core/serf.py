@@ -60,7 +60,8 @@ class SerfAgent:
         self.log = self.program.log
         wait_until(lambda: self._try_members() is not None or not self.program.running(), 15, f"agent {self.name}")
         check(self.program.running(), f"the serf agent {self.name} did not start:\n" + self.log.tail())
-        # The RPC port responds before the agent has joined, so wait for the join too. Some tests expect it to fail.
+        # The RPC port responds before the agent has joined, so wait for the join too. A timeout is not an error,
+        # because some tests expect the join to fail.
         with contextlib.suppress(TimedOut):
             wait_until(lambda: not self.join or self.log.find("Join completed", mark) or not self.running(), 3, "join")
         return self

@@ -45,8 +45,8 @@ class Shoal:
         if settings["role"] == "sidecar":
             own["gossip"] = {"snapshot_dir": scene.path(f"{name}.snapshots")}
         if settings.get("gossip", {}).get("profile") == "local":
-            # Use the default profile's multiplier. With the local profile's value of 2, one member in a cluster of four
-            # often misses an update until the next full state sync.
+            # Retransmit each gossip message as often as the default profile does. With the local profile's multiplier
+            # of 2, one member in a cluster of four often misses an update until the next full state sync.
             own["gossip.timing"] = {"retransmit_mult": 4}
         self.scene, self.name, self.settings, self.inside = scene, name, merged(own, settings), inside
         self.config = scene.path(f"{name}.toml")

@@ -20,7 +20,8 @@ def nft(*rules):
 
 
 def cut(only=""):
-    """Drops packets between even-numbered and odd-numbered members. `only` is an nft match that limits which ones."""
+    """Drops packets between even-numbered and odd-numbered members. If the nft expression `only` is given, only the
+    packets that match it are dropped."""
     even, odd = ("{ " + ", ".join(f"127.0.{kind}.{n + 1}" for kind in (1, 2) for n in range(parity, 20, 2)) + " }"
                  for parity in (0, 1))
     nft("add table inet cut", "add chain inet cut out { type filter hook output priority 0; }",

@@ -7,7 +7,8 @@ import shutil
 
 from rig import POOL, HAProxy, free_port, wait_until
 
-# shoal should report this line as an error, because it makes every request to a server added at runtime fail.
+# shoal should report this line as an error. Servers that are added at runtime ignore `default-server`, so HAProxy would
+# send plain text to workers that expect TLS.
 FAULT = "default-server ssl verify none"
 
 

@@ -12,8 +12,10 @@ from rig.pairs.model import DRAIN, ERRING, HEALTHY, SUBJECTS, TASKS, UNHEALTHY, 
 
 
 def kill(cluster):
-    """Kills the tasks a and b, and replaces them. With --attach it kills all four tasks, because their workers run
-    independently and keep serving."""
+    """Kills the tasks a and b, and replaces them.
+
+    With --attach, a worker is not its task's child and survives it. In that case all four tasks are killed, to check
+    that the backend keeps serving without any task."""
     model, victims = cluster.model, TASKS if cluster.is_attached else SUBJECTS
     for names in (victims[0], victims[1:]):
         with cluster.step(f"SIGKILL to {', '.join(names)}"):
@@ -32,8 +34,9 @@ def kill(cluster):
             model.states[name] = HEALTHY
         model.closed.clear()
         if any(isinstance(feature, MarkByHand) for feature in cluster.features):
-            # The new task may or may not get requests. A state that was set on HAProxy's socket lasts until the sidecar
-            # forgets the old task, and with `server-template` that state is tied to the address.
+            # The old task a was taken out by a command on HAProxy's socket, and its replacement may or may not inherit
+            # that state. The state lasts until the sidecar forgets the old task, and with `server-template` it applies
+            # to any task at the same address.
             model.states["a"] = UNKNOWN
 
 

@@ -65,9 +65,8 @@ class AdminState(Feature):
 class MarkByHand(AdminState):
     def turn_on(self, cluster):
         def is_marked():
-            """Sets the server's state on HAProxy's socket, and returns true if it will last. If the sidecar generates
-            haproxy.cfg, a reload undoes the state until it is in that file
-            (docs/reference/written-configuration.md)."""
+            """Sets the server's state on HAProxy's socket, and returns true if the state will survive a reload. If the
+            sidecar generates haproxy.cfg, that is so only once the sidecar has copied the state into the file."""
             answer = cluster.haproxy.tell(f"set server {POOL}/{server} state {self._state}")
             check(not answer, f"HAProxy answers: {answer}")
             return cluster.mode != FILE or Log(cluster.haproxy.config).find(f"server {server} .* disabled")

@@ -18,7 +18,9 @@ MODES = "law 5, every mode balances as the manual says"
 WINDOW = 80  # At 20 ms each, these requests span more than three of the sidecar's 500 ms reconcile intervals.
 TOLERANCE = 0.1  # A server's fraction of the requests may differ from the predicted fraction by this much.
 FAILOVER_SECONDS = 2  # This allows for a busy machine. On an idle machine, a failover takes milliseconds.
-EJECTION_SECONDS = 9  # A failing server is ejected for 10 s. We allow 1 s less, as clients cannot see when that began.
+# A failing server must get no request for this long after its last one. It is ejected (taken out) for 10 s, but the
+# test cannot see exactly when that began, and so leaves a margin of 1 s.
+EJECTION_SECONDS = 9
 
 
 def breaches_by(request, model):
@@ -50,8 +52,9 @@ def misfits(window, model):
         yield f"{MODES}: the clients of {sorted(moved)} were moved"
     served = collections.Counter(request.answered_by for request in window if request.answered_by != request.bound_to)
     held = len(model.failing & set(served))
-    # shoal keeps `model.held` failing servers in rotation so that the backend does not get too small. We may see fewer,
-    # because such a server can have a tiny weight, and because shoal may remove a server that fails every request.
+    # shoal keeps `model.held` failing servers in rotation so that the backend does not get too small. Fewer of them may
+    # appear in `window`. A traffic split or a zone preference can give such a server too low a weight to get a request,
+    # and shoal may remove a server anyway if it fails every request.
     may_be_fewer = model.share is not None or model.prefers_zone or model.having(ERRING)
     if model.held and (held > model.held or not held and not may_be_fewer):
         yield f"{FAILING if held > model.held else EMPTY}: the floor holds {held}, not {model.held}: {dict(served)}"

@@ -36,8 +36,8 @@ def get(port, path, header="Accept: */*"):
 
 
 class Ledger:
-    """Sends and records requests, one at a time. A deadline that is counted in requests therefore gets longer when the
-    machine is busy."""
+    """Sends and records requests, one at a time. The tests count their deadlines in requests instead of seconds, so a
+    busy machine, which sends more slowly, gets more time."""
 
     def __init__(self, path):
         self.path, self.requests = path, []

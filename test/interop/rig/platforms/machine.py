@@ -72,8 +72,8 @@ class Machine:
                 "HOME=/root", "LC_ALL=C.UTF-8", "DEBIAN_FRONTEND=noninteractive", "sh", "-c", command]
 
     def run(self, command, fails=False, text=None):
-        """Runs a shell command in the guest. It must fail if `fails` is True and succeed if it is False. None allows
-        both."""
+        """Runs a shell command in the guest. Checks that the command fails if `fails` is True, or succeeds if `fails`
+        is False. If `fails` is None, the exit code is not checked."""
         done = subprocess.run(self.shell(command), input=text, capture_output=True, text=True, timeout=120, check=False)
         if fails is not None:
             check((done.returncode != 0) == fails, f"{command}: {done.returncode}\n{done.stdout}{done.stderr}")

@@ -14,7 +14,8 @@ ON_PORT = "--bind reuse --listen-elsewhere $PORT"
 class Application:
     def __init__(self, scene, words="", by_etcd=False, budget="12s", **worker):
         """Starts the proxy, a task and a load generator. `words` are arguments for worker.py, and `worker` has extra
-        settings for the [worker] table. `budget` is the task's drain_timeout, of which requests get at least 60%."""
+        settings for the [worker] table. `budget` is the task's drain_timeout. Requests in flight have at least 60% of
+        that time to finish before the worker gets SIGTERM."""
         self._scene, self._words, self._budget = scene, f"--die-on-term {words}", budget
         self._script = pathlib.Path(scene.path("app.sh"))
         etcd = Cluster(scene) if by_etcd else None

@@ -76,8 +76,8 @@ class Proxy(Shoal):
         """Disconnects the sidecar from HAProxy's runtime socket during the `with` block. HAProxy keeps serving."""
         path, hidden = f"{self.dir}/admin.sock", f"{self.dir}/hidden.sock"
         os.rename(path, hidden)
-        # Skip sessions with age 0 to exclude our own `show sess` connection. Its ID is soon reused for a client's
-        # request, which we must not shut down.
+        # Skip sessions with age 0 to exclude our own `show sess` connection. That connection closes at once, so by the
+        # time of `shutdown session`, HAProxy may have given its ID to a client's request.
         lasting = re.compile(r"(?m)^(0x\w+): .* fe=GLOBAL .* age=(?!0s)")
         for session in wait_until(lambda: lasting.findall(runtime(hidden, "show sess")), 10, "the sidecar's session"):
             runtime(hidden, f"shutdown session {session}")

@@ -37,8 +37,8 @@ MASKS = [
     ("shoal (-v|(--)?version)", r"^(compiler|architecture|commit|build id|tls): .*", r"\1: <build>"),
     ("shoal version", r'"(compiler|architecture|commit|build_id|tls)":"[^"]*"', r'"\1":"<build>"'),
     ("config print", r"(<dir>\S*) +#", r"\1  #"),
-    # The status page, src/admin/page.html, has its own tests. Its Content-Security-Policy header contains hashes of its
-    # script and style, so those are masked too.
+    # Mask the whole status page, src/admin/page.html, because it has its own tests. Also mask the hashes of its script
+    # and style, which appear in the Content-Security-Policy header.
     ("GET /$", r"(?is)\A<!doctype html>.*", "<page>"),
     ("", r"'sha256-[\w+/]{43}='", "'sha256-<digest>'"),
 ]

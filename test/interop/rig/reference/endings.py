@@ -15,8 +15,10 @@ _ONE_AT_A_TIME = threading.Lock()
 
 @exchange("an upload that is refused unread, and the next client", CURLS + NODES, is_promised=True)
 def refused_upload(front, client):
-    """Checks that an upload that is rejected early does not swallow the next client's request. The worker responds
-    first and then discards the rest of the body, as Node and Go do."""
+    """Checks that the next client is served after a worker has rejected an upload without reading it.
+
+    The worker responds first and then discards the rest of the body, as Node and Go do. If the proxy stopped sending
+    the body but reused the connection, the worker would discard the next request as part of that body."""
     def refuse(request):
         request.answer(413)
         request.read()
@@ -41,7 +43,7 @@ def deadly_request(front, client, method, most):
 
 
 @exchange("a GET whose first worker dies", CURLS, size=1)
-# A request of 7 kB exceeds HAProxy's tune.bufsize.small.
+# HAProxy keeps a copy of each request for retries. At 7 kB, the copy does not fit into tune.bufsize.small.
 @exchange("a GET with 7 kB of cookies whose first worker dies", CURLS, size=7000)
 def one_death(front, client, size):
     cookie = "s=" + "x" * size

@@ -8,7 +8,8 @@ from rig.proxy.client import Client
 from rig.proxy.proxy import Proxy, routed_task
 
 GRPC = "rpc"  # This is the only service whose worker uses HTTP/2.
-# Without `user root`, an nginx that root starts would need CAP_CHOWN. For other users, nginx ignores the directive.
+# If root starts nginx, `user root` keeps it from giving its temporary directories to another user, which would need
+# CAP_CHOWN. If any other user starts nginx, the directive is ignored.
 NGINX = """user root; daemon off; master_process off; pid nginx.pid; error_log stderr;
 events { worker_connections 4096; }
 http {

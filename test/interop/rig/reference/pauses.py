@@ -99,7 +99,9 @@ def idle_worker(front):
         request.answer()
     clients = [front.plain.connect("idle.plain.test") for _ in range(16)]
     with ThreadPoolExecutor(len(clients)) as pool:
-        for _ in range(3):  # Repeat, because HAProxy never sends a client's first request on a reused connection.
+        # Only the later rounds can hit an idle connection to the worker, because HAProxy opens a new connection for
+        # each client's first request.
+        for _ in range(3):
             path = f"idle.plain.test{Script(busy).path}"
             answers = pool.map(lambda kept: front.plain.get(path, method="POST", connection=kept), clients)
             check(all(answer.status == 200 for answer in answers), "502")

@@ -1,9 +1,11 @@
 """Defines test cases that check which version serves when tasks restart or stop under a rule of `shoal share`.
 
-A rule splits a backend's traffic between versions, and also records which versions were running when it was set. Each
-case takes a Service (see services.py), and calls `meanwhile` once after setting its rule. A test can replace the
-sidecar in that callback. The new sidecar then needs the rule's record, because it would pick the wrong version if it
-judged by the running tasks and their start times."""
+A rule splits a backend's traffic between versions. It also records which versions were running when it was set, because
+only a version that appears later counts as new and takes over from tasks that stop.
+
+Each case takes a Service (see services.py), and calls `meanwhile` once after setting its rule. A test can replace the
+sidecar in that callback, to check that the new sidecar gets the rule's record. Without the record, it could, for
+example, mistake a restarted v1 for a new version."""
 import functools
 import json
 import os
@@ -19,8 +21,8 @@ TO_FIND_TASKS = 3.5  # In its first 3 s, a new sidecar never falls back to a ver
 
 
 def answers(service):
-    """Sends REQUESTS requests one at a time. Parallel requests could pile up on a busy machine and look like
-    overload."""
+    """Sends REQUESTS requests one at a time. Parallel requests could pile up on a busy machine. The sidecar would take
+    that for overload, and might send some requests to a version at 0%."""
     return [service.visit() for _ in range(REQUESTS)]
 
 

@@ -66,7 +66,8 @@ class Advice:
             eventually(lambda: pair.tasks_known() >= len(pair.tasks), self.patience)
         if pair.way in WRITTEN:
             eventually(lambda: self._config.read_bytes() != before and pair.has_written_template(), self.patience)
-            # The write that we just saw may have come from the old sidecar, so wait for the new options too.
+            # If the sidecar was restarted, the old sidecar may have written haproxy.cfg from the patched template but
+            # with its old server options. So wait for the new options too.
             eventually(lambda: all(words in self._config.read_text("utf-8") for words in new_options), self.patience)
             eventually(pair.has_loaded_file, self.patience)
         return [f"a new warning: {line}" for line in self._warnings() - warnings]

@@ -20,8 +20,8 @@ from rig.twin.limits import NO_START, NO_TASKS
 from rig.twin.pair import DRAINING, OUT, SERVING, eventually
 from rig.twin.table import PLAIN, RELOAD, SAME, TASKS
 
-# A worker's count may differ between the sides by this many of the 36 requests. On each side, round robin is off by one
-# or two after a change of weights.
+# A sample of an evenly balanced backend has 36 requests. The number that a worker gets may differ between the sides by
+# this much, because after a change of weights each side's round robin can be off by two.
 SHARE_TOLERANCE = 4
 
 
@@ -37,7 +37,8 @@ def shares_differ(spread, static, shoal):
 
 
 def needless_moves(before, now):
-    """Counts the keys that changed workers although both their old and their new worker serve in both samples."""
+    """Counts the keys that changed workers between two lists of outcomes, which are indexed by key. A move does not
+    count if the key's old worker has left or its new worker has just joined."""
     both = set(before) & set(now)
     return sum(old != new and old in both and new in both for old, new in zip(before, now))
 
@@ -75,13 +76,14 @@ class Twin:
                 self.differ(step, what, sorted(static[what] - shoal[what]), sorted(shoal[what] - static[what]))
 
     def _can_measure_capacity(self):
-        """Returns true if the example uses parallel requests and the result is predictable. From HAProxy 3.0 on, a full
-        backend may send requests to the server that was most recently idle, even if that server is draining."""
+        """Returns true if the example measures how many parallel requests the backend takes, and that number is
+        predictable. From HAProxy 3.0 on, it is unpredictable while a server drains, because a full backend may still
+        send requests to that server."""
         return self.example.parallel and (VERSION < (3, 0) or DRAINING not in self.events.expected.values())
 
     def _observe(self, side):
         """Returns (observations, outcomes of new clients). Starts over if HAProxy was reloaded in the meantime."""
-        # If no server is up, send only one request, because shoal makes each request wait for a server.
+        # If no server is up, send only one request, because on shoal's side each one waits for seconds and then fails.
         if SERVING not in side.states().values():
             outcome = observe.ask(side).outcome
             return collections.defaultdict(set, status={outcome}), [outcome]
@@ -133,15 +135,15 @@ class Twin:
         self.idle = idle_clients(self.pair.shoal, self.bound[self.pair.shoal].clients.values())
 
     def _wake(self, step, clients):
-        """Sends a request on each idle connection to shoal's side, and expects the service that new clients get on the
-        static side.
+        """Sends a request on each idle connection to shoal's side, and expects the same status and headers that new
+        clients get on the static side.
 
-        The static side's own idle clients would be a bad reference, because they stay with an old HAProxy process that
+        Idle clients of the static side would be a bad reference, because they stay with an old HAProxy process that
         misses all events after the reload. No requests are sent while a worker is dead, because an old process runs no
         health checks and might pick that worker."""
         pair, answers = self.pair, {}
         has_dead = self.example.sick_state == "closed" and any(worker.is_sick for worker in pair.farm.workers.values())
-        # If no server were up, each request would wait for one.
+        # Also send nothing if no server is up, because each request would wait for seconds and then fail.
         if not has_dead and SERVING in pair.shoal.states().values():
             with pair.farm.without(set(TASKS) - set(pair.tasks)):
                 answers = {client: client.ask() for client in clients}
@@ -192,12 +194,14 @@ class Twin:
         self.compare(text, *(streams.observe() for streams in self.events.streams.values()))
         if name in self.events.ended_early:
             self.note(f"{text}: the worker was stopped with a request in flight")
-        # An old HAProxy process closes a connection after one response, so save some idle clients for later steps.
+        # An idle client can be tested only once, because an old HAProxy process closes the connection after one
+        # response. So use at most one of the current idle clients per step.
         self._wake(text, earlier + ([self.idle.pop()] if sum(client.key == 1 for client in self.idle) > 2 else []))
         # During an event, a request may get any outcome seen before or after it. Only other outcomes are errors.
         possible = {*self.history[-2][1], *self.history[-1][1]}
-        # Also allow what the static side saw, except when a task starts unhealthy. The static side has had that server
-        # all along, so it is no reference for a new server.
+        # Also allow the outcomes that the static side had during the event, except when a task starts unhealthy. The
+        # static side imitates a start by enabling an existing server, which may get requests until its check fails. A
+        # server that shoal adds must get none.
         if event != "start-sick":
             possible |= ours.outcomes
         if self.example.spread == "first":

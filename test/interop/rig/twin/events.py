@@ -109,10 +109,11 @@ class Events:
                 eventually(lambda: all(state_of(row) == OUT for row in pair.shoal.rows_of(name)), self.patience)
         elif event.startswith("hand-"):
             eventually(pair.has_loaded_file, self.patience)  # A pending reload would undo the command.
-            # In these setups, a manual state must reach the generated haproxy.cfg to survive the next reload.
+            # In these setups, a manual `maint` survives a reload only if shoal has written it into haproxy.cfg. Listing
+            # the task in `withdrawn` makes the next `reload` event wait for that write.
             if not pair.shoal.state_file or pair.way == RELOAD:
                 pair.withdrawn.add(name) if event == "hand-maint" else pair.withdrawn.discard(name)
-            # A restarted task has two servers. Pick the new one by its weight, as the old one only awaits deletion.
+            # A restarted task has two servers until the old one is deleted. The new one has the higher weight.
             for row in sorted(pair.shoal.rows_of(name), key=lambda row: -row.weight)[:1]:
                 pair.shoal.by_hand(f"set server {{}} state {event.removeprefix('hand-')}", row.name)
         elif event == "restart-sidecar":

@@ -1,5 +1,5 @@
 """Generates haproxy.cfg for the twin test, which compares a HAProxy that has static `server` lines with one that shoal
-manages. A random seed picks the order of the lines and the options that go on `default-server`, equally for both.
+manages. The order of the lines, and which options go on `default-server`, are random but the same in both files.
 
 Only the managed HAProxy's file is patched by `shoal doctor`. Where the patch deliberately changes behaviour, the static
 file has the same change from the start. Those changes are RETRIES, GUARD, LAST_TRY and `Example.intended`."""

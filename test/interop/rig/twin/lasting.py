@@ -80,8 +80,10 @@ class Streams:
         self.side, self._open, self._cut = side, [], []
 
     def renew_websockets(self, workers):
-        """Closes all connections and opens a new WebSocket to each of `workers`. This keeps them in a single HAProxy
-        process, because the sidecar tracks at most four old processes."""
+        """Closes all connections and opens a new WebSocket to each of `workers`.
+
+        An open WebSocket keeps its HAProxy process alive after a reload. If earlier WebSockets stayed open, old
+        processes would pile up, and the sidecar tracks at most four of them."""
         self.finish(self.side.farm.workers)
         if not self.side.example.counts_connections:
             self._open = one_for_each(Websocket, self.side, workers)

@@ -14,7 +14,9 @@ from rig import wait_until
 from rig.twin.pair import OUT, eventually
 from rig.twin.table import SECOND
 
-CLIENTS, ROUNDS = 5, 6  # There are more clients than workers, so at least two clients start at the same worker.
+# `traffic` runs CLIENTS clients with ROUNDS requests each. There are more clients than workers, so that some worker
+# gets the first request of two clients.
+CLIENTS, ROUNDS = 5, 6
 KEYS = 72  # With 72 distinct clients, the chance that any of four workers gets none is about 4 in a billion.
 Answer = collections.namedtuple("Answer", "outcome cookie body")
 _ids = itertools.count()
@@ -90,8 +92,9 @@ def second_backend(side):
 def traffic(side, is_fresh):
     """Runs several keep-alive clients in sequence. Returns what the workers saw, and how HAProxy reused connections.
 
-    `is_fresh` means that HAProxy's connection pool is still empty. Some kinds of reuse are reported only then, because
-    whether HAProxy keeps a client-specific connection depends on what the pool already contains."""
+    `is_fresh` means that HAProxy's pool of idle connections to the workers is still empty. Some kinds of reuse are
+    predictable, and so reported, only then. With `usesrc`, for example, a connection suits only one client, and whether
+    HAProxy keeps it depends on what the pool already contains."""
     answers, is_shared = [], False
     for _ in range(CLIENTS):
         own_requests = collections.Counter()  # Counts this client's requests on each connection to a worker.
@@ -100,8 +103,9 @@ def traffic(side, is_fresh):
                 answers.append(client.ask())
                 if link := answers[-1].body:
                     own_requests[link["connection"]] += 1
-                    # Any earlier use of the connection counts as sharing, even from before this call, because HAProxy
-                    # 3.2 cycles through a large pool before it uses a connection again.
+                    # The connection is shared if the worker has counted more requests on it than this client sent.
+                    # Requests from before this call count too, because HAProxy 3.2 cycles through a large pool and may
+                    # not use any connection twice within one call.
                     is_shared |= link["requests"] > own_requests[link["connection"]]
     found = described(answers)
     is_even = side.example.spread == "even"

@@ -163,7 +163,8 @@ class Trial:
             self._reload(side)
             if side is self.pair.shoal:
                 self.pair.sidecar.log.wait_for('"event":"an old HAProxy process goes on', 20, mark)
-                # Give the sidecar time to update proc.shoal_serve_until in the old process, which it does every 250 ms.
+                # The sidecar tells the old process every 250 ms whether it may still use its own servers (through
+                # proc.shoal_serve_until). Wait for a few of these updates.
                 time.sleep(1)
             with self.farm.without(SECOND_TASK):
                 return self._harms_of_idle(side, visitors, slice(None))
@@ -189,14 +190,16 @@ class Trial:
                 client.sendall(f"GET / HTTP/1.0\r\nHost: {SECOND}\r\n\r\n".encode())
             with Client(side) as healthy:
                 healthy.send()
-                # With the patch, requests wait 5 s for a server, so a blocked client gets no response within 3 s.
+                # With the patch, the requests for the empty backend wait 5 s for a server. If they use up `maxconn`,
+                # this client is stuck behind them for longer than 3 s.
                 if not select.select([healthy.http.sock], [], [], 3)[0]:
                     harms.add("a request for a healthy backend waits")
         self._bring_back(side, SECOND_TASK)
         return harms
 
     def some_errors(self, side):
-        """Checks that no server goes down when each worker returns nine consecutive errors after a reload."""
+        """Checks that no server goes down when each worker returns nine consecutive errors after a reload. Nine is just
+        below HAProxy's default `error-limit`, but above the limit of 5 in shoal's default server options."""
         self._reload(side)
         wait_until(lambda: side.tell(f"show stat {POOL} 4 -1").count(",UP,") >= 3, 30, "the servers' full health")
         before = self._times_down(side)

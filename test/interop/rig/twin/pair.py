@@ -86,8 +86,8 @@ class Side(ReloadedHAProxy):
         return ["sh", "-c", f"{dump if self.state_file else ''}{send.format('reload', self.master_socket)}; true"]
 
     def wait_for_stick_tables(self):
-        """Waits until HAProxy has received its stick tables from the previous process, or has given up on them. An
-        earlier reload would lose the tables."""
+        """Waits until HAProxy has received its stick tables from the previous process, or has given up on them.
+        Reloading again before that point would lose the tables."""
         def has_learnt():
             with contextlib.suppress(OSError):
                 flags = re.search(r"flags=(0x[0-9a-f]+)", self.tell("show peers"))

@@ -109,13 +109,15 @@ class Example:
         return tuple(way for way in self.only if self.server or way not in (DEFAULT_SERVER, INHERIT))
 
     def random_events_without(self, way):
-        """Returns the events to exclude from the random events. With FILE, a reload briefly undoes a manual drain. The
-        example `by_hand` covers that difference, which would mask other differences elsewhere."""
+        """Returns the events to exclude from the random events.
+
+        With FILE, `hand-drain` is excluded because a reload briefly undoes a manual drain. Only examples about that
+        difference, such as `by_hand`, tolerate it, because tolerating it everywhere would hide other differences."""
         return self.never + (("hand-drain",) if way == FILE else ())
 
     def starts_unchecked(self, way):
         """Returns true if the example relies on health checks, but a new server is up before its first check. doctor
-        reports that for every such example, and the example `httpchk` tests the finding."""
+        then has a finding whatever the keyword under test is. The example `httpchk` tests that finding."""
         selects_by_check = self.verify == "check" or "port" in self.server.split()
         return way == RELOAD and selects_by_check and "init-state" not in self.server
 
@@ -184,14 +186,15 @@ BOUND = "drain a, reload, ready a, restart b"
 ACROSS_RELOADS = "reload, stop a, reload, start d"
 CONSISTENT = "hash-type consistent"
 KEYED = {"spread": "hash", "script": "restart a, stop a, start d, start a, reload, stop b, reload"}
-# HAProxy 3.0 and 3.1 derive a server's position on the hash ring from all bits of its ID, so doctor must report that a
-# generated file needs `hash-key`.
+# With consistent hashing, a bug in HAProxy 3.0 and 3.1 moves clients to other servers when a task restarts. `hash-key`
+# avoids that. shoal adds the option itself unless it writes haproxy.cfg, so with FILE doctor must ask for it.
 ON_RING = {**KEYED, "reported": (FILE,) if (3, 0) <= VERSION < (3, 2) else ()}
 SLOWSTART = {"server": "slowstart 3s maxconn 14", "parallel": 28, "script": "reload"}
 SLOTS_WITH_STATE_FILE = {"only": (SLOTS,), "state_file_in": WAYS,
                          "slot_address": "slot.invalid:1 init-addr last,127.0.0.1"}
 AGENT = "agent-check agent-port {check_port} agent-inter 100ms"
-# In a stopping HAProxy 2.6 process, `nbsrv` is 0 even for servers that are in haproxy.cfg.
+# These examples return an error page when `nbsrv` is 0, so doctor must report them if a reload can cause that. This is
+# so if the servers are not in haproxy.cfg. With HAProxy 2.6 it is always so, because `nbsrv` is 0 in the old process.
 SORRY = {"sections": "backend sorry; http-request return status 418", "script": "reload, reload, restart a",
          "cause": "nbsrv", "ways": SHIPPED if VERSION < (2, 7) else (OPTIONS, SLOTS)}
 
@@ -244,7 +247,8 @@ SERVER_ROWS = [
     refused("id", "id", "id {id}", only=(OPTIONS, FILE)),
     refused("disabled", "disabled, enabled", "disabled enabled", only=(OPTIONS, FILE)),
     same("hash_key", "hash-key", "hash-key addr-port", since=(3, 0), backend=lines("balance uri", CONSISTENT),
-         **{**KEYED, "spread": "exact"},  # HAProxy does not start if `server next` inherits `hash-key`.
+         **{**KEYED, "spread": "exact"},
+         # HAProxy does not start if `server next` inherits `hash-key`, so these positions avoid that.
          default_server_at={DEFAULT_SERVER: "bottom", INHERIT: "bottom", PLAIN: "top"}),
     # Persistence.
     refused("cookie", "cookie", "cookie {id}", ways=(*ADDED, SLOTS), backend="cookie SRV insert indirect",
@@ -363,7 +367,8 @@ BACKEND_ROWS = [
              script="restart a, reload, restart b", limits={Limit.STICKS_TO_ONE_START: (*ADDED, RELOAD, PLAIN)}),
     reported("stick_by_address", "stick match, stick store-request, stick store-response", cause="stick-table",
              ways=WAYS, **STICK_BY_ADDRESS, never=("restart", "start"),
-             # The final wait gives the old process time to empty its stick table.
+             # The old process empties its stick table after a reload. The final wait lets that happen before the idle
+             # clients are checked.
              script="drain a, reload, ready a, stop a, start d, reload, wait 2"),
     reported("stick_by_address_restart", "stick match", cause="stick-table", ways=WAYS, **STICK_BY_ADDRESS,
              script="restart a", has_random_events=False,

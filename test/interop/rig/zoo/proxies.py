@@ -35,8 +35,8 @@ backend web @FROM@
     @HOLD_LINES@
     @BACKEND@
 """
-# This rule makes requests wait while the backend has no server. It has the form that earlier releases recommended,
-# because other tests cover the current form in packaging/haproxy.cfg.
+# This rule makes requests wait while the backend has no server. It deliberately has the form that earlier releases
+# recommended, which must keep working. Other tests cover the current form in packaging/haproxy.cfg.
 HOLD = "lua.shoal_hold if { nbsrv le 1 } { be_conn_free eq 0 } !{ stopping } { be_conn lt 1000 }"
 HOLD_LINES = {"http": f"http-request {HOLD}", "tcp": f"tcp-request inspect-delay 6s\n    tcp-request content {HOLD}"}
 CHECK = "check inter 500ms fastinter 200 downinter 200 rise 1 fall 3"

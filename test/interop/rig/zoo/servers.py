@@ -96,7 +96,7 @@ SERVERS = [
     reserve("other_port", "node server.js @OWN@", refused=r"SHOAL_PORT.*@OWN@"),
 ]
 
-# These servers run without the settings worker.socket and task.listen, so shoal is not told about @PORT@ either.
+# These servers run without the settings worker.socket and task.listen, so shoal must find out where they listen.
 WITHOUT_FLAGS = [
     # "uwsgi" is excluded, because it adopts any inherited socket and serves the uwsgi protocol on it instead of HTTP.
     *(server for server in SERVERS if not server.refused and server.name != "uwsgi"),
