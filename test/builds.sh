@@ -12,8 +12,8 @@ cross=packaging/aarch64-linux-gnu.cross
 mbedtls=$TEST_CACHE/mbedtls
 as_released=-Dmbedtls_source=$mbedtls
 
-# These unit tests and fuzz targets cover the gossip code. The simulator is left out, because it executes many lines
-# without checking them closely.
+# The gossip code's line coverage is measured with these unit tests and fuzz targets. The simulator would inflate the
+# figure, because it executes many lines without checking them closely.
 gossip_units=(wire swim serf)
 gossip_decoders=(compound coordinates keys lzw messages msgpack node packet serf_state snapshot stream tags user_events)
 # These unit tests cover the logic of the task and the sidecar.
@@ -61,7 +61,8 @@ sanitized_tests_of() {  # The arguments go to `meson test`.
   need clang && UBSAN_OPTIONS=$sanitizers meson_tests "$base/clang" -t 5 "$@"
 }
 
-# This check is needed because the TLS 1.3 tests also pass if shoal reports that it was built without TLS 1.3.
+# Fails unless shoal executable $1 supports TLS 1.3. The TLS 1.3 tests would not notice that the support is missing,
+# because they also accept a shoal that reports being built without it.
 has_tls13() { "$1" version | grep '^tls: 1.2 and 1.3' || { echo "$1 has no TLS 1.3" && false; }; }
 
 unit_targets() {  # Usage: unit_targets DIRECTORY...
@@ -75,7 +76,7 @@ build_released() { "$root/test/released"; }
 build_tidy() { "$root/test/lint" --tidy ${CI_CHANGED_ONLY:+--changed}; }
 build_partners() { "$root/test/with" sid true && "$root/test/with" trixie true && "$root/test/with" experimental true; }
 
-# These two functions each build a subset of the gcc targets, because no job of test/long needs both subsets.
+# These two functions build only shoal or only the simulators. That saves time, because no job of test/long needs both.
 build_program() { BUILD_TARGETS="src/app/shoal src/app/LICENSE.third-party test/shoal-counted" build_gcc; }
 build_simulators() {
   local folder targets="test/sim/sim test/sim/sim-sidecar test/sim/sim-tests"

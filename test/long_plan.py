@@ -87,7 +87,8 @@ GROUPS = {
     "release": Group(1, "meson src/release/ packaging/release/ test/bench/order", "", minutes_min=PART_MINUTES),
     "quick": Group(1, "test/run test/quick test/packages.sh test/parts.sh", "", minutes_min=PART_MINUTES),
 }
-# If more than half of the groups are relevant to a change, these are chosen first, as each is a different kind of test.
+# If more than half of the groups are relevant to a change, they cannot all run. These are then chosen first, because
+# together they give a broad mix of kinds of test.
 FOR_A_WIDE_CHANGE = ("sidecar-seeds", "other-seeds", "sid", "twin-bookworm", "pairs", "zoo", "chaos", "fuzz")
 
 

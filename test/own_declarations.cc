@@ -15,7 +15,8 @@ class OwnDeclarations : public clang::ASTConsumer {
   bool HandleTopLevelDecl(clang::DeclGroupRef group) override {
     for (clang::Decl* each : group) {
       const bool is_own = !each->getASTContext().getSourceManager().isInSystemHeader(each->getLocation());
-      // Template instantiations are passed here too. The checks already visit those through their templates.
+      // clang passes template instantiations here too. The second condition skips those that lie inside a namespace or
+      // class, because the checks already reach each instantiation through its template.
       if (is_own && each->getLexicalDeclContext()->isTranslationUnit()) own_.push_back(each);
     }
     return true;

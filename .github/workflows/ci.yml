@@ -22,8 +22,9 @@ jobs:
     runs-on: ubuntu-24.04
     container:
       image: debian:bookworm
-      # The tests need --privileged to create namespaces and mounts, and --init to reap orphaned processes. The cache is
-      # a volume because the tests use some of its directories as layers of overlay file systems.
+      # The tests need --privileged to create namespaces and mounts, and --init to reap orphaned processes. They also
+      # build overlay file systems from directories in their cache. The cache is therefore a volume, because the
+      # container's root is already an overlay, and Linux restricts the nesting of overlays.
       options: --privileged --init --volume /var/cache/shoal-tests
     timeout-minutes: 90
     env:

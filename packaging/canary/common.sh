@@ -37,8 +37,8 @@ roll_out() {
   if [ $code = 0 ]; then
     has_share 100 || finish 75 "$tag has passed, but does not get all requests; nothing was stopped"
   elif [ $code = 1 ] && has_share 0; then
-    # The share of 0 proves the rollback. `shoal rollout` also exits with 1 if its rollback has failed, or if someone
-    # else has changed the shares.
+    # Exit code 1 alone does not prove a rollback, because `shoal rollout` also returns it if the rollback has failed or
+    # someone else has changed the shares. `has_share 0` has confirmed that the new tasks get no requests.
     stop_canary
     shoal wait --backend "$backend" --tag "$tag" --gone
     finish 1 "$tag is not released, and its tasks are stopped"

@@ -97,8 +97,8 @@ groups:
           description: "`shoal servers` and the log show HAProxy's response."
   - name: shoal-proxy
     rules:
-      # A renewal is overdue when the certificate has a sixth of its lifetime left, or 14 days if that is less. This
-      # alert therefore works for six-day certificates too.
+      # A renewal is overdue when the certificate has a sixth of its lifetime left, or 14 days if that is less. A 90-day
+      # certificate thus raises the alert 14 days before it expires, and a six-day certificate one day before.
       - alert: ShoalCertificateExpiresSoon
         expr: >-
           shoal_certificate_expiry_timestamp_seconds - time() > 0

@@ -28,7 +28,7 @@ RATE = 40
 FAULT_SECONDS = 10
 QUICK_ANSWER_SECONDS, SLOW_ANSWER_SECONDS = 0.02, 1
 PATIENCE_SECONDS = 45  # The clients' timeout is longer than the proxies' timeouts.
-# A request that takes this long is assumed to have been sent to the unreachable host first.
+# When a host is unreachable, a request that takes this long is assumed to have gone there before the proxy retried it.
 DELAYED_SECONDS = ANSWER_SECONDS + 0.25
 
 Request = collections.namedtuple("Request", "method began seconds ok")

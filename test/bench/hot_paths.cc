@@ -200,7 +200,8 @@ int announcement() {
     const Endpoint place = task_place(task);
     proxy.hear(proxy.secrets.packet(test::alive({1, name, place})));
     proxy.forget();
-    // The sidecar queries every new member at once. Drop that query, so that the task's announcement comes first.
+    // The sidecar asks every new member to announce itself. Drop that query, to measure a task that announces itself
+    // without being asked.
     stage->meet(name, place);
     stage->asked.clear();
     stage->replies.clear();

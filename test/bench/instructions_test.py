@@ -1,5 +1,7 @@
 #!/usr/bin/python3
-"""Tests how test/bench/instructions stores and compares counts. That script tests its own counting whenever it runs."""
+"""Tests how test/bench/instructions stores and compares counts.
+
+The counting itself is not tested here, because that script checks in each run that it detects a deliberate slowdown."""
 import os
 import runpy
 import unittest

@@ -243,8 +243,8 @@ def footprint(quick):
         way, why = ways.set_up(ways.Traefik, scene)
         if way:
             columns["Traefik"] = (way.haproxy.program.argv[0], way.haproxy.program)
-        # Wait for all members to join, and for the sidecar to slow its polling of HAProxy. It does so a minute after
-        # haproxy.cfg was last read.
+        # Wait for all members to join, and for the sidecar to become idle. For a minute after any process has read
+        # haproxy.cfg, the sidecar expects a reload and polls HAProxy more often.
         time.sleep(2 if quick else 80)
         since, before = time.monotonic(), {name: cpu_ms(program.pid) for name, (_, program) in columns.items()}
         time.sleep(seconds)

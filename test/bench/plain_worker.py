@@ -43,7 +43,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 class Server(http.server.ThreadingHTTPServer):
     def handle_error(self, *_):
-        pass  # Proxies reset idle connections.
+        pass  # Print no traceback, because it is normal for a proxy to reset an idle connection.
 
 
 def main():

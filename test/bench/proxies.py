@@ -28,11 +28,12 @@ from rig import PYTHON, SHOAL, Say, Scene, accepts_tcp, check, children_of, etcd
 CADDY = os.environ.get("CADDY_BIN") or "caddy"
 LATE_WORKER = [PYTHON, os.path.join(os.path.dirname(os.path.abspath(__file__)), "late_worker.py")]
 PLAIN_HOST = "app.example.com"
-TLS_HOST = "localhost"  # wrk sends the name that it connects to as SNI.
+TLS_HOST = "localhost"  # wrk sends its URL's host as SNI, so the name must resolve to this machine.
 HOSTS = [PLAIN_HOST, TLS_HOST, *(f"known{i}.example.com" for i in range(8))]  # Each host is a separate service.
-CONNECTIONS = 32  # By default, Caddy keeps this many connections open to a server.
-# Each of the three proxies pauses this long before a change, which puts shoal's changes a second apart. After a burst
-# of ten reloads, shoal reloads HAProxy only once a second.
+# wrk opens this many connections, which is the most that Caddy keeps for reuse with one server by default.
+CONNECTIONS = 32
+# The benchmark pauses this long before each route change. Three proxies take turns, so shoal gets at most one change a
+# second. Faster changes would be delayed, because after ten quick reloads shoal reloads HAProxy only once a second.
 PAUSE_SECONDS = 0.33
 PRESENT_BIT, FRAME_BITS = 1 << 63, (1 << 55) - 1  # These masks apply to an entry in /proc/PID/pagemap.
 # Without `user root`, nginx would need CAP_CHOWN when run as root. It ignores the directive when run as another user.
@@ -135,8 +136,8 @@ class Shoal(Proxy):
         (self.dir / "pem" / "site.pem").write_text(
             "".join(pathlib.Path(path).read_text() for path in (self.site.certificate, self.site.key)))
         proxy = self.site.scene.run(self.name, [
-            # Open the access log without O_APPEND. shoal writes a log in append mode through a helper process that
-            # family() would not find, so its cost would not be measured.
+            # Redirect the access log with `>`, not in append mode. For a file in append mode, shoal would write through
+            # a detached helper process, which family() would miss when measuring CPU time and memory.
             "sh", "-c", 'exec "$@" >"$0"', self.dir / "access.log",
             SHOAL, "proxy", "--bind", self._gossip, "--control-socket", "off",
             "--proxy-http", f"127.0.0.1:{self.http}", "--proxy-https", f"127.0.0.1:{self.https}",

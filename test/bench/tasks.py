@@ -3,8 +3,9 @@
 Real tasks would each have their own CPU, whereas these share one. So they encode their messages before the clock
 starts, and match the two most frequent incoming messages with regular expressions instead of decoding them.
 
-A sidecar sends each new member a "solicit" query, which asks it to announce itself. These tasks respond even before
-they are ready, because an unanswered query would delay their later announcement by 0.5 s."""
+A sidecar sends each new member a "solicit" query, which asks it to announce itself. Until they are ready, these tasks
+respond with "unready". If they stayed silent, the sidecar would wait 0.5 s before asking again, and that wait would be
+included in the measured time."""
 import itertools
 import os
 import random
@@ -38,8 +39,9 @@ class Tasks(Swarm):
         self._all = self._state(self.members)
 
     def join(self):
-        """Sends all members to the sidecar in one state exchange, as happens when a member finds a restarted
-        sidecar."""
+        """Introduces all simulated tasks to the sidecar in one gossip state exchange.
+
+        A real sidecar learns of a whole cluster in the same way after a restart."""
         self.push(self._all)
 
     def _prepare_answer(self, m, payload):

@@ -46,7 +46,9 @@ Server = collections.namedtuple("Server", "name in_rotation")
 
 
 def has_way_out():
-    """Returns False only if this process has moved to a new network namespace that has no default route."""
+    """Returns True if this process might reach the internet.
+
+    That is ruled out only if it has moved to a new network namespace that has no default route."""
     with open("/proc/self/net/route", encoding="ascii") as f:
         has_default_route = any(line.split()[1] == "00000000" for line in f)
     return has_default_route or os.readlink("/proc/self/ns/net") == FIRST_NETWORK

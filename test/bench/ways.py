@@ -50,7 +50,8 @@ HEALTHY_SECONDS = 8
 LINGER_SECONDS = 2
 # Use the production gossip profile and log level instead of the test rig's.
 AS_USERS = {"gossip": {"profile": "lan", "members_max": 12000}, "log": {"level": "info"}}
-# Match packaging/systemd/sidecar.toml. None replaces the test rig's short intervals with the defaults.
+# Enable `eject`, as packaging/systemd/sidecar.toml does. None restores shoal's default for an interval that the test
+# rig shortens.
 AS_SHIPPED = {"haproxy": {"eject": True, "grace": None, "reconcile_interval": None}}
 STATUS = 17  # This is the index of the status column in `show stat`.
 
@@ -106,7 +107,8 @@ def seconds_until_out(haproxy, name, since, limit=60):
 def rest_after_reload(haproxy):
     """Waits until the HAProxy process has run for HEALTHY_SECONDS.
 
-    Until a server has passed a check, a new process takes it out at the first failure, which would skew the results."""
+    Right after a reload, one failed health check takes a server out of rotation, instead of the usual three. A server
+    that was killed then would be detected unrealistically fast."""
     wait_until(lambda: int(haproxy.info().get("Uptime_sec", 0)) >= HEALTHY_SECONDS, 60, "a rest after a reload",
                every=0.2)
 
@@ -414,7 +416,8 @@ class Traefik(Etcd):
         return self.haproxy.entry(name, address)
 
     def rest(self):
-        # Each change restarts Traefik's health check timer, so wait until a random point in the interval.
+        # Each configuration change restarts Traefik's 2 s health check timer. Without a random wait, the server would
+        # always be killed at the same point between two checks.
         time.sleep(random.uniform(0, 2))
 
 
@@ -456,7 +459,7 @@ class Bare:
         self.number, self.members, self._lines = 0, known or members, self._learn(scene)
         self.haproxy = scene.haproxy(name="by-hand")
         self._ask = Prompt(self.haproxy).ask
-        self.swarm = Tasks(free_port(), 1)  # Only its service port is used, as a target for the servers.
+        self.swarm = Tasks(free_port(), 1)  # This only provides a listening port for HAProxy's health checks.
         if known:
             self.storm()
 

@@ -27,7 +27,8 @@ from rig.offer_cluster import fields
 RELEASED = os.path.join(ROOT, "test", "vectors", "released")
 # The first release had no HTTP port, no etcd support, no generated haproxy.cfg, and only one backend per task.
 FIRST_RELEASE = "de8c104"
-# These releases predate traffic splitting (`shoal share`) and the flags that are signalled through etcd leases.
+# These releases have neither traffic splitting (`shoal share`) nor lease flags. A lease flag is an extra etcd lease
+# whose existence signals something about a task, for example that it is stopping.
 BEFORE_SHARES = (FIRST_RELEASE, "a81b911")
 BEFORE_PROXY = (*BEFORE_SHARES, "50a9a1b")
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "SHOAL_CONTROL_SOCKET": "off"}

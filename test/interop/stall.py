@@ -69,8 +69,8 @@ def is_spared(pid):
     if proc_file(pid, "comm").startswith(PLATFORM_TOOLS):
         return True
     if os.getpriority(os.PRIO_PROCESS, pid) > os.getpriority(os.PRIO_PROCESS, 0):
-        # This is a low-priority background build. PTRACE_SEIZE would block during its exec and prolong all other
-        # pauses.
+        # A process with a lower priority is a background build, which can take long to finish an exec. PTRACE_SEIZE
+        # blocks until then, and meanwhile this script could not resume any paused thread.
         return True
     with contextlib.suppress(PermissionError):
         if resource.prlimit(pid, resource.RLIMIT_CORE)[0] not in (0, resource.getrlimit(resource.RLIMIT_CORE)[0]):
@@ -90,7 +90,9 @@ def undo_interruption(thread):
 
 
 class Pauses:
-    """Pauses threads after stepping them through a few system calls, because races occur between such calls."""
+    """Steps each chosen thread through a random number of system calls, and then pauses it.
+
+    The pause thus falls between two consecutive calls, which is where races occur."""
 
     def __init__(self, seconds_max):
         self._seconds_max = seconds_max
@@ -137,8 +139,9 @@ class Pauses:
     def _step(self, thread, steps):
         """Resumes the thread until it next enters or leaves a system call.
 
-        After each stop, the thread waits for a CPU, and that wait is deducted from its pause. A call may block, so the
-        wait is measured only between calls, and doubled to cover both stops."""
+        Stepping already delays the thread, which must wait for a CPU after each stop, so that delay is deducted from
+        its planned pause. The step through a call cannot be timed, because the call itself may block. Therefore the
+        step from one call to the next is timed and counted twice."""
         now, is_before_call = time.monotonic(), steps % 2 == 1
         if is_before_call:
             self._pause_left[thread] -= 2 * (now - self._stepped_at[thread])

@@ -17,7 +17,8 @@ const server = http.createServer((request, response) => {
 server.keepAliveTimeout = 75_000;
 server.listen(process.env.PORT, process.env.SHOAL_ADDR);
 
-// Node exits when its requests and jobs have ended. A second SIGTERM would end it at once.
+// After SIGTERM, Node exits when its requests and jobs have ended. The handler runs only once, so a second SIGTERM
+// would kill Node immediately.
 process.once('SIGTERM', () => {
   server.close();
   server.closeIdleConnections();

@@ -1,4 +1,6 @@
-"""Tests `shoal drain`, `maint` and `ready` with --tag, on tasks that are starting, stopping or a backend's last."""
+"""Tests `shoal drain`, `maint` and `ready` with --tag.
+
+The selected tasks are starting, stopping, or the last ones that serve their backend."""
 import json
 import signal
 
@@ -16,9 +18,10 @@ def admin_state(task):
 
 
 def check_last_tasks_are_kept(asked, haproxy, last):
-    """Checks that commands refuse to take out a version that is set to 0% but is the only one left to serve.
+    """Checks that commands refuse to take the last serving version out of rotation after it was set to 0%.
 
-    The task `last` must have the tag version=v3, and be the only healthy task."""
+    A version at 0% still gets the requests if no other is healthy. The task `last` must have the tag version=v3, and be
+    the only healthy task."""
     run(asked, f"share {POOL} version=v3 0%")
     for command in ("drain --stop", "drain", f"maint --backend {POOL}"):
         run(asked, f"{command} --tag version=v3", 1, ["start the old version first", "nothing was changed"])

@@ -1,5 +1,6 @@
-"""Tests commands with `--join`, which query a cluster from a machine without shoal running, and never become
-members."""
+"""Tests commands with `--join`, which work on a machine where no shoal is running.
+
+Such a command forks a helper process, which queries the cluster without becoming a member."""
 import base64
 import json
 import os
@@ -86,8 +87,8 @@ def test_a_long_command_follows_the_cluster_and_its_helper_ends_with_it(scene):
         helpers = children_of(watch.pid)
         check(len(helpers) == 1, f"its children: {helpers}")
         check("no shoal runs here" in pipeline.run("members", join=None, code=69), "it was taken for a shoal")
-        # The helper must survive signals that are sent to the whole process group, because the command may still need
-        # it while exiting.
+        # Ctrl-C signals the command's whole process group, including its helper process. The helper must survive such
+        # signals, because the command may still need to reach the cluster before it exits.
         for number in (signal.SIGINT, signal.SIGTERM):
             os.kill(helpers[0], number)
         task_on(scene, hosts, 1, "web-2")
@@ -152,7 +153,8 @@ def test_seeds_of_the_settings_serve_a_command_only_where_no_shoal_runs(scene):
         keyring, settings = scene.path("keyring.json"), scene.path("cluster.toml")
         with open(keyring, "w", encoding="ascii") as f:
             json.dump([KEY_TEXT], f)
-        # Write a sidecar's settings. The command must not use its node name, bind address or snapshot directory.
+        # Give the command a sidecar's settings file. The command must use the file's seeds and keyring, but ignore the
+        # node name, bind address and snapshot directory.
         with open(settings, "w", encoding="ascii") as f:
             f.write(f'role = "sidecar"\n[node]\nname = "far"\n[gossip]\njoin = ["{SEED}"]\nbind = "{SEED}:7946"\n'
                     f'keyring_file = "{keyring}"\nsnapshot_dir = "{scene.path("snapshots")}"\n')

@@ -8,9 +8,9 @@ from rig.proxy.proxy import Proxy
 from rig.recorded.player import FOLDER, Player
 from rig.workers import write_status
 
-# With the short timeouts of the "local" profile, members on a busy machine would suspect each other of having failed,
-# which would change the output. Extra retransmissions keep a member from missing an update, which it would otherwise
-# receive only half a minute later.
+# Use the "lan" profile instead of the tests' usual "local". With the short timeouts of "local", members on a busy
+# machine would suspect each other of having failed, which would change the output. Extra retransmissions keep a member
+# from missing an update, which it would otherwise receive only half a minute later.
 GOSSIP = {"gossip": {"profile": "lan"}, "gossip.timing": {"retransmit_mult": 10}}
 
 
