@@ -159,11 +159,11 @@ Memory encoded_word(const announce::Announcement& word) {
   return memory;
 }
 
-/// Returns a sidecar whose HAProxy has `servers` tasks in rotation, with room for `more`. `looks` is the interval at
-/// which the sidecar reads HAProxy's server table. If `counts` is true, the instructions of this setup are counted.
-std::unique_ptr<SidecarStage> with_servers(std::uint32_t servers, Duration looks, std::uint32_t more = 0,
+/// Returns a sidecar whose HAProxy has `servers` tasks in rotation, with room for `more`. If `counts` is true, the
+/// instructions of this setup are counted.
+std::unique_ptr<SidecarStage> with_servers(std::uint32_t servers, Duration reconcile_interval, std::uint32_t more = 0,
                                            bool counts = false) {
-  auto stage = std::make_unique<SidecarStage>(servers + more, looks);
+  auto stage = std::make_unique<SidecarStage>(servers + more, reconcile_interval);
   stage->counts = counts;
   for (std::uint32_t i = 0; i < servers; ++i) stage->meet(task_name(i), task_place(i));
   while (!stage->asked.empty()) {

@@ -321,9 +321,9 @@ def requests_per_cpu_second(proxy: Proxy, has_tls: bool, seconds: int) -> float:
     return answered(done.stdout + done.stderr) / (sum(map(cpu_ms, pids)) - before) * 1000
 
 
-def rates(values: list[float | None], beside: list[float | None] | None = None) -> str:
-    """Formats the median of `values`, and its ratio to the median of the baseline `beside`."""
-    good, others = ([value for value in some or [] if value is not None] for some in (values, beside))
+def rates(values: list[float | None], baseline: list[float | None] | None = None) -> str:
+    """Formats the median of `values`, and its ratio to the median of `baseline`."""
+    good, others = ([value for value in some or [] if value is not None] for some in (values, baseline))
     if len(good) < len(values):
         return "failed"
     return f"{round(statistics.median(good), -2):,.0f}{ratio(good, others)}"
@@ -343,8 +343,8 @@ def row(what: str, cells: dict[type[Proxy], str | None]) -> list[str]:
 
 def memory_row(what: str, proxies: Proxies) -> list[str]:
     found = {kind: tried(kind, lambda proxy=proxy: resident_mib(family(proxy.pid))) for kind, proxy in proxies.items()}
-    beside = [found[Shoal]] if found.get(Shoal) else []
-    return row(what, {kind: f"{mib:.0f} MiB{ratio([mib], beside)}" for kind, mib in found.items() if mib})
+    baseline = [found[Shoal]] if found.get(Shoal) else []
+    return row(what, {kind: f"{mib:.0f} MiB{ratio([mib], baseline)}" for kind, mib in found.items() if mib})
 
 
 def load_row(what: str, proxies: Proxies, has_tls: bool, quick: bool) -> list[str]:
