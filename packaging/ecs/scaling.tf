@@ -1,9 +1,9 @@
 # Sets the number of each service's tasks through Application Auto Scaling.
 #
-# Terraform must ignore desired_count for a service that scales, and it cannot do that for only some instances of a
-# resource. A separate resource for such services would make Terraform replace a service when its scaling is turned on.
-# So every service has a scalable target. For a service without the `scaling` option, the target's minimum and maximum
-# both equal the `count` option, and Application Auto Scaling resizes the service whenever they change.
+# Terraform must ignore the desired_count of a service that scales, or each apply would undo the scaling. But
+# ignore_changes covers all instances of a resource, so it also affects services of a fixed size. (With two resources,
+# turning on a service's scaling would replace the service.) Fixed sizes are therefore set here too. A service without
+# the `scaling` option gets a scalable target whose minimum and maximum both equal its `count` option.
 
 locals {
   scaling = { for name, service in local.services : name => service.scaling if service.scaling != null }

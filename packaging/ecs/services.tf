@@ -82,8 +82,8 @@ locals {
       tcp = tomap({ HEALTH = local.binds_own_port[name] ? "tcp" : "queue", HEALTH_INTERVAL = "5s" })
     }, check.protocol, tomap({}))
   }
-  # These variables override those in the task file, and a null value removes a variable. If a service defines its own
-  # check, only the variables of the task file's default checks (which contain @health_path@) are removed.
+  # These variables override those in the task file, and a null value removes a variable. A service that defines its own
+  # check gets only removals. They drop the task file's default checks, which are recognized by @health_path@.
   check_environment = {
     for name, settings in local.check_settings : name => {
       for key in ["READY", "READY_STATUS", "HEALTH", "HEALTH_STATUS", "HEALTH_INTERVAL", "HEALTH_TIMEOUT"] :
@@ -131,8 +131,9 @@ locals {
   routes = {
     for name, variables in local.shoal_variables : name => replace(try(variables.SHOAL_TASK_ROUTE, ""), "@route@", "")
   }
-  # Two services may share a backend only if at least one of them chose it explicitly and both have the same routes.
-  # mixed_with lists, for each service, the other services with which it breaks this rule.
+  # chose_backend is true for a service whose own options name its backend. Two services may share a backend only if
+  # that is true for at least one of them, and both have the same routes. mixed_with lists, for each service, the other
+  # services that share its backend in breach of this rule.
   chose_backend = {
     for name, backend in local.backends :
     name => try(var.services[name].pool, null) == backend || can(local.services[name].environment.SHOAL_TASK_BACKEND)

@@ -43,8 +43,8 @@ locals {
       log_group          = aws_cloudwatch_log_group.shoal.name
       seed               = local.seed
       pool               = coalesce(task.pool, name)
-      # A sidecar reports a problem if its default backend is set explicitly but does not exist in HAProxy. So the
-      # default backend is set only if a task may need it.
+      # This sets the sidecar's backend for tasks that name none. With no worker_command and the default var.pool,
+      # haproxy.cfg need not have that backend. The value is then empty, so that the sidecar does not report it missing.
       default_pool      = length(var.worker_command) > 0 || var.pool != "shoal" ? var.pool : ""
       route             = ""
       health_path       = try(task.health_check.path, "/")

@@ -87,7 +87,8 @@ def check_only_the_living_key_serves(scene, has_dead_successor):
 def test_a_sidecar_keeps_a_dead_tasks_key_out_beside_a_drained_key_of_another_backend(scene):
     cluster, haproxy = etcd.Cluster(scene), scene.haproxy(pools=(POOL, "api"))
     with contextlib.ExitStack() as stack:
-        # A sidecar reads keys in name order, so one dead key sorts before its drained key and one sorts after.
+        # Two addresses each get a dead task's key and a drained task's key. A sidecar reads keys in name order, so the
+        # names are chosen to test both orders.
         ports = [stack.enter_context(socket.create_server(("127.0.0.1", 0), backlog=1000)).getsockname()[1]
                  for _ in range(3)]
         for port, dead, drained in zip(ports, ("a-dead", "z-dead"), ("z-drained", "a-drained")):
@@ -123,5 +124,7 @@ def test_a_dead_tasks_key_stays_out_if_another_is_put_as_the_sidecar_starts_and_
         etcd.wait_served(haproxy, port, pool="api")
         etcd.wait_served(haproxy, timeout=5)
         cluster.nodes[0].kill()
-        # If etcd were reachable, the sidecar could put the server back after 30 s, so wait longer than that.
+        # If two keys for one address both survive 30 s of watching etcd, the sidecar concludes that both tasks are
+        # alive. It must not conclude that while etcd is down and it cannot see a key expire, so check for longer than
+        # 30 s.
         hold_true(lambda: not etcd.served_ports(haproxy), 33, "the dead task's server out of rotation")

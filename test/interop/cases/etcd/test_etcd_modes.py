@@ -12,8 +12,8 @@ from rig.clients import Load
 from rig.haproxy.reloads import signal_reload
 from rig.haproxy.written_file import Written
 
-# This is the delay between writing haproxy.cfg and reloading. It exceeds the 1 s that a stopping task waits in any
-# case, so the task has to wait for the sidecars.
+# This is the delay between writing haproxy.cfg and reloading. A stopping task always waits at least 1 s. The delay is
+# longer, so that requests fail unless the task also waits until HAProxy has stopped using it.
 SLOW_SECONDS = 1.5
 
 
@@ -57,7 +57,7 @@ class Proxy(Written):
 @contextlib.contextmanager
 def all_modes(scene, cluster):
     cluster.add_user("task", "writes")
-    # Write the tasks' password file only once, because running tasks reread it.
+    # Write the tasks' password file here and not in start_tasks(), where a running task could read it half written.
     cluster.user_settings("task", "writes")
     cluster.add_user("sidecar", "reads", permission="read")
     of_etcd = cluster.settings(**cluster.user_settings("sidecar", "reads"))

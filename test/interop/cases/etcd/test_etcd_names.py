@@ -21,7 +21,8 @@ def names_with(scene, servers, rest="", addresses=()):
     conf = pathlib.Path(scene.path("etc/resolv.conf"))
     conf.write_text("".join(f"nameserver {server}\n" for server in servers) + rest, encoding="ascii")
     subprocess.run(["mount", "--bind", conf, "/etc/resolv.conf"], check=True)
-    subprocess.run(["umount", scene.path("etc")], check=True)  # The test's cleanup could not remove a mount point.
+    # Unmount the tmpfs so that the test's directory can be deleted. The bind mount keeps the file available.
+    subprocess.run(["umount", scene.path("etc")], check=True)
     return Names(scene)
 
 

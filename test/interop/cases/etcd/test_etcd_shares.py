@@ -62,7 +62,7 @@ def test_commands_with_etcd_alone_reach_all_sidecars(scene):
         check_fails(first, (*wait_for_v2, "1s"), "sidecar second: it does not answer")
         said = check_fails(old, ("share", POOL, "version=v2", "0%", "--timeout", "1s"), "second", "does not answer")
         wait_listed(cluster, "first")
-        # The frozen sidecar's lease has expired. The command above would have reported this with a longer timeout.
+        # Once the frozen sidecar's lease has expired, commands must report the expiry instead of omitting that sidecar.
         check("its lease in etcd has expired" in run(old, "share", POOL)[1], "the frozen sidecar is forgotten")
         old.command("share", POOL, "version=v2", "0%")
     finally:

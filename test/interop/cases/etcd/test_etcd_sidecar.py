@@ -32,8 +32,8 @@ def test_etcd_backends_come_change_move_and_go(scene):
     stage.delete("web-2")
     stage.serves(first)
     stage.says("backend gone from etcd")
-    # If the deleted server still accepted connections, the sidecar would count it as missing from the backend, and
-    # would keep the next server in rotation after its key expires.
+    # The sidecar keeps at least half of a backend's servers in rotation, and that total includes a deleted server that
+    # still accepts connections. Close the deleted server, so that this minimum cannot keep "short" in rotation below.
     third.close()
 
     lease = stage.cluster.grant(2)
@@ -128,7 +128,8 @@ def test_an_emptied_prefix_leaves_the_floor_and_an_older_snapshot_takes_nobody_w
     # might register again.
     stage.cluster.restore(snapshot)
     stage.holds(5, *places, *more)
-    # The two new servers never register again. The sidecar removes them, since half of the backend remains.
+    # The two new servers never register again, so the sidecar removes them. That leaves two of four servers, which
+    # still meets the minimum of 50% (haproxy.removal_floor).
     stage.serves(*places, timeout=60)
     stage.cluster.delete(etcd.PREFIX, prefix=True)
     wait_until(lambda: len(etcd.served_ports(stage.haproxy)) < 2 or stage.status()["held"], 10, "the floor at work")
@@ -158,7 +159,8 @@ def test_a_key_that_an_outage_took_is_waited_for_through_the_next_outage(scene):
 def test_a_sidecar_that_starts_while_etcd_is_away_serves_what_was(scene):
     stage = EtcdSidecar(scene, more={"haproxy": {"state_file": scene.path("pool.json")}})
     places = stage.fill(3)
-    # After this move, the server's name differs from the name that a new sidecar would choose.
+    # A change of address adds ":2" to the server's name. The restarted sidecar must keep that name, although it has not
+    # seen the change.
     stage.put("web-1", moved := Place())
     places[0] = moved
     stage.serves(*places)

@@ -86,8 +86,8 @@ def test_a_stop_ends_soon_although_connections_are_kept_and_not_before_a_long_re
     held = HeldRequest(scene, busy.service)
     busy.signal(signal.SIGTERM)
     idle.signal(signal.SIGTERM)
-    # Wait 7 s, because a task may count a finished request as in flight for 6 s. That happens if the request and its
-    # response fall within one tick of the kernel's clock (see task/in_flight.cc).
+    # A task infers from TCP timestamps whether a connection has a request in flight. If they are ambiguous, it assumes
+    # so for up to 6 s (src/task/in_flight.cc). Waiting 7 s shows that `busy` has really detected its request.
     hold_true(lambda: not busy.worker.first("sigterm"), 7, "no stop in the middle of a request")
     check(idle.wait(20) == 0 and not busy.worker.first("sigterm"), "kept connections delayed the stop")
     check(held.release() == 200 and busy.wait(20) == 0, "the long request or its task has failed")

@@ -81,9 +81,9 @@ def test_the_walk_through_three_etcds_two_haproxies_and_tasks(scene):
 
 @test(seconds=90)
 def test_a_sidecar_serves_backends_that_know_nothing_of_shoal(scene):
-    """When two of three keys vanish within seconds, the sidecar suspects a fault in etcd. It keeps the second stopped
-    server in rotation until that server refuses connections. This test therefore needs the retries and redispatch of
-    packaging/haproxy.cfg."""
+    """The sidecar keeps at least half of the servers in rotation when keys vanish, in case etcd is at fault. Here two
+    of three servers stop, so one of them stays in rotation until it refuses connections. This test therefore needs the
+    retries and redispatch of packaging/haproxy.cfg."""
     cluster = etcd.Cluster(scene)
     theirs = etcd.ControlledHAProxy(cluster)
     ours = proxies_of(scene, cluster, 1, bare=False)

@@ -61,8 +61,8 @@ def test_a_peer_that_numbers_nothing_departs_and_comes_back_as_often_as_it_likes
     word = announce(service.port, "<none_backend>")
     until_accepted(peer, sidecar, word, "the first announce accepted")
     for turn in (1, 2):
-        # Unlike a current task, this peer still responds with its old announcement if the sidecar queries it after
-        # "depart".
+        # Repeat "depart" until the server is out of rotation. Unlike a current task, this peer still announces its
+        # server whenever the sidecar queries it, even after departing.
         wait_until(lambda: peer.query(sidecar.port, "depart", field(2, service.port)) is not None
                    and not haproxy.in_rotation("go"), 10, f"departed, {turn}")
         until_accepted(peer, sidecar, word, f"announced again after depart {turn}")

@@ -149,7 +149,8 @@ def test_a_sidecar_whose_host_gets_another_address_keeps_its_tasks(scene):
 
 @test(seconds=60)
 def test_a_sidecar_that_may_tell_one_address_alone_says_that_its_host_has_lost_it(scene):
-    """The sidecar becomes unready but stays healthy, because an orchestrator that killed it would also kill HAProxy."""
+    """The sidecar must become unready but stay healthy. An orchestrator would kill an unhealthy sidecar, and the
+    working HAProxy along with it."""
     with Hosts(1) as hosts:
         haproxy = haproxy_on(scene, hosts, 1)
         proxy = sidecar_on(scene, hosts, 1, haproxy, bind="10.77.0.1:7946")

@@ -148,8 +148,9 @@ def reload_by_pid_file(proxy):
 
 
 def write_elsewhere(proxy):
-    """Makes the sidecar write a file that HAProxy does not read. This simulates a container that bind-mounts only
-    haproxy.cfg, and so keeps seeing the original file."""
+    """Makes the sidecar write a file that HAProxy does not read. This simulates a container that bind-mounts
+    haproxy.cfg instead of its directory, and so still sees the old file after the sidecar renames a new file over
+    it."""
     proxy.file = os.path.join(proxy.folder, "other.cfg")
     shutil.copy(proxy.template, proxy.file)
 

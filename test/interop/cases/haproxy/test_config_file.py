@@ -144,8 +144,9 @@ class ByCommand(Written):
 
 
 def check_is_loaded(haproxy, node):
-    """Checks that `node` is in rotation in a HAProxy process that was already running at the time of the call. This may
-    take several queries, because the old process also responds until it handles its stop signal."""
+    """Checks that HAProxy was reloaded with `node` in rotation before this call. Just after a reload, a query can still
+    reach the old process. So the query is repeated, but the process that has `node` must not be newer than this
+    call."""
     def process_with_it():
         try:
             text = runtime(haproxy.socket, f"show info;show servers state {POOL}")
@@ -162,7 +163,8 @@ def hold_without_reload(haproxy):
     """Checks that HAProxy is not reloaded for 7 s. That exceeds both the first retry delay and the interval at which
     the sidecar compares HAProxy's servers with the file."""
     wait_until(haproxy.info, 10, "HAProxy")
-    # Accept any existing pid, because the process from before the last reload may still respond.
+    # A reload shows as a pid that does not exist yet. Comparing with a single pid would be unreliable, because the
+    # process from before the last reload may still respond.
     running = {None, *os.listdir("/proc")}
     hold_true(lambda: haproxy.info().get("Pid") in running, 7, "no reload without a change", every=0.2)
 
@@ -360,7 +362,8 @@ def test_a_supervised_haproxy_is_reloaded_once_although_a_second_one_stays(scene
 @test(seconds=90)
 def test_a_reload_command_for_one_of_two_haproxies_is_not_repeated(scene):
     written = Reloading(scene)
-    shutil.copy(written.template, written.file)  # This avoids a reload before the task starts.
+    # Start with the file that the sidecar would write, so that it does not reload at startup.
+    shutil.copy(written.template, written.file)
     haproxy, other = written.start(), HAProxy(scene, name="other").start()
     wait_for_master(haproxy.pid)
     proxy = scene.sidecar(haproxy, more=written.settings("reload", socket=[haproxy.socket, other.socket],
@@ -384,7 +387,8 @@ def test_a_master_that_is_away_costs_the_other_haproxy_no_reloads(scene):
 @test(seconds=60)
 def test_the_next_reload_waits_for_a_reload_command_that_outlasts_its_reload(scene):
     written, servers = Reloading(scene), Servers(scene)
-    shutil.copy(written.template, written.file)  # This avoids a reload before the first server is added.
+    # Start with the file that the sidecar would write, so that it does not reload at startup.
+    shutil.copy(written.template, written.file)
     haproxy, gate = written.start(), scene.path("gate")
     wait_for_master(haproxy.pid)
     command = script(scene, "reload", f"kill -USR2 {haproxy.pid}; until [ -e {gate} ]; do sleep 0.1; done")
@@ -461,7 +465,8 @@ def test_checks_of_a_broken_template_back_off_while_servers_change(scene):
 @test(seconds=60)
 def test_reloads_that_fail_back_off_while_servers_change(scene):
     written, servers = Reloading(scene), Servers(scene)
-    shutil.copy(written.template, written.file)  # This avoids a reload before the first server is added.
+    # Start with the file that the sidecar would write, so that it does not reload at startup.
+    shutil.copy(written.template, written.file)
     haproxy, noted, gate = written.start(), scene.path("reloads"), scene.path("gate")
     command = script(scene, "reload", f"date +%s.%N >> {noted}; [ -e {gate} ] && kill -USR2 {haproxy.pid}")
     proxy = scene.sidecar(haproxy, more=merged(written.settings("reload", reload_command=[command]),

@@ -88,7 +88,8 @@ def test_a_cookie_without_dynamic_keeps_clients_too_also_over_a_restart(scene):
     proxy = scene.sidecar(haproxy)
     tasks = [scene.task(proxy, f"web-{i}") for i in range(3)]
     haproxy.wait_in_rotation(*(t.name for t in tasks))
-    # The servers get cookie values only after the sidecar has noticed that they lack them.
+    # Without `dynamic`, added servers have no cookie value at first. The sidecar detects this and makes HAProxy
+    # generate the values, which takes a moment.
     wait_until(lambda: len(ask(haproxy.http_port)[1]) > len("SRV="), 10, "a cookie with a value")
     users = [ask(haproxy.http_port) for _ in range(12)]
     check(len({cookie for _, cookie in users}) == 3, f"not a cookie for each server: {users}")

@@ -57,7 +57,7 @@ def test_a_task_is_not_told_drained_just_after_somebody_else_has_loaded_its_serv
     sidecar = scene.sidecar(haproxy, more=written.settings("render"))
     task = scene.task(sidecar, "task")
     sidecar.log.wait_for('configuration file is written.*"servers":1', 20)
-    # A response proves that the sidecar has finished the event loop iteration that logged the write.
+    # Wait for a response to any command, so that the sidecar is not frozen while it is still handling the write.
     sidecar.command("servers")
     freeze(sidecar.pid)
     signal_reload(haproxy.pid)

@@ -114,7 +114,8 @@ listen held
     server one 127.0.0.1:{server_port} disabled
 """).add_global("insecure-fork-wanted", f"lua-load {scene.path('slow.lua')}").start()
     client = socket.create_connection(("127.0.0.1", port), 15)
-    if mode == "http":  # The TCP client sends nothing, because any data would wake up the hold's Lua code.
+    # The TCP client sends nothing. Data would wake the hold's Lua code, and so hide a failure of its timer.
+    if mode == "http":
         send(client, "held")
     wait_until(lambda: "lua.shoal_hold" in haproxy.tell("show sess all"), 4, "the client in the hold")
     return haproxy, client

@@ -17,6 +17,7 @@ from rig.haproxy.endings import Exchange, play
 #   worker, client  The steps that each side takes, as defined in rig/haproxy/endings.py.
 #   client sees     The response that the client must receive.
 #   counted as      How the sidecar must count each attempt. "a/b" means that HAProxy's counters allow either.
+#                   "stall" is a response that times out partway. It is an error, or an abort with HAProxy 3.0.
 TABLE = """
 backend             | worker            | client             | client sees | counted as
 # The worker sends a complete response.

@@ -74,8 +74,9 @@ def check_runs(haproxy):
     wait_until(lambda: len(worker.runs) >= sum(wanted.values()), 10, "all runs at the worker")
     runs = collections.Counter(worker.runs)
     check(runs == wanted, f"wrong numbers of runs: {sorted(runs.items() - wanted.items())}")
-    # HTTP/2 is a special case. HAProxy treats every HTTP/2 request as if its connection were reused, so it may refuse
-    # the stream instead of responding with an error. curl would then resend the request.
+    # When a request fails on a reused client connection, HAProxy may send no error response, so that the client
+    # retries. HAProxy treats every HTTP/2 connection as reused. Check that curl gets the error and does not resend the
+    # request.
     for method, path, status, count in (("GET", "/crash", "502", 2), ("POST", "/crash", "502", 1),
                                         ("POST", "/slow", "504", 1)):
         worker.runs.clear()

@@ -100,7 +100,8 @@ def test_a_restarted_task_gets_its_keys_of_a_consistent_hash_back(scene):
     before = owners()
     check(len(set(before)) == 3, f"the keys are at {set(before)}")
     seen = set()
-    # The servers from the task's earlier runs are not deleted yet, so their server ids are still taken.
+    # A server's id determines its place on the hash ring. Each restart must get the same place, although the servers of
+    # the task's earlier runs still exist and occupy their ids.
     for _ in range(2):
         seen |= {s.name for s in haproxy.servers()}
         tasks["two"].stop()

@@ -33,8 +33,9 @@ def run_chaos(scene, binary, sidecar_settings, rounds, uses_etcd=False):
     make_bridge()
     store = Store(scene, ledger, OWN_ADDRESS) if uses_etcd else None
     cluster = CLUSTER(scene, ledger, binary, sidecar_settings, store)
-    # Expect the sidecar to abort requests to an unresponsive host only with gossip and HAProxy 2.6.12. With a later
-    # HAProxy it needs CAP_NET_ADMIN, and with etcd alone it cannot always tell a dead host from a busy server.
+    # Require the sidecar to abort requests to an unresponsive host only where it reliably can. It needs gossip to tell
+    # a dead host from a busy server. It also needs HAProxy 2.6.12, where it aborts with `shutdown sessions`. With later
+    # versions it has to reset the connections in the kernel, and the tests do not give it CAP_NET_ADMIN for that.
     ledger.aborts_requests = not uses_etcd and cluster.proxies[0].haproxy.version().startswith("2.6.12")
     clients = scene.run("clients",
                         [PYTHON, "-S", os.path.join(PROGRAMS, "chaos_client.py"), scene.path("clients.ledger"),

@@ -22,9 +22,9 @@ BREACHES = {
     # readily as a version that was waiting to be released.
     "versions-etcd-4.json.xz": [UNCHOSEN],
 }
-# This lower fraction applies to runs with several versions, each of which has only two or three tasks. To keep its
-# minimum number of servers (the floor), shoal is then often allowed to keep a failing server or to use a version that
-# has 0% of the traffic. Some planted breaches therefore look legitimate.
+# This fraction replaces CAUGHT for some breaches in runs with several versions. Each version has only two or three
+# tasks, so a backend is often at the minimum number of servers that shoal keeps in rotation (the floor). shoal may then
+# keep a failing server or use a version with 0% of the traffic, so the judge must accept some planted breaches.
 CAUGHT_NEAR_THE_FLOOR = 0.65
 
 

@@ -14,7 +14,7 @@ from rig.pairs.ledger import Request
 from rig.pairs.model import DRAIN, MAINT, UNHEALTHY, Model
 from rig.released import program_of
 
-# Maps each case that the release 50a9a1b is known to fail to the invariant that it violates.
+# The release 50a9a1b is known to fail these cases. Each value is the invariant that the release violates.
 RELEASED_FAULTS = {
     "standby unhealthy": judge.FAILING,
     "zones eject errors": judge.FAILING,

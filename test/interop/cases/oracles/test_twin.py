@@ -25,10 +25,11 @@ RUNS_ALL = os.environ.get("SHOAL_TEST_TWIN") == "all"
 EVENTS = int(os.environ.get("SHOAL_TEST_TWIN_EVENTS", "3"))
 # shoal gets this many seconds to react to an event. Only a failing case waits that long.
 PATIENCE = float(os.environ.get("SHOAL_TEST_TWIN_PATIENCE", "30"))
-# This script makes the old HAProxy process forward its clients' requests to the new process.
+# Rows without their own script use this one. Stopping the task `a` after a reload makes the old HAProxy process's
+# servers out of date, so that process has to forward its clients' requests to the new process.
 DEFAULT_SCRIPT = "reload, stop a"
 
-# Maps each (row, way) that the release a81b911 is known to fail to a pattern for the expected failure message.
+# The release a81b911 is known to fail these (row, way) cases. Each value is a pattern for the failure message.
 RELEASED_FAULTS = {
     ("slowstart", OPTIONS): "right at `reload`: capacity",
     ("check_port", OPTIONS): "during `reload`: requests reach a",

@@ -17,7 +17,8 @@ from rig.twin.ordeals import ALL_ORDEALS, Trial
 from rig.twin.whole_file import TRAITS, random_traits
 
 MIXTURES = 12
-# Maps a case's name to (traits, ordeal, text of the failure expected with the release 6494ee9 or None).
+# Maps a case's name to (traits, ordeal, failure). `failure` is text from the message with which the release 6494ee9
+# fails the case, or None if that release is not expected to fail.
 CHOSEN = {
     "a_small_maxconn": ("small_process", "empty_backend", "a healthy backend waits"),
     "a_small_maxconn_in_a_frontend": ("small_frontend", "empty_backend", "a healthy backend waits"),

@@ -173,7 +173,8 @@ def check_rules_during_an_outage(scene, settings):
     ecs.answers["late"] = answer()
     wait_until(lambda: "zone=eu-1a" in proxy.command("servers"), 30, "the tags", 0.2)
     check(stable.stop() == 0, "the stop has failed")
-    # `early` is put into rotation despite the 0% rule, because a rule never leaves a backend without servers.
+    # Only tasks that the rule keeps out remain, but a rule never leaves a backend without servers. The sidecar prefers
+    # `early`, whose version is still unknown, to `late`, whose version is known to have 0%.
     wait_weights(early=1, late=0)
     ecs.answers["early"] = answer(Revision="6")
     wait_until(lambda: MISSING not in str([doctor.of(proxy), doctor.of(early)]), 30, "the end of the finding", 0.5)

@@ -20,8 +20,8 @@ PIPES = ('exec "$@" -c <(sleep .2; head -c 9 "$0"; sleep .2; tail -c +10 "$0")',
 
 
 def start_through(pipe, shoal):
-    """Starts shoal through the bash script `pipe`. The role is passed as a subcommand, so that a missing role cannot be
-    the reason why shoal rejects an empty file."""
+    """Starts shoal through the bash script `pipe`. The role is also given on the command line. Otherwise shoal would
+    reject an emptied file for lacking a role, and its check for empty files would go untested."""
     argv = ["bash", "-c", pipe, shoal.config, SHOAL, shoal.settings["role"]]
     shoal.program = shoal.scene.run(shoal.name, argv, env={"PATH": "/usr/sbin:/usr/bin:/bin", **(shoal.env or {})})
     shoal.wait_for_control_socket()

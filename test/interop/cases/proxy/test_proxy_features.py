@@ -148,8 +148,8 @@ def test_the_floor_keeps_a_routes_tasks_and_its_owner_while_gossip_is_cut(scene)
     proxy.wait_serving(*owners)
     bystander = proxy.wait_serving(task(0, "bystander", "other.example.com", "127.0.2.5"))
     load = RoutedLoad([proxy.client], {APP: "owner"})
-    # The route must keep its tasks while the sidecar cannot read HAProxy's servers. The reload below causes that state
-    # only briefly, so hide the runtime socket to prolong it.
+    # The route must keep its tasks while the sidecar cannot read HAProxy's servers. That happens for a moment during
+    # any reload. Hiding the runtime socket makes it last long enough to test.
     with proxy.socket_hidden():
         wait_until(lambda: proxy.server_row(bystander)["state"] != "serving", 10, "the sidecar to lose the socket")
         cut(f"meta l4proto {{ tcp, udp }} th dport {gossip_port}")

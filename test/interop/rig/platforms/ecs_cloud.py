@@ -126,8 +126,9 @@ class Cloud:
         return folder
 
     def _instance(self, name):
-        """Returns the named EC2 instance, and creates it on first use. The manual's commands give instance ids (i-...)
-        only for HAProxy, so such a name selects HAProxy's security group."""
+        """Returns the named EC2 instance, and creates it on first use. An instance named by an id (i-...) gets
+        HAProxy's security group, because the manual's commands name no other instances. All others get the workers'
+        group."""
         if name not in self._instances:
             self._instances[name] = self._vpc.host("HAProxy" if name.startswith("i-") else "workers")
         return self._instances[name]

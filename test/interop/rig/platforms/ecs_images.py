@@ -22,7 +22,7 @@ class Image:
     folder: pathlib.Path
     user: str = "65532:65532"
     command: tuple = ()
-    volumes: tuple = ()  # `volumes` lists the paths in the image's VOLUME lines, which the image's user owns.
+    volumes: tuple = ()  # These are the paths in the image's VOLUME lines. The volumes mounted there belong to `user`.
     stop_signal: int = signal.SIGTERM
     # `binds` maps a path in the container to the host path that is mounted there.
     binds: dict = dataclasses.field(default_factory=dict)

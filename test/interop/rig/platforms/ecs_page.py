@@ -136,7 +136,8 @@ class Site:
         return self.cloud.entrances(8443 if self._tls else 8080)
 
     def ask(self, service, address=None):
-        # This event tells runner/verdict.py that the test has sent a request, so a failure must not be retried.
+        # This event keeps runner/verdict.py from rerunning the test if it fails, because a rerun could hide a lost
+        # request.
         sys.audit("shoal.request")
         host = f"{service}.example.com"
         connection = http.client.HTTPConnection(host)
