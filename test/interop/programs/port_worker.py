@@ -16,8 +16,9 @@ import sys
 import threading
 import time
 
-# shoal passes the listening socket as this file descriptor, and searches a worker's script for code that uses the
-# number directly. The tests need that search to find nothing here, so the number is hidden behind a name.
+# shoal passes the listening socket as this file descriptor. To guess whether a worker will use that socket, shoal
+# searches the worker's script for calls that open descriptor 3. Most tests need that search to find nothing, so the
+# call below uses this name instead of the number.
 PASSED = 3
 
 

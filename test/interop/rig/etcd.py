@@ -133,7 +133,8 @@ class Node:
                 "--listen-peer-urls", self.peer_url, "--initial-advertise-peer-urls", self.peer_url,
                 "--initial-cluster", cluster.initial, "--initial-cluster-token", cluster.name,
                 "--heartbeat-interval", HEARTBEAT_MS, "--election-timeout", ELECTION_MS,
-                # Use the minimum cost, because a login takes 60 ms of CPU by default. `options` can override this.
+                # Use the cheapest password hashing, because a login takes 60 ms of CPU by default. `options` can
+                # override this.
                 "--bcrypt-cost", 4,
                 # Commit each write at once. If a user is modified twice within one batch (100 ms), etcd 3.5.30 may keep
                 # reading the user's older record, and then denies access to root.

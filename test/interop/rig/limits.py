@@ -1,6 +1,6 @@
 """Defines the timeouts of shoal that tests depend on."""
 
-# packaging/hold.lua makes a request wait up to this long for a server. A faster request did not hit that timeout.
+# When a backend has no server, packaging/hold.lua makes a request wait up to this long for one.
 HOLD_SECONDS = 5
 # With these settings, every timeout in a task's shutdown is longer than any test waits. A shutdown that relies on a
 # timeout therefore fails the test.

@@ -72,7 +72,8 @@ class Proxy:
     def wait_answers(self, *wanted, streak=STREAK, timeout=30, **request):
         """Sends requests until the last `streak` results of `ask` include every value in `wanted` and nothing else.
 
-        Fails on any unwanted result after `timeout` seconds. A streak in progress gets 30 s more to complete."""
+        Other results are tolerated for the first `timeout` seconds, and fail the test after that. The test also fails
+        if the streak is still incomplete 30 s later."""
         answers, end = [], time.monotonic() + timeout
         while len(answers) < streak or set(answers[-streak:]) != set(wanted):
             answers.append(self.ask(**request))

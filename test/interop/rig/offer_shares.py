@@ -59,7 +59,8 @@ def lease_flags(scene, sidecar_program=SHOAL, task_program=SHOAL):
 
     Each flag is given as its lease ID XOR the lease ID of the task's key, a value that is the same in every run."""
     cluster, written = etcd.Cluster(scene, name="flags-etcd"), Written(scene, name="flags-haproxy")
-    # In mode `render`, the sidecar only writes haproxy.cfg and never reloads HAProxy, so the server stays in rotation.
+    # The sidecar sets its flag only while it wants a server out of rotation that HAProxy still has in. Mode `render`
+    # makes that state last, because the sidecar writes haproxy.cfg but never reloads HAProxy.
     sidecar = start(scene.sidecar(written.haproxy, "flags-sidecar", start=False, more=merged(
         cluster.settings(), written.settings("render"))), sidecar_program)
     task = start(scene.task([], "flags-task", ["--status-file", write_status(scene, 200)], start=False, more={
@@ -80,7 +81,8 @@ def lease_flags(scene, sidecar_program=SHOAL, task_program=SHOAL):
         action()
         return wait_until(lambda: len(flags := raised(lease)) >= count and flags[:count], 30, "the flags", 0.1)
 
-    # Expect only the task's flag. The sidecar sets none, because it keeps a backend's last server in rotation.
+    # Expect only the task's flag. The sidecar's flag would mean "I am about to take this server out", but the sidecar
+    # keeps a backend's last server in rotation even if it is unhealthy.
     unready = flags_after(lambda: write_status(scene, 500), 1)
     write_status(scene, 200)
     return {"unready": unready, "leaving": flags_after(lambda: task.signal(signal.SIGTERM), 2)}

@@ -109,8 +109,8 @@ def test_ten_thousand_long_routes_are_listed_from_outside(scene):
     own_run_directory()
     cluster = etcd.Cluster(scene)
     source = cluster.settings(gossip=True, value="json")
-    # Random paths compress badly, so the proxy must split its route list into several parts even when it responds
-    # through etcd.
+    # A route list that is sent through etcd is compressed. Random paths compress badly, which keeps the list large
+    # enough that the proxy must split it into several parts.
     rng = random.Random(64)
     routes = [f"h{n}.example.com/{rng.randbytes(40).hex()}" for n in range(10_000)]
     cluster.put_many((f"{BASE}map/{route}", "retired 1767000000000 1767000000000") for route in routes)

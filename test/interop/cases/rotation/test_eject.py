@@ -176,7 +176,7 @@ def test_eject_off_still_reports_a_server_that_fails_and_one_that_hangs(scene):
     with cluster.traffic() as traffic:
         traffic.wait(120)
         for asked in (cluster.sidecar, cluster.tasks["t1"]):
-            # If HAProxy is slow to report its counters, the server list shows values that are a second old.
+            # Retry, because the sidecar lists the counts of a second ago if HAProxy is slow to report new ones.
             wait_until(lambda a=asked: cluster.rows(a)["t2"]["traffic"]["requests"] > 20, 10, "the counts", every=0.2)
             of = {name: row["traffic"] for name, row in cluster.rows(asked).items()}
             check(of["t2"]["errors"] == of["t2"]["requests"] > 20 and of["t1"]["errors"] == 0, f"{of}")
@@ -212,7 +212,9 @@ def test_eject_is_said_in_servers_explain_doctor_and_metrics(scene):
 
 @test(seconds=120)
 def test_an_ejected_server_from_etcd_returns_only_when_its_lease_is_renewed(scene):
-    """While the server was ejected, its task may have died and another service may have taken its address."""
+    """While a server is ejected, its task could die and another service could take its address.
+
+    The sidecar therefore waits for a lease renewal, which proves that the task is still alive."""
     store = etcd.Cluster(scene)
     cluster = FailingBackend(scene, more=merged(EJECT, store.settings()), task=store.settings(ttl="60s"))
     with Traffic(cluster.haproxy.http_port, rate=20):

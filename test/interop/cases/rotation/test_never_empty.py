@@ -17,8 +17,7 @@ from rig.clients import Traffic
 from rig.modes import MODES, site_of
 from rig.plain_server import PlainServer
 
-# `hold` stands for the HAProxy rules that make requests wait for a server. It is off so that an empty backend causes a
-# 503 at once.
+# "hold": False omits the HAProxy rules that make requests wait for a server, so an empty backend causes a 503 at once.
 SITE = {"hold": False, "more": {"haproxy": {"grace": f"{GRACE_SECONDS}s"}}}
 RELEASE, PORT = "50a9a1b", 9000
 PAST_THE_GRACE = GRACE_SECONDS + 2

@@ -41,8 +41,8 @@ def stop_with_a_queue(scene, haproxy, tasks, meanwhile=lambda: None):
         for task in tasks:
             task.signal(signal.SIGTERM)
         meanwhile()
-        # Wait longer than 2 s, which is when a stopping task begins to drop new connections if its sidecar has not
-        # reacted.
+        # A stopping task begins to drop new connections if its sidecar has not acted within 2 s. Keep the requests
+        # queued for longer than that, to show that the task does not drop their connections.
         hold_true(lambda: not any(task.worker.first("sigterm") for task in tasks), 2.5, "the workers run on")
         statuses = [one.release() for one in held] + list(answers)
     check(set(statuses) == {200}, f"statuses: {statuses}")

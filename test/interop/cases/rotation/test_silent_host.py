@@ -218,8 +218,10 @@ def test_a_sidecar_without_capabilities_frees_them_where_haproxy_retries_and_fai
 
 @test(seconds=400, home="long-variations")
 def test_two_hosts_that_fail_at_once_cost_only_the_requests_that_reached_both(scene):
-    """The shipped haproxy.cfg lets a request reach at most two workers. This test prints how many requests fail with
-    that limit, and how many fail with only `retries 3` or `retries 1`."""
+    """The shipped haproxy.cfg has `tcp-response` rules that stop retrying a request once it has reached two workers.
+
+    This test prints how many requests fail with those rules, and how many fail with a plain `retries 3` or `retries 1`
+    instead."""
     with Hosts(5) as hosts:
         cluster = RemoteBackend(scene, hosts, privileged=True)
         if not cluster.frees_requests:

@@ -82,7 +82,8 @@ def test_clients_that_a_rollback_has_moved_do_not_return_to_a_drained_server(sce
         def move_clients():
             site.set_share(*ROLLED_BACK, "--move-clients")
             wait_bound_to("v1-a")
-            # After a reload, the old HAProxy process accepts connections for a moment longer.
+            # Wait for ten responses in a row from v1. If the change needed a reload, the old HAProxy process may still
+            # accept a few connections and send them to v2.
             site.in_each_mode(lambda proxy: proxy.wait_answers("v1-a", streak=10, cookie=cookies[proxy.mode][0]))
 
         def steer(*words):

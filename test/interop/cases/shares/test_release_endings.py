@@ -102,7 +102,8 @@ def breaks_at_100(service):
 def outage_at_100(service):
     """Both versions fail for 25 s during the last step, and the rollout must still succeed.
 
-    The outage lasts longer than a rollout would tolerate errors if it could not compare v2 with v1."""
+    Errors of v2 alone would cause a rollback within that time. The rollout must send some requests to v1, see that they
+    fail too, and wait for the outage to end."""
     visitors = first_release(service)
     rollout = service.rollout("v2", steps="100", requests=150).wait_watching(100)
     tasks = service.tasks["v1"] + service.tasks["v2"]

@@ -43,7 +43,8 @@ def test_rollout_beside_streams_passes(scene):
 def fails_for_bound_clients(service):
     """Checks that v2 is rolled back even if its errors cannot be compared with v1.
 
-    When errors appear at 100%, the rollout lowers v2 to 75% to try v1. Here cookies keep every client on v2."""
+    If errors appear while v2 has all requests, the rollout gives 25% back to v1 to see whether v1 fails too. Here v1
+    still gets no requests, because cookies keep every client on v2."""
     service.start("v1")
     tasks = service.stage("v2")
     service.share("v2", "100%")

@@ -112,7 +112,8 @@ def test_after_a_partition_the_newest_rule_wins(scene):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         earlier = pool.submit(share, tasks[0], POOL, *SWITCHED.split(), "--timeout", "1ms")
         wait_heard(sidecars[0], SWITCHED)
-        # Check this early, before gossip declares the members across the partition failed.
+        # The task `new` is across the partition from this HAProxy. Check that it serves before gossip declares it
+        # failed.
         wait_for_only(haproxies[0], "new", "old")
         later = share(tasks[1], POOL, *STANDBY.split(), "--timeout", "1ms")
         check_fails(earlier.result(), "proxy-1: it does not answer")

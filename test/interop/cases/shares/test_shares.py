@@ -240,8 +240,8 @@ def test_shares_reach_a_haproxy_that_is_driven_by_its_file_however_often_they_ch
     new = start(scene, sidecar, "v2-a1")
     start(scene, sidecar, "v1-a1")
     wait_serving(haproxy, 2)
-    # The sidecar limits how often per minute it rewrites haproxy.cfg for a task's own weight. These eight changes
-    # exceed that limit, which must not apply to `shoal share`.
+    # When tasks change their own weights, the sidecar rewrites haproxy.cfg only a few times a minute. That rate limit
+    # must not apply to `shoal share`, so make more changes than the limit allows.
     for share in (5, 10, 20, 30, 40, 60, 75, 0):
         sidecar.command("share", POOL, "version=v2", f"{share}%", "--timeout", "20s", timeout=30)
         got = measure(haproxy, "v2", 100)

@@ -8,11 +8,11 @@ import time
 import offer
 from rig import ROOT, check, documents, offer_cluster, offer_proxy, offer_shares, test
 
-# The first release described the defaults of these settings differently, but behaved the same: it too ended a drain 2 s
-# before task.stop_timeout, regardless of task.drain_timeout.
+# The first release printed a different default for these settings, but behaved the same. Its task.drain_timeout was
+# "30s", yet it ended every stop 2 s before task.stop_timeout, which is what the current default says.
 SAID_OTHERWISE = {"task.drain_timeout"}
-# Maps each setting whose default has changed compatibly to {old default: new default}. For example, `auto` still passes
-# the listening socket to the worker as `pass` does, and prefers that socket.
+# Maps each setting whose default has changed compatibly to {old default: new default}. For example, a worker that
+# relied on `pass` to get its listening socket from shoal also gets that socket with `auto`.
 WIDENED = {"worker.socket": {"pass": "auto"}}
 
 

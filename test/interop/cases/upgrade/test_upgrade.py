@@ -131,7 +131,9 @@ def test_a_sidecar_of_today_serves_from_the_released_ones_last_pool_and_finds_it
     tasks = [task_of(scene, sidecar, f"t{i}", released) for i in range(TASKS)]
     wait_for_pool(haproxy, tasks)
     wait_for_files(scene, tasks)
-    sidecar.kill()  # Kill both the sidecar and HAProxy. The restarted sidecar has no join address configured.
+    # HAProxy restarts without servers, and the sidecar has no address to join, so recovery depends on the sidecar's
+    # files.
+    sidecar.kill()
     haproxy.kill()
     haproxy.start()
     mark = sidecar.log.mark()

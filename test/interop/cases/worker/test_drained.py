@@ -164,7 +164,7 @@ def let_leave(sidecar, task):
         sidecar.signal(signal.SIGTERM)
         sidecar.log.wait_for('"event":"stop', 10)
     wait_until(lambda: task.status_of(sidecar.name) in ("left", "failed"), 30, "the sidecar's leave", every=0.1)
-    # The sidecar would still carry out a drain until its process has exited.
+    # Wait for the process to exit, because a sidecar that has left the cluster still drains servers until then.
     wait_until(lambda: not sidecar.running(), 30, "the sidecar's end")
 
 
@@ -213,8 +213,9 @@ def test_a_sidecar_that_returns_during_a_drain_is_asked_for_its_requests(scene):
     for haproxy in haproxies:
         haproxy.wait_in_rotation("go")
     let_leave(lost, go)
-    # The long request follows a response immediately, so the task cannot tell from the TCP connection alone that a
-    # request is in flight. It must ask a sidecar.
+    # Send the 8 s request right after a response. Both then fall in the same tick of the kernel's clock, so the
+    # connection's TCP statistics do not show which came last. Only a sidecar can tell the task that a request is still
+    # in flight.
     client = Client(haproxies[1].http_port, [5, 5, 5, 8000])
     wait_until(lambda: requests_at(go, 8000), 10, "the long request at the worker")
     go.signal(signal.SIGTERM)
@@ -308,7 +309,9 @@ def test_a_renewal_of_the_only_task_waits_for_a_long_request_in_rotation(scene):
     task, clients, haproxy = with_long_request(scene, ["alone"], ms=5000)
     task.signal(signal.SIGHUP)
     wait_until(lambda: len(task.worker.lines("start")) == 2, 15, "the new generation")
-    time.sleep(1.5)  # Give the task time to try leaving rotation to drain its old worker.
+    # The task tries to leave rotation to drain its old worker, but must stay because the backend has no other server.
+    # Wait until it has tried.
+    time.sleep(1.5)
     check(haproxy.in_rotation("alone"), "the backend is empty")
     wait_replaced(task)
     check_all_answered(clients, task)
@@ -371,7 +374,8 @@ def stop_with_idle_connections(scene, *words, more=None, reloads=False):
     _, go = (abrupt_task(scene, sidecar, name, *words) for name in ("stay", "go"))
     haproxy.wait_in_rotation("stay", "go")
     go.log.wait_for('"event":"accepted"', 15)
-    # Neither a reload alone nor a sidecar restart alone makes the task distrust the sidecar's count of requests.
+    # Reload HAProxy or restart the sidecar, but not both. After both, an old HAProxy process could have requests that
+    # the new sidecar cannot count, so the task would rightly wait even for idle connections.
     if reloads:
         haproxy.wait_gone(haproxy.reload(), 15)
     else:

@@ -73,7 +73,8 @@ def test_a_worker_that_has_bound_its_port_is_not_in_rotation_until_it_accepts(sc
              late(scene, proxy, "passed", "pass", "defer", socket="pass")]
     for task in tasks:
         wait_listening(scene, task)
-    # Wait longer than 3 s, after which shoal may trust a worker's claim to be ready without having seen it accept.
+    # If shoal cannot tell whether a worker accepts connections, it trusts the worker's claim to be ready after 3 s.
+    # Wait longer, to show that this fallback does not apply to workers that visibly leave connections waiting.
     hold_true(lambda: haproxy.servers() == [], 4, "nobody announced")
     tasks[0].log.wait_for("it listens on SHOAL_PORT, and does not accept", 10)
     open_gate(scene)

@@ -28,7 +28,7 @@ def served(scene, name, argv):
            "SHOAL_TASK_BACKEND": POOL, "SHOAL_GOSSIP_PROFILE": "local", "PATH": os.environ["PATH"],
            "SHOAL_LOG_FORMAT": "json", "SHOAL_CONTROL_SOCKET": scene.path("task.sock")}
     task = scene.run(name, [SHOAL, *argv], env=own)
-    # The task would log a warning if its worker became ready before it had joined the cluster.
+    # Let the worker become ready only after the task has joined the cluster. Otherwise the task would log a warning.
     task.log.wait_for('"event":"joined"', 15)
     with open(scene.path("go"), "w", encoding="ascii"):
         pass

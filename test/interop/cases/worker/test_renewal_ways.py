@@ -18,7 +18,8 @@ def renew_on_new_port(app):
     renew(app, "v2")
     app.load.wait(40)
     websocket.check_echoes()
-    renew(app, "v3")  # This renewal must wait until the first worker's drain times out and closes the WebSocket.
+    # The first worker still has the WebSocket, so this renewal has to wait until that worker's drain times out.
+    renew(app, "v3")
     wait_until(lambda: len(children_of(app.task.pid)) == 1, 20, "the end of the old workers")
     check(app.task.log.count("drain cut short") == 1, "only the websocket should have been cut")
     app.load.finish()

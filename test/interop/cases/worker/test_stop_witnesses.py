@@ -115,7 +115,8 @@ def test_an_unhealthy_worker_is_restarted_although_the_renewal_that_was_to_repla
 @test(seconds=60)
 def test_a_restart_right_after_a_renewal_does_not_wait_for_a_drain_that_is_over(scene):
     settings = {**RESTART_UNHEALTHY, "health_interval": "100ms", "health_fall": 1, "health_timeout": "10s"}
-    # The old worker ignores SIGTERM, so the task stays out of rotation for a second after the new worker takes over.
+    # After replacing its worker, a task stays out of rotation until the old worker exits, for at most 1 s. The old
+    # worker ignores SIGTERM here, which leaves that whole second for the new worker to turn unhealthy.
     task = scene.task([f"127.0.0.1:{free_port()}"], "web", more={"worker": settings},
                       worker=["--status-file", write_status(scene, 200), "--ignore-term"])
     task.log.wait_for('"event":"worker ready"', 20)
@@ -130,8 +131,8 @@ def test_a_restart_right_after_a_renewal_does_not_wait_for_a_drain_that_is_over(
 @test(seconds=60)
 def test_a_task_that_is_stopped_before_it_has_joined_waits_for_no_leave(scene):
     network_with_names(scene).program.signal(signal.SIGSTOP)
-    # The task derives its own address from the network route to seed.test. The DNS server is frozen, so gossip starts
-    # only after a 1 s timeout, and the stop arrives before that.
+    # Before it starts gossip, the task resolves seed.test to learn which of its own addresses leads there. The frozen
+    # DNS server makes it wait 1 s for that, and the test stops the task during that second.
     task = scene.task(["seed.test:7946"], "web", more={"gossip": {"bind": f"0.0.0.0:{free_port()}"}})
     wait_until(lambda: accepts_tcp(f"127.0.0.1:{task.port}"), 10, "the gossip port")
     check(task.stop() == 0, "not 0")

@@ -9,7 +9,8 @@ import signal
 from rig import PYTHON, WORKER, check, children_of, freeze, hold_true, http_get, test, wait_until
 from rig.cli.commands import ask
 
-LONGER_THAN_THE_GRACE = 3.5  # A task takes its server out of rotation after the worker has been suspended for 1.5 s.
+# This many seconds are well above the 1.5 s after which a task takes a suspended worker out of rotation.
+LONGER_THAN_THE_GRACE = 3.5
 # This worker is a pre-fork server: a master process with three children that accept on file descriptor 3.
 PRE_FORK = """
 import os, signal, socket

@@ -92,7 +92,7 @@ def test_a_worker_may_read_the_terminal_and_ctrl_c_still_drains(scene):
 def test_a_worker_that_the_kernel_stops_at_the_terminal_is_told_of_and_can_be_stopped(scene):
     terminal, book = talking(scene, False)
     terminal.log.wait_for(r"stands still.*worker\.terminal = true.*</dev/null", 15)
-    # The resulting SIGWINCH must not reach the worker. Apache httpd, for example, would shut down.
+    # Resizing the terminal sends SIGWINCH, which must not reach the worker. Apache httpd, for example, would shut down.
     terminal.resize(50, 132)
     worker = leader_of(terminal.process.pid)
     terminal.process.send_signal(signal.SIGTERM)

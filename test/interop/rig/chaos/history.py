@@ -20,8 +20,8 @@ from rig.chaos.limits import CONNECT_TIMEOUT, EJECTION, FLOOR, FULL_SYNC, RECONN
 SLACK = 1    # This many seconds are added to every deadline to allow for a busy machine. Stalls are added separately.
 TURN = 4     # A turn has this many requests, one for each of a backend's tasks.
 PASSED_OVER = 4  # A server that gets no request for this many turns is considered out of rotation.
-# This many turns are enough if every request reached its worker within PROMPT, because such requests are hardly ever
-# reordered.
+# This replaces PASSED_OVER if every request reached its worker within PROMPT. Such requests hardly ever overtake each
+# other, so they show the order of round robin more reliably, and fewer turns are enough proof.
 PASSED_OVER_IN_ORDER = 2
 PROMPT = 0.05  # A request is prompt if it reaches a worker within this many seconds of being sent.
 
@@ -162,10 +162,10 @@ class Route:
         return times[bisect.bisect_left(times, start):bisect.bisect_left(times, end)]
 
     def forwarded_by(self, request):
-        """Returns the latest time at which HAProxy can have forwarded `request`.
+        """Returns the latest time at which HAProxy can have forwarded `request` to a frozen worker.
 
-        A frozen worker reads a request late, so its own timestamp is useless. Instead, this uses the time by which
-        workers had read the next TURN requests."""
+        That worker logs the request only after it resumes. But HAProxy forwards requests roughly in order, so it must
+        have forwarded this one by the time that workers had read the next TURN requests."""
         later = bisect.bisect_right(self._served, request.sent + PROMPT)
         read = [] if request.retries else self._read[later:later + TURN]
         return min(self.after(request.sent, 0), max(read, default=math.inf))
@@ -213,7 +213,8 @@ class Route:
     def was_calm(self, task, start, end):
         """Returns true if several turns between `start` and `end` had no failed, retried or delayed request.
 
-        `task` must be dead or unreachable, so that such a period proves that its server was out of rotation."""
+        Call this only for a dead or unreachable `task`. Any request sent to it would have failed, been retried or been
+        delayed, so a true result proves that its server was out of rotation."""
         times = self._troubled[bisect.bisect_left(self._troubled, start):bisect.bisect_left(self._troubled, end)]
         return any(self.passed_over(*turns) for calm in zip([start, *times], [*times, end])
                    for turns in self._turns(task, *calm))
@@ -245,11 +246,11 @@ class Route:
         return [pause for pause in self.faults(AWAY, start, end) if pause.end - SLACK < end]
 
     def too_early(self, now, since, seconds, limit, kinds=UNINFORMED, grace=0):
-        """Returns the Limit that explains why the sidecar has not yet reacted to an event, or None if it is overdue.
+        """Returns the Limit that explains why the sidecar has not reacted to an event by `now`, or None if it is late.
 
-        The event happened at `since`, and the sidecar has `seconds` to react. During that time, the result is `limit`.
-        If a pause of `kinds` interrupts that time, the time starts again `grace` seconds after the sidecar has
-        recovered, and the result is the Limit for that pause."""
+        The event happened at `since`, and the sidecar has `seconds` to react. Until that deadline, the result is
+        `limit`. If a pause of `kinds` begins before the deadline, the sidecar gets `grace` + `seconds` from the moment
+        it recovers. During that extension, the result is the Limit for the pause, such as NO_SIDECAR."""
         due = self.after(since, seconds)
         if now < due:
             return limit

@@ -23,8 +23,8 @@ from rig.chaos.limits import (ABORTED, AT_ONCE, CHECK_FAILS, CHECK_PASSES, CONNE
                               RECONNECT, RETRIES, SERVER_TIMEOUT, SILENCE, STALE_LEADER, STALLED, SUSPENDED, TAKE_OVER,
                               TO_EJECT, TO_EJECT_AMONG_FAILING, TO_STANDBY, TOLERATED, UNTOLD, Limit)
 
-# This many unread requests, from both proxies together, may fill a worker's listen queue. The queue holds 100
-# connections, but health checks use some of them.
+# This many unread requests, from both proxies together, may fill a worker's listen queue. The queue has room for 100
+# connections, but health checks use some of that room.
 FULL_QUEUE = 70
 
 
@@ -33,10 +33,11 @@ def first(limits):
 
 
 def old_process(route, request, excuse):
-    """Returns the Limit that `excuse(time)` gives for the time at which the request was sent.
+    """Returns the Limit that excuses `request`. `excuse(time)` must return the Limit that applied at a given time.
 
-    If there is none, and an old process may have handled the request, returns OLD_PROCESS if `excuse` gives a Limit for
-    the time of the reload."""
+    A request is normally judged at the time it was sent. But an old process keeps the servers that it had at the
+    reload. So if an old process may have handled the request, an excuse that applied at the reload also counts, and the
+    result is OLD_PROCESS."""
     if limit := excuse(request.sent):
         return limit
     reloads = route.faults(("reload",), request.sent - KEEP_ALIVE, request.sent)
@@ -45,10 +46,10 @@ def old_process(route, request, excuse):
 
 
 def has_withdrawn(route, fault, now, seconds):
-    """Returns true if the faulty task's server has left rotation because the task withdrew.
+    """Returns true if the requests prove that the sidecar has acted on the withdrawal of the task with `fault`.
 
-    Withdrawing takes up to `seconds`. A server that was already out for another reason could still enter rotation
-    during that time, so only later evidence counts for such a server."""
+    If the server was getting requests, the proof is that they stopped. If it was getting none anyway, it could still
+    enter rotation during the `seconds` that a withdrawal takes, so only a lack of requests after that time is proof."""
     was_in = route.visits(fault.task, fault.start - SLACK, now)
     return route.is_out(fault.task, fault.start + (0 if was_in else seconds), now)
 
@@ -56,7 +57,8 @@ def has_withdrawn(route, fault, now, seconds):
 def withdrawal_unheard(route, fault, now, seconds, limit):
     """Returns the Limit that explains why the sidecar has not yet acted on a task's withdrawal.
 
-    A sidecar that missed the withdrawal in etcd assumes that the key was lost, and keeps the server for KEY_GRACE."""
+    A sidecar that was not watching etcd when the task deleted its key cannot tell that from an accidental expiry, so it
+    keeps the server for KEY_GRACE longer."""
     if has_withdrawn(route, fault, now, seconds):
         return None
     return route.too_early(now, fault.start, seconds, limit, grace=KEY_GRACE if route.ledger.uses_etcd else 0)
@@ -65,7 +67,8 @@ def withdrawal_unheard(route, fault, now, seconds, limit):
 def is_idle(route, task, now, reached_by):
     """Returns true if the split between versions should keep all requests from the task, even when it is healthy.
 
-    A request to such a task cannot be excused by the time that the sidecar needs to detect a fault."""
+    Such a task should get no requests whether or not the sidecar has noticed its fault, so the time that the sidecar
+    needs to notice the fault is no excuse."""
     return route.is_kept_idle(task, now, reached_by) and not inherits_server(route, task, now)
 
 
@@ -143,8 +146,9 @@ def former_owners(route, new):
 def key_reopens(route, old, new, now):
     """Returns true if the leftover etcd key of dead task `old` may have put its server back in rotation.
 
-    A sidecar normally waits for a lease renewal first. It may skip that just after a restart, or when etcd is
-    unavailable and too few servers remain."""
+    A sidecar normally restores an unreachable server only after its task has renewed its lease, which a dead task
+    cannot do. The sidecar may skip that check just after it restarts, or when etcd is unavailable and too few servers
+    remain."""
     end = route.lives[old].end
     left = route.last_visit(new, end, now)
     for absence in route.restarts(end, min(now, route.history.key_gone(old))):
@@ -175,7 +179,9 @@ def member_unseen(route, new, now):
                     return Limit.NO_GAP_SEEN
                 since = back
     elif len({pause.proxy for pause in route.history.faults(BLIND, route.lives[new].start, since)}) > 1:
-        since += FULL_SYNC  # Both sidecars were down or cut off when the task started, so it could not join.
+        # Both sidecars were down or cut off when the task started, so they may learn of it only at gossip's next full
+        # sync.
+        since += FULL_SYNC
     for fault in () if route.ledger.uses_etcd else route.faults(("frozen task", "silent"), since, now, new):
         if route.too_early(fault.start, since, AT_ONCE, Limit.MEMBER_NOT_SEEN_YET):
             # Gossip does not tell others about a new member while it suspects that the member has failed.
@@ -246,8 +252,11 @@ def not_closed(route, fault, reached_by, now):
 
 # --- Law: No request goes to a failing server while enough healthy servers could take it.
 
-# A Chance is an event that allows a failing server to be in rotation again, such as a sidecar restart. A request to the
-# server after the time `opens` shows that it did return. Its errors count towards an ejection from `counts_from`.
+# A Chance is an event that allows a failing server to enter rotation once more. For example, a sidecar restarts and
+# forgets that it had ejected the server. The fields are:
+#   opens        A request to the server after this time shows that the server has used the Chance.
+#   counts_from  The sidecar must count the server's errors towards a new ejection from this time.
+#   limit        This Limit excuses the server's return.
 Chance = collections.namedtuple("Chance", "opens counts_from limit")
 
 
@@ -262,10 +271,10 @@ def failing_server(route, request):
 
 
 def nobody_opens(route, fault, reached_by, now):
-    """Returns true if nothing could have returned the server to rotation.
+    """Returns true if the server was out of rotation, and neither the sidecar nor HAProxy could have put it back.
 
-    That is the case if the sidecar is down, and the server has stayed out even though it would pass its health
-    check."""
+    The sidecar cannot do so while it is down. HAProxy puts back only a server that its own health check took out. That
+    is ruled out if the server stayed out after it had been reachable for long enough to pass the check."""
     cuts = route.faults(UNREACHABLE, 0, fault.start, fault.task)
     reachable = route.after(max([route.lives[fault.task].up, *(cut.end for cut in cuts)]), 0)
     return any(route.is_out(fault.task, max(absence.start, fault.start, reachable) + CHECK_PASSES, now)
@@ -317,7 +326,8 @@ def chances_of(route, fault, reached_by, now):
 def may_be_doubted(route, task, absence):
     """Returns true if a restarted sidecar may keep the server out until the task confirms that it owns its address.
 
-    The sidecar does so if a health check may have failed, or if it may still know an earlier task at that address."""
+    The sidecar suspects that the address has changed owners if the server has failed a health check, or if an earlier
+    task at that address is still listed in gossip or etcd. `absence` is the sidecar's downtime."""
     def has_claim(rival):
         end = route.history.key_gone(rival) if route.ledger.uses_etcd else route.lives[rival].end + DECLARED_FAILED
         return route.lives[rival].backend and end > absence.start
@@ -327,10 +337,11 @@ def may_be_doubted(route, task, absence):
 
 
 def has_no_chance_left(route, fault, chances, now):
-    """Returns true if the server has already been in rotation and left again since its latest Chance.
+    """Returns true if the server has used up its latest Chance, so that it must stay out of rotation.
 
-    A server may take up to half a lease period to return, because the sidecar first waits for the task to respond or
-    renew its lease. During that time, a lack of requests does not prove that the server has left again."""
+    A Chance is used up once the server has returned and left again. It also expires if the server has not returned
+    within LEASE / 2. A return can take that long because the sidecar first waits for the task to respond or to renew
+    its lease."""
     since = max(chance.opens for chance in chances)
     may_wait = now < route.after(max(chance.counts_from for chance in chances), LEASE / 2)
     return route.visits(fault.task, since if may_wait else fault.start, now) and route.is_out(fault.task, since, now)
@@ -364,7 +375,8 @@ def silent_host(route, request):
     if request.wait - 2 * route.history.stalled(request.sent, request.ended) < CONNECT_TIMEOUT:
         return
     reached_by = route.after(request.sent, request.work)
-    # The only worker that read the request was reachable, so the delay came from an earlier connection attempt.
+    # If only one worker read the request and its host was reachable, the delay came from an earlier connection attempt
+    # that timed out. HAProxy began that attempt at least CONNECT_TIMEOUT before the worker read the request.
     if len(request.visits) == 1 and not was_silent:
         reached_by = min(route.after(request.sent, 0), max(request.sent, request.visits[0].at - CONNECT_TIMEOUT) + 0.1)
     limit = old_process(route, request, lambda now: silence_unnoticed(route, now, reached_by))
@@ -481,11 +493,11 @@ def outlasts_drain(route, request, stop, at):
 def renewed_in_rotation(route, request, fault, at):
     """Returns a Limit if the task had to replace its worker while its server was still in rotation.
 
-    With gossip, this happens only if both sidecars were unavailable at once. With etcd, one unavailable sidecar is
-    enough, because the task cannot tell that a sidecar has missed its withdrawal.
+    With gossip, a task stays in rotation only if it reaches no sidecar, so both must have been unavailable at once.
+    With etcd, one unavailable sidecar is enough, because the task cannot tell that a sidecar has missed its withdrawal.
 
-    The task then stops the old worker when the drain times out, or when the worker is idle. So the aborted request must
-    either have outlasted the drain, or have arrived just as the worker was stopped."""
+    Even in rotation, the task waits for an idle moment to stop the old worker, until the drain times out. So a request
+    is excused only if the drain had timed out, or if the request arrived just as the worker was stopped."""
     if route.is_out(fault.task, fault.start, request.sent):
         return None
     is_overdue, has_just_come = at - fault.start >= DRAIN, at < route.after(request.sent, 0)
@@ -507,7 +519,8 @@ def failed_request(route, request):
         return
     if request.cuts or not all(route.owns(task) for task, _ in request.visits):
         return  # Other laws cover aborted and misrouted requests.
-    # HAProxy does not retry a POST that it has sent. A 503 means that it could not connect, which it always retries.
+    # HAProxy does not retry a POST that it has sent to a worker. A 503 means that HAProxy never got a connection, so
+    # the POST was not sent and could be retried like any other request.
     is_final = request.method == "POST" and request.status != 503
     yield ((is_final and not_repeatable(route, request)) or timed_out(route, request) or
            out_of_retries(route, request) or no_servers(route, request))
@@ -561,8 +574,8 @@ def no_servers(route, request):
     if route.ledger.rules and last_active_fell_silent(route, request):
         return Limit.STANDBY_NOT_OPEN
     last = route.last_to_serve(request.sent)
-    # Ignore standby servers if active ones were serving too, because the sidecar may then take a standby out at any
-    # time.
+    # There is no excuse if a server that was just serving is still healthy. A standby server does not count if the
+    # active version was serving too, because the sidecar may have taken the standby out as no longer needed.
     active = [task for task in last if route.has_share(task, request.sent, request.ended)]
     if any(route.is_sound(task, request.sent, request.ended) for task in active or last):
         return None
@@ -576,7 +589,7 @@ def last_active_fell_silent(route, request):
     """Returns true if the request's connection attempt timed out while no other server was receiving requests."""
     start, end = request.ended - CONNECT_TIMEOUT / 2, request.ended - CONNECT_TIMEOUT / 4
     is_new = any(request.sent < route.after(fault.in_force, SILENCE) for fault in in_rotation(route, request.sent, end))
-    # A frozen task's host keeps accepting connections until the listen queue is full.
+    # A frozen task can also make a connection attempt time out, once its listen queue has filled up.
     is_full = any(route.owns(fault.task) and request.sent < route.after(fault.in_force, STALLED)
                   for fault in route.faults(("frozen task",), request.sent, end))
     return (request.ended - request.sent >= CONNECT_TIMEOUT and (is_new or is_full) and
