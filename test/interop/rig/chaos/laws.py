@@ -23,8 +23,8 @@ from rig.chaos.limits import (ABORTED, AT_ONCE, CHECK_FAILS, CHECK_PASSES, CONNE
                               RECONNECT, RETRIES, SERVER_TIMEOUT, SILENCE, STALE_LEADER, STALLED, SUSPENDED, TAKE_OVER,
                               TO_EJECT, TO_EJECT_AMONG_FAILING, TO_STANDBY, TOLERATED, UNTOLD, Limit)
 
-# This many unread requests, from both proxies together, may fill a worker's listen queue. The queue has room for 100
-# connections, but health checks use some of that room.
+# This many unread requests, from both proxies together, may fill a worker's listen queue. The queue has room for
+# 100 connections, but health checks use some of that room.
 FULL_QUEUE = 70
 
 
