@@ -16,7 +16,8 @@ services:
       SHOAL_NODE_TAGS: version=${DEPLOY_VERSION:-v1}
       SHOAL_TASK_ROUTE: app.localhost
     # When `shoal deploy` stops an old task, the task exits with status 0. With `always` or `unless-stopped`, Docker
-    # would restart it, and the old version would keep running without getting requests.
+    # would restart it, and the old version would keep running without getting requests. The price of `on-failure` is
+    # that the containers stay down after Docker itself restarts. docs/containers.md shows a setup without that limit.
     restart: on-failure
     read_only: true
     cap_drop: [ALL]
