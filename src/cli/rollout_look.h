@@ -14,7 +14,8 @@
 
 namespace shoal::cli {
 
-/// Returns the sidecars that cannot apply a traffic-splitting rule to the backend, or cannot count its requests.
+/// Returns the sidecars that cannot apply a traffic-splitting rule to the backend. If there are none, returns the
+/// sidecars that cannot count its requests.
 [[nodiscard]] std::vector<PendingSidecar> unfit_sidecars(const admin::ShareAnswer& answer, const std::string& backend);
 
 /// Counts the healthy tasks of the new and the old version. `answer` groups the tasks by version only once a

@@ -18,10 +18,10 @@ class RolloutNotes {
       : command_(command), plan_(plan), fleet_(fleet) {}
 
   void on_look(const admin::ShareAnswer& answer, const share::RolloutLook& look);
-  /// Adds a warning if the given step of the plan would overload the new tasks.
+  /// Adds a warning if, at the given step, a new task would get more than twice the load that an old task had.
   void warn_of_step(std::size_t step);
-  /// Adds notes about failures that the sidecars' counters cannot detect, and about why requests are not split as
-  /// intended.
+  /// Adds notes about failures that HAProxy's counters cannot detect, such as gRPC errors, and about why requests are
+  /// not split as intended.
   void note_sidecars(const admin::ShareAnswer& answer);
   /// Returns the notes that were added since the last call.
   [[nodiscard]] std::vector<std::string> take();

@@ -26,7 +26,7 @@ struct RolloutOptions {
   std::optional<std::uint32_t> min_requests;
   bool keeps_clients = false;
   share::Limits limits;
-  std::string check;  // This shell command runs in each step. It is empty if there is no check.
+  std::string check;  // This shell command tests the new version in each step. It is empty if there is no check.
   // A check that runs longer than this counts as failed, so too short a timeout rolls back a good version.
   Duration check_timeout = 1min;
   std::vector<std::string> notes;  // These notes warn the user of arguments that look like mistakes.

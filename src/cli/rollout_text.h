@@ -16,7 +16,7 @@ struct RolloutNews {
   share::SideCounts counts;
   std::string message;
   // Only the "end" event has `result` and `serving`. The result is "done", "rolled_back", "rollback_failed",
-  // "undecided", "replaced" or "interrupted".
+  // "undecided", "replaced" or "interrupted". `serving` lists the tags of the versions that get requests.
   std::string_view result{};
   std::vector<std::string> serving{};
 };

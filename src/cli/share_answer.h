@@ -45,8 +45,8 @@ std::size_t add_lost(std::vector<PendingSidecar>& pending, const std::vector<Pen
 [[nodiscard]] share::RuleFacts rule_facts(const admin::ShareAnswer& answer, std::string_view backend);
 
 inline constexpr std::string_view kOthersText = "(others)";
-/// Returns the sorted tags of the tasks that get requests at any sidecar. kOthersText stands for tasks whose tag is
-/// unknown.
+/// Returns the sorted tags, such as "version=v2", of the tasks that get requests from at least one HAProxy. kOthersText
+/// stands for tasks whose version the sidecars do not report.
 [[nodiscard]] std::vector<std::string> serving_tags(const admin::ShareAnswer& answer, std::string_view backend);
 /// Returns a text such as "serving now: version=v1 and version=v2".
 [[nodiscard]] std::string serving_text(const std::vector<std::string>& tags);

@@ -16,7 +16,7 @@ namespace shoal::cli {
 struct ShareOptions {
   std::string backend;  // If this is empty, the command shows all backends.
   /// These are the shares to set. If there are none, the command only shows the current rule.
-  /// With `clear`, this holds the single share to remove, or is empty to remove the whole rule.
+  /// With `clear`, this instead holds the single share to remove, or is empty to remove the whole rule.
   share::Rule rule;
   bool clear = false;
   bool moves_clients = false;
@@ -30,6 +30,7 @@ struct ShareOptions {
 [[nodiscard]] Result<std::string> wanted_rule(const ShareOptions& command, const admin::ShareAnswer& answer);
 
 /// Returns true if the current rule contains every share that the command set, even if other shares have changed.
+/// Returns false for --clear.
 [[nodiscard]] bool has_shares_of(const ShareOptions& command, const admin::ShareAnswer& answer);
 
 /// Adds the closing lines of the output, which say which tasks get requests after the change.

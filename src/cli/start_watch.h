@@ -1,9 +1,9 @@
-// StartWatch decides whether the new tasks of a deployment have failed, so that `shoal deploy` need not wait for its
-// timeout.
+// StartWatch decides whether the new `shoal task` processes of a deployment have failed, so that `shoal deploy` need
+// not wait for its timeout.
 //
-// Usually the first failure of a new task fails the deployment. But if the same version failed shortly before, a
-// service manager may still be restarting the tasks of that earlier attempt. In that case the deployment fails only if
-// too few new tasks survive.
+// Usually the first failure of a new task fails the deployment. But if the same version already runs, or failed shortly
+// before, the failing task may be left over from an earlier attempt. In that case the deployment fails only if too few
+// new tasks survive.
 #pragma once
 
 #include <cstdint>
@@ -57,7 +57,7 @@ class StartWatch {
   std::string failure_;  // This describes the latest failure.
   Instant judge_at_ = kNever;
   // If tasks of an earlier attempt may be present, we wait until `judge_at_` before we act on a failure. This list
-  // names the new tasks that were ready or starting at that time, and have not failed since.
+  // names the new tasks that were ready or starting at `judge_at_`, and have not failed since.
   std::optional<std::vector<std::string>> survivors_;
   std::string mistake_;
   Instant mistake_since_ = kNever;

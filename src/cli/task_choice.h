@@ -1,4 +1,4 @@
-// Selects the tasks that a command applies to, by name, tag and backend. These functions do no I/O.
+// Selects the `shoal task` processes that a command applies to, by name, tag and backend. These functions do no I/O.
 #pragma once
 
 #include <map>
@@ -46,7 +46,8 @@ struct TaskChoice {
                                                      const std::vector<admin::SidecarShares>& shares);
 
 /// Returns the backends that would have no server left if `names` were taken out of rotation, each with the tasks that
-/// it would lose. `names` holds node names or server names, and must be sorted.
+/// it would lose. `names` holds node names or server names, and must be sorted. Finds nothing if `servers` was reported
+/// by a task, which lists only its own servers.
 [[nodiscard]] std::map<std::string, std::set<std::string>> emptied_backends(const std::vector<admin::Server>& servers,
                                                                             const std::vector<std::string>& names);
 /// Returns one warning for each backend that emptied_backends() finds.

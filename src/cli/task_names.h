@@ -1,5 +1,5 @@
-// Resolves a name that an operator has typed to a task. Only exact matches count, because the command may stop the
-// task.
+// Resolves a name that an operator has typed to a `shoal task` process. Only exact matches count, because the command
+// may stop that process.
 #pragma once
 
 #include <span>

@@ -51,7 +51,7 @@ struct UrlVerdict {
 };
 
 /// `lookup` and `servers` must come from the same proxy. `members` is needed because a task that has never been ready
-/// appears only there.
+/// is a gossip member, but has no entry in `servers`.
 [[nodiscard]] UrlVerdict judge_url(const route::Url& url, const admin::RouteLookup& lookup,
                                    const std::vector<admin::Server>& servers,
                                    const std::vector<admin::Member>& members);

@@ -24,8 +24,8 @@ struct WaitGoal {
   std::string backend;
   std::vector<std::string> tags;
   std::vector<std::string> names;  // The names must be sorted.
-  // This is true if the process that we poll is itself the task whose exit we await, as is always the case without
-  // gossip. There may be no other process to report that exit, so losing the connection counts as success.
+  // This is true if the `shoal task` process that we poll is itself the task whose exit we await. There may be no other
+  // process to report that exit, so losing the connection counts as success.
   bool ends_with_asked_task = false;
 };
 

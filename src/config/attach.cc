@@ -30,8 +30,9 @@ void attach_services(Task& task, const Endpoint& attach, std::vector<CheckProble
   task.listen = first.listen;
 }
 
-/// Makes gossip advertise the attached server's address, unless the user has chosen an address. A task announces only a
-/// port, and HAProxy connects to that port at the task's gossip address.
+/// Makes gossip advertise the attached server's address, because HAProxy connects to the announced port at the task's
+/// gossip address. Does nothing if the user has chosen a gossip address, or if `address` is a wildcard, is loopback, or
+/// differs from gossip.bind in its IP version.
 void advertise_servers_address(Gossip& gossip, const IpAddress& address) {
   const bool is_chosen = gossip.advertise.kind != Advertise::Kind::kAuto || !gossip.bind.addr.is_unspecified();
   const bool is_bound_there = gossip.bind.addr.is_v4() == address.is_v4();

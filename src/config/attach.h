@@ -14,8 +14,8 @@ namespace shoal::config {
 [[nodiscard]] std::string read_attach(std::string_view text, std::optional<Endpoint>& out);
 
 /// Points the task's services at the attached server, and returns the problems found. The result always includes
-/// warnings for the settings that apply only to a worker that shoal starts. The caller must show such a warning only if
-/// the user has set that setting.
+/// warnings for settings that have no effect on an attached server, such as worker.restart. The caller must show such a
+/// warning only if the user has set that setting.
 /// REQUIRES: task.attach is set, and task.services has been filled in.
 [[nodiscard]] std::vector<CheckProblem> settle_attach(Config& config);
 

@@ -22,8 +22,9 @@ namespace shoal::config {
 
 class Audience {
  public:
-  /// Text says whether a message states a fact (kStatement) or gives advice (kFix). adapt() rewords both kinds, and
-  /// also removes from advice the steps that this user cannot take.
+  /// Text says whether a message states a fact (kStatement) or gives advice (kFix). adapt() rewords both kinds. For a
+  /// user of `shoal proxy`, it also cuts advice off at the first step that the proxy does itself, such as starting
+  /// HAProxy.
   enum class Text : std::uint8_t { kStatement, kFix };
 
   /// A default-constructed Audience leaves every text unchanged.

@@ -11,7 +11,8 @@ namespace shoal::config {
 
 /// REQUIRES: `backend` is in `service.backends`.
 [[nodiscard]] bool is_backup_in(const Task& task, const Service& service, std::string_view backend);
-/// Returns true if health.any_of lists the backend. A task needs to pass HAProxy's check in only one listed backend.
+/// Returns true if health.any_of lists the backend. Passing HAProxy's health check in one of the listed backends is
+/// enough for a task, as with "primary" and "replica".
 [[nodiscard]] bool is_alternative(const Health& health, std::string_view backend);
 
 [[nodiscard]] std::vector<CheckProblem> check_backend_roles(const Config& config);

@@ -25,8 +25,9 @@ struct CheckProblem {
   // If this is false, the problem is a warning, which is shown only if the user gave the setting.
   bool is_error = true;
 };
-/// Returns the conflicts among a task's check settings. If shoal passes the listening socket to the worker, this also
-/// changes a service's `tcp` health check to a `queue` check, which watches the socket's accept queue.
+/// Returns the conflicts among a task's check settings. With worker.socket = "pass", shoal keeps the listening socket
+/// open, so connecting succeeds even if the worker hangs. In that case a service's `tcp` health check without a port of
+/// its own is changed to a `queue` check, which watches the socket's accept queue.
 [[nodiscard]] std::vector<CheckProblem> settle_checks(Config& config);
 
 }  // namespace shoal::config

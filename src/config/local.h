@@ -8,8 +8,8 @@
 
 namespace shoal::config {
 
-/// If node.local is set, binds gossip and the services to loopback, and makes a task join the proxy on this host. Any
-/// setting that would connect to another machine, or accept connections from one, is reported as an error.
+/// If node.local is set, binds gossip and the task's services to loopback, and by default makes a task join the proxy
+/// on this host. Reports an error if gossip, a service, etcd, http.bind or rpc.bind is set to a non-loopback address.
 /// REQUIRES: task.services has been filled in.
 void settle_local(Loaded& loaded);
 

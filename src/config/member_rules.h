@@ -10,7 +10,7 @@
 namespace shoal::config {
 
 inline constexpr std::string_view kMembersKey = "haproxy.backend.NAME.members";
-/// This is the syntax of one entry in the `members` list. Note that an entry for a tag contains a space.
+/// This is the syntax of one entry in the `members` list. An entry for a tag must not be split at its space.
 inline constexpr std::string_view kMemberRule = "CIDR|tag NAME=VALUE";
 
 /// Returns true if the entry begins with the word "tag", even if the rest is invalid.

@@ -24,7 +24,8 @@ inline constexpr std::string_view kFixedRouteUnit = "ROUTE BACKEND [strip]";
 [[nodiscard]] std::string read_routes(const Words& words, std::vector<std::string>& out);
 /// REQUIRES: `name` is an option in route/option_table.
 [[nodiscard]] std::string read_route_option(std::string_view name, std::string_view text, Service& out);
-/// Validates the path of the route map. The path must be safe to use unquoted in haproxy.cfg and in runtime commands.
+/// Validates the path of the HAProxy map file that holds the routes. The path must be safe to use unquoted in
+/// haproxy.cfg and in runtime commands.
 [[nodiscard]] std::string check_map_path(std::string_view text);
 [[nodiscard]] std::string check_email(std::string_view text);
 [[nodiscard]] std::string check_acme_server(std::string_view text);
@@ -38,8 +39,8 @@ inline constexpr std::string_view kFixedRouteUnit = "ROUTE BACKEND [strip]";
 [[nodiscard]] std::string set_lines(const Setting& setting, const Words& words, const Destination& to);
 [[nodiscard]] std::string set_backend_lines(const Setting& setting, const Words& words, const Destination& to);
 
-/// If the role is proxy, changes it to sidecar with `proxy.is_on` set, fills in the proxy's defaults, and checks that
-/// the settings are consistent.
+/// A proxy runs as a sidecar that also configures and starts HAProxy. So if the role is proxy, this function changes it
+/// to sidecar with `proxy.is_on` set, fills in the proxy's defaults, and checks that the settings are consistent.
 void settle_proxy(const Sources& sources, Loaded& loaded);
 /// REQUIRES: task.services has been filled in.
 void check_routed_services(Loaded& loaded);

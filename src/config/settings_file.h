@@ -20,8 +20,8 @@ class SettingsFile {
   [[nodiscard]] const Config& config() const { return in_force_.config; }
   [[nodiscard]] bool has_file() const { return load_ != nullptr; }
 
-  /// Reloads the file and logs the outcome. Returns true if any value has changed, in which case the caller must
-  /// rebuild whatever it derived from the settings. An invalid file changes nothing.
+  /// Reloads the file and logs the outcome. Returns true if a changed value has taken effect, in which case the caller
+  /// must rebuild whatever it derived from the settings. An invalid file changes nothing.
   [[nodiscard]] bool reread(Log& log);
 
  private:

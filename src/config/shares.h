@@ -13,14 +13,15 @@ namespace shoal::config {
 
 inline constexpr std::string_view kSharesKey = "haproxy.shares";
 inline constexpr std::string_view kPreferKey = "haproxy.prefer";
-/// This is the syntax of one entry in haproxy.shares. Note that an entry contains spaces.
+/// This is the syntax of one entry in haproxy.shares. Unlike most lists, this list must not be split at spaces.
 inline constexpr std::string_view kBackendAndRule = "BACKEND TAG=VALUE PERCENT";
 
 // The functions below that return a string return an error message, or "" on success.
 /// Parses a rule such as "version=v2 5%" and appends it to `out`. An empty rule is ignored.
 [[nodiscard]] std::string add_backend_share(std::string_view backend, std::string_view rule,
                                             std::vector<BackendShare>& out);
-/// Checks that the node has the tag that haproxy.prefer names. An empty `name` is valid, and means no preference.
+/// Checks that the node has the tag that haproxy.prefer names, such as "zone". The sidecar prefers the tasks that share
+/// its own value for that tag. An empty `name` is valid, and means no preference.
 [[nodiscard]] std::string check_preferred_tag(std::string_view name, const Node& node);
 
 // These are callbacks for the settings table. set_preferred_tag() only stores its value, which load() validates later.

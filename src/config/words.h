@@ -1,6 +1,6 @@
 // Splits the raw text of a setting into a list of strings (its "words") and normalizes them. People and tools add noise
-// such as quotes, whitespace and capital letters, which is removed here for every setting and source. Ambiguous text is
-// left unchanged, so that the setting's own parser can report it.
+// such as quotes, whitespace and capital letters, which is removed here where it cannot be part of the value. Ambiguous
+// text is left unchanged, so that the setting's own parser can report it.
 #pragma once
 
 #include <optional>

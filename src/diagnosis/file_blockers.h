@@ -28,8 +28,8 @@ class FileBlockers {
 
   using Wanted = std::function<std::vector<haproxy::FileServer>()>;
 
-  /// Compares the servers in the file with those in each HAProxy, and with the wanted servers. Call it about once a
-  /// second.
+  /// Compares the servers in the file with those in each HAProxy, and with those that the file should have (`wanted`).
+  /// Call it about once a second.
   void compare(Instant now, const Wanted& wanted);
   /// Returns true if there are servers to load, but some HAProxy has none yet. This is not a fault, but that HAProxy
   /// cannot serve requests.

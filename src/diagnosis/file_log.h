@@ -1,4 +1,4 @@
-// Logs events and warnings about the configuration file that a sidecar writes for HAProxy.
+// Logs events and warnings about the configuration file that a sidecar writes for the HAProxy beside it.
 #pragma once
 
 #include <cstddef>
@@ -14,7 +14,8 @@ namespace shoal::diagnosis {
 void log_file_event(Log& log, const config::Config& config, const sidecar::ConfigSync::Event& event,
                     std::size_t server_count);
 
-/// Logs a warning for each missing directive that HAProxy needs in order to reload without losing requests.
+/// Logs a warning for each missing directive without which a HAProxy reload may lose requests or leave old processes
+/// running.
 void warn_of_lossy_reloads(Log& log, const haproxy::Configuration& config, bool has_reload_command);
 
 }  // namespace shoal::diagnosis

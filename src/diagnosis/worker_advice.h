@@ -57,8 +57,8 @@ struct WorkerTrouble {
   std::string fix;
 };
 
-/// Returns the advice for a worker that did not become ready in time. With an HTTP check we prefer the check's result
-/// to `socket_advice`, because the worker may fail the check even though its socket works.
+/// Returns the advice for a worker that did not become ready in time. With an HTTP readiness check we prefer `trouble`
+/// to `socket_advice`, which is about the listening socket, because the check may fail even though the socket works.
 [[nodiscard]] inline std::string advice_at_timeout(const config::Worker& settings, const WorkerTrouble& trouble,
                                                    std::string_view socket_advice) {
   const bool is_checked = settings.ready == config::Ready::kHttp && !trouble.seen.empty();
@@ -78,8 +78,9 @@ void say_nobody_accepts(Log& log, const config::Service& service, const ProbedPo
 /// Logs advice for a worker that exited before it became ready. `had_port` is true if shoal had reserved a port for the
 /// worker to bind.
 void say_ended_early(Log& log, const config::Worker& settings, bool had_port = false);
-/// Logs and returns the reason why shoal has not chosen any of the worker's open ports for HAProxy. The result is empty
-/// if `verdict` needs no explanation. `wanted` is the address that HAProxy connects to.
+/// If a worker opens ports of its own instead of the port that shoal offers, shoal tries to choose one for HAProxy.
+/// This function logs and returns the reason why none was chosen. The result is empty if `verdict` needs no
+/// explanation. `wanted` is the address that HAProxy connects to.
 [[nodiscard]] WorkerTrouble say_no_port_chosen(Log& log, const config::Worker& settings,
                                                const task::PortVerdict& verdict, const task::PortLook& look,
                                                const IpAddress& wanted);

@@ -39,8 +39,8 @@ struct ConfigContext {
   bool is_hidden_from_sidecar = false;  // This is true if `shoal doctor` can read the files but the sidecar cannot.
 };
 
-/// Returns findings that say that the files could not be read, or no findings if `problem` is empty. A copy of `setup`
-/// is attached to the first finding.
+/// Returns findings that say that the files could not be read, or no findings if `problem` is empty. The first finding
+/// carries a copy of `setup`, so that `shoal doctor`, which may have more permissions, can do the review instead.
 [[nodiscard]] std::vector<admin::Finding> review_unread_config(const std::string& problem,
                                                                const admin::SidecarSetup& setup);
 /// Returns the findings about the files that HAProxy has loaded.
@@ -49,7 +49,7 @@ struct ConfigContext {
                                                                const admin::SidecarSetup& setup);
 /// Returns the findings about edited files that HAProxy has not reloaded yet. `loaded` is the result of
 /// review_loaded_config(). We keep the errors in `loaded` even if the edit corrects them, because they affect HAProxy
-/// until it reloads.
+/// until it reloads. If `context.edited_file` is set we do not, because `loaded` may not describe what HAProxy runs.
 [[nodiscard]] std::vector<admin::Finding> review_edited_config(const haproxy::Configuration& edited,
                                                                const std::string& edited_files,
                                                                const ConfigContext& context,

@@ -14,7 +14,7 @@ struct RolesOnHost {
   bool has_sidecar = false;  // A proxy counts as a sidecar.
 };
 
-/// Removes the advice to start a task, proxy or sidecar if one already runs on this host.
+/// Removes the advice to start a `shoal task`, proxy or sidecar if such a process already runs on this host.
 void correct_absences(RolesOnHost host, std::vector<admin::Finding>& findings);
 
 /// Reports a shoal process that was not checked because its control socket belongs to another user. The finding is

@@ -202,7 +202,7 @@ bool can_share_defaults(const PatchInputs& inputs, const PatchTarget& target) {
 }
 
 /// Tidies the patch by moving lines that were added to backends into shared `defaults` sections, and by adding comments
-/// that explain the other new lines. The move is abandoned if it changes the findings.
+/// that explain the other new lines. The move is abandoned if it changes the problems that are left to the user.
 Patch made_readable(Patch patch) {
   Patch shared{patch.result, {}, {}, {}};
   PatchInputs& now = shared.result;

@@ -37,8 +37,8 @@ struct BackendValue {
   bool draining = false;
   Tags tags;
   bool is_backup = false;
-  // This is true if the task lists the backend in its setting health.any_of. The task has to pass HAProxy's check in
-  // only one of the backends in that list.
+  // This is true if the task lists the backend in its setting health.any_of. Passing HAProxy's health check in one of
+  // the listed backends is enough for the task.
   bool is_alternative = false;
   // In JSON this is written as "routes": ["app.example.com/api"], "strip_prefix": true, "route_options": "a=1 b=2".
   route::Declaration routes{};

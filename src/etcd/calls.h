@@ -81,8 +81,8 @@ class Calls {
   [[nodiscard]] virtual CallId start(Instant now, Method method, Bytes request, CallHandler& handler) = 0;
   /// Cancels a call without any further callback. It is safe to pass 0 or the ID of a finished call.
   virtual void cancel(CallId call) = 0;
-  /// Ends all open calls and switches to another etcd server. Use it when the current server's responses are wrong or
-  /// insufficient. The handlers get on_end() soon afterwards, but not from within this function.
+  /// Ends all open calls and switches to the next etcd server. Use it when the current server is reachable, but its
+  /// responses are unusable. The handlers get on_end() soon afterwards, but not from within this function.
   virtual void leave_endpoint(Instant now, std::string_view why) = 0;
 
  protected:

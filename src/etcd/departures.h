@@ -1,8 +1,8 @@
-// Departures implements the sidecar's part of draining a task that is registered in etcd. The task and the sidecar
-// signal each other with boolean flags in etcd (lease_flags.h). When a task's key disappears, the sidecar reads the
-// task's flags to learn why. The sidecar then sets a flag of its own for as long as HAProxy still sends requests to the
-// task, and the task waits for that flag to clear. Otherwise the task could stop before a HAProxy reload has removed
-// its server.
+// Departures runs in the sidecar beside HAProxy, and helps drain a `shoal task` process that is registered in etcd. The
+// task and the sidecar signal each other with boolean flags in etcd (lease_flags.h). When a task's key disappears, the
+// sidecar reads the task's flags to learn why. The sidecar then sets a flag of its own until the task's server has left
+// rotation or kWaitMax has passed, and the task waits for that flag to clear. Otherwise the task could stop before a
+// HAProxy reload has removed its server.
 #pragma once
 
 #include <cstddef>
@@ -42,8 +42,8 @@ class Departures {
     std::function<Rotation(std::string_view node)> rotation_of;
   };
 
-  /// `calls` must outlive this object. At most `nodes_max` departures are tracked at once. Any further key that
-  /// disappears is treated as if its task had failed.
+  /// `calls` must outlive this object. At most `nodes_max` departing tasks are tracked at once. The flags of any
+  /// further task are not read, so the sidecar treats that task as failed.
   Departures(Calls& calls, std::size_t nodes_max, Rng rng) : flags_(calls, kCallsMax, rng), nodes_max_(nodes_max) {}
 
   /// Starts tracking `node`, whose key was deleted or marked as draining. `lease` is the ID of the key's lease.
