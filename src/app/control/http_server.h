@@ -2,8 +2,8 @@
 // that change anything are available only on the control socket.
 //
 // Clients are not authenticated, so the server limits the number of connections, the size of a request, and the time
-// for each request and response. It caches each response for half a second, so that many clients cost little more than
-// one.
+// for each request and response. Except for /v1/events, it caches each endpoint's response for half a second, so that
+// many clients cost little more than one.
 #pragma once
 
 #include <array>
@@ -24,10 +24,10 @@ namespace shoal::app {
 
 class HttpServer final : private reactor::StreamHandler {
  public:
-  static constexpr std::uint32_t kClientsMax = 64;  // At this limit, a new connection evicts the slowest client.
+  static constexpr std::uint32_t kClientsMax = 64;  // At this limit, an older connection is closed to make room.
   // A client must send its request within this time. A longer limit would let idle connections pile up.
   static constexpr Duration kRequestMost = 5s;
-  // The client gets a 504 if the handler takes longer. This exceeds the 10 s that the slowest gossip query can take.
+  // The client gets a 504 if the handler takes longer. A handler may wait up to 10 s for other cluster members.
   static constexpr Duration kAnswerMost = 12s;
   // The client must read the response within this time. A shorter limit could cut off a response of several megabytes
   // on a slow link.
@@ -35,8 +35,9 @@ class HttpServer final : private reactor::StreamHandler {
   // Responses are cached this long. A longer time would serve stale health, and a shorter time would cost more CPU.
   static constexpr Duration kShareFor = 500ms;
 
-  /// Handles a request by calling `respond` with the same `ref`, either at once or later. `from` is the value of the
-  /// URL's `?from=` parameter. `ref` is a unique request id, which the server gets from the constructor's `next_ref`.
+  /// Handles a request by calling `respond` with the same `ref`, either at once or later. `ref` is a unique request id
+  /// from the constructor's `next_ref`. `from` is the position at which `/v1/events?from=N` starts reading the event
+  /// log, or 0 if the URL has no such parameter.
   using Ask = std::function<void(const admin::ApiEndpoint&, std::uint64_t from, std::uint64_t ref)>;
   HttpServer(reactor::Loop& loop, Log& log, Ask ask, std::function<std::uint64_t()> next_ref);
 

@@ -18,7 +18,7 @@ namespace shoal::app {
 /// is the service's port in decimal.
 inline constexpr std::string_view kOutageNotice = "outage";
 /// A task sends this notice to ask a sidecar to restore the task's servers, which the sidecar took out of rotation
-/// because of their responses. There is no payload.
+/// because too many of their requests failed. There is no payload.
 inline constexpr std::string_view kReadmitNotice = "readmit";
 
 /// Returns true if the query comes from the gossip address of a member with this role.

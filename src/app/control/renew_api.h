@@ -1,5 +1,6 @@
-// RenewApi implements the endpoint of `shoal renew`, which replaces a task's worker. Any member can forward a request
-// to the named task and return the task's progress report. Only the task stores the state of the renewal.
+// RenewApi implements the endpoint of `shoal renew`, which makes a `shoal task` process replace its worker (the user's
+// server). Any member can forward a request to the named task and return the task's progress report. Only the task
+// stores the state of the renewal.
 #pragma once
 
 #include <cstddef>

@@ -32,8 +32,8 @@ class RuleExchanges final : private share::RuleSync::Host {
   void on_book_changed() { timer_.at(loop_.now()); }
   /// Enables or disables synchronization. While disabled, this object neither sends queries nor responds to them.
   void set_on(bool is_on);
-  /// Registers a callback for changes of RuleSync::awaits_rules, which is true while this sidecar has yet to receive
-  /// the rules of sidecars that it has just discovered.
+  /// Registers a callback that receives true when this sidecar has just joined and begins to fetch the other members'
+  /// rules, and false when it stops waiting for them.
   void set_awaits_listener(std::function<void(bool)> listener) { awaits_listener_ = std::move(listener); }
 
  private:

@@ -1,5 +1,5 @@
-// Lets any member fetch a sidecar's server list, so that an operator on a task's host can see all servers too. The
-// gossip query `servers` is sent directly to a sidecar, which returns its list in pages.
+// Lets any member fetch a sidecar's list of HAProxy servers, so that an operator can see them from hosts without a
+// sidecar too. The gossip query `servers` is sent directly to a sidecar, which returns its list in pages.
 #pragma once
 
 #include <cstdint>
@@ -74,7 +74,7 @@ class ServersSurvey {
   using Servers = std::optional<std::vector<admin::Server>>;
   using Done = std::function<void(const Servers&)>;
   using Lists = std::vector<admin::SidecarServers>;
-  // Any further sidecars are not queried. Each sidecar needs one of the 48 pending queries that QueryClient allows, and
+  // A survey queries at most this many sidecars. Each needs one of the 48 pending queries that QueryClient allows, and
   // other commands need the rest.
   static constexpr std::size_t kSidecarsMax = 32;
 

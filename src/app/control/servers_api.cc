@@ -51,8 +51,8 @@ std::vector<const serf::Member*> ServersApi::sidecars_to_ask() const {
   return out;
 }
 
-/// Fetches the list from a sidecar, because only sidecars know all servers. If no sidecar responds, a task lists only
-/// its own servers, in the state that the sidecars last reported.
+/// Fetches the list from one sidecar, because only sidecars know all servers. If there is none or it does not respond,
+/// a task lists only its own servers, in the state that the sidecars last reported.
 void ServersApi::ask_one_sidecar(admin::ApiReply reply) {
   const std::vector<const serf::Member*> sidecars = sidecars_to_ask();
   const auto without_sidecar = [this, reply] {

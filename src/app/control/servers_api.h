@@ -19,7 +19,7 @@ class ServersApi {
   ServersApi(reactor::Loop& loop, const config::Config& config, GossipDriver& gossip, QueryClient& queries,
              StatusDesk& status, ServersTeller& teller, const ShareDesk& shares, admin::ApiDispatcher& api);
 
-  /// Collects the servers of all other sidecars that gossip reaches.
+  /// Collects the servers of the other sidecars that gossip reaches, up to ServersSurvey::kSidecarsMax sidecars.
   void ask_all_sidecars(ServersSurvey::Done done);
 
  private:

@@ -43,7 +43,8 @@ class RuleStore {
   /// Collects the server lists of the sidecars that use etcd, except the sidecars named in `skipped`. Calls `done`
   /// once, asynchronously, within 3 s.
   virtual void ask_servers(std::vector<std::string> skipped, std::function<void(Lists)> done) = 0;
-  /// Sends a rollout's progress to the sidecars that use etcd. Calls `done` once, either immediately or within 3 s.
+  /// Sends the progress of `shoal rollout` to the sidecars that use etcd, for their status pages. Calls `done` once:
+  /// within 3 s, or immediately if the store is busy and skips the update.
   virtual void tell_rollout(const admin::ShareRequest& request, std::function<void()> done) = 0;
 
  protected:
@@ -52,7 +53,7 @@ class RuleStore {
 
 class ShareDesk {
  public:
-  // Further concurrent commands get a 503. The limit bounds the memory reserved for their gossip queries.
+  // Concurrent commands beyond this limit get a 503. The limit bounds the memory reserved for their gossip queries.
   static constexpr std::size_t kCommandsMax = 8;
 
   ShareDesk(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip, RoleView& view,
@@ -76,7 +77,8 @@ class ShareDesk {
   [[nodiscard]] RuleStore* store() const { return store_; }
   /// Returns this member's own report on how it splits the traffic of `backend`.
   [[nodiscard]] admin::SidecarShares own_shares(std::string_view backend) const;
-  /// Returns the value that a sidecar publishes in the gossip tag share::kDigestTag. An empty value omits the tag.
+  /// Returns the digest of the rules, which a sidecar publishes as a gossip tag so that other members can detect
+  /// differences. An empty value omits the tag. Returns share::kTakesNoRules while haproxy.accept_shares is off.
   [[nodiscard]] share::DigestText digest_tag() const;
 
   void on_settings_changed();
@@ -84,9 +86,8 @@ class ShareDesk {
   void on_rollout(std::string_view json);
   /// `member` is null if the member has been removed from the member list.
   void on_member(std::string_view name, const serf::Member* member) { exchanges_.on_member(name, member); }
-  /// on_query and on_response return false if the caller must pass the message to another handler. A task's
-  /// announcement of its server can also carry share rules. For such a message, both methods store the rules and still
-  /// return false.
+  /// on_query and on_response return false if the caller must pass the message to another handler. That includes a
+  /// task's announcement of its server, although a sidecar first stores any share rules attached to it.
   [[nodiscard]] bool on_query(std::uint64_t ref, const serf::QueryEvent& query);
   [[nodiscard]] bool on_response(std::uint64_t token, std::string_view from, Bytes payload);
   /// Returns true if the setting gossip.allow permits the sender's address.

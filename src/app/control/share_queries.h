@@ -33,7 +33,8 @@ class SharesTeller {
 
   SharesTeller(reactor::Loop& loop, GossipDriver& gossip, Report report);
 
-  /// Calls `done` once with the report. If `waits` is true, first waits up to kWaitMost for HAProxy to apply the rule.
+  /// Calls `done` once with the report. If `waits` is true, first waits up to kWaitMost for HAProxy to apply the
+  /// backend's rule, unless kWaitingMax reports are already waiting.
   void report(std::string_view backend, bool waits, Done done);
   void on_request(std::uint64_t ref, const announce::SharesRequest& request);
 

@@ -1,5 +1,5 @@
-// SteerApi implements the endpoint of `shoal drain`, `maint`, `ready` and `weight`. It finds the task that the
-// operator's command names, and forwards the command to that task.
+// SteerApi implements the endpoint of `shoal drain`, `maint`, `ready` and `weight`. It finds the `shoal task` process
+// that the operator's command names, and forwards the command to that process.
 #pragma once
 
 #include <cstddef>

@@ -120,7 +120,7 @@ std::string lines_for_clients(const doctor::PatchInputs& inputs) {
   return lines;
 }
 
-/// Adds a note for each change in the patch that HAProxy's clients will notice.
+/// Adds notes on three changes that HAProxy's clients will notice, if the patch makes them.
 void add_changed_behaviour(const doctor::PatchInputs& before, const doctor::PatchInputs& after,
                            std::vector<std::string>& notes) {
   constexpr std::array<std::pair<std::string_view, const char*>, 3> kChanges = {{

@@ -314,8 +314,9 @@ class InputFinder {
     return {};
   }
 
-  /// Guesses which backends tasks will join, and adds them to `chosen`. Backends without servers are always added.
-  /// Backends with static servers are added only if no backend was named and none is already set up for tasks.
+  /// Guesses which backends tasks will join, and adds them to `chosen`. Candidates that have no servers or are already
+  /// set up for tasks are always added. Other candidates that receive requests are added only if `chosen` was empty and
+  /// no candidate is set up for tasks.
   void guess_backends(const std::vector<haproxy::CandidateBackend>& candidates, std::set<std::string>& chosen) {
     const std::size_t named = chosen.size();
     const bool takes_all = named == 0 && std::none_of(candidates.begin(), candidates.end(),

@@ -1,5 +1,6 @@
-// Gathers the inputs of `shoal doctor --diff`: the sidecar's settings, each HAProxy's configuration files, and the
-// backends that tasks will join.
+// Gathers the inputs of `shoal doctor --diff`, which prints a patch that prepares HAProxy for shoal. They are each
+// HAProxy's configuration files, the settings of the sidecar that runs beside HAProxy, and the backends to which that
+// sidecar will add servers.
 #pragma once
 
 #include <string>
@@ -11,7 +12,8 @@
 
 namespace shoal::app {
 
-/// `loaded` holds doctor's own settings, and must have no errors. Any assumptions made are appended to `notes`.
+/// `loaded` holds the settings that the doctor command itself has loaded, and must have no errors. Remarks for the
+/// user, such as which backends were guessed, are appended to `notes`.
 [[nodiscard]] Result<doctor::PatchInputs> gather_patch_inputs(const DoctorOptions& command,
                                                               const config::Loaded& loaded,
                                                               const HaproxyProgram& program,

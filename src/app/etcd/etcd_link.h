@@ -30,7 +30,7 @@ class EtcdLink {
   /// Returns the interface for calls to etcd. The event loop sends requests promptly, so the caller need not flush.
   [[nodiscard]] etcd::Calls& calls();
   [[nodiscard]] bool is_up() const;
-  /// Returns a human-readable reason why the connection is down. EtcdLink already logs each reason once per outage.
+  /// Returns a human-readable reason why the connection is down. EtcdLink logs such reasons itself.
   [[nodiscard]] std::string_view trouble() const;
 
  private:

@@ -1,6 +1,6 @@
-// ClusterJoiner joins the gossip cluster, and keeps looking for parts of it that this node does not know. It contacts
-// the seeds (the addresses in gossip.join), the members saved in the snapshot file by an earlier run, and unknown nodes
-// that ping this node.
+// ClusterJoiner joins the gossip cluster, and keeps looking for members that this node does not know, as after a
+// network partition. It contacts the seeds (the addresses in gossip.join), the members saved in the snapshot file by an
+// earlier run, and unknown nodes that ping this node.
 #pragma once
 
 #include <cstddef>
@@ -30,8 +30,8 @@ class ClusterJoiner {
   ClusterJoiner(reactor::Loop& loop, const config::Config& config, Log& log, NodeRunner& runner, GossipAddress& address,
                 gossip::TroubleLog& troubles);
 
-  /// Resolves the host names of the seeds, or of etcd if gossip is off. GossipAddress::find needs the results to choose
-  /// this node's address.
+  /// Resolves the host names of the seeds, or of etcd if gossip is off. GossipAddress chooses the address that this
+  /// node advertises from the network routes to those hosts.
   void resolve_peers();
   /// Begins to join the seeds and the members of the snapshot. REQUIRES: the node has started.
   void start(std::vector<serf::SnapshotNode> remembered);
@@ -46,14 +46,15 @@ class ClusterJoiner {
   void on_stranger(const serf::StrangerEvent& stranger);
   void on_member_replaced();
   void on_members_changed() { is_contact_stale_ = true; }
-  /// Returns true if the member counts need updating, and resets that flag. The caller must then count the members and
-  /// call on_contact. Counting them after every event would be too expensive.
+  /// Returns true, and clears the request, if the caller must recount the known members and pass the result to
+  /// on_contact. Counting after every event would be too expensive.
   [[nodiscard]] bool take_contact_request() { return std::exchange(is_contact_stale_, false); }
   void on_contact(const gossip::Contact& contact);
 
   /// Returns true if a join has succeeded, or there is nobody to join.
   [[nodiscard]] bool joined() const { return has_joined_; }
-  /// Returns true if a peer is known and gossip::JoinGate has concluded that this node has found its cluster.
+  /// Returns true if this node has found its cluster. A task must know a sidecar. A sidecar must know another member,
+  /// and gate() must be open.
   /// REQUIRES: `start` or `start_alone` has been called.
   [[nodiscard]] bool has_contact() const { return seeds_->contact(); }
   [[nodiscard]] const gossip::JoinGate& gate() const { return gate_; }

@@ -12,7 +12,7 @@
 namespace shoal::app {
 namespace {
 
-// To choose our own address, we look up the routes to only this many peers, because each lookup costs system calls.
+// When choosing our address anew, we look up routes to at most this many members, because each costs system calls.
 constexpr std::size_t kTowardsMax = 8;
 
 /// Returns the host's network interfaces, or an empty list on error.

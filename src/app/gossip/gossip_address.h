@@ -18,8 +18,8 @@ namespace shoal::app {
 
 class GossipAddress {
  public:
-  /// The choice of the initial address waits this long for DNS. The timeout is short because the wait delays the
-  /// worker's start.
+  /// The initial address depends on the routes to the peers (gossip.join or etcd), so the choice waits this long for
+  /// their names to resolve. The timeout is short because the wait delays the start of the user's server.
   static constexpr Duration kResolveTimeout = 1s;
   /// A host with several addresses waits longer for DNS, because without its peers' addresses it might permanently
   /// choose the wrong local address.
@@ -39,7 +39,8 @@ class GossipAddress {
   /// Fails if gossip.advertise names an interface or network in which this host has no usable address.
   [[nodiscard]] Result<void> check_interface() const;
 
-  // `start` and `on_contact` forward to serf::AddressTracker, and schedule the next check.
+  // `start` begins the periodic address checks. Call `on_contact` when the member list changes, provided that this node
+  // knows a sidecar, or is a sidecar and knows any other member.
   void start();
   void on_contact();
   /// Checks whether the advertised address is still suitable. Returns true if it has been replaced.

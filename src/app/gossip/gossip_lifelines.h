@@ -1,5 +1,5 @@
-// Detaches lifelines from gossip's connection pool. A lifeline is a TCP connection that a task keeps open to a sidecar,
-// so that the sidecar notices at once when the task dies (see announce/lifelines.h).
+// Detaches lifelines from gossip's connection pool. A lifeline is a TCP connection that a `shoal task` process keeps
+// open to a sidecar beside HAProxy, so that the sidecar notices at once when the task dies (see announce/lifelines.h).
 //
 // A lifeline starts as an ordinary serf query over TCP. After the query, both ends take the connection out of the pool
 // instead of closing it. It cannot stay in the pool, whose few slots are needed for gossip.
@@ -52,7 +52,8 @@ class InboundLifelines {
  public:
   InboundLifelines(std::size_t capacity, bool is_enabled) : arrived_(capacity), is_enabled_(is_enabled) {}
 
-  /// If `query` opens a lifeline, takes ownership of the socket of `stream` and returns true.
+  /// If `query` opens a lifeline, takes ownership of the socket of `stream` and returns true, unless this object is
+  /// disabled or full.
   [[nodiscard]] bool keep(const serf::QueryEvent& query, reactor::TcpStream& stream);
   /// Returns the socket on which `query` arrived, or an invalid descriptor if that socket was not kept.
   [[nodiscard]] reactor::OwnedFd take(const serf::QueryRef& query);

@@ -1,4 +1,7 @@
-// GossipStreams performs TCP I/O for the serf node. It maps the node's stream ids to connections in a pool.
+// GossipStreams performs TCP I/O for the serf gossip node. It maps the node's stream ids to connections in a pool.
+//
+// Some connections become lifelines. A `shoal task` process keeps a lifeline open to a sidecar, so that the sidecar
+// notices at once when that process dies. Lifelines are outbound in the task, and inbound in the sidecar.
 #pragma once
 
 #include <cstdint>
@@ -31,8 +34,8 @@ class GossipStreams final : private reactor::StreamHandler {
 
   /// Gives an accepted stream the id by which the node knows it.
   void adopt(const reactor::TcpStream& stream, swim::StreamId id) { slots_[stream.index()].id = id; }
-  /// Performs the connects, writes and closes queued in `outbox`. A lifeline is moved to inbound_lifelines() instead of
-  /// being closed. A lifeline is a connection that a task keeps open, so that the sidecar notices when the task dies.
+  /// Performs the connects, writes and closes queued in `outbox`. If a connection to be closed is an incoming lifeline,
+  /// a sidecar keeps it open and moves it to inbound_lifelines().
   void carry_out(const serf::Outbox& outbox);
 
   [[nodiscard]] reactor::StreamPool& pool() { return pool_; }

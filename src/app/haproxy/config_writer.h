@@ -46,7 +46,7 @@ class ConfigWriter {
   [[nodiscard]] std::string_view template_fault() const;
   void reply_to_parent(int signal) const;
   /// Receives the result, successful or not, of locating the configuration files that an HAProxy loads. The first write
-  /// waits up to one second for this call.
+  /// waits up to one second for this call, so that `haproxy -c` can check those files together with the new one.
   void on_config_read(const LocatedConfig& config);
   void close();
   void add_blockers(admin::Blockers& out) const {
@@ -58,8 +58,8 @@ class ConfigWriter {
   [[nodiscard]] std::uint64_t file_hash() const { return sync_ ? sync_->file_hash() : 0; }
   /// Returns false if the template is known to have no `# shoal: servers` line for this backend.
   [[nodiscard]] bool may_have_backend(std::string_view backend) const;
-  /// Returns why the weights from the latest traffic share rules have not yet reached HAProxy through the file. Returns
-  /// an empty string if there is nothing to wait for.
+  /// Returns why the server weights from the latest share rules (traffic splits set by `shoal share`) have not yet
+  /// reached HAProxy through the file. Returns an empty string if there is nothing to wait for.
   [[nodiscard]] std::string why_without_shares(std::string_view backend) const;
 
   /// Generates the file once, before HAProxy first starts. HAProxy's parent process calls this instead of `follow`. The
@@ -112,8 +112,8 @@ class ConfigWriter {
   std::uint64_t seen_changes_ = 0;
   std::uint64_t rendered_shares_ = 0;  // This is the value of ShareRules::changes() when the file was last rendered.
   std::uint64_t seen_shares_ = 0;      // This is the value of ShareRules::changes() at the last poll.
-  // If the runtime socket has applied a new share rule, why_without_shares() waits only until this time for the file to
-  // contain the rule's weights too.
+  // Weights set through the runtime socket must reach the file too, or a reload would undo them. why_without_shares()
+  // reports that write as pending only until this time.
   Instant shares_due_at_{};
   Instant poll_at_{};
   Instant compare_at_{};

@@ -27,8 +27,8 @@ struct HaproxyProgram {
 /// server names.
 inline constexpr Duration kToolTimeout = 30s;
 
-/// Returns the options for spawning a tool such as haproxy or the ACME client lego. The tool inherits the same
-/// environment as a worker would, overridden by `variables` (NAME=VALUE).
+/// Returns the options for spawning a tool such as haproxy or the ACME client lego. The tool inherits our environment,
+/// without the variables meant for shoal itself, and overridden by `variables` (NAME=VALUE).
 [[nodiscard]] reactor::SpawnOptions tool_command(std::vector<std::string> argv,
                                                  std::span<const std::string> variables = {});
 
@@ -39,7 +39,7 @@ void start_config_check(reactor::Subprocess& process, const haproxy::ConfigCheck
 /// REQUIRES: no reactor::Reaper is collecting this process's children.
 [[nodiscard]] reactor::ProcessResult run_config_check(const haproxy::ConfigCheck& check);
 
-/// Returns the contents of packaging/hold.lua, which the build embeds in the binary.
+/// Returns the embedded script packaging/hold.lua, which makes requests wait while their backend has no usable server.
 [[nodiscard]] std::string_view hold_script_text();
 
 }  // namespace shoal::app

@@ -9,11 +9,13 @@
 
 namespace shoal::app {
 
-/// Looks for shoal's script hold.lua in HAProxy's file system. REQUIRES: located.is_found().
+/// Looks in HAProxy's file system for hold.lua, shoal's script that makes requests wait while a backend has no server.
+/// REQUIRES: located.is_found().
 [[nodiscard]] doctor::HoldScript find_hold_script(const LocatedConfig& located, const haproxy::Configuration& config);
 
 /// Returns the problems found in the file contents that `config` holds. If no file could be read, returns a finding
-/// that reports this and includes `setup`, so that `shoal doctor` can run the check itself.
+/// that says so. That finding carries `setup` (the sidecar's relevant settings), so that `shoal doctor`, which may have
+/// access to the files, can run the check itself.
 [[nodiscard]] std::vector<admin::Finding> check_loaded_config(const LocatedConfig& config,
                                                               const admin::SidecarSetup& setup);
 /// `loaded` is the result of check_loaded_config, and is returned unchanged unless the files have been edited since

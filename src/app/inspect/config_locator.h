@@ -1,9 +1,9 @@
 // Finds and reads the configuration files that a running HAProxy has loaded.
 //
-// The file names come from haproxy.config_paths, or else from HAProxy's HAPROXY_CFGFILES variable and command line. The
-// files are read through /proc/PID, so that paths resolve as they did for HAProxy before its `chroot`. If access is
-// denied or the process is not visible, the same paths are tried in our own file system. Such files are accepted only
-// if their backends match the running HAProxy's.
+// The file names come from haproxy.config_paths, or else from HAProxy's HAPROXY_CFGFILES variable and command line.
+// Files that HAProxy names are read through /proc/PID, so that paths resolve as they did before HAProxy's `chroot`. If
+// access is denied or the process is not visible, the same paths are tried in our own file system. Files not read
+// through /proc are rejected if their backends contradict those that HAProxy reports.
 #pragma once
 
 #include <span>

@@ -15,10 +15,11 @@ namespace shoal::app {
 /// Returns true if the command line specifies a cluster, in which case any local shoal process is ignored.
 [[nodiscard]] bool names_cluster(const config::Loaded& loaded);
 
-/// Returns true if the settings contain gossip.join addresses or etcd endpoints.
+/// Returns true if the settings contain etcd endpoints, or gossip is enabled and has gossip.join addresses.
 [[nodiscard]] bool knows_cluster(const config::Config& config);
 
-/// Returns true if the settings specify a role, or if the settings file contains more than how to reach the cluster.
+/// Returns true if the settings appear to belong to a shoal process on this machine: they specify a role, or their file
+/// has settings outside [gossip] and [etcd].
 [[nodiscard]] bool describes_local_shoal(const config::Loaded& loaded);
 
 class Observer {

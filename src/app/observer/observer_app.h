@@ -11,9 +11,9 @@ namespace shoal::app {
 
 inline constexpr std::string_view kObserverReady = "ready";
 
-/// Sends the parent process one message over `link`: either kObserverReady or lines of error text. Returns after the
-/// parent has closed the link. If `asks_members` is true, the observer reports ready only once a member has responded
-/// over UDP.
+/// Sends the parent process one message over `link`: either kObserverReady or lines of error text. Then serves the
+/// control socket until the parent closes the link. If `asks_members` is true and gossip is on, the observer reports
+/// ready only once a member has responded over UDP, which the command's queries will need.
 void run_observer(const config::Config& config, bool asks_members, reactor::OwnedFd link);
 
 }  // namespace shoal::app

@@ -41,8 +41,8 @@ class CertificateStore {
   /// been scanned, or after a few seconds if a directory hangs.
   CertificateStore(reactor::Loop& loop, const config::Config& config, Log* log, std::function<void()> on_settled);
 
-  /// If `checks_copies` is true, copies from an earlier run are validated again, because HAProxy's version may have
-  /// changed.
+  /// Starts scanning. If `checks_copies` is true, copies from an earlier run are validated again, because HAProxy's
+  /// version may have changed.
   void start(bool checks_copies);
   /// Rescans at once, without waiting for files to stop changing. Call this when they are known to be completely
   /// written.

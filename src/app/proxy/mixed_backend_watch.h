@@ -1,5 +1,6 @@
-// MixedBackendWatch reports mixed backends to the log and to `shoal doctor`. A backend is mixed if its tasks have no
-// route in common, which suggests that different services share it by mistake. See route/mixed_backends.h.
+// MixedBackendWatch reports mixed backends to the log and to `shoal doctor`. Each `shoal task` process declares the
+// routes (host and path) that its server handles. A backend is mixed if its tasks have no route in common, which
+// suggests that different services share it by mistake. See route/mixed_backends.h.
 #pragma once
 
 #include <set>
@@ -19,8 +20,8 @@ class MixedBackendWatch {
   /// All arguments outlive this object.
   MixedBackendWatch(reactor::Loop& loop, Log& log, const sidecar::Registry& registry, const route::Router& router);
 
-  /// Call this when a task may have been added, removed or changed. After a short delay, a warning is logged for each
-  /// newly mixed backend.
+  /// Call this when a task may have been added, removed or changed. After a short delay, newly mixed backends are
+  /// logged.
   void on_tasks_changed();
   void find_trouble(std::vector<admin::Finding>& out) const;
 

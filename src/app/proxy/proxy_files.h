@@ -1,5 +1,5 @@
 // Reads and writes the files in proxy.dir. Both processes of `shoal proxy` use these functions: the parent before it
-// starts HAProxy, and the sidecar afterwards.
+// starts HAProxy, and afterwards its child, the sidecar, which manages the running HAProxy.
 #pragma once
 
 #include <sys/types.h>
@@ -20,7 +20,7 @@ inline constexpr mode_t kPrivateDirectory = 0700;
 inline constexpr mode_t kPublicFile = 0644;
 inline constexpr std::size_t kStateFileSizeMax = std::size_t{64} << 20;
 
-/// Replaces the file with reactor::replace_file, unless its content already equals `text`.
+/// Replaces the file atomically, unless its content already equals `text`.
 [[nodiscard]] Result<void> update_file(const std::string& path, std::string_view text, mode_t mode);
 
 /// Returns the path of the socket on which HAProxy forwards ACME challenges to the sidecar. May create the socket's
@@ -36,8 +36,8 @@ inline constexpr std::size_t kStateFileSizeMax = std::size_t{64} << 20;
 /// damaged lines that were skipped.
 [[nodiscard]] Result<std::size_t> load_routes(const config::Config& config, route::Router& router);
 void warn_of_damaged_routes(Log& log, const config::Config& config, std::size_t count);
-/// Returns the last value of proxy.lines that HAProxy accepted, or nullopt if HAProxy has never run with this
-/// proxy.dir.
+/// Returns the last value of proxy.lines (the user's custom HAProxy lines) that HAProxy accepted, or nullopt if no
+/// saved value can be read.
 [[nodiscard]] std::optional<proxy::Lines> last_good_lines(const proxy::Files& files);
 
 }  // namespace shoal::app

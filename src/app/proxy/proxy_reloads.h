@@ -1,10 +1,10 @@
 // ProxyReloads regenerates the proxy's haproxy.cfg template and reloads HAProxy when a backend is added or the user's
 // custom configuration (proxy.lines) changes. An update has these steps:
 //
-//   1. Validate proxy.lines.
+//   1. Validate proxy.lines, if they may have changed.
 //   2. Write the template.
 //   3. Have ConfigWriter generate and validate haproxy.cfg.
-//   4. Set a variable in the running HAProxy process that marks it as replaced.
+//   4. Mark the running HAProxy process as replaced, so that it will forward its last requests to the new process.
 //   5. Reload HAProxy.
 //
 // Changes that arrive during an update are batched into the next update, so a burst of new services causes few reloads.
@@ -31,7 +31,8 @@ class ProxyReloads {
                ConfigWriter& writer);
 
   void set_routes(const route::Routes& routes);
-  /// Handles SIGHUP: validates proxy.lines, reloads HAProxy if they are valid, and replies to the parent process.
+  /// Handles SIGHUP: validates proxy.lines, and reloads HAProxy if they are valid. Then signals the parent process,
+  /// which supervises HAProxy, that it need not reload HAProxy itself.
   void on_hangup();
   /// Forces a reload, for a change to HAProxy's files that cannot be applied through the runtime socket.
   void request_reload() { is_forced_ = true; }
@@ -93,7 +94,8 @@ class ProxyReloads {
   Instant write_at_ = Instant::min();
   Instant compare_at_{};
   const Instant started_at_ = loop_.now();
-  // This is the last time at which we were still waiting for a task from the state file to reconnect.
+  // After shoal restarts, its reload of the HAProxy that kept running waits for the previously known tasks to
+  // reconnect. This is the last time at which a task was still missing.
   Instant tasks_missed_at_ = started_at_;
   bool has_checked_origin_ = false;
 };
