@@ -1,4 +1,4 @@
-// Defines phrases for two warnings: that a sidecar knows no task, and that a task knows no sidecar. Neither process can
+// Defines phrases for two warnings: that a `shoal sidecar` knows no `shoal task`, and the reverse. Neither process can
 // tell whether its missing peer is running, so the suggested fix has the form "start PEER; if one is running, ADVICE".
 // `shoal doctor` sees the whole host, and prints only ADVICE if the peer is already running.
 #pragma once

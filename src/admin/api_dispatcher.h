@@ -25,7 +25,8 @@ namespace shoal::admin {
 /// A request is valid until its handler returns.
 struct ApiRequest {
   std::string_view body;
-  std::uint64_t from = 0;  // This is the value of the query parameter ?from=NUMBER.
+  // For /v1/events, `from` is the number of the first log event to return (?from=NUMBER), or 0 if absent.
+  std::uint64_t from = 0;
 
   /// Parses the body. REQUIRES: the endpoint's `check_body` validates the body as this same type.
   template <typename Request>

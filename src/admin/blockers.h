@@ -1,7 +1,7 @@
-// Defines blockers, the faults that keep a sidecar from adding servers to HAProxy or a task from registering. The list
-// of blockers is rebuilt from the current state whenever it is needed, so a blocker disappears with its cause. The log,
-// `shoal status`, `shoal health --ready`, `shoal doctor` and the metric shoal_blocked all use this list. The liveness
-// check does not.
+// Defines blockers, the faults that keep a sidecar from adding servers to its HAProxy, or a `shoal task` process from
+// registering in etcd. The list of blockers is rebuilt from the current state whenever it is needed, so a blocker
+// disappears with its cause. The log, `shoal status`, `shoal health --ready`, `shoal doctor` and the metric
+// shoal_blocked all use this list. The liveness check does not.
 #pragma once
 
 #include <array>
@@ -65,7 +65,7 @@ void measure_blockers(Exposition& out, std::span<const std::string_view> causes,
 /// Returns the suggested fix for an error message from the etcd client.
 [[nodiscard]] std::string_view etcd_fix(std::string_view reason);
 
-/// BlockerLog logs each distinct reason of a blocker once, and logs another line when the blocker ends.
+/// BlockerLog logs a blocker's first eight distinct reasons, once each, and another line when the blocker ends.
 class BlockerLog {
  public:
   /// A reason is logged only after it has lasted this long, which keeps transient faults out of the log.

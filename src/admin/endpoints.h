@@ -44,8 +44,9 @@ enum class Needs : std::uint8_t {
 struct ApiEndpoint {
   Method method;
   std::string_view path;
-  bool is_public = false;   // Anyone who can reach http.bind may call a public endpoint, so it must be read-only.
-  bool takes_from = false;  // If true, the path may be followed by ?from=NUMBER.
+  bool is_public = false;  // Anyone who can reach http.bind may call a public endpoint, so it must be read-only.
+  // If true, the path may be followed by ?from=NUMBER, the number of the first log event to return.
+  bool takes_from = false;
   Needs needs = Needs::kNothing;
   /// Returns an error message, or an empty string if the body is valid. The pointer is null if the endpoint takes no
   /// body.

@@ -18,7 +18,7 @@ inline constexpr Severity kInfo = Severity::kInfo;
 /// BackendSetup describes a backend that has tasks or is named in the sidecar's settings.
 struct BackendSetup {
   std::string name;
-  std::string server_options;  // These options come from shoal's settings.
+  std::string server_options;  // These options for HAProxy's `server` lines come from shoal's settings.
   bool uses_slots = false;
   std::uint32_t tasks = 0;
   std::uint16_t weight_min = 0;
@@ -56,8 +56,8 @@ struct Finding {
   /// permissions, can run the checks instead.
   std::optional<SidecarSetup> setup{};
   bool intended = false;  // True if an operator requested this state, for example with a drain or a stop.
-  /// If this is true, the part of `seen` after the first colon may quote whole lines of the configuration. The flag is
-  /// not serialized.
+  /// If this is true, the part of `seen` after the first colon may quote configuration lines, which can contain
+  /// passwords. The flag is not serialized.
   bool quotes_lines = false;
 };
 

@@ -1,4 +1,4 @@
-// Selects the lines of a failed worker's output that are shown to the operator.
+// Selects the lines of output that are shown to the operator when a worker (the user's server process) fails.
 #pragma once
 
 #include <cstddef>

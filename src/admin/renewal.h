@@ -1,5 +1,6 @@
-// Defines the request and response of POST /v1/renew, which makes a task replace its worker with a new process. A
-// renewal can outlast the request timeout, so the client starts it with a random id and then polls with that id.
+// Defines the request and response of POST /v1/renew, which makes `shoal task` replace its worker (the user's server)
+// with a new process. A renewal can outlast the request timeout, so the client starts it with a random id and then
+// polls with that id.
 #pragma once
 
 #include <cstdint>
@@ -34,7 +35,9 @@ enum class RenewState : std::uint8_t {
   kRunning,
   kRenewed,
   kFailed,
-  kReloaded,  // The task reread its settings but kept its worker, because it uses --attach or is set to forward SIGHUP.
+  // The task reread its settings but kept its worker, because it did not start the worker (--attach) or is set to send
+  // it SIGHUP instead.
+  kReloaded,
   kForgotten,  // The task does not know the id, usually because it has restarted.
   kUnknown,
 };

@@ -26,7 +26,8 @@ struct Traffic {
   // requests, or if another member relayed the sidecar's data.
   std::vector<std::uint32_t> past_requests;
   std::vector<std::uint32_t> past_failures;  // Failures are errors plus retries.
-  // These two counts are included in `requests`. They are absent if the row was fetched from the sidecar by gossip.
+  // These two counts are included in `requests`. An abort is a request that the client abandoned. Both are absent if
+  // the row was fetched from the sidecar by gossip.
   std::optional<std::uint32_t> aborts{};
   std::optional<std::uint32_t> status_4xx{};
 };
@@ -45,7 +46,8 @@ struct Server {
   OpenEnum<ServerState> state;
   std::uint32_t proxies = 0;  // This counts the HAProxies that are reachable.
   std::uint32_t proxies_in_rotation = 0;
-  // `requests_now` counts the requests in flight in all HAProxies. It is absent if there are more than 5,000 servers.
+  // `requests_now` counts this server's requests in flight in all HAProxies. It is absent if unknown, as when the
+  // sidecar has more than 5,000 servers.
   std::optional<std::uint64_t> requests_now;
   std::optional<std::uint64_t> requests;  // This counts all requests since the server was added to the HAProxies.
   std::optional<Traffic> traffic;
@@ -67,7 +69,7 @@ struct Server {
   std::uint32_t proxies_excused = 0;
 };
 
-/// SidecarServers is one sidecar's part of the response to GET /v1/survey.
+/// SidecarServers is one sidecar's part of the response to GET /v1/survey, which collects all sidecars' server lists.
 struct SidecarServers {
   std::string name;
   // This is set if there is no list, because the sidecar's version is too old or it did not respond.

@@ -45,7 +45,8 @@ struct ShareSide {
   std::uint32_t cold_ejections = 0;
   std::uint32_t ejected = 0;  // This counts the tasks that are currently ejected.
   std::uint32_t failing = 0;  // This counts the tasks that are unhealthy, restarting, marked down or ejected.
-  std::uint32_t held = 0;     // This counts the failing tasks that are kept in rotation. `healthy` includes them.
+  // This counts the failing tasks that are kept in rotation because too few would remain. `healthy` includes them.
+  std::uint32_t held = 0;
 };
 
 /// RolloutProgress is the current step of a running `shoal rollout` or `shoal deploy --steps`.
@@ -106,7 +107,8 @@ struct ShareRequest {
   std::string backend;  // An empty name selects all backends that have a rule.
   // `rule` replaces the backend's whole rule, and an empty string clears it. If `rule` is absent, nothing is changed.
   std::optional<std::string> rule;
-  std::uint64_t after = 0;  // This is the highest rule version that the caller has seen.
+  // `after` is the highest rule revision that the caller has seen. The new rule gets a higher number.
+  std::uint64_t after = 0;
   // This field is set if the caller is a rollout. An older shoal rejects it with status 400.
   std::optional<RolloutProgress> rollout{};
 };
@@ -122,8 +124,8 @@ struct ShareAnswer {
   std::vector<std::string> notes;       // A note may explain, for example, why sidecars could be missing.
   // Gossip recently declared these sidecars failed. Their HAProxies may still be serving.
   std::vector<std::string> lost;
-  /// `memory` records which versions of the service existed when the rule was set (share/rule_memory.h). Older members
-  /// omit it.
+  /// `memory` records which versions of the service existed when the rule was set, to tell leftover versions from later
+  /// releases (share/rule_memory.h). Older members omit it.
   std::optional<std::string> memory{};
 };
 

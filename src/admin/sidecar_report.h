@@ -20,7 +20,7 @@ inline constexpr std::string_view kAskRoutes = "routes";
 inline constexpr std::string_view kAskRoute = "route:";     // Asks for the route, and whether it may be removed.
 inline constexpr std::string_view kAskRemoval = "remove:";  // Asks to remove the route and return its RouteRow.
 inline constexpr std::string_view kAskLookup = "lookup:";   // Asks where a request for the host and path would go.
-// This is the size limit of the wire format. It is enough for the longest route.
+// A question may have at most this many bytes on the wire, which is enough for the longest route.
 inline constexpr std::size_t kQuestionSizeMax = 300;
 
 inline constexpr const char* kSidecarHasFailed =
@@ -73,7 +73,8 @@ void merge_routes(ClusterReport& report);
 /// it. REQUIRES: `report` holds responses to kAskRoute, and at least one of them has `keeps_routes` set.
 [[nodiscard]] std::string removal_refusal(const ClusterReport& report);
 
-/// Removes details that must not leave the sidecar's host: its settings, and configuration lines quoted in errors.
+/// Removes details that must not leave the sidecar's host: Finding::setup, and configuration lines quoted in errors,
+/// which may contain passwords.
 void redact_for_cluster(std::vector<Finding>& findings);
 
 [[nodiscard]] std::string to_json(const SidecarReport& report);

@@ -27,7 +27,8 @@ enum class ServerState : std::uint8_t {
   kUnknown,
 };
 
-/// ServerSource is how a sidecar learned of a server. kLastPool means that the server came from the state file.
+/// ServerSource is how a sidecar learned of a server. kLastPool means that the sidecar restored the server from the
+/// state file of its previous run.
 enum class ServerSource : std::uint8_t { kGossip, kEtcd, kGossipAndEtcd, kLastPool, kUnknown };
 
 /// Severity ranks the findings of `shoal doctor`.
@@ -41,7 +42,8 @@ enum class Severity : std::uint8_t {
 /// MemberState is a member's status as defined by serf, the gossip protocol.
 enum class MemberState : std::uint8_t { kAlive, kLeaving, kLeft, kFailed, kUnknown };
 
-/// TaskState is the state of the supervisor that runs a task's worker. The gossip tag `state` uses some of these names.
+/// TaskState is the state of a `shoal task` process, which runs the user's server. The gossip tag `state` uses some of
+/// these names.
 enum class TaskState : std::uint8_t {
   kIdle,
   kSpawning,

@@ -11,11 +11,12 @@ namespace {
 /// end of a quick move is thus noticed early, and a slow move causes little traffic.
 constexpr Duration kMovePollMin = 50ms;
 constexpr Duration kMovePollMax = 500ms;
-/// After this time, any response counts as completing the move, so that a stuck sidecar is not polled forever. A much
-/// shorter time would end a move while long requests still use the old port.
+/// After this time, a sidecar's move counts as done whatever stage it reports, so that a stuck sidecar is not polled
+/// forever. A much shorter time would end a move while long requests still use the old port.
 constexpr Duration kMoveFollowedFor = 10min;
 /// A move waits this long for a sidecar that has disappeared, because the sidecar may be restarting while its HAProxy
-/// still uses the old port. Our systemd units restart a sidecar after 1 s, and it then needs time to rejoin.
+/// still uses the old port. Our systemd units restart a sidecar after 1 s, and it then needs time to rejoin. The limit
+/// does not apply if no sidecar remains.
 constexpr Duration kSidecarRestartsWithin = 10s;
 
 }  // namespace

@@ -1,5 +1,6 @@
-// AnnouncerSet announces a task to the sidecars, using one Announcer for each of the task's backends. It combines their
-// results, so that the task counts as drained, or as in rotation, only when this is true in every backend.
+// AnnouncerSet runs in `shoal task`, and announces the task to the sidecar beside each HAProxy, using one Announcer for
+// each of the task's backends. It combines their results, so that the task counts as drained, or as in rotation, only
+// when this is true in every backend.
 #pragma once
 
 #include <cstddef>
@@ -31,7 +32,7 @@ class AnnouncerSet {
     std::unique_ptr<Announcer> announcer;
   };
   /// An Effect is an action or event for the caller to handle. `what` is never AllDrained, which take_drained() reports
-  /// instead. The tokens that identify queries are unique across all backends.
+  /// instead. A query's token, which the caller passes back to on_response(), is unique across all backends.
   struct Effect {
     std::string_view backend;
     AnnouncerEffect what;
@@ -66,8 +67,8 @@ class AnnouncerSet {
   [[nodiscard]] Effects repeat(Instant now);
   [[nodiscard]] Effects confirm(Instant now, Instant since);
 
-  /// Returns whether all sidecars confirmed the drain. The result is returned once per depart(), when every backend has
-  /// drained. All other calls return nullopt.
+  /// Returns whether all sidecars confirmed the drain that depart() began. The result is returned once, when every
+  /// backend has finished draining. All other calls return nullopt.
   [[nodiscard]] std::optional<bool> take_drained();
   [[nodiscard]] Announcer::Drain drain() const;
   [[nodiscard]] Announcer::InFlight in_flight() const;
@@ -78,13 +79,14 @@ class AnnouncerSet {
   // Each of the next four methods combines the results of all backends:
   // - can_move() is true if every backend lets the task change its port without an outage.
   // - move_progress() describes the backend that is slowest to switch to the new port.
-  // - others() tells whether other servers can take over from this task. kNone in any backend wins, then kUnknown.
+  // - others() tells whether other servers can take over from this task, and returns the worst backend's answer.
   // - holds_requests() is true if, in every backend, HAProxy makes requests wait while the backend has no server.
   [[nodiscard]] bool can_move() const;
   [[nodiscard]] MoveProgress move_progress() const;
   [[nodiscard]] Others others() const;
   [[nodiscard]] bool holds_requests() const;
-  /// Returns how many HAProxies have the task in rotation, in the backend where this number is lowest.
+  /// Returns how many HAProxies have the task in rotation, in the backend where this number is lowest. Responses older
+  /// than `since` are ignored.
   [[nodiscard]] std::uint32_t proxies_in_rotation(Instant since) const;
   [[nodiscard]] std::size_t sidecars_here() const { return backends_.front().announcer->sidecars_here(); }
   [[nodiscard]] Instant next_deadline() const;

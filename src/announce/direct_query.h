@@ -1,5 +1,6 @@
-// DirectQueries sends queries to single nodes on behalf of an operator's command. Each query is sent twice by UDP, then
-// once by TCP in case UDP is blocked. It ends with the first response to any attempt, or with a timeout.
+// DirectQueries sends queries to single nodes on behalf of an operator's command. A query gets up to three attempts:
+// two by UDP, then one by TCP in case UDP is blocked. It ends with the first response to any attempt, or with a
+// timeout.
 #pragma once
 
 #include <array>
@@ -22,7 +23,7 @@ class DirectQueries {
   struct Request {
     std::string_view node;
     Endpoint to;
-    std::string_view query;  // The name is not copied, so pass one of the constants in messages.h.
+    std::string_view query;  // The query's name is not copied, so pass one of the constants in messages.h.
     Bytes payload;
     std::array<Duration, 3> waits{};  // waits[i] is the timeout of attempt i. The first two get jitter.
     Instant deadline = kNever;        // The query times out at this time even if attempts remain.

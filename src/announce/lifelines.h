@@ -1,5 +1,6 @@
-// Lifelines decides when a task opens its lifelines. A lifeline is an idle TCP connection from the task to a sidecar.
-// If the task is killed, the kernel closes the connection, so the sidecar notices long before gossip would.
+// Lifelines decides when a `shoal task` process opens its lifelines. A lifeline is an idle TCP connection to the
+// sidecar beside a HAProxy. If the task is killed, the kernel closes the connection, so the sidecar notices long before
+// gossip would.
 //
 // A connection that fails to open, or that the sidecar closes, is retried with exponential backoff.
 #pragma once
@@ -16,7 +17,7 @@
 
 namespace shoal::announce {
 
-/// This class does no I/O. The caller must pass an empty `out`, and `now` must never decrease.
+/// This class does no I/O. The caller must pass an empty `out` to on_deadline(), and `now` must never decrease.
 class Lifelines {
  public:
   static constexpr std::size_t kMost = 64;  // This matches the maximum number of sidecars that Announcer tracks.

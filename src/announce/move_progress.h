@@ -8,7 +8,7 @@
 namespace shoal::announce {
 
 struct MoveProgress {
-  MoveStage stage = MoveStage::kDone;  // This is never kUnsupported.
+  MoveStage stage = MoveStage::kDone;  // This is never kUnsupported, the value for a sidecar that reports no stage.
   // `reason` explains what delays the switch, if known. It is valid until the object that reported it is next modified.
   std::string_view reason{};
 

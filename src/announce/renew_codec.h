@@ -1,6 +1,6 @@
 // Encodes and decodes the request of `shoal renew`, which makes a task replace its worker. The request reuses `steer`,
-// the gossip query for operator commands, with the field `wish` set to WISH_RENEW. Older tasks reject that value. The
-// response is a ReportPart.
+// the gossip query for operator commands, with the command field `wish` set to WISH_RENEW. Older tasks reject that
+// value. The response is a ReportPart, one piece of the task's JSON report on the renewal.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 namespace shoal::announce {
 
 struct RenewQuery {
-  std::uint32_t action = 0;  // See RenewRequest in shoal.proto.
+  std::uint32_t action = 0;  // This is an admin::RenewAction, such as begin or poll.
   std::uint64_t id = 0;
   std::uint32_t offset = 0;  // The response carries the task's report starting at this byte offset.
   friend bool operator==(const RenewQuery&, const RenewQuery&) = default;

@@ -1,6 +1,7 @@
-// Defines the messages with which a command fetches a sidecar's report in parts, because a report is too long for one
-// message (ReportRequest in proto/shoal.proto). The request reuses the gossip query `shares`. A sidecar too old for
-// reports still responds to that query, so the client can distinguish it from an unreachable sidecar.
+// Defines the messages with which a command fetches a sidecar's report, such as its routes or the findings for `shoal
+// doctor` (ReportRequest in proto/shoal.proto). A report comes in parts, because it may not fit into one message. The
+// request reuses the gossip query `shares`. A sidecar too old for reports still responds to that query, so the client
+// can distinguish it from an unreachable sidecar.
 #pragma once
 
 #include <cstddef>
@@ -39,8 +40,8 @@ struct ReportPart {
 [[nodiscard]] std::optional<ReportRequest> decode_report_request(Bytes payload);
 [[nodiscard]] std::optional<ReportPart> decode_report_part(Bytes payload);
 
-// These text forms are used with etcd. A request is the key suffix "report:NUMBER:OFFSET:QUESTION", and a part is the
-// value "SIZE:TEXT".
+// These text forms are used when the messages travel through etcd instead of gossip. A request is the key suffix
+// "report:ID:OFFSET:QUESTION", and a part is the value "SIZE:TEXT".
 [[nodiscard]] std::string to_text(const ReportRequest& request);
 [[nodiscard]] std::string to_text(const ReportPart& part);
 [[nodiscard]] std::optional<ReportRequest> parse_report_request(std::string_view text);

@@ -1,4 +1,5 @@
-// Encodes and decodes the gossip query `routes`, and the routes in a task's announcement (proto/shoal.proto).
+// Encodes and decodes the gossip query `routes`, with which proxies copy each other's routes page by page, and the
+// routes in a task's announcement to the sidecars (proto/shoal.proto).
 #pragma once
 
 #include <optional>

@@ -1,6 +1,7 @@
 // Encodes and decodes the gossip queries `rules` and `shares`, and the rules in a task's announcement
-// (proto/shoal.proto). A rule gives shares of a backend's requests to tasks with certain tags. Decoding drops a rule
-// whose backend name has unprintable characters, and leaves all other validation to RuleBook.
+// (proto/shoal.proto). A rule gives shares of a backend's requests to tasks with certain tags. Members exchange rules
+// in batches (RulePage). Decoding drops a rule whose backend name has unprintable characters, but does not parse the
+// rule's text.
 #pragma once
 
 #include <cstddef>
@@ -41,7 +42,7 @@ struct SharesPart {
 /// bytes, and a RulePage is within the size limits that its type declares.
 [[nodiscard]] Bytes encode(const share::RulePage& message, MutableBytes memory);
 [[nodiscard]] Bytes encode(const SharesRequest& message, MutableBytes memory);
-/// Returns the encoded `announcement` with `page` appended.
+/// Returns the encoded `announcement` with `page` appended. The page's rules are left out if they do not fit.
 [[nodiscard]] Bytes with_rules(Bytes announcement, const share::RulePage& page, MutableBytes memory);
 /// REQUIRES: `memory` has at least kServersBytesMax bytes.
 [[nodiscard]] Bytes encode(const SharesPart& message, MutableBytes memory);

@@ -1,13 +1,13 @@
-// SidecarHistory tells a draining task when the sidecars' counts of requests in flight may be incomplete. There are two
-// such cases.
+// SidecarHistory tells a draining task when its count of requests in flight may be incomplete. The count comes from the
+// sidecar beside each HAProxy, and there are two such cases.
 //
-// A sidecar is "lost" if it has disappeared after receiving the task's announcement. Its HAProxy may keep sending
+// A sidecar is "lost" if it has disappeared after the task sent it an announcement. Its HAProxy may keep sending
 // requests indefinitely, so the sidecar is remembered until it is replaced, even after gossip forgets it. The
 // replacement must have the same gossip address, or monitor the same HAProxy process on the same host.
 //
-// A sidecar is "unsure" if it has recently restarted or reconnected, and monitors different HAProxy processes than
-// before. The earlier processes may still be finishing requests to the task, but nobody counts those requests. Each
-// response from a sidecar identifies the monitored processes in a ProcessWatch.
+// A sidecar is "unsure" if it has recently restarted or reconnected to HAProxy, and monitors different HAProxy
+// processes than before. The earlier processes may still be finishing requests to the task, but nobody counts those
+// requests. Newer sidecars identify the monitored processes in their responses, in a ProcessWatch.
 #pragma once
 
 #include <cstddef>

@@ -37,8 +37,9 @@ class CommandContext {
   /// Loads the settings from the settings file, the environment and the flags. Each call rereads the file.
   [[nodiscard]] config::Loaded load_settings();
 
-  /// Loads the settings, prints `notes`, calls `ask`, prints its outcome, and returns the exit code. If needed, it
-  /// first starts an Observer, which queries the cluster without joining it.
+  /// Loads the settings, prints `notes`, calls `ask`, prints its outcome, and returns the exit code. If the command
+  /// addresses a cluster rather than a local shoal, it first starts an Observer, which queries the cluster without
+  /// joining it.
   [[nodiscard]] int with_client(const std::function<cli::Outcome(const ControlClient&)>& ask,
                                 std::span<const std::string> notes = {});
 

@@ -3,7 +3,7 @@
 
 namespace shoal::app {
 
-/// Returns the output of the script packaging/release/commit at build time.
+/// Returns the commit as packaging/release/commit determined it at build time, or "unknown".
 [[nodiscard]] const char* source_commit();
 
 }  // namespace shoal::app

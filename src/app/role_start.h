@@ -6,8 +6,8 @@
 
 namespace shoal::app {
 
-/// Runs until shutdown, and returns the exit code. If `replaces` is true, the new proxy takes over from a running
-/// proxy.
+/// Runs until shutdown, and returns the exit code. If `replaces` is true (`shoal proxy --replace`), this process takes
+/// over HAProxy from a running `shoal proxy`.
 [[nodiscard]] int run_role(CommandContext& context, bool replaces);
 
 /// Prints the haproxy.cfg that `shoal proxy` would run with, and returns the exit code.

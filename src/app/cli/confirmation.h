@@ -14,9 +14,9 @@ namespace shoal::app {
 /// Returns true if the command takes tasks out of rotation, was not given --yes, and runs at a terminal.
 [[nodiscard]] bool may_need_consent(const cli::SteerOptions& command);
 
-/// Prompts the user if the command would leave a backend without servers, or if its tag matches tasks in several
-/// backends. Returns nullopt if the command may proceed, or a failed outcome if the user does not confirm. `tasks` must
-/// be sorted.
+/// If may_need_consent() is true, prompts the user when the command would leave a backend without servers, or when its
+/// --tag matches tasks in several backends. Returns nullopt if the command may proceed, or a failed outcome if the user
+/// does not confirm. `tasks` names the selected tasks, and must be sorted.
 [[nodiscard]] std::optional<cli::Outcome> ask_for_consent(const cli::SteerOptions& command,
                                                           const std::vector<admin::Server>& servers,
                                                           const std::vector<std::string>& tasks);

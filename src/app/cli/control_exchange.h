@@ -47,8 +47,8 @@ struct ControlChoice {
 /// Returns the pid of the process that listens on `socket`, or 0 if it is unreachable or in another pid namespace.
 [[nodiscard]] pid_t process_at(const std::string& socket);
 
-/// Sends one request. Error::code is ETIME if the connection succeeded but no response arrived. Any other code is the
-/// reason why the request could not be sent.
+/// Sends one request. `from` is the first log event to return, for /v1/events. Error::code is ETIME if the connection
+/// succeeded but no complete response arrived. Any other code is the reason why the request could not be sent.
 [[nodiscard]] Result<cli::ControlReply> ask_control(const std::string& socket, admin::ApiPath path,
                                                     std::string_view body, std::uint64_t from, Duration wait);
 /// Sends a GET to all `sockets` concurrently, taking at most `wait` in total. The results are in the order of
@@ -69,7 +69,8 @@ struct ControlChoice {
 [[nodiscard]] std::vector<Result<std::string>> ask_each_for(const std::vector<std::string>& sockets,
                                                             admin::ApiPath path, Duration wait = 5s);
 
-/// Returns the entries of `sockets` whose names match the role and port in the settings. It does not connect to them.
+/// Returns the entries of `sockets` that match the role and port in the settings, judging by the role and port in each
+/// socket's name. It does not connect to them.
 [[nodiscard]] std::vector<ControlPlace> fitting_places(const std::vector<std::string>& sockets,
                                                        const config::Loaded& loaded);
 

@@ -8,7 +8,7 @@
 
 namespace shoal::app {
 
-/// Prints the progress to stdout, and the output of the user's command to stderr.
+/// Prints the progress to stdout. The output of the user's command, which starts the new version, goes to stderr.
 [[nodiscard]] cli::Outcome run_deploy(const cli::DeployOptions& options, bool json, const config::Loaded& loaded);
 
 }  // namespace shoal::app

@@ -1,5 +1,5 @@
-// Finds the tasks on this host through their control sockets. Without gossip, the socket is the only way to reach a
-// task. It also provides the task's pid, which is needed to detect that the process has exited.
+// Finds the `shoal task` processes on this host through their control sockets. Without gossip, the socket is the only
+// way to reach a task. It also provides the task's pid, which is needed to detect that the process has exited.
 #pragma once
 
 #include <sys/types.h>

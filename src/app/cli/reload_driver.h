@@ -1,6 +1,6 @@
-// Runs `shoal renew --reload PID`, the reload command for service managers such as systemd. The task is found by its
-// pid rather than from the settings, because the settings file may have changed since the task started, or the task may
-// have been configured with flags.
+// Runs `shoal renew --reload PID`, the reload command for service managers such as systemd. The `shoal task` process is
+// found by its pid rather than from the settings, because the settings file may have changed since the task started, or
+// the task may have been configured with flags.
 #pragma once
 
 #include <sys/types.h>
@@ -9,7 +9,8 @@
 
 namespace shoal::app {
 
-/// Falls back to sending SIGHUP if the task has no control socket or its version is too old for `shoal renew`.
+/// Falls back to sending SIGHUP if the task has no control socket or is too old for `shoal renew`, but refuses if the
+/// task would probably kill its worker by forwarding the signal.
 [[nodiscard]] cli::Outcome run_reload(const RenewRun& run, pid_t pid);
 
 }  // namespace shoal::app

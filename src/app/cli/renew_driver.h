@@ -1,5 +1,5 @@
-// Runs `shoal renew`, which makes tasks replace their workers with new processes. It first checks that every task can
-// do so, and then renews the tasks one at a time.
+// Runs `shoal renew`, which makes tasks replace their workers (the user's servers) with new processes. Except with
+// --reload, it first checks that every reachable task can do so. It then renews the tasks one at a time.
 #pragma once
 
 #include <vector>

@@ -16,8 +16,8 @@ namespace shoal::app {
 [[nodiscard]] Result<admin::RenewReport> ask_about_renewal(const cli::TaskRenewal& task, admin::RenewAction action,
                                                            std::uint64_t id = 0);
 
-/// Fills `tasks` and prints any warnings about the selection. Returns nullopt on success, or a failed outcome if no
-/// task may be renewed.
+/// Fills `tasks` and prints any warnings about the selection. Returns nullopt on success, or a failed outcome if the
+/// command must not proceed.
 [[nodiscard]] std::optional<cli::Outcome> find_tasks_to_renew(const cli::SteerOptions& choice,
                                                               const ControlClient& client,
                                                               std::vector<cli::TaskRenewal>& tasks);

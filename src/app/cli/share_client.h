@@ -24,7 +24,8 @@ class ShareClient {
   [[nodiscard]] Result<admin::ShareAnswer> look(Progress rollout = {}) const;
   /// Calls look(), and retries a few times if sidecars exist but none responds.
   [[nodiscard]] Result<admin::ShareAnswer> look_until_answered() const;
-  /// Sets the rule, or clears it if `rule` is empty. `after` is the highest rule version that the caller has seen.
+  /// Sets the rule, or clears it if `rule` is empty. The change gets a revision number above `after`, the highest that
+  /// the caller has seen.
   [[nodiscard]] Result<admin::ShareAnswer> set(const std::string& rule, std::uint64_t after,
                                                Progress rollout = {}) const;
 

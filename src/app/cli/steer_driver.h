@@ -15,8 +15,8 @@ namespace shoal::app {
 [[nodiscard]] cli::Outcome run_steer(const cli::SteerOptions& command, cli::Format format,
                                      const config::Loaded& loaded);
 
-/// Sends `drain --stop` to `tasks` through the shoal at `socket`. Tasks that accept are added to `goal`, and errors are
-/// added to `out`.
+/// Sends `drain --stop` to `tasks` through the shoal at `socket`. Tasks that accept are added to `goal`, so that the
+/// caller can wait for their exit. Errors are added to `out`.
 void stop_tasks_through(const std::string& socket, std::vector<std::string> tasks, cli::WaitGoal& goal,
                         cli::Outcome& out);
 

@@ -70,11 +70,10 @@ inline int print_diff(const cli::Outcome& diff) {
   return printed != 0 ? printed : diff.exit_code;
 }
 
-/// Runs the checks, by default on this host. A cluster is checked instead if no HAProxy files are given, and either:
+/// Runs the checks, by default on this host. Without --diff or HAProxy files, a cluster is checked instead if:
 /// - the command line names a cluster, or
-/// - no shoal runs here, and the settings only say how to reach a cluster. If they also configure a shoal for this
-///   host,
-///   that shoal is down, so this host is checked.
+/// - no shoal runs here, and the settings only say how to reach a cluster.
+/// Settings that also configure a shoal for this host mean that it is down, so this host is checked.
 inline int examine(const Options& options, const CommandContext& context, config::Loaded& loaded) {
   if (options.diff) {
     if (!loaded.errors.empty()) return fail_with(loaded);

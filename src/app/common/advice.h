@@ -1,5 +1,5 @@
-// Rewords this process's messages to match its role and how it was configured. For example, a message names a setting
-// by its flag if the user passes flags. See config/audience.h.
+// Rewords this process's messages to match its role (task, sidecar or proxy) and how it was configured. For example, a
+// message names a setting by its flag if the user passes flags. See config/audience.h.
 #pragma once
 
 #include <span>

@@ -42,7 +42,7 @@ class HaproxyRequest final : private reactor::ClientStreamHandler {
     /// This is the pid of the process that listens on the Unix socket, or 0 if its pid namespace is not visible to us.
     std::optional<pid_t> listener;
   };
-  /// The callback runs once per start(), and never from within start(). It may move the text out of `reply`. It may
+  /// The callback runs when a request ends, and never from within start(). It may move the text out of `reply`. It may
   /// also call start() again, which clears `reply`.
   using Done = std::function<void(Reply& reply)>;
 

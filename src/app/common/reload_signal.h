@@ -11,8 +11,8 @@
 
 namespace shoal::app {
 
-/// Returns true if `pid` is a HAProxy master that has re-executed itself. Such a master may run a newer binary than its
-/// workers.
+/// Returns true if `pid` is a HAProxy master that has re-executed itself. This identifies a master even after an
+/// upgrade, when its binary differs from that of its workers.
 [[nodiscard]] bool is_reexecuted_master(pid_t pid);
 
 class ReloadSignal {

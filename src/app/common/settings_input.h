@@ -16,15 +16,16 @@ namespace shoal::app {
 
 class SettingsInput {
  public:
-  /// Runs in the spawned sidecar, and consumes the argument that the parent's hand_over() added.
+  /// Runs in the spawned sidecar, and consumes the argument that the parent's hand_over() added, if any.
   void take_over(std::vector<std::string>& arguments);
 
-  /// Reads the file `sources.file_name`, if set, and loads the settings from all sources. Only the first call can
-  /// block.
+  /// Reads the file `sources.file_name`, if set, and loads the settings from all sources. Only the first call waits for
+  /// a pipe's writer.
   [[nodiscard]] config::Loaded load(config::Sources sources);
 
-  /// Runs in the parent after load(), and adds to the sidecar's arguments. If the returned descriptor is open, it holds
-  /// a copy of the settings, and the caller must pass it to the sidecar as descriptor 3.
+  /// Runs in the parent after load(), and adds an argument if the sidecar must read a copy of the settings or accept an
+  /// empty file. If the returned descriptor is open, it holds that copy, and the caller must pass it to the sidecar as
+  /// descriptor 3.
   [[nodiscard]] Result<reactor::OwnedFd> hand_over(std::vector<std::string>& arguments) const;
 
  private:
