@@ -1,13 +1,13 @@
-// WarmUp asks the sidecars to raise a new worker's weight gradually (task.warm_up). A task sends it in its announcement
-// or in its etcd key.
+// WarmUp asks the sidecars to raise a new worker's HAProxy weight gradually (task.warm_up). `shoal task` sends it in
+// its gossip announcement or in its etcd key.
 #pragma once
 
 #include <cstdint>
 
 namespace shoal {
 
-/// kSecondsMax and kWorkerIds keep each field within two bytes when encoded, because an announcement with many routes
-/// has little room to spare.
+/// kSecondsMax and kWorkerIds keep each field within two bytes when encoded, because an announcement has a size limit,
+/// and a long list of routes can nearly fill it.
 struct WarmUp {
   static constexpr std::uint16_t kSecondsMax = 3600;
   static constexpr std::uint16_t kWorkerIds = 1 << 14;

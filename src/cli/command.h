@@ -33,7 +33,7 @@ enum class Scope : std::uint8_t {
 
 /// Specifies which members a command must contact when it runs on a host that has no shoal process.
 enum class Reach : std::uint8_t {
-  kMemberList,          // The command needs only the member list, which the member at the --join address sends.
+  kMemberList,          // The command only downloads the member list from the --join address.
   kMembers,             // The command sends messages to members, which needs gossip.
   kMembersAndSidecars,  // The command needs gossip, and also queries sidecars that are reachable only through etcd.
   kSidecars,            // The command queries only sidecars, so either gossip or etcd is enough.
@@ -87,8 +87,8 @@ struct Command {
   // If set, this replaces the help's standard paragraph about exit codes. It applies only if asks_shoal() is true.
   std::string_view exit_codes{};
   Completion completion{};
-  /// Error messages about operands quote this usage line. If it is empty, the command takes no operands, and the
-  /// arguments after `--` are the program to run.
+  /// Error messages about operands quote this usage line. If it is empty, the command takes no operands, and any
+  /// arguments after `--` are a program to run, as in `shoal task -- npm start`.
   std::string_view usage{};
   std::span<const Flag> flags{};
   Operands operands{};
@@ -113,7 +113,8 @@ using CommandTable = std::span<const Command* const>;
 /// Holds a parsed command line.
 struct Invocation {
   const Command* command = nullptr;
-  std::optional<config::Role> role;  // This is empty if the command line names no role, so that the settings decide.
+  // This is empty if the command line names no role (task, proxy or sidecar). The role then comes from the settings.
+  std::optional<config::Role> role;
   std::string file;                  // This is the value of -c, or empty.
   bool json = false;                 // This is true if -o json was given.
   std::vector<config::Given> flags;  // Each setting that was given as a flag has one entry, even if it was repeated.

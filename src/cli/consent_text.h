@@ -10,13 +10,14 @@
 
 namespace shoal::cli {
 
-/// Returns a warning if --tag without --backend has selected tasks of different backends, or else an empty string.
+/// Returns a warning if --tag was given without --backend and no single backend contains all the selected tasks.
+/// Otherwise returns an empty string.
 [[nodiscard]] std::string several_backends_warning(const SteerOptions& command,
                                                    const std::vector<admin::Server>& servers,
                                                    const std::vector<std::string>& tasks);
 
-/// Returns a confirmation prompt if the command would leave a backend without servers, or if --tag has selected tasks
-/// of different backends. Otherwise returns an empty string.
+/// Returns a confirmation prompt if the command would leave a backend without servers, or if several_backends_warning()
+/// returns a warning. Otherwise returns an empty string.
 [[nodiscard]] std::string consent_question(const SteerOptions& command, const std::vector<admin::Server>& servers,
                                            const std::vector<std::string>& tasks);
 

@@ -39,8 +39,8 @@ template <typename Answer>
 [[nodiscard]] Outcome tell_health(const ControlReply& reply, Format format, bool asks_ready);
 [[nodiscard]] Outcome tell_status(const ControlReply& reply, Format format);
 [[nodiscard]] Outcome tell_members(const ControlReply& reply, Format format, const MemberFilter& filter);
-/// Lists the servers that have all `tags`. If `pattern` is not empty, a server's task, backend, address or state must
-/// also match it.
+/// Lists the servers that have all `tags`. If `pattern` is not empty, a server's name, task, etcd key, backend, address
+/// or state must also match it.
 [[nodiscard]] Outcome tell_servers(const ControlReply& reply, Format format, const std::string& pattern,
                                    const std::vector<std::string>& tags);
 [[nodiscard]] Outcome tell_events(const ControlReply& reply, Format format);

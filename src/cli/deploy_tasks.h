@@ -32,7 +32,7 @@ struct DeployTask {
   bool runs = false;
   bool has_new_tag = false;
 
-  // The remaining fields apply only to the backend being deployed.
+  // The remaining fields describe the task's state in the backend being deployed.
   std::string refusal;  // If every sidecar rejects the task, this is the reason. Otherwise it is empty.
   bool is_in_backend = false;
   bool is_backup = false;
@@ -51,11 +51,11 @@ struct DeployTask {
 };
 using DeployTasks = std::vector<DeployTask>;
 
-/// Fills in the node name of each server that is known only from etcd, by deriving it from the server's key.
+/// Fills in the task name (`node`) of each server that is known only from etcd, by deriving it from the server's key.
 void name_tasks_of_keys(ClusterLook& look);
 
 /// Returns the tasks of all backends, sorted by name. This includes tasks that have left but are still in the member
-/// list.
+/// list, and omits tasks that are still fetching their version tag from ECS.
 [[nodiscard]] DeployTasks deploy_tasks(const DeployLook& look, const std::string& backend, const share::Share& tag);
 /// Returns null if there is no such task.
 [[nodiscard]] const DeployTask* find_task(const DeployTasks& tasks, const std::string& name);

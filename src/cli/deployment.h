@@ -56,14 +56,15 @@ struct DeployEnd {
   /// This is "done", "refused", "failed", "replaced", "unfinished" or "interrupted".
   std::string_view result;
   std::string message;
-  // This is true if the user's command may be terminated, because no needed task depends on it.
+  // This is true if the caller may terminate the user's command, because none of the tasks that the command started has
+  // to keep running.
   bool ends_command = false;
 };
 
 class Deployment {
  public:
-  /// The new tasks must stay ready for this long before they get requests, because many broken programs open their port
-  /// and then crash. A longer time would catch more crashes, but would delay every deployment.
+  /// The new tasks must stay ready for this long before the switch, because many broken programs open their port and
+  /// then crash. A longer time would catch more crashes, but would delay every deployment.
   static constexpr Duration kStandbyTime = 2s;
   /// If the user's command is still running this long after the new tasks became ready, assume that it stays in the
   /// foreground, and proceed. With a much shorter time, requests could switch just before the command reports a
@@ -90,7 +91,8 @@ class Deployment {
   /// REQUIRES: the last step was kEnd.
   [[nodiscard]] const DeployEnd& end() const { return end_; }
   [[nodiscard]] std::uint32_t count() const { return count_; }
-  /// Returns true while the caller has to fill in DeployLook::backends_with_version.
+  /// Returns true while snapshots must also list the other backends whose rules mention the new version
+  /// (DeployLook::backends_with_version).
   [[nodiscard]] bool needs_other_rules() const { return phase_ == Phase::kStarting; }
   /// Returns the versions that receive requests in the latest snapshot, such as "version=v2" (see serving_tags()).
   [[nodiscard]] std::vector<std::string> serving() const;
@@ -170,7 +172,9 @@ class Deployment {
   share::Rule staged_;
   share::Rule way_back_;  // Setting these shares undoes the switch. This is empty unless this run made the switch.
   std::uint64_t version_before_switch_ = 0;
-  bool old_tasks_failed_ = false;     // This is true if the old tasks failed most requests before the switch.
+  // This is true if the old tasks already failed most requests before the switch. Failed requests then do not cause a
+  // rollback.
+  bool old_tasks_failed_ = false;
   std::vector<std::string> stopped_;  // These old tasks were told to stop.
   bool has_run_command_ = false;
   bool command_runs_ = false;

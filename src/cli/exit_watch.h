@@ -1,7 +1,7 @@
-// ExitWatch decides when tasks that were told to stop have exited.
+// ExitWatch decides when `shoal task` processes that were told to stop have exited.
 //
 // Leaving the cluster does not mean that a task has exited: it leaves while its worker is still stopping, and answers
-// pings for another second. For a task on this host, the watch therefore waits for the process to end. A task on
+// gossip pings for another second. For a task on this host, the watch therefore waits for the process to end. A task on
 // another host is assumed to exit kExitAfterLeave after leaving. A task also counts as exited if a service manager has
 // restarted it under the same name.
 #pragma once

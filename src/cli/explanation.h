@@ -15,8 +15,8 @@ namespace shoal::cli {
 /// Explains why a task has no server in HAProxy, or why it is not ready.
 struct TaskReason {
   std::string text{};
-  // This is true if the queried shoal process cannot tell whether the task has a server, because it gets no status from
-  // sidecars.
+  // This is true if the queried process is a task that uses etcd without gossip. It gets no status from the sidecars,
+  // so it cannot tell whether it has a server.
   bool may_have_server = false;
 };
 

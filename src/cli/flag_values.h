@@ -21,8 +21,8 @@ namespace shoal::cli {
 [[nodiscard]] std::string read_up_to_a_day(const std::string& value, Duration& out);
 /// Stores the value of --backend, and fails if the flag is given twice.
 [[nodiscard]] std::string read_one_backend(const std::string& value, std::string& out);
-/// Appends NAME=VALUE to `tags`, for read-only commands. An empty VALUE is allowed, and matches anything without the
-/// tag.
+/// Appends the filter NAME=VALUE to `tags`, for read-only commands. An empty VALUE is allowed, and matches members or
+/// servers that lack the tag.
 [[nodiscard]] std::string read_tag_filter(const std::string& value, std::vector<std::string>& tags);
 /// Appends NAME=VALUE to `tags`, but rejects an empty VALUE. Otherwise `--tag version=$VERSION` with the variable unset
 /// would select all tasks that lack the tag.

@@ -23,7 +23,8 @@ struct TaskRenewal {
     kUnknown,  // The command has lost track of the renewal, which may still be in progress.
   };
   std::string name;
-  std::string socket;  // The task is reached through this control socket. It is empty if the task is unreachable.
+  // The command sends its requests for the task to this control socket. It is empty if the task is unreachable.
+  std::string socket;
   Result result = Result::kUntouched;
   admin::RenewReport report{};
 
@@ -35,9 +36,10 @@ struct TaskRenewal {
 /// Returns true if a program's output contains an error such as "address already in use".
 [[nodiscard]] bool speaks_of_taken_port(std::string_view output);
 
-/// Adjusts the advice in report.fix. When a new worker fails while the old worker is running, the task suggests that a
-/// lock or pid file is the cause. This function removes the suggestion if the worker's output shows no sign of such a
-/// conflict. The task cannot make that check itself, because only the command fetches output from the systemd journal.
+/// Adjusts the advice in report.fix. When a new worker fails while the old worker is running, `shoal task` suggests
+/// that a lock or pid file is the cause. This function removes the suggestion if the worker's output is available and
+/// shows no sign of such a conflict. The task cannot make that check itself, because only `shoal renew` fetches output
+/// from the systemd journal.
 void fit_fix_to_output(admin::RenewReport& report);
 
 [[nodiscard]] Outcome tell_renewals(const std::vector<TaskRenewal>& tasks, Format format);

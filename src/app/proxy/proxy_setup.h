@@ -16,7 +16,8 @@ void name_proxy_files(config::Loaded& loaded);
 /// Finds HAProxy, and sets haproxy.command.
 [[nodiscard]] Result<void> find_haproxy(config::Config& config);
 
-// The next four functions require that name_proxy_files() and find_haproxy() have run.
+// prepare_proxy(), check_replacement(), port_problems() and proxy_config_text() require that name_proxy_files() and
+// find_haproxy() have run.
 /// Calls `take_lock` with the path of the lock file in proxy.dir. Then writes the files that HAProxy needs for its
 /// first start: the route map, the certificates and the template of haproxy.cfg.
 [[nodiscard]] Result<void> prepare_proxy(const config::Config& config,
@@ -29,10 +30,11 @@ void name_proxy_files(config::Loaded& loaded);
 /// HAProxy has failed. Before that, the test can mislead: HAProxy may have a capability that shoal lacks, or may
 /// already be listening on the ports.
 [[nodiscard]] std::vector<std::string> port_problems(const config::Config& config);
-/// Returns the generated haproxy.cfg for --print, and creates any missing files that the text refers to.
+/// Returns the generated haproxy.cfg for --print. If proxy.dir is not set up yet, this also tries to create the files
+/// that the text refers to.
 [[nodiscard]] Result<std::string> proxy_config_text(const config::Config& config);
-/// Adds to `loaded` the problems that would keep the proxy from starting, for `shoal config check`. Changes none of the
-/// proxy's files.
+/// Checks for `shoal config check` that the required programs are installed and that HAProxy accepts the custom
+/// haproxy.cfg lines. Adds the problems to `loaded`, and changes none of the proxy's files.
 void check_proxy(config::Loaded& loaded);
 
 }  // namespace shoal::app

@@ -49,7 +49,8 @@ class Publisher {
 
   /// Returns the latest publication that has reached every connected HAProxy, or null if none has yet.
   [[nodiscard]] const Publication* published() const { return published_.get(); }
-  /// Returns the reason why publishing is failing, or an empty string if it is not.
+  /// Returns the reason why publishing is failing, or an empty string. A failure to update HAProxy shows here only
+  /// after several attempts.
   [[nodiscard]] const std::string& fault() const { return fault_; }
   void add_blocker(admin::Blockers& out, std::string_view matters) const;
 

@@ -17,7 +17,7 @@ namespace {
 constexpr Duration kReviewInterval = 250ms;
 /// Dropping the route declarations of departed tasks only frees space, so it can run rarely.
 constexpr Duration kSweepInterval = 1min;
-// One update logs at most this many routes, so that it cannot flood the log.
+// One update logs at most this many routes at level info, so that it cannot flood the log.
 constexpr std::size_t kRoutesLoggedMax = 100;
 
 }  // namespace

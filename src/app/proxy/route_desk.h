@@ -1,5 +1,6 @@
-// RouteDesk connects the sidecar's task records to route::Router. It passes the routes that tasks request to the
-// router, publishes the granted routes to HAProxy, and reports to each task whether its routes work.
+// RouteDesk handles routes (a host and path that lead to a backend) in the sidecar beside HAProxy. It passes the routes
+// that tasks request to route::Router, publishes the granted routes to HAProxy, and reports to each task whether its
+// routes work.
 #pragma once
 
 #include <functional>
@@ -39,7 +40,7 @@ class RouteDesk final : public sidecar::RouteJudge {
 
   /// Returns the routes that were last given to the publisher. HAProxy may not have them yet.
   [[nodiscard]] const route::Routes& routes() const { return *routes_; }
-  /// Returns true once HAProxy has received all routes that the other proxies knew when this process started.
+  /// Returns true once the initial fetch of routes from other proxies and etcd has ended, and HAProxy has the result.
   [[nodiscard]] bool has_caught_up() const { return has_caught_up_; }
   [[nodiscard]] admin::RouteList list() const;
   [[nodiscard]] admin::RouteLookup look_up(std::string_view host_and_path, const admin::RouteList& all) const;

@@ -23,7 +23,8 @@ class Routing final : public RouteOwner {
   /// All arguments must outlive this object.
   Routing(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip);
 
-  /// Reads the file that haproxy.route_map names. An error message includes the path and how to fix the problem.
+  /// Loads the saved routes from the file haproxy.route_map. An error message includes the path and how to fix the
+  /// problem.
   [[nodiscard]] Result<void> open();
   /// Call this before any of the methods below. REQUIRES: writer.follow(core) has been called.
   void start(const sidecar::Core& core, ConfigWriter& writer, RouteDesk::TellCore tell_core);

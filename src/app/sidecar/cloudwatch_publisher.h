@@ -14,8 +14,8 @@ namespace shoal::app {
 
 class CloudWatchPublisher {
  public:
-  /// `read_meters` must call Core::read_meters. The metrics share `sink` with the log, so that a metric line and a log
-  /// line are never mixed together.
+  /// `read_meters` must request HAProxy's traffic counters, by calling sidecar::Core::read_meters. The metrics share
+  /// `sink` with the log, so that a metric line and a log line are never mixed together.
   CloudWatchPublisher(reactor::Loop& loop, const config::Metrics& settings, Log& log, reactor::LogSink& sink,
                       sidecar::Sidecar& sidecar, std::function<void()> read_meters);
 

@@ -21,8 +21,9 @@ class ConfigMonitorHandler {
  public:
   /// Runs after an attempt to read the configuration of HAProxy number `proxy`. `config.is_found()` is true on success.
   virtual void on_config_read(std::size_t proxy, const LocatedConfig& config) = 0;
-  /// `is_awaited` is true while the configuration of the current HAProxy process (or, while disconnected, of the next
-  /// process) is still to be read. Meanwhile, sidecar::Core must not add servers that have a health check.
+  /// `is_awaited` is true until the configuration of the current HAProxy process (or, while disconnected, of the next
+  /// process) has been read, or the wait times out. Meanwhile, the sidecar must not add servers that have a health
+  /// check, because that crashes HAProxy if the backend uses external checks.
   virtual void on_config_awaited(std::size_t proxy, bool is_awaited) = 0;
   /// Runs when the sidecar may start to use the connection that ConfigMonitor::on_connected() delayed.
   virtual void on_connection_released(std::size_t proxy) = 0;
@@ -53,7 +54,8 @@ class ConfigMonitor {
   void on_settings_changed();
 
   [[nodiscard]] const LocatedConfig& config(std::size_t proxy) const;
-  /// Appends all findings for `shoal doctor`. This also checks the files as they currently are on disk.
+  /// Appends all findings for `shoal doctor`. This also checks the files on disk, which may have been edited since
+  /// HAProxy loaded them.
   void add_findings(std::vector<admin::Finding>& out) const;
   /// Adds the names of the configuration files, and the findings that are errors, to the status.
   void fill(admin::SidecarStatus& out) const;

@@ -16,7 +16,8 @@ class EtcdRoutes {
 
   /// Call this at the end of each event loop iteration.
   void settle();
-  /// Returns true until the routes have been read from etcd or the wait for them has timed out.
+  /// Returns true while the sidecar should wait for the first read of the routes from etcd. The wait has a timeout only
+  /// if gossip is enabled.
   [[nodiscard]] bool is_awaited() const { return !mirror_.is_settled() && loop_.now() < awaited_until_; }
   void find_trouble(std::vector<admin::Finding>& out) const;
 

@@ -55,8 +55,8 @@ class EtcdRules {
   etcd::Responder responder_;
   etcd::RuleMirror mirror_;
   bool was_followed_ = false;  // This is set once the watch on the rules works, and cleared when etcd denies access.
-  // Each request from a shoal command is identified by an etcd lease. This is the lease of the request that is waiting
-  // for a fresh server list, or 0 if no request is waiting.
+  // Each query from a shoal command is identified by an etcd lease. This is the lease of the latest query that is
+  // waiting for the sidecar to refresh its list of servers, or 0 if no query is waiting.
   std::int64_t servers_lease_ = 0;
   Instant leave_by_ = kNever;
   std::function<void()> on_left_;

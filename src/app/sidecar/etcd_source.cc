@@ -304,7 +304,8 @@ void EtcdSource::tell_value(std::string_view key, const sidecar::KeyValue& value
              {"reason", is_new ? "server key added" : "server key updated"}});
 }
 
-/// Logs a warning about an invalid value. Each pair of key and value is logged only once, and the rate is limited.
+/// Logs a rate-limited warning about an invalid value, unless the key's value is unchanged since the last call for that
+/// key.
 void EtcdSource::log_unreadable(std::string_view key, std::string_view value, std::string_view why) {
   const std::uint64_t mark = hash64(as_bytes(value), 1);
   const auto [told, is_new] = unreadable_.try_emplace(hash64(as_bytes(key)), mark);

@@ -1,6 +1,6 @@
-// EtcdSource discovers servers through etcd. It watches the keys under etcd.prefix, parses their values, and reports
-// them to sidecar::Core ("the core"), which knows each key by a node name (see sidecar/tasks/key_facts.h). While etcd
-// is unreachable, no changes are reported, so the servers stay as they are.
+// EtcdSource discovers servers through etcd. It watches the keys under etcd.prefix, each of which describes a server,
+// and reports them to sidecar::Core ("the core"). The core tracks servers by node name, so each key is given such a
+// name (see sidecar/tasks/key_facts.h). While etcd is unreachable, the servers stay as they are.
 #pragma once
 
 #include <cstdint>
@@ -57,7 +57,8 @@ class EtcdSource {
 
   /// Returns true once all keys under the prefix have been read and reported to the core.
   [[nodiscard]] bool has_told() const { return has_told_; }
-  /// The caller must poll the returned object and handle its deadlines. REQUIRES: start() has been called.
+  /// Returns the object that exchanges failure notices with tasks through etcd. The caller must poll it and handle its
+  /// deadlines. REQUIRES: start() has been called.
   [[nodiscard]] etcd::SidecarNotices& notices() { return *notices_; }
   [[nodiscard]] std::int64_t lease_of(const sidecar::TaskRecord& record) const;
   /// Returns null unless the sidecar manages routes.
@@ -67,8 +68,8 @@ class EtcdSource {
   void add_blocker(admin::Blockers& out) const;
   /// Returns the etcd key for this node name, or an empty string if there is none.
   [[nodiscard]] std::string_view key_of(std::string_view node) const { return facts_.key_of(node); }
-  /// Returns the tags from the node's key. They remain available after the key is deleted, until the node is forgotten.
-  /// The core receives a KeyFact whenever they change.
+  /// Returns the tags from the node's key. They remain available for a while after the key is deleted. The core
+  /// receives a KeyFact whenever they change.
   [[nodiscard]] const sidecar::KeyTags& tags_of(std::string_view node) const { return facts_.tags_of(node); }
   /// Returns the tag's value, an empty string if the node lacks the tag, or nullopt if the node is unknown.
   [[nodiscard]] std::optional<std::string_view> tag_of(std::string_view node, std::string_view name) const {
@@ -104,8 +105,10 @@ class EtcdSource {
   std::unique_ptr<etcd::SidecarNotices> notices_;
   std::unique_ptr<etcd::SidecarRenewals> renewals_;
   Routing* routing_ = nullptr;
-  Instant rules_awaited_until_ = kNever;  // This deadline is set when the keys are first read.
-  // This is the last seen value of a counter that the core increments whenever it wants a key's lease checked.
+  // The wait for the traffic-splitting rules ends at this time, which is set when the keys are first read.
+  Instant rules_awaited_until_ = kNever;
+  // The core increments a counter when it wants a key's lease checked, to learn whether the key's task is still alive.
+  // This is the counter's last seen value.
   std::uint64_t lease_questions_ = 0;
   sidecar::KeyFacts facts_;
   const sidecar::Core* core_ = nullptr;
@@ -116,7 +119,7 @@ class EtcdSource {
   std::unordered_map<std::uint64_t, std::uint64_t> unreadable_;
   Instant told_since_{};  // `told_` counts the warnings about invalid values since this time, to limit their rate.
   std::uint32_t told_ = 0;
-  // This is the last seen count of records that the core rejected because its registry was full.
+  // This is the last seen count of records that the core rejected because its table of tasks was full.
   std::uint64_t refused_ = 0;
   Instant tell_again_at_ = kNever;
   reactor::Timer timer_;

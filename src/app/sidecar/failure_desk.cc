@@ -15,7 +15,8 @@ namespace {
 // because the sidecar is not told of each further crash. etcd::SidecarNotices drops a notice that is not repeated
 // within 5 s.
 constexpr Duration kNoticesEvery = 2s;
-/// A scan visits every task, so scans are rate-limited. The pause grows with the number of notices in the last scan.
+/// A scan visits every task, so scans are rate-limited. The pause grows with the number of failing tasks that the last
+/// scan found.
 constexpr Duration kScanRestMin = 200ms;
 constexpr Duration kScanRestPerNotice = 5ms;
 

@@ -1,7 +1,9 @@
-// FailureDesk exchanges messages about failures between a sidecar and tasks, by gossip (notice_sender.h) or through
-// etcd (etcd/notices.h). It notifies a failing task when most workers of the same backend are failing too (a "shared
-// failure"). It also receives a task's request, after `shoal ready`, to restore a server that the sidecar has
-// "ejected", that is, taken out of rotation for failed or slow responses.
+// FailureDesk exchanges messages about failures between the sidecar beside HAProxy and the `shoal task` processes, by
+// gossip (notice_sender.h) or through etcd (etcd/notices.h).
+//
+// When most workers of a backend are failing (a "shared failure"), it notifies their tasks, which then stop increasing
+// their restart delays. It also receives a task's request, after `shoal ready`, to restore a server that the sidecar
+// has "ejected", that is, taken out of rotation for failed or slow responses.
 #pragma once
 
 #include <cstddef>

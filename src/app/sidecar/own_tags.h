@@ -11,7 +11,8 @@ namespace shoal::app {
 
 class OwnTags {
  public:
-  /// Updates of the digest are at least this far apart, because every tag change is gossiped to every member.
+  /// A change of the digest alone is published no sooner than this after the last tag update, because tag updates are
+  /// gossiped to every member.
   static constexpr Duration kPause = 200ms;
 
   OwnTags(reactor::Loop& loop, GossipDriver& gossip, const ShareDesk& desk, const sidecar::Stop& stop);

@@ -32,9 +32,9 @@ class SidecarShares {
   /// Call this before the core learns of any task. Both arguments must stay valid while this object is in use.
   void start(const sidecar::Core& core, ShareDesk& desk);
   void on_settings_changed();
-  /// Restores from the state file the list of service versions that were running when a rule was set
-  /// (share::RuleMemory). Does nothing unless the backend's current rule comes from the settings and has the same text
-  /// as `saved`.
+  /// Restores from the state file the rule's share::RuleMemory: the service versions that were running when the rule
+  /// was set, by which leftover versions are told from new releases. Does nothing unless the backend's current rule
+  /// comes from the settings and has the same text as `saved`.
   void restore_memory(const share::VersionedRule& saved);
   /// Call this when a share::RuleMemory has changed, or when part of a rule has become obsolete, as `version=v2 100%`
   /// does once v3 has replaced all v2 tasks. The work is deferred, so it is safe to call this from inside the core.

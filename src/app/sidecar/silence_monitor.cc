@@ -8,9 +8,9 @@
 namespace shoal::app {
 namespace {
 
-/// tick() checks for unresponsive hosts at least every kTickGapMax, which matches the once-a-second TCP keep-alive on
-/// the tasks' connections. If something else wakes the event loop kTickGapMin or more after the last tick, the next
-/// tick runs early, which saves a wake-up of its own.
+/// While tick() monitors the tasks' idle connections to the sidecar ("lifelines"), it runs at least every kTickGapMax,
+/// which matches their once-a-second TCP keep-alive. If something else wakes the event loop kTickGapMin or more after
+/// the last tick, the next tick runs early, which saves a wake-up of its own.
 constexpr Duration kTickGapMin = 300ms;
 constexpr Duration kTickGapMax = 1s;
 // A connection counts as quiet after this long without a packet from the host. This exceeds srvtcpka-idle (2 s) in the

@@ -28,7 +28,8 @@ class TaskTags final : public sidecar::TagSource {
   [[nodiscard]] bool is_starting_for(const sidecar::TaskRecord& node, std::string_view backend) const override;
   /// Returns the task's tags, excluding shoal's built-in tags.
   [[nodiscard]] Tags of(const sidecar::TaskRecord& task) const;
-  /// Returns the sidecar's own tags, which haproxy.prefer compares with those of the tasks.
+  /// Returns the sidecar's own tags. The setting haproxy.prefer names one of them, such as a zone, and favours tasks
+  /// with the same value.
   [[nodiscard]] std::span<const config::Tag> of_sidecar() const { return gossip_.operator_tags(); }
 
  private:

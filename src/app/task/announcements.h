@@ -1,5 +1,6 @@
-// Announcements announces a task to the sidecars. It runs announce::AnnouncerSet on the event loop, sends the set's
-// queries by gossip, and logs the set's events.
+// Announcements runs in `shoal task`, and reports the ports and readiness of the task's services to the sidecar beside
+// each HAProxy. It runs announce::AnnouncerSet on the event loop, sends the set's queries by gossip, and logs the set's
+// events.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
-// EtcdKeys registers a task in etcd, with one key per backend. Under etcd.prefix, the first backend's key is named
-// NODE, and the others are named NODE.BACKEND. If etcd.endpoints is not set, the methods do nothing and report that
-// there is nothing to wait for.
+// EtcdKeys registers a `shoal task` process in etcd, where the sidecar beside each HAProxy finds it. There is one key
+// per backend under etcd.prefix. If the task's name is NODE, the first key is named NODE, and the others NODE.BACKEND.
+// If etcd.endpoints is not set, the methods do nothing and report that there is nothing to wait for.
 #pragma once
 
 #include <cstdint>
@@ -23,8 +23,9 @@ class EtcdKeys {
 
   [[nodiscard]] bool is_on() const { return link_ != nullptr; }
   [[nodiscard]] bool is_json() const { return config_.etcd.value == config::EtcdValue::kJson; }
-  /// Sets up the etcd client, and lets `desk` use it to reach the sidecars. `desk` must stay valid while this object is
-  /// in use. An error message names the setting and the file at fault, and how to fix the problem.
+  /// Sets up the etcd client, and lets `desk`, which handles traffic-splitting rules, use it to reach the sidecars.
+  /// `desk` must stay valid while this object is in use. An error message names the setting and the file at fault, and
+  /// how to fix the problem.
   [[nodiscard]] Result<void> open(ShareDesk& desk);
   void start(std::span<const config::Tag> tags);
   void close();
@@ -33,8 +34,8 @@ class EtcdKeys {
   void say_ready(std::size_t service, const Endpoint& place, std::uint16_t weight, WarmUp warm_up);
   void step_aside(std::size_t service);
   void step_aside() { step_aside(kAllServices); }
-  /// Updates the keys after the task's advertised address has changed. A service that is bound to a specific address is
-  /// not affected.
+  /// Updates the keys after the task's advertised address has changed. A key that holds its service's listen address
+  /// instead is not affected.
   void move_to(const IpAddress& addr);
   /// Sets the operator's tags. They are written to etcd only if the values are in JSON format.
   void set_tags(std::span<const config::Tag> tags);
@@ -48,10 +49,10 @@ class EtcdKeys {
   /// responses.
   void readmit();
   /// Returns a bit mask, indexed by service. A bit is set if, since the last call, a sidecar has reported that most
-  /// workers in that service's backend are failing too.
+  /// workers in that service's backend are failing, which suggests a cause outside this task.
   [[nodiscard]] std::uint32_t take_shared_failures();
 
-  /// Asks the sidecars whether they support a task changing its port, unless `roll_call` needs no new responses yet.
+  /// Asks the sidecars whether they support a task changing its port, if `roll_call` decides that such a query is due.
   /// `roll_call` receives the responses, and must stay valid until the event loop has stopped.
   void call_roll(etcd::RollCall& roll_call);
   /// Sets whether a port change counts as complete only after a sidecar has confirmed it.
@@ -65,8 +66,8 @@ class EtcdKeys {
   // returns true if the task may exit, because its keys are deleted or the wait for that has timed out.
   [[nodiscard]] bool is_aside() const;
   [[nodiscard]] bool is_over() const;
-  /// registered() returns the first of kNo, kOutOfReach, kUnwanted and kYes that applies to any key, so kYes means that
-  /// all keys are registered. trouble() returns the first key error.
+  /// registered() returns the worst state of any key. From worst to best, the states are kNo, kOutOfReach (etcd does
+  /// not respond), kUnwanted (withdrawn on purpose) and kYes. trouble() returns the first error of any key.
   [[nodiscard]] admin::Registered registered() const;
   [[nodiscard]] std::string_view trouble() const;
 

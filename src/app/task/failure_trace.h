@@ -20,8 +20,9 @@ class FailureTrace {
   /// Returns the value for admin::kFailureTag. The value is set when a worker fails, and cleared when a worker is
   /// ready.
   [[nodiscard]] const std::string& tag() const { return tag_; }
-  /// Leaves the cluster. If the worker failed at startup, this first waits briefly for the task to join, so that other
-  /// members receive its tags. With gossip disabled it also waits, so that a command on this host can read the tags.
+  /// Leaves the cluster. If the worker failed at startup, the task may not have joined yet, so the leave is briefly
+  /// deferred until it has, and other members receive its tags. With gossip disabled, the delay lets a command on this
+  /// host read the tags.
   void leave();
 
  private:
@@ -32,8 +33,8 @@ class FailureTrace {
   reactor::Timer timer_;
   std::string tag_;
   Instant leave_by_{};
-  // This is true if the worker's exit must not be recorded, because shoal requested it or has already recorded a
-  // failure.
+  // This is true if the worker's exit must not be recorded, because shoal told the worker to stop or has already
+  // recorded a failure.
   bool expects_exit_ = false;
   bool is_stop_requested_ = false;
   bool was_ready_ = false;

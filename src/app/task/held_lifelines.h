@@ -1,6 +1,6 @@
-// HeldLifelines owns a task's lifelines. A lifeline is an idle TCP connection to a sidecar. The kernel closes it when
-// the task dies, so the sidecar notices at once. announce::Lifelines decides when and where to connect, and
-// GossipDriver opens the connections.
+// HeldLifelines owns the lifelines of a `shoal task` process. A lifeline is an idle TCP connection to the sidecar
+// beside an HAProxy. The kernel closes it when the task dies, so the sidecar notices at once. announce::Lifelines
+// decides when and where to connect, and GossipDriver opens the connections.
 #pragma once
 
 #include <cstdint>

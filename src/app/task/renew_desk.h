@@ -35,14 +35,14 @@ class RenewDesk {
   /// All references must outlive this object.
   RenewDesk(const config::Config& config, Log& log, RenewApi& api, Task task);
 
-  /// Records the result of a renewal. `trouble` holds further details of a failure, and may be empty.
-  /// REQUIRES: no later worker has been started.
+  /// Records the result of a renewal. `trouble` holds further details of a failure, and may be empty. Call this before
+  /// starting another worker, because a failure report quotes the newest worker's output.
   void on_ended(const task::RenewalProgress& progress, const diagnosis::WorkerTrouble& trouble);
 
  private:
   struct Request {
     std::uint64_t id = 0;
-    std::uint32_t generation = 0;  // This is 0 if the request was a reload that needed no new worker.
+    std::uint32_t generation = 0;  // This is 0 if the request only reloaded settings and needed no new worker.
   };
   struct Ended {
     std::uint32_t generation = 0;

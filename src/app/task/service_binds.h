@@ -14,7 +14,8 @@ namespace shoal::app {
 
 /// Returns the addresses on which the service listens. If they cannot be determined, returns an empty list, meaning all
 /// addresses, because a drain that misses a request is worse than a slow drain. `announced` lists the addresses that
-/// HAProxy connects to, and is empty if the port is mapped. `processes` lists the worker's processes.
+/// HAProxy connects to, and is empty if HAProxy connects through a port mapping, such as Docker's. `processes` lists
+/// the worker's processes.
 [[nodiscard]] reactor::Binds binds_of(const ServiceSocket& socket, const std::vector<IpAddress>& announced,
                                       const std::vector<pid_t>& processes);
 

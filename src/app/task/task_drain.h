@@ -1,5 +1,6 @@
-// TaskDrain does the I/O for task::Drain, which decides when a worker may be stopped. It collects the reports of the
-// sidecars and etcd, counts requests on the service ports, and blocks new connections when necessary.
+// TaskDrain does the I/O for task::Drain, which decides when `shoal task` may stop its worker. It collects the reports
+// of the sidecars and etcd, and counts requests on the service ports. If an HAProxy cannot be notified of the drain, it
+// blocks new connections so that HAProxy's health check fails.
 //
 // Each worker has a generation number. The "former" worker is one that has been replaced but is still running.
 #pragma once
@@ -28,7 +29,8 @@ class TaskDrain {
   /// `is_paused` is true while the task is back in rotation because its backend has no other server.
   void follow(bool is_paused);
   void on_gossip_left() { drain_.on_gossip_left(); }
-  /// Returns the drain's next outcome. At the end of each event loop iteration, call this until it returns nullopt.
+  /// Returns the next event of the drain, such as that the ports are idle. At the end of each event loop iteration,
+  /// call this until it returns nullopt.
   [[nodiscard]] std::optional<task::Drain::Outcome> poll();
 
   /// Estimates the requests in flight on the ports being drained, and appends their connections to `open` if given.
@@ -36,8 +38,8 @@ class TaskDrain {
   /// Counts the requests on the former worker's ports, excluding ports that it shares with the current worker.
   [[nodiscard]] std::uint64_t count_former(task::Evidence evidence);
 
-  /// Call this when a drain is aborted. Returns the estimated number of requests in flight, and adds it to
-  /// requests_cut().
+  /// Call this when a drain ends before the requests have finished. Returns the estimated number of requests in flight,
+  /// and adds it to requests_cut().
   std::uint64_t on_cut_short();
   /// Call this when the former worker is stopped before it has drained. Returns the number of connections that it still
   /// had open, and adds that number to requests_cut().

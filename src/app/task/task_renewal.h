@@ -20,14 +20,16 @@ namespace shoal::app {
 
 class TaskRenewal {
  public:
-  /// `on_due` is a timer callback. It must call step(), and handle the output as for any other supervisor event.
+  /// `on_due` is called periodically during a renewal. It must call step(), and execute the actions that step() puts in
+  /// `out`.
   TaskRenewal(const TaskParts& task, TaskDrain& drain, std::function<void()> on_due);
 
   [[nodiscard]] task::Renewer& renewer() { return renewer_; }
   void step(task::SupervisorOutbox& out);
   void on_sighup(task::SupervisorOutbox& out);
   void on_worker_ready(std::uint32_t generation, task::SupervisorOutbox& out);
-  /// Releases the exited worker's ports, unless an HAProxy may still send requests to them.
+  /// Releases the exited worker's ports. If an HAProxy may still send requests to them, they stay reserved instead, so
+  /// that no other program receives those requests.
   void on_worker_gone(std::uint32_t generation);
   /// Call this after passing any event to the supervisor, and before executing the actions in `out`.
   void follow(const task::SupervisorOutbox& out);
@@ -40,8 +42,8 @@ class TaskRenewal {
 
  private:
   [[nodiscard]] task::RenewalWay way() const;
-  /// Returns true if a renewal is about to begin and must first ask the sidecars that use etcd whether they support a
-  /// port change.
+  /// Returns true if a renewal is about to start the new worker on a different port, and must first ask the sidecars
+  /// that use etcd whether they support that.
   [[nodiscard]] bool needs_roll_call() const;
   /// Returns true if the task knows sidecars by gossip, and none through etcd.
   [[nodiscard]] bool has_only_gossip_sidecars() const;

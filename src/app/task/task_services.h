@@ -18,8 +18,9 @@
 
 namespace shoal::app {
 
-/// Warns about each service that does not listen on the advertised address. Gossip announces only the service's port,
-/// so HAProxy would send the requests to whichever program has that port on the advertised address.
+/// Warns if a service does not listen on the advertised address. Gossip announces only the service's port, so HAProxy
+/// would send the requests to whichever program has that port on the advertised address. The check runs only with
+/// gossip enabled, and only for sockets that shoal binds and that HAProxy reaches without NAT or a port mapping.
 void warn_of_other_addresses(const config::Config& config, const IpAddress& advertised, Log& log);
 
 /// Describes how the service is bound, which determines the address written to its etcd key.
@@ -36,8 +37,8 @@ class TaskServices {
   void stop_serving();
 
   [[nodiscard]] std::size_t size() const { return sockets_.size(); }
-  /// Methods without a `generation` argument refer to the serving worker, which is the last ready generation passed to
-  /// follow().
+  /// Methods without a `generation` argument refer to the serving worker, which is the last nonzero generation passed
+  /// to follow().
   [[nodiscard]] ServicePorts& sockets() { return sockets_; }
   /// The result is valid until a generation starts, ends or is released.
   [[nodiscard]] std::span<const ServiceSocket> sockets_of(std::uint32_t generation) const {

@@ -17,8 +17,8 @@ class TaskStatements {
   void say(std::size_t service);
   void say_all();
   void say_unready(std::size_t service);
-  /// Announces all services again if the worker was replaced while the task stayed in rotation. The sidecars need to
-  /// know this in order to ramp up traffic to the new worker gradually (task.warm_up).
+  /// Announces all services again if task.warm_up is set and the worker was replaced while the task stayed in rotation.
+  /// The sidecars then ramp up traffic to the new worker gradually.
   void say_if_worker_changed();
   /// Call this when a server that shoal did not start (task.attach) goes down, so that it counts as a new worker when
   /// it returns.
@@ -32,8 +32,8 @@ class TaskStatements {
   [[nodiscard]] WarmUp warm_up() const;
 
   const TaskParts& task_;
-  // Worker IDs count up from this base. It is random because a restarted task may reuse its etcd key, and sidecars can
-  // then recognize the new worker only by a different ID.
+  // Announcements carry a worker ID, and sidecars restart the gradual ramp-up of traffic when it changes. The IDs count
+  // up from this base, which is random so that a restarted task that reuses its etcd key also gets a different ID.
   std::uint64_t worker_id_base_;
   WarmUp announced_warm_up_;
 };

@@ -1,5 +1,5 @@
 // CheckCommand runs a program as a readiness or health check. CheckContext holds what any kind of check needs to know
-// about the worker.
+// about the worker, the server that is being checked.
 #pragma once
 
 #include <sys/types.h>
@@ -56,8 +56,8 @@ class CheckCommand {
   CheckCommand(const CheckCommand&) = delete;
   CheckCommand& operator=(const CheckCommand&) = delete;
 
-  /// Starts the command, with MAINPID set to `worker` unless that is 0. The handler is never called before this
-  /// returns.
+  /// Starts the command, with the environment variable MAINPID set to `worker` unless that is 0. The handler is never
+  /// called before this returns.
   void run(pid_t worker);
   /// Kills the running command with SIGKILL. The handler is not called.
   void end();

@@ -2,9 +2,9 @@
 // new generation. A worker either inherits a listening socket from shoal (a "passed" socket), or binds a port that
 // shoal has reserved for it.
 //
-// A new generation normally reuses its predecessor's sockets. But a worker that binds its own ports gets new ports if
-// its predecessor is still running. The old ports stay reserved until release(), so that an HAProxy that still uses
-// them cannot reach an unrelated program.
+// A new generation normally reuses its predecessor's sockets. But a worker that binds reserved ports gets new ones if
+// its predecessor is still running and the settings do not fix the ports. The old ports stay reserved until release(),
+// so that an HAProxy that still uses them cannot reach an unrelated program.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +22,8 @@ struct GenerationPorts {
   std::uint32_t generation = 0;
   std::vector<ServiceSocket> given;      // The worker is started with these sockets, one per service.
   std::optional<ServiceSocket> offered;  // This port is offered in $PORT, for a worker that ignores the passed socket.
-  // The worker actually accepts connections on these sockets. Only used[0] can differ from its entry in `given`.
+  // The worker actually accepts connections on these sockets. They equal `given`, except that used[0] may be the
+  // offered port or a port of the worker's own choice.
   std::vector<ServiceSocket> used;
   bool was_ready = false;
   bool is_gone = false;
@@ -55,8 +56,8 @@ class ServicePorts {
   [[nodiscard]] task::RenewalWay renewal_way() const;
 
   /// Chooses the ports for a generation that is about to start. `overlaps` is true if the serving generation is still
-  /// running. The two generations then share any passed socket, unless `own_port` is set and the settings allow a new
-  /// port.
+  /// running. If the serving generation uses a passed socket, the two then share it, unless `own_port` is set and the
+  /// settings allow a new port.
   [[nodiscard]] Result<void> prepare(std::uint32_t generation, bool overlaps, bool own_port);
   /// Closes the passed sockets and reserves their ports, so that the worker can bind them itself.
   /// REQUIRES: no worker has the sockets open.
@@ -81,7 +82,8 @@ class ServicePorts {
   void settle();
 
   const config::Config& config_;
-  // Entries are ordered oldest first. Generation 0 is a placeholder until the first worker serves.
+  // Entries are ordered oldest first. Generation 0 has no worker, and holds the ports from open() until the first
+  // worker serves.
   std::vector<GenerationPorts> all_;
   std::vector<ServiceSocket> sockets_;
   std::uint32_t serving_ = 0;

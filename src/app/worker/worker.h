@@ -1,6 +1,9 @@
-// Worker is the task's interface to its server. WorkerProcesses implements it for processes that shoal starts, and
-// AttachedServer for a server that something else starts. The methods for managing processes do nothing by default,
-// because an attached server does not need them. Each start of the worker is a "generation", identified by a number.
+// Worker is the interface through which `shoal task` manages the user's server. WorkerProcesses implements it for
+// processes that shoal starts, and AttachedServer for a server that something else starts. The methods for managing
+// processes do nothing by default, because an attached server does not need them.
+//
+// Each start of the worker is a "generation", identified by a number. A worker has one port per "service", and service
+// 0 is the main one.
 #pragma once
 
 #include <sys/types.h>
@@ -33,7 +36,8 @@ class WorkerHandler {
   /// inherited from shoal or on the port in $PORT.
   virtual void on_worker_moved(std::uint32_t /*generation*/) {}
   /// Reports on a service other than service 0. `accepts` is true if the ready worker has started to accept that
-  /// service's connections, and false if it has still not done so after several seconds.
+  /// service's connections. It is false if the worker has still not done so after several seconds, or if an attached
+  /// server has stopped doing so.
   virtual void on_service(std::uint32_t generation, std::size_t service, bool accepts) = 0;
   /// `in_background` is true if the worker daemonized: its main process exited with status 0 during or right after
   /// startup, and left a server running.
@@ -69,10 +73,11 @@ class Worker {
   [[nodiscard]] virtual CheckContext& new_checks() { return checks(); }
   /// Returns true if any generation's main process is running or, for an attached server, if the server is listening.
   [[nodiscard]] virtual bool any_runs() const = 0;
-  /// Fills in the worker fields of `out`. `serving` is the generation that the supervisor regards as current.
+  /// Fills in the worker fields of `out`. `serving` is the current generation, as opposed to a replacement that is
+  /// still starting.
   virtual void fill_status(Instant now, std::uint32_t serving, bool is_ready, admin::TaskStatus& out) const = 0;
-  /// Returns a mask in which bit i is set if service i is temporarily unavailable, because the worker is suspended or
-  /// the attached server is down.
+  /// Returns a mask in which bit i is set if service i is temporarily unavailable because its processes are suspended.
+  /// An attached server that is down sets only bit 0.
   [[nodiscard]] virtual std::uint32_t stopped_services() const = 0;
   /// Returns the reason why stopped_services() includes service 0.
   [[nodiscard]] virtual std::string_view why_stopped() const = 0;
@@ -84,7 +89,8 @@ class Worker {
 
   /// Call this after the final drain. Returns true if an attached server stopped listening before the drain finished.
   [[nodiscard]] virtual bool has_left_early() const { return false; }
-  /// Returns how many readiness probe connections meant for the newest generation were accepted by another generation.
+  /// Returns how many readiness probe connections meant for the newest generation were accepted by another generation
+  /// that shares its port.
   [[nodiscard]] virtual std::uint32_t taken_by_others() const { return 0; }
   /// Returns the generation's main process and its descendants, or an empty list if the main process has exited.
   [[nodiscard]] virtual std::vector<pid_t> processes_of(std::uint32_t /*generation*/) const { return {}; }

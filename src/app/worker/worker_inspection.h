@@ -40,7 +40,8 @@ struct WatchedWorker {
 /// to a specific address are omitted, because they may belong to another program.
 [[nodiscard]] std::string wildcard_listeners_at(std::uint16_t port);
 
-/// Warns if the worker of a task started with --local listens on a wildcard address.
+/// Warns if the worker listens on a wildcard address. Call this for a task started with --local, which should be
+/// reachable only on loopback.
 void say_if_not_local(Log& log, const WatchedWorker& worker);
 
 }  // namespace shoal::app

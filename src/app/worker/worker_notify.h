@@ -19,8 +19,8 @@ namespace shoal::app {
 /// Identifies a worker's main process and all its descendants (see reactor::family_of).
 struct WorkerFamily {
   pid_t leader = 0;  // This is the main process, or 0 if no worker is running.
-  // This environment entry distinguishes the worker's processes from another worker's. It is empty if no other worker
-  // is running.
+  // This is an environment variable that the worker's processes inherit, and that distinguishes them from another
+  // worker's. It is empty if no other worker is running.
   std::string mark;
   [[nodiscard]] std::vector<pid_t> processes() const;
 };

@@ -20,8 +20,9 @@ namespace shoal::app {
 /// Create a new instance for each drain.
 class WorkerRequests {
  public:
-  // History is kept for at most this many connections, because the list is searched linearly. Exceeding the limit is
-  // safe: the extra connections merely count as busy for longer than necessary.
+  // The time at which a client was last seen waiting for a response is kept for at most this many connections, because
+  // the list is searched linearly. Exceeding the limit is safe: the extra connections merely count as busy for longer
+  // than necessary.
   static constexpr std::size_t kFollowed = 256;
 
   /// Returns how strong the evidence must be for the connection to count as carrying a request. Returns nullopt if the
@@ -40,7 +41,7 @@ class WorkerRequests {
              std::vector<task::LongRequests::Connection>* open = nullptr);
   /// Returns true if the last count() saw a seemingly idle connection and the worker's protocol is still unknown. With
   /// HTTP/2, such a connection may still carry a request. The first call that returns true probes the worker for
-  /// HTTP/2, and a later count() picks up the result.
+  /// HTTP/2, briefly lifting the drain's `block` on new connections. A later count() picks up the result.
   [[nodiscard]] bool is_in_doubt(Instant now, reactor::ConnectionBlock& block);
 
  private:
