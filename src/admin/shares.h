@@ -45,7 +45,7 @@ struct ShareSide {
   std::uint32_t cold_ejections = 0;
   std::uint32_t ejected = 0;  // This counts the tasks that are currently ejected.
   std::uint32_t failing = 0;  // This counts the tasks that are unhealthy, restarting, marked down or ejected.
-  // This counts the failing tasks that are kept in rotation because too few would remain. `healthy` includes them.
+  // This counts the failing tasks that are still in rotation. `healthy` includes them.
   std::uint32_t held = 0;
 };
 
