@@ -31,8 +31,8 @@ class PortFinder {
  public:
   PortFinder(reactor::Loop& loop, const config::Config& config, Log& log, PortFinderHandler& handler);
 
-  /// Starts the search. Does nothing if `ports` has no offered port, because the worker then has no choice of ports.
-  /// `previous` holds the ports of the last worker that served.
+  /// Starts the search. Does nothing if `ports` has no offered port, as when the settings fix the port. `previous`
+  /// holds the ports of the last worker that served.
   void start(const WorkerFamily& family, const GenerationPorts& ports, const GenerationPorts& previous,
              const IpAddress& advertised);
   /// Call this when the worker is ready on the socket last given to on_port_found(), or on the passed socket if there
