@@ -12,7 +12,7 @@ namespace {
 // A flag (a lease without keys that serves as a signal) is polled every kPollGap for this long, which covers a drain's
 // wait of at most 9 s for the sidecars. Afterwards, the slower intervals below reduce the load on etcd.
 constexpr Duration kFlagIsNewFor = 10s;
-// This must be short enough to catch kReadmit, which stays raised for only 2 s.
+// This must be short enough to catch Flag::kReadmit, which `shoal ready` raises for only 2 s.
 constexpr Duration kOldWatchGap = 600ms;
 // A flag that expires stays absent for up to about this long, until its owner polls it and raises it again. Other
 // processes tolerate an absence of 5 s, so this must be shorter.

@@ -1,9 +1,10 @@
 // LeaseFlags sets and polls boolean flags in etcd. A flag is a lease without keys, and is "raised" while that lease
-// exists. Tasks and sidecars coordinate a drain with flags, because they cannot change the format of the keys and
-// values, which third-party controllers also read. Each flag refers to one task's key:
+// exists. A `shoal task` process and the sidecars beside HAProxy coordinate a drain with flags, because they cannot
+// change the format of the keys and values, which third-party controllers also read. Each flag refers to the key that
+// registers one task as a server:
 //
 //   flag       raised by     meaning
-//   kLeaving   the task      The key was deleted on purpose, and its server must leave rotation.
+//   kLeaving   the task      The key was deleted or drained on purpose, and its server must leave rotation.
 //   kUnready   the task      The key was deleted on purpose, but its server may stay if too few others remain.
 //   kServing   any sidecar   A HAProxy still has the key's server in rotation, and is about to take it out.
 //
@@ -78,8 +79,8 @@ class LeaseFlags final : private CallHandler {
   void raise(Instant now, Id id) { add(now, id, Want::kRaise); }
   /// Stops polling the flag, and lowers it if this object raised it.
   void drop(Instant now, Id id);
-  /// Pops the next result, or returns false if there is none. Each etcd call that polls or raises a flag yields one
-  /// result.
+  /// Pops the next result, or returns false if there is none. Until a flag is dropped, each etcd call that polls or
+  /// raises it yields one result.
   [[nodiscard]] bool take_result(Result& out);
   /// Returns true if no flag is being watched, raised or lowered.
   [[nodiscard]] bool is_idle() const { return flags_.empty(); }

@@ -59,7 +59,7 @@ class LeaseProbe final : private CallHandler {
   void add(Instant now, const Subject& subject);
   void remove(std::uint32_t id);
   void clear();
-  /// Pops a result, or returns false if there is none. Each response from etcd yields one result.
+  /// Pops a result, or returns false if there is none. Each successful poll yields one result.
   [[nodiscard]] bool take_result(Result& out);
   /// Returns false during the backoff after a failed call.
   [[nodiscard]] bool is_available() const { return retry_at_ == kNever; }

@@ -5,8 +5,8 @@
 namespace shoal::etcd {
 namespace {
 
-// The kReadmit flag (see notices.h) stays raised long enough for each sidecar to poll it at least twice. A sidecar
-// normally polls every 250 to 600 ms.
+// The kReadmit flag asks sidecars to put a server back into rotation. It stays raised long enough for each sidecar to
+// poll it at least twice. A sidecar normally polls every 250 to 600 ms.
 constexpr Duration kReadmitRaisedFor = 2s;
 // A sidecar stops tracking a flag this long after the caller last asked for the flag or, for kFailing, after the flag
 // was last seen raised. This must exceed the 3 s that a task may take to raise an expired flag again.

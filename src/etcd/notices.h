@@ -1,13 +1,13 @@
-// Lets tasks and sidecars notify each other of worker failures through etcd. They use flags, which are leases without
-// keys that one side creates ("raises") and the other side polls (lease_flags.h).
+// Lets `shoal task` processes and the sidecars beside HAProxy notify each other of worker failures through etcd. They
+// use flags, which are leases without keys that one side creates ("raises") and the other side polls (lease_flags.h).
 //
 //   flag             raised by     meaning
-//   kFailing         a task        The key is deleted or draining because the worker is unhealthy or restarting.
+//   kFailing         a task        The task's key is deleted or draining because the worker is unhealthy or restarting.
 //   kSharedFailure   any sidecar   Most other tasks in the failing task's backend are failing too.
 //   kReadmit         a task        An operator has just run `shoal ready`, which ends an ejection.
 //
-// A sidecar "ejects" a server, that is, takes it out of rotation, if its requests fail. No flag is polled while all
-// tasks are healthy.
+// A sidecar "ejects" a server, that is, takes it out of rotation, if its requests fail. Polling starts only when a key
+// is deleted or draining, or its server is ejected.
 #pragma once
 
 #include <cstddef>
@@ -60,7 +60,7 @@ class SidecarNotices {
   /// `calls` must outlive this object. `nodes_max` limits the number of keys that are tracked.
   SidecarNotices(Calls& calls, std::size_t nodes_max, Rng rng) : flags_(calls, kCallsMax, rng), nodes_max_(nodes_max) {}
 
-  /// Starts to poll kFailing for a node whose key is deleted or draining. `lease` is the key's last lease.
+  /// Starts to poll kFailing for a deleted or draining key. `node` names the key's task, and `lease` is its last lease.
   void on_withdrawn(Instant now, std::string_view node, std::int64_t lease);
   // `on_ejected` polls kReadmit, and `tell_shared_failure` raises kSharedFailure. The effect of either call ends after
   // a few seconds, so repeat the call while the ejection or the failure persists.

@@ -16,7 +16,7 @@ constexpr Duration kExtendInterval = 100ms;
 
 }  // namespace
 
-/// An overdue probe shows that the sidecar was suspended. We count that as an outage which has just ended.
+/// An overdue probe timer shows that this process was suspended. We count that as an outage which has just ended.
 void Outage::notice_suspension(Instant now) {
   const Instant due = probe_.next_deadline();
   if (now - QuorumProbe::kLate >= due && std::exchange(missed_probe_, due) != due) ended_at_ = now;

@@ -44,8 +44,8 @@ class Outage {
   void on_put(Instant now, std::string_view key);
   /// Returns the end of the removed key's grace period, or a time in the past if the key gets none.
   [[nodiscard]] Instant on_removed(std::string_view key);
-  /// Returns the end of the grace period for servers that are in the sidecar's state file but not in the first full
-  /// read of etcd.
+  /// Returns the end of the grace period for servers that the sidecar remembers from its previous run, but whose keys
+  /// are not in the first full read of etcd.
   [[nodiscard]] static Instant on_first_read(Instant now) { return now + kGrace; }
 
   struct Tolerated {

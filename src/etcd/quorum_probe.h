@@ -14,8 +14,8 @@ class QuorumProbe final : private CallHandler {
  public:
   static constexpr Duration kInterval = 3s;
   /// A read that takes this long counts as failed. We must notice every outage that is long enough to make a lease
-  /// expire, but can miss an outage shorter than kInterval + kLate. That sum is 4 s, which is safe for an etcd.ttl of
-  /// 8 s or more. A sum of 5 s proved too long.
+  /// expire, but can miss an outage shorter than kInterval + kLate. That sum is 4 s, which is safe for a lease TTL
+  /// (etcd.ttl) of 8 s or more. A sum of 5 s proved too long.
   static constexpr Duration kLate = 1s;
 
   /// `key` is any key that the etcd user may read. `calls` must outlive this object.

@@ -19,7 +19,7 @@ class Registration final : private CallHandler {
   static constexpr std::size_t kCallsMax = 3;  // A keep-alive, a watch and one other request can be in flight at once.
 
   struct Options {
-    std::string key;  // The key includes the prefix.
+    std::string key;  // This is the full key, including etcd.prefix.
     Duration ttl{};   // The TTL is rounded up to whole seconds. etcd may grant a longer TTL.
   };
   Registration(Options options, Calls& calls, Rng rng, Instant now);

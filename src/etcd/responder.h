@@ -1,5 +1,5 @@
-// Responder answers the questions that commands and tasks send to all sidecars through etcd (survey.h). It also keeps a
-// presence key in etcd, so that the senders know to wait for this sidecar's answer.
+// Responder answers the questions that shoal's CLI commands and tasks send to all sidecars through etcd (survey.h). It
+// also keeps a presence key in etcd, so that the senders know to wait for this sidecar's answer.
 #pragma once
 
 #include <cstddef>
@@ -28,7 +28,8 @@ class Responder final : private CallHandler {
   /// keep waiting for a dead sidecar for longer. With a shorter TTL, a brief loss of etcd would hide a live sidecar
   /// from them.
   static constexpr Duration kTtl = 10s;
-  /// Retries after "permission denied" are rare, because the permission is optional and may never be granted.
+  /// Retries after "permission denied" are rare, because the sidecar works without its presence key, and the operator
+  /// may never grant access to that key.
   static constexpr Duration kDeniedPause = 30s;
 
   using Answer = std::function<std::string(std::string_view question)>;

@@ -3,8 +3,8 @@
 namespace shoal::etcd {
 namespace {
 
-// This is the pause before the sidecars are asked again. Each round makes every sidecar write to etcd, but a longer
-// pause would delay the task's move to its new port.
+// This is the pause before the sidecars are asked again whether they support port changes. Each round makes every
+// sidecar write to etcd, but a longer pause would delay the task's move to its new port.
 constexpr Duration kRollCallGap = 1s;
 
 }  // namespace

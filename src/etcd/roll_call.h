@@ -1,9 +1,9 @@
-// RollCall finds out whether all sidecars can follow a task to a new port when the task replaces its worker. It
-// evaluates surveys, which are questions sent to all sidecars through etcd (survey.h).
+// RollCall finds out whether all sidecars can switch their HAProxy to a new port when `shoal task` replaces its worker
+// process. It evaluates surveys, which are questions sent to all sidecars through etcd (survey.h).
 //
 // The first survey runs before the replacement, and decides whether the port may change. Further surveys run after the
-// port has changed. They check that each sidecar from the first survey is still alive, and so had the chance to object
-// to the change (renewal_flags.h).
+// port has changed. They check that each sidecar from the first survey is still alive, and so had the chance to report
+// that it still uses the old port (renewal_flags.h).
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// RouteMirror synchronizes a proxy's route table with etcd in both directions. The newest entry for a route wins. A key
-// and its value look like this:
+// RouteMirror synchronizes a proxy's route table, which maps hosts and paths to backends, with etcd in both directions.
+// The newest entry for a route wins. This key and value route app.example.com/api to the backend "api":
 //
 //   _shoal:/services/backend/:map/app.example.com/api     api 1767000000000 1767000000000
 //

@@ -49,7 +49,7 @@ class RuleMirror final : private CallHandler {
   RuleMirror(const ShareKeys& keys, Calls& calls, const share::RuleBook& book, Handlers handlers, Rng rng, Instant now);
   ~RuleMirror() { calls_.cancel(call_); }
 
-  /// Applies the setting haproxy.accept_shares. While `relays` is false, nothing is written to etcd.
+  /// `relays` is the setting haproxy.accept_shares. While it is false, this object writes nothing to etcd.
   void set_relays(bool relays);
   /// Processes changes and calls the handlers. Call this whenever `calls` may have delivered a response or the book may
   /// have changed.

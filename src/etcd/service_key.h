@@ -72,7 +72,7 @@ class ServiceKey {
   static constexpr std::size_t kCallsMax = Registration::kCallsMax + kFlagCallsMax;
 
   struct Options {
-    std::string key;  // The key includes the prefix.
+    std::string key;  // This is the full key, including etcd.prefix.
     Duration ttl{};
     bool is_json = false;
     FixedString<64> backend{};  // If this is empty, each sidecar uses its default backend.
@@ -92,7 +92,7 @@ class ServiceKey {
   void set_unready(Instant now);
   /// Sets whether an operator has taken the task out of rotation.
   void set_held_out(Instant now, bool is_held_out);
-  // kAtOnce is like kForGood, but does not wait for a drain.
+  // kForAWhile is a temporary departure. kAtOnce is like kForGood, but does not wait for a drain.
   enum class Depart : std::uint8_t { kForAWhile, kForGood, kAtOnce };
   void depart(Instant now, Depart how);
   /// Deletes a draining key immediately. Call this when the program is about to exit.

@@ -27,7 +27,7 @@ class ShareKeys {
 
   /// Returns the common prefix of all these keys. It never matches the keys that belong to a different etcd.prefix.
   [[nodiscard]] const std::string& base() const { return base_; }
-  // If its last argument is empty, each of these methods returns the prefix of all keys of that kind.
+  // If its last argument is empty, each of these methods returns the prefix that precedes that argument in the keys.
   [[nodiscard]] std::string rule(std::string_view backend = {}) const { return key("rule/", backend); }
   [[nodiscard]] std::string memory(std::string_view backend = {}) const { return key("remembered/", backend); }
   [[nodiscard]] std::string request(std::string_view question = {}) const { return key("request/", question); }

@@ -1,5 +1,6 @@
-// Survey asks all sidecars a question through etcd, and can first store a rule for splitting a backend's traffic. Any
-// process with an etcd connection can run a survey. share_keys.h describes the keys. The steps are:
+// Survey asks all sidecars (the shoal processes beside HAProxy) a question through etcd, and can first store a rule for
+// splitting a backend's traffic. Any process with an etcd connection can run a survey. share_keys.h describes the keys.
+// The steps are:
 //
 //   read the rules -> store the new rule -> list the sidecars -> write the question -> poll until all have answered
 //
@@ -49,7 +50,8 @@ class Survey final : private CallHandler {
     CallEnd failure;  // This is meaningful only if the outcome is not kAsked.
     std::vector<Sidecar> sidecars;
   };
-  /// This callback receives each rule read from etcd, and the new rule once it is stored.
+  /// This callback receives each valid rule read from etcd, except a rule that `Options::rule` replaces. It also
+  /// receives the new rule once that is stored.
   using Merge = std::function<void(const share::VersionedRule&)>;
 
   /// Starts the survey. `calls` and `book` must outlive this object.

@@ -62,7 +62,8 @@ class Watcher final : private CallHandler {
   [[nodiscard]] bool has_stale_copy() const;
   /// Returns true if all keys have been read with a quorum at least once.
   [[nodiscard]] bool has_read() const;
-  /// Returns true while the watch is running. Otherwise the local copy may be stale.
+  /// Returns true while the watch is running, or is only paused for a scheduled reread. Otherwise the local copy may be
+  /// stale.
   [[nodiscard]] bool is_current() const;
   /// Returns true if a read failed with "permission denied" and no read has succeeded since.
   [[nodiscard]] bool is_denied() const;

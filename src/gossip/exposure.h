@@ -11,14 +11,14 @@
 
 namespace shoal::gossip {
 
-/// judge_exposure puts this value in `Finding::about`.
+/// judge_exposure puts this value in `Finding::about`, as the setting that the finding concerns.
 inline constexpr std::string_view kAboutExposure = "gossip.key";
 
 /// Surroundings holds the facts about the network that cannot be derived from the settings.
 struct Surroundings {
   std::span<const IpAddress> host_addresses{};
   IpAddress advertised{};  // This is empty until the advertised address is known.
-  // This is the public address of any live member, or empty if no member has a public address.
+  // This is the public address of one live member, or empty if no member has a public address.
   IpAddress public_member{};
 };
 

@@ -1,11 +1,12 @@
-// JoinGate keeps a new sidecar unready until it has found its cluster. If a seed (an address or host name in
-// gossip.join) rejects the sidecar, for example over a wrong key or label, the sidecar learns of no tasks. A deployment
-// must not replace working proxies with such a sidecar.
+// JoinGate keeps a new sidecar (the shoal process beside HAProxy) unready until it has found its gossip cluster. If a
+// seed (an address or host name in gossip.join) rejects the sidecar, for example over a wrong key or label, the sidecar
+// learns of no servers to add to HAProxy. Staying unready keeps a rolling deployment from replacing working proxies
+// with that empty HAProxy.
 //
 // The gate opens permanently as soon as either condition holds:
 //   - The sidecar knows a live member that is not itself waiting for its gate to open.
 //   - Every address of every seed has been tried, and none rejected the sidecar. It is then among the cluster's first
-//     proxies. If it is itself a seed, it also waits kFoundWithin, so that an existing cluster can contact it.
+//     members. If it is itself a seed, it also waits kFoundWithin, so that an existing cluster can contact it.
 //
 // A successful join is not enough, because two new sidecars with the same wrong key can join each other.
 #pragma once
@@ -60,7 +61,8 @@ class JoinGate {
   struct Address {
     Endpoint place;
     bool is_tried = false;
-    std::string refusal{};  // This is empty if the join succeeded or the address is unreachable.
+    // This is empty if the join succeeded, or if the address is unreachable and has not rejected us recently.
+    std::string refusal{};
     Instant refused_at{};
   };
   struct Seed {

@@ -28,8 +28,8 @@ class Questions {
  public:
   /// If more than this many questions await a response, the oldest is forgotten.
   static constexpr std::size_t kOpenMax = 512;
-  /// A question can be deferred until a push/pull (a full state exchange) with its recipient has ended. If this many
-  /// are already deferred, further questions are sent at once.
+  /// A question with Route::kPushPullThenUdp is deferred until a push/pull (a full state exchange) has synchronized our
+  /// query clock with the recipient's. If this many are already deferred, further questions are sent at once.
   static constexpr std::size_t kDeferredMax = 4;
 
   /// The text that `question.query` refers to must outlive this object.
@@ -43,7 +43,7 @@ class Questions {
   /// Forgets the question that was sent as `query` and returns its token, or nullopt if the query is unknown.
   [[nodiscard]] std::optional<std::uint64_t> take_answered(serf::QueryToken query);
 
-  /// Returns true if a question could not be sent.
+  /// Returns true if a direct (not broadcast) question could not be sent.
   [[nodiscard]] bool has_failed() const { return !failed_.empty(); }
   /// Pops the token of the latest question that could not be sent. REQUIRES: has_failed().
   [[nodiscard]] std::uint64_t take_failed();

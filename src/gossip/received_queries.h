@@ -26,8 +26,8 @@ class ReceivedQueries {
     return ++count_;
   }
 
-  /// Returns null if `number` is 0 or the query has been overwritten. An overwritten query is long past its deadline
-  /// anyway.
+  /// Returns null if `number` is 0 or the query has been overwritten. An overwritten query is normally long past its
+  /// deadline anyway.
   [[nodiscard]] const serf::QueryRef* find(std::uint64_t number) const {
     if (number == 0 || number + kCapacity <= count_) return nullptr;
     return &ring_[(number - 1) % kCapacity];

@@ -23,7 +23,7 @@ inline constexpr std::string_view kShoalTag = "shoal";
 /// Version 2 adds support for several backends per task. Version 3 adds rules that split traffic by tag.
 inline constexpr std::string_view kShoalTagValue = "3";
 
-/// Parses a value of kShoalTag. Returns 0 if the member is not shoal, and 1 if the value is not a number.
+/// Parses a value of kShoalTag. Returns 0 if the value is empty (the member is not shoal), and 1 if it is not a number.
 [[nodiscard]] std::uint32_t shoal_version(std::string_view tag);
 
 [[nodiscard]] Tags tags_of(std::span<const config::Tag> operators, std::string_view role, std::string_view state);

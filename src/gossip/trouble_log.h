@@ -27,8 +27,8 @@ class TroubleLog {
   void on_rename(const serf::RenameEvent& rename, const Endpoint& own);
   void on_blocked(Instant now, const serf::BlockedEvent& blocked, const Endpoint& own);
   void on_foreign(Instant now, const serf::ForeignEvent& foreign);
-  /// Returns true, and reports the refusal, if the setting gossip.public_needs_key forbids reading messages from
-  /// `source`.
+  /// Returns true, and reports the refusal, if messages from `source` must be dropped because its address is public and
+  /// gossip has no key (gossip.public_needs_key). Addresses in gossip.allow are exempt.
   [[nodiscard]] bool shuts_out(Instant now, const IpAddress& source);
 
   /// Reports that a seed's host name could not be resolved. `seed` is an entry of the setting gossip.join.

@@ -20,7 +20,7 @@ class ServerId {
 
   /// Returns an ID from 1 to 2^31-1, or 0 if no endpoint is set.
   [[nodiscard]] std::uint32_t value() const { return value_; }
-  /// Returns true if the high bits were changed because another server with the same endpoint had the ID.
+  /// Returns true if the high bits were changed to distinguish this ID from that of a server with the same endpoint.
   [[nodiscard]] bool had_predecessor() const;
   [[nodiscard]] bool is_for(const Endpoint& endpoint) const;
   /// Resets the ID if `endpoint` differs from the current endpoint.

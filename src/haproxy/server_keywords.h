@@ -17,7 +17,8 @@ struct ServerKeyword {
   /// Says whether the keyword can be used on a server that shoal adds with `add server`.
   enum class Use : std::uint8_t {
     kAccepted,
-    // `add server` rejects the keyword, but omitting it changes nothing. Examples are `no-ssl` and `resolvers`.
+    // `add server` rejects the keyword, but omitting it normally changes nothing. Examples are `no-ssl` and
+    // `resolvers`.
     kNotNeeded,
     kFileOnly,  // `add server` rejects the keyword, so it works only in haproxy.cfg.
     kReserved,  // The keyword would interfere with how shoal manages its servers.
@@ -39,8 +40,8 @@ struct ServerWord {
   [[nodiscard]] std::string text() const { return value.empty() ? keyword : keyword + ' ' + value; }
   /// Returns kAccepted for an unknown keyword, which leaves its validation to HAProxy.
   [[nodiscard]] ServerKeyword::Use use() const { return find_server_keyword(keyword).value_or(ServerKeyword{}).use; }
-  /// Returns true if HAProxy copies the option from `default-server` to servers, and from `server-template` to the
-  /// template's second and later servers.
+  /// Returns false for the few options that HAProxy fails to copy, both from `default-server` to servers and from
+  /// `server-template` to the template's second and later servers.
   [[nodiscard]] bool is_copied() const;
   friend bool operator==(const ServerWord&, const ServerWord&) = default;
 };

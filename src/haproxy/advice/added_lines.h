@@ -31,7 +31,7 @@ struct AddedLine {
 
   std::string_view beginning;
   Sharing sharing = Sharing::kNever;
-  std::string_view comment;  // This is empty if the previous line's comment also covers this line.
+  std::string_view comment;  // This is empty if the comment of an earlier table entry also covers this line.
   std::string_view keyword;  // The keyword is set only for Sharing::kOption.
 };
 

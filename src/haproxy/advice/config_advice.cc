@@ -26,8 +26,8 @@ bool inherits_too_much(const Configuration& config) {
   return inherited > kInheritedWordsMax;
 }
 
-/// Returns true for a static server that a task could replace. That excludes UNIX sockets, other frontends of this
-/// HAProxy, and wildcard addresses, which forward to the connection's original destination.
+/// Returns true for a static server that a task could replace. That excludes UNIX sockets, frontends of this HAProxy,
+/// and wildcard addresses, which forward to the connection's original destination.
 bool leads_to_a_worker(const ServerLine& server, const std::set<std::string>& binds) {
   const std::string_view address = server.address();
   const std::string key = socket_key(address);

@@ -31,7 +31,8 @@ struct ConfigAdvice {
   std::vector<ConfigEdit> edits;
   std::vector<SettingEdit> settings;
   bool creates_hold_script = false;
-  bool is_hint = false;  // True if the file may be correct as it is. Such a finding does not affect the exit code.
+  // True if the file may be correct as it is. Such a finding does not affect the exit code of `shoal doctor`.
+  bool is_hint = false;
 
   [[nodiscard]] bool has_edits() const { return !edits.empty() || !settings.empty() || creates_hold_script; }
 };
@@ -60,10 +61,12 @@ struct BackendUse {
 struct SidecarUse {
   std::string version;  // This is HAProxy's version, or empty if it is unknown.
   std::string server_prefix = "shoal-";
-  bool check_first = false;  // True if haproxy.verify is "check".
+  // True if a new server must pass HAProxy's health check before it gets requests (haproxy.verify is "check").
+  bool check_first = false;
   bool inherits_default_server = false;
   bool writes_file = false;
-  bool reloads_for_changes = false;  // True if haproxy.mode is "reload" or "render".
+  // True if servers change only through reloads (haproxy.mode is "reload" or "render").
+  bool reloads_for_changes = false;
   std::vector<std::string> adopt;
   std::vector<BackendUse> backends;
   bool reads_config = true;  // False if only `shoal doctor` can read haproxy.cfg, and the sidecar cannot.
@@ -75,8 +78,9 @@ struct SidecarUse {
   /// True if the loaded hold.lua is an old version that keeps requests waiting even when HAProxy is near `maxconn`.
   bool hold_ignores_maxconn = false;
   std::string old_hold_script;  // This is the path of a hold script from an earlier shoal release, if any.
-  bool lacks_last_try = false;  // True if the loaded hold script lacks the action `shoal_last_try`.
-  // This is the setting haproxy.socket, or empty to skip the check that haproxy.cfg declares that socket.
+  // True if the loaded hold script lacks the action `shoal_last_try`, which stops retries after two workers.
+  bool lacks_last_try = false;
+  // This is the runtime API socket (haproxy.socket), or empty to skip the check that haproxy.cfg declares that socket.
   std::string socket;
   bool is_socket_given = false;  // True if haproxy.socket is not the default.
   // This is the backend to recommend for the setting haproxy.default_backend, or empty if no change is needed.

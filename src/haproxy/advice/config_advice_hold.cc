@@ -264,7 +264,8 @@ std::string_view persistence_of(const ConfigReview& review, const ReviewedBacken
   return {};
 }
 
-/// Returns a static server that would receive the requests meant for shoal's servers until those are restored, or null.
+/// Returns a static server that would wrongly get requests until shoal's servers are restored, or null. It is either a
+/// backup, or an active server in a backend with session persistence.
 const ServerLine* find_stand_in(const ConfigReview& review, const ReviewedBackend& backend) {
   const bool has_bound_clients = !backend.is_empty_at_start && !persistence_of(review, backend).empty();
   for (const ServerLine& server : backend.servers) {

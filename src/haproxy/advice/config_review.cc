@@ -169,8 +169,8 @@ void ConfigReview::read_servers(ReviewedBackend& backend) const {
     if (is_template) server.count = template_size(words[2]);
     if (const ServerWord* const weight = server.words.find("weight")) server.weight = leading_number(weight->value);
     const auto rule = hand_overs.find(words[1]);
-    // A hand-over server uses the PROXY protocol or is named "next". Any other server is the operator's own fallback
-    // for a stopping process.
+    // A hand-over server uses the PROXY protocol or is named "next". Any other server that such a rule selects is the
+    // operator's own fallback for a stopping process.
     if (rule != hand_overs.end() && (line->mentions("send-proxy") || words[1] == "next")) {
       server.kind = ServerLine::Kind::kHandOver;
       server.chosen_by = rule->second;

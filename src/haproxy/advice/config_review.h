@@ -91,7 +91,8 @@ class ConfigReview {
   [[nodiscard]] bool loads_state(const ConfigSection& section) const;
   /// Returns true if the section's `balance` algorithm lets HAProxy add servers and change weights at run time.
   [[nodiscard]] bool has_dynamic_balance(const ConfigSection& section) const;
-  /// Returns true if the backend has or expects servers, and false if it only serves statistics or fixed responses.
+  /// Returns false if the backend has no servers or tasks, and seems to exist only for statistics, fixed responses or a
+  /// stick table.
   [[nodiscard]] bool forwards_requests(const ReviewedBackend& backend) const;
   /// Returns false for a TCP backend that no frontend routes to. Only SPOE, Lua or logging can use such a backend, and
   /// their connections do not run its rules.
@@ -116,7 +117,8 @@ class ConfigReview {
   /// not certain that we parsed the section or its `defaults` as HAProxy would.
   Fix report(const AdviceText& text, const ConfigSection& section, const ConfigLine& line,
              std::initializer_list<std::string_view> arguments = {});
-  /// Adds a finding that does not affect the exit code. Does nothing unless `sidecar.wants_hints` is set.
+  /// Adds a finding that does not affect the exit code of `shoal doctor`. Does nothing unless `sidecar.wants_hints` is
+  /// set.
   void hint(const AdviceText& text, const ConfigSection& section, std::initializer_list<std::string_view> arguments);
 
   const Configuration& config;
@@ -126,7 +128,7 @@ class ConfigReview {
   // These frontends compute the backend's name at run time, so they may route to any backend.
   std::vector<const ConfigSection*> dynamic_frontends;
   std::vector<const ConfigLine*> stats_sockets;
-  bool calls_hold = false;  // True if any rule calls lua.shoal_hold.
+  bool calls_hold = false;  // True if any rule calls the Lua hold, lua.shoal_hold or lua.shoal_hold_at_start.
   bool lacks_admin_socket = false;
   // True if requests must be held from the moment HAProxy starts, because a static server would otherwise get them
   // before shoal's servers are restored.
@@ -181,7 +183,7 @@ void review_retries(ConfigReview& review);
 // This must run after review_connection_limits, which sets `low_maxconn`. The hold rules that we write for a HAProxy
 // without Lua depend on that value.
 void review_hold(ConfigReview& review);
-// This must run after review_hold, which determines whether hold.lua is loaded.
+// This must run after review_hold, whose fixes may already load the script hold.lua.
 void review_requests(ConfigReview& review);
 // This must run after review_hold and review_retries, whose rules must come first in the file.
 void review_old_process(ConfigReview& review);
