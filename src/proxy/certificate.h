@@ -12,7 +12,8 @@
 namespace shoal::proxy {
 
 struct Certificate {
-  std::vector<std::string> names;  // These are the host names that route::parse_host accepts (at least one).
+  // These are the certificate's host names (at least one), omitting any that are not valid in a route.
+  std::vector<std::string> names;
   std::int64_t not_before_ms = 0;  // Times are in milliseconds since the Unix epoch.
   std::int64_t not_after_ms = 0;
   bool is_rsa = false;

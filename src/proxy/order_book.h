@@ -1,5 +1,5 @@
 // OrderBook decides when a TLS certificate may be ordered, because certificate authorities rate-limit both orders and
-// failures. Each attempt is recorded before it starts, in a file that survives restarts and is shared between proxies.
+// failures. Before each attempt, the caller saves the book to a file that survives restarts and that proxies can share.
 #pragma once
 
 #include <cstddef>

@@ -32,8 +32,8 @@ struct Files {
   std::string reroute_socket;
   std::string challenge_socket;
   std::string lock;
-  // This empty file exists if the most recent proxy's gossip was closed to strangers (encrypted, loopback-only or
-  // disabled). `shoal proxy --replace` then refuses settings that would leave gossip open.
+  // This empty file exists if the last `shoal proxy` in this directory had its gossip closed to strangers (encrypted,
+  // loopback-only or disabled). A successor started with --replace then refuses settings that would leave gossip open.
   std::string closed_mark;
 };
 

@@ -11,7 +11,7 @@ namespace shoal::reactor {
 /// except stdin, stdout, stderr and `kept_fds`. Set unused entries of `kept_fds` to -1.
 [[nodiscard]] pid_t fork_bare(std::array<int, 3> kept_fds);
 
-/// Returns a number greater than every open file descriptor.
+/// Returns a number greater than every open file descriptor. Without /proc, the result is capped at 65536.
 [[nodiscard]] int end_of_open_fds();
 /// Closes all descriptors from `first` upwards, except `keep`. Pass the result of end_of_open_fds() as `end`. This is
 /// safe to call between fork and exec.

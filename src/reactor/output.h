@@ -6,12 +6,12 @@
 namespace shoal::reactor {
 
 /// Reopens the pipe or terminal `fd` with O_NONBLOCK. Unlike setting the flag on `fd`, this does not affect other
-/// writers. Returns a closed OwnedFd if `fd` is neither a pipe nor a terminal, or belongs to another user.
+/// writers. Returns a closed OwnedFd on failure, as when `fd` is another kind of file or belongs to another user.
 [[nodiscard]] OwnedFd reopen_without_waiting(int fd);
 
-/// Makes writes to `fd` fail instead of blocking. This is meant for a child between fork and exec. A pipe or terminal
-/// is reopened, so that other writers are not affected. A socket cannot be reopened, so it becomes non-blocking for
-/// every process that shares it.
+/// Makes writes to `fd` fail instead of blocking. This is meant for a forked child. If possible, `fd` is reopened so
+/// that other writers are not affected. Otherwise a socket or pipe becomes non-blocking for every process that shares
+/// it, and a terminal is left unchanged.
 void stop_waiting_for_reader(int fd);
 
 /// Returns true if a write to `fd` would currently block.

@@ -1,5 +1,6 @@
 // Declares the options that a route can have. To add an option, add one row to the table in option_table.cc. Users can
-// then set it in task.service and proxy.routes, its value is sent to every proxy, and its rules appear in haproxy.cfg.
+// then give it in the settings task.service and proxy.routes, its value is sent to every proxy, and its rules appear in
+// haproxy.cfg.
 #pragma once
 
 #include <span>
@@ -18,13 +19,13 @@ struct OptionSpec {
   /// that HAProxy gets, or leaves it empty if the option is off. Proxies validate `value` again, so the function must
   /// accept its own output.
   std::string (*parse)(std::string_view text, std::string& value) = nullptr;
-  /// These lines are added to every backend of `shoal proxy`. They read the option's value for the current request from
-  /// the variable txn.shoal_option_NAME. Values are never written into haproxy.cfg, so they can change without a
-  /// reload.
+  /// These lines apply to each backend that `shoal proxy` generates for a service. They read the option's value for the
+  /// current request from the variable txn.shoal_option_NAME (strip_prefix uses txn.shoal_route). Values are never
+  /// written into haproxy.cfg, so they can change without a reload.
   std::string_view haproxy_lines{};
   bool is_boolean = false;  // If true, the TOML settings may give the value as an unquoted boolean.
-  /// If true, a task is rejected when the other tasks of its backend have a different value. Set this for options that
-  /// change the requests that workers receive.
+  /// If true, a task is rejected when other tasks of its backend serve the same route with a different value. Set this
+  /// for options that change the requests that workers receive.
   bool tasks_must_agree = false;
 };
 

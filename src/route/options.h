@@ -26,8 +26,8 @@ class Options {
   static constexpr std::size_t kPairsSizeMax = 224;
 
   Options() = default;
-  /// Builds the options from what a task sends: the "strip" flag and the space-separated pairs. Pairs that are
-  /// malformed, repeat a name, or exceed kPairsSizeMax are dropped.
+  /// Builds the options from what a `shoal task` process announces: the "strip" flag and the space-separated pairs.
+  /// Pairs that are malformed, repeat a name, or exceed kPairsSizeMax are dropped.
   Options(bool has_strip_word, std::string_view words);
   /// Parses the result of text(), dropping invalid pairs.
   [[nodiscard]] static Options from_text(std::string_view words);

@@ -60,7 +60,7 @@ class Fix {
   Fix& add_section_above(const ConfigSection& section, std::string_view lines);
   Fix& append(const ConfigLine& line, std::string_view words);
   /// Replaces the keyword `word` and its arguments with `words`, which may be empty. `values` is the number of
-  /// arguments.
+  /// arguments that `word` has.
   Fix& replace(const ConfigLine& line, std::string_view word, std::uint32_t values, std::string_view words);
   Fix& replace_word(const ConfigLine& line, std::uint32_t index, std::string_view words);
   Fix& replace_text(const ConfigLine& line, std::string_view old, std::string_view text);

@@ -1,6 +1,6 @@
 // Chooses addresses for the UNIX sockets that `shoal doctor` adds to haproxy.cfg, taking `chroot`, `user` and
-// `unix-bind` into account. An old HAProxy process uses a hand-over socket to forward requests to the new process after
-// a reload.
+// `unix-bind` into account. After a reload, the old HAProxy process forwards requests to the new process through a
+// "hand-over" socket.
 #pragma once
 
 #include <string>
@@ -10,10 +10,11 @@
 
 namespace shoal::haproxy {
 
-/// Finds a directory in which HAProxy can create a socket, even if it does not start as root (as in its official
-/// image).
+/// Finds a directory in which HAProxy can create a socket even without root privileges, which it lacks in its official
+/// container image.
 struct SocketDirectory {
-  /// `other_socket` is the path of a socket that the configuration has already, or empty.
+  /// `other_socket` is the path of a socket already in the configuration, whose directory is preferred. It may be
+  /// empty.
   SocketDirectory(const Configuration& config, std::string_view other_socket);
 
   std::string path;

@@ -14,10 +14,10 @@ namespace shoal::haproxy {
 inline constexpr std::string_view kUploadGuard =
     "http-request set-header Connection close if { fc_http_major 2 } { req.hdr_val(content-length) gt 0 }";
 
-/// Together, kLastTryDelay and kLastTryRule limit a request to two workers, regardless of `retries`. On the last
-/// allowed attempt, the rule waits for the worker's response, and answers 502 if the worker closes the connection
-/// instead (see packaging/hold.lua). `inspect-delay` would cut that wait short, so it is set close to HAProxy's maximum
-/// of 2^31 ms. The two lines do not work in a `defaults` section.
+/// Together, kLastTryDelay and kLastTryRule let an idempotent request reach at most two workers, and any other request
+/// one, regardless of `retries`. On the last allowed attempt, the rule waits for the worker's response, and answers 502
+/// if the worker closes the connection instead (see packaging/hold.lua). `inspect-delay` would cut that wait short, so
+/// it is set close to HAProxy's maximum of 2^31 ms. The two lines do not work in a `defaults` section.
 inline constexpr std::string_view kLastTryDelay = "tcp-response inspect-delay 24d";
 inline constexpr std::string_view kLastTryRule =
     "tcp-response content lua.shoal_last_try unless { method GET HEAD OPTIONS TRACE PUT DELETE } "

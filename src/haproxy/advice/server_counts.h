@@ -24,8 +24,8 @@ struct CountingRule {
 
 [[nodiscard]] std::vector<ServerCount> counts_in(ConfigReview& review, const ConfigSection& section,
                                                  const ConfigLine& line);
-/// Returns the rules that count servers, except for the rules that shoal itself adds. `lines` must hold the lines
-/// inherited from `defaults`, followed by the section's own lines.
+/// Returns the rules that count servers, except for response rules and the rules that shoal itself adds. `lines` must
+/// hold the lines inherited from `defaults`, followed by the section's own lines.
 [[nodiscard]] std::vector<CountingRule> counting_rules(ConfigReview& review, const ConfigSection& section,
                                                        const std::vector<const ConfigLine*>& lines);
 

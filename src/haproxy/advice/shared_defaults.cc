@@ -46,8 +46,9 @@ class SharingBackend {
     const ConfigLine* const mode = config.find(backend, "mode");
     is_http = mode != nullptr && mode->word(1) == "http";
     takes_rules_ = is_http && !backend.is_frontend();
-    // Inherited rules run before the backend's own. To preserve the order, once one rule has to stay in the backend,
-    // all later rules of the same stage stay too. `closed` holds the stages where this has happened.
+    // Inherited rules run before the backend's own. So once a rule whose position matters has to stay in the backend,
+    // all later rules of its stage (such as `http-request`) stay too. `closed` holds the stages where this has
+    // happened.
     std::set<Stage> closed;
     for (const ConfigLine& line : backend.lines) {
       const Stage stage = stage_of(line);

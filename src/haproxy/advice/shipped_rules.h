@@ -10,13 +10,14 @@
 
 namespace shoal::haproxy {
 
-/// This `global` line declares the variable that lets the sidecar control the hold and the hand-over.
+/// This `global` line declares the variable through which the sidecar beside HAProxy controls the hold and the
+/// hand-over.
 inline constexpr std::string_view kSteeringLine = "set-var proc.shoal_hold_until";
 // The rules of the hold and the hand-over use the following ACL conditions.
 inline constexpr std::string_view kIsEmpty = "{ nbsrv le 1 } { be_conn_free eq 0 } !{ stopping }";
 /// Matches while the sidecar is still restoring servers after a start or reload.
 inline constexpr std::string_view kIsFilling = "{ var(proc.shoal_hold_until) -m int gt 0 }";
-/// Limits the waiting requests per backend, because each occupies one of HAProxy's connections (8,000 in all with
+/// Limits the waiting requests per backend, because each counts against HAProxy's global `maxconn` (8,000 in
 /// packaging/haproxy.cfg).
 inline constexpr std::string_view kHasRoom = "{ be_conn lt 1000 }";
 /// Matches when an old HAProxy process must hand a request over: the backend has no free server, or the deadline
@@ -35,7 +36,8 @@ inline constexpr std::string_view kHandOverId = "id 1048576";
 /// the same ratio.
 [[nodiscard]] constexpr std::uint32_t crowded_at(std::uint32_t maxconn) { return maxconn - maxconn / 4; }
 
-/// Returns true if a new HAProxy process makes requests wait for the sidecar even when the backend has servers.
+/// Returns true if a new HAProxy process holds requests until the sidecar has restored its servers, even in a backend
+/// that is not empty.
 [[nodiscard]] bool starts_held(const ConfigReview& review);
 /// Writes the lines that load hold.lua, unless the configuration loads it already.
 void load_hold_script(const ConfigReview& review, Fix& fix);
@@ -62,7 +64,7 @@ void write_hold(const ConfigReview& review, Fix& fix, const ConfigSection& secti
 /// Returns true if the frontend picks the backend by the `name` on its `bind` line, as the hand-over does in TCP mode.
 [[nodiscard]] bool routes_by_bind_name(const Configuration& config, const ConfigSection& frontend);
 
-/// Removes a faulty hand-over. The next pass over the configuration then finds it missing and adds a correct one.
+/// Removes a faulty hand-over. `shoal doctor` then checks the edited configuration again, and adds a correct one.
 void remove_hand_over(Fix fix, const ServerLine& server);
 
 }  // namespace shoal::haproxy

@@ -9,7 +9,8 @@ namespace shoal::haproxy {
 
 struct ConditionResult {
   bool holds = false;
-  bool is_certain = true;  // If this is false, `holds` is a guess that assumes a typical Linux build of HAProxy.
+  // If this is false, `holds` is a guess, for example because HAProxy's build options are unknown.
+  bool is_certain = true;
 };
 
 [[nodiscard]] constexpr ConditionResult negated(ConditionResult result) { return {!result.holds, result.is_certain}; }

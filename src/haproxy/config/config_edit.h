@@ -18,8 +18,8 @@ struct ConfigEdit {
     kInsertBelow,
     kAddSection,  // Inserts a section above the line, which is a section header or one past the file's end.
     kAppend,      // Appends `text` after the line's last word.
-    // Replaces the last occurrence of the keyword `old`, along with the arguments that follow it. `values` is their
-    // number.
+    // Replaces the last occurrence of the keyword `old` and its arguments with `text`. `values` is the number of
+    // arguments.
     kReplace,
     kReplaceWord,  // Replaces the word whose index is `values`.
     kReplaceText,  // Replaces every occurrence of the substring `old`, except in the line's comment.

@@ -25,11 +25,12 @@ struct ConfigEnvironment {
   bool is_known = true;                // If false, `variables` may be incomplete.
   // If true, `variables` came from `show env`, so it already reflects the file's `setenv` lines.
   bool is_after_parsing = false;
-  bool has_master = true;  // Without a master process, HAProxy 3.1+ executes `setenv` lines twice.
+  // This matters because HAProxy 3.1+ executes `setenv` lines twice if it has no master process.
+  bool has_master = true;
 };
 
-/// Holds one parsed line. A variable with an unknown value is kept as `$NAME`. Passwords and keys are replaced by
-/// `***`.
+/// Holds one parsed line. A variable with an unknown value is kept as `$NAME`. Secrets in lines such as `stats auth`
+/// and `setenv` are replaced by `***`.
 struct ConfigLine {
   std::vector<std::string> words;  // There is always at least one word.
   std::uint32_t file = 0;          // This is an index into the files passed to Configuration::read().

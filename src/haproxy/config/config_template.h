@@ -75,8 +75,8 @@ class ConfigTemplate {
   std::vector<FileServer> found_;
 };
 
-/// Condenses the alerts in the output of `haproxy -c` into one log line of at most `size_max` bytes. Locations in the
-/// generated file, whose path is `checked`, are translated to locations in `template_path`.
+/// Condenses the alerts in `said`, the output of `haproxy -c`, into one log line of at most `size_max` bytes. Locations
+/// in the generated file, whose path is `checked`, are translated to locations in `template_path`.
 [[nodiscard]] std::string summarize_alerts(std::string_view said, std::string_view checked,
                                            std::string_view template_path, const RenderedConfig& rendered,
                                            std::size_t size_max = 600);

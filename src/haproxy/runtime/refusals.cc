@@ -6,7 +6,8 @@ namespace shoal::haproxy {
 namespace {
 
 struct Cure {
-  // This is a substring of HAProxy's error message. The messages are the same from 2.6 to 3.4, except where noted.
+  // This is a substring of HAProxy's error message. Unless an entry names a version, the message is the same from 2.6
+  // to 3.4.
   std::string_view words;
   std::string_view cure;
 };
@@ -25,11 +26,11 @@ constexpr std::array kCures = {
     Cure{"MUX protocol is not usable",
          "`proto` needs a backend with `mode http`: remove it from this backend's server_options"},
     Cure{"unknown MUX protocol", "this HAProxy was built without it: change `proto` in haproxy.server_options"},
-    // The next message comes from HAProxy 3.4.
+    // The next message is worded as in HAProxy 3.4. Other versions may not have it.
     Cure{"healthcheck section", "add that section to haproxy.cfg, or correct haproxy.server_options"},
-    // The next message comes from HAProxy 3.3.
+    // The next message is worded as in HAProxy 3.3. Other versions may not have it.
     Cure{"directive is experimental", "add that line to haproxy.cfg, or correct haproxy.server_options"},
-    // The next message comes from HAProxy 3.4.
+    // The next message is worded as in HAProxy 3.4. Other versions may not have it.
     Cure{"uses mode log", "such a backend serves no requests; set task.backend to another"},
 };
 

@@ -44,8 +44,9 @@ class Reloader {
     std::vector<bool> is_master;  // For each runtime socket, this says whether it is a master socket.
     bool has_command = false;
     bool is_supervised = false;  // If true, shoal itself runs the HAProxy behind the first socket.
-    // If true, skips the short pause between writing the file and requesting a reload. The pause merges bursts of
-    // writes and lets the master get ready, so the caller must instead batch its writes and call observe_master().
+    // If true, Reloader skips its short pause between a write of the file and the reload request. The pause merges
+    // bursts of writes and lets the master get ready, so the caller must instead batch its writes and call
+    // observe_master().
     bool is_prompt = false;
   };
   struct Process {
@@ -73,9 +74,9 @@ class Reloader {
 
   Reloader(const Options& options, Rng rng);
 
-  /// Reports which process currently responds on the socket. `is_crowded` means that the sidecar already tracks as many
-  /// old processes of this HAProxy as it can. Reloads are then delayed for a while, because losing track of an old
-  /// process could make a task look drained too early.
+  /// Reports which process currently responds on the socket. `is_crowded` means that earlier reloads have left as many
+  /// old HAProxy processes as shoal can count requests in. Reloads are then delayed for a while, because uncounted
+  /// requests could make a task look drained too early.
   void observe(Instant now, std::size_t socket, Process process, bool is_crowded);
   /// Reports the state of the socket's master. The state is only read when a deadline is due, so it is enough to call
   /// this just before on_deadline().
@@ -84,7 +85,8 @@ class Reloader {
   /// Detects a missed reload (for example after a sidecar restart) and requests it again, at most twice per version of
   /// the file. `servers_match` is true if every responding HAProxy has exactly the servers in the file.
   void compare(Instant now, std::uint64_t file_hash, std::uint64_t file_time_sec, bool servers_match);
-  /// Retries failed reloads right away. Call this when the operator changes the template or sends SIGHUP.
+  /// Retries failed reloads without waiting out the back-off. Call this when the operator changes the haproxy.cfg
+  /// template or sends SIGHUP.
   void reset_backoff(Instant now);
   /// `error` is empty after a success.
   void on_command_exit(Instant now, const std::string& error);
@@ -92,7 +94,7 @@ class Reloader {
   void on_deadline(Instant now);
 
   [[nodiscard]] Instant next_deadline() const;
-  /// Returns why the last reload of this socket's HAProxy failed, or an empty string if it succeeded.
+  /// Returns why the last reload of this socket's HAProxy failed, or an empty string if it did not fail.
   [[nodiscard]] std::string_view failure(std::size_t socket) const;
   /// Returns true if a reload of the first socket's HAProxy is about to be requested.
   [[nodiscard]] bool will_reload_first(Instant now) const;
@@ -115,7 +117,7 @@ class Reloader {
     // True if the master may still have been starting at the last reload request, and so may have ignored it.
     bool may_have_missed = false;
     Progress progress = Progress::kNotAwaited;
-    int misses_left = 0;  // The HAProxy may miss this many more reloads. At 0 it is out of reach.
+    int misses_left = 0;  // The HAProxy counts as out of reach once it has missed this many more reloads.
     bool is_crowded = false;
     bool is_reported = false;  // This is true once kOutOfReach has been emitted.
   };

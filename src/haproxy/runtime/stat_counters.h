@@ -53,8 +53,8 @@ class CountReader {
  public:
   explicit CountReader(std::string_view reply);
   [[nodiscard]] bool is_table() const { return is_table_; }
-  /// Reads the next row, or returns false at the end. Rows that lack `qcur`, `scur` or `stot` are skipped. Other
-  /// missing counters read as 0.
+  /// Reads the next row, or returns false at the end. Rows that lack `qcur`, `scur` or `stot` are skipped. A missing
+  /// `lbtot` defaults to `stot`, and other missing counters to 0.
   [[nodiscard]] bool next(CountRow& row);
 
  private:

@@ -26,11 +26,12 @@ namespace shoal::reactor {
 
 class NameSearch {
  public:
-  /// An unresponsive server delays the search by this long, which must be well below the 2 s allowed for connecting to
-  /// etcd. A much shorter time would send needless queries while a healthy server is still answering.
+  /// An unresponsive server delays the search by this long. That must be well below the 2 s in which shoal has to
+  /// resolve and connect to an etcd host. A much shorter time would send needless queries while a healthy server is
+  /// still answering.
   static constexpr Duration kStagger = 250ms;
-  /// After one server's negative answer, the servers listed before it may still find the name until the search has run
-  /// for this long. The value equals resolv.conf's default timeout.
+  /// After one server's negative answer, we wait for the servers listed before it at most this long, counted from the
+  /// start of the search. The value equals resolv.conf's default timeout.
   static constexpr Duration kBetterAnswerWait = 5s;
 
   enum class Kind : std::uint8_t { kHost, kSrv, kSrvTarget };
@@ -52,8 +53,8 @@ class NameSearch {
 
   // The results below are valid once advance() has returned true.
   [[nodiscard]] DnsReply::Status status() const { return status_; }
-  /// Returns the addresses in order of preference (RFC 6724): global IPv6, IPv4, other IPv6, and finally addresses to
-  /// which this host has no route.
+  /// Returns the addresses. Those from DNS are in order of preference (RFC 6724): global IPv6, IPv4, other IPv6, and
+  /// finally addresses to which this host has no route.
   [[nodiscard]] const DnsAddresses& addresses() const { return addresses_; }
   [[nodiscard]] const std::string& srv_packet() const { return srv_packet_; }
 

@@ -20,7 +20,7 @@ namespace shoal::reactor {
 [[nodiscard]] Result<std::vector<std::string>> directories_in(const std::string& directory, std::size_t entries_max);
 /// Removes the file, ignoring all errors.
 void remove_file(const std::string& path);
-/// Returns nullopt if the file does not exist.
+/// Returns nullopt if the file does not exist or cannot be accessed.
 [[nodiscard]] std::optional<uid_t> owner_of(const std::string& path);
 /// Returns true if both paths exist and refer to the same file or directory.
 [[nodiscard]] bool is_same_file(const std::string& one, const std::string& other);

@@ -1,4 +1,4 @@
-// FileWatch uses inotify to report when any process opens or replaces one of a small set of files.
+// FileWatch uses inotify to report when a process on this host opens or replaces one of a small set of files.
 #pragma once
 
 #include <functional>

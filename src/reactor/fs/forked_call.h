@@ -1,5 +1,5 @@
-// ForkedCall runs a function in a forked child process and collects the bytes that it returns. File system calls have
-// no timeout, so this is the only way to stop waiting for a file system that hangs.
+// ForkedCall runs a function in a forked child process and collects the bytes that it returns. This lets the caller
+// stop waiting for a file system that hangs, although file system calls have no timeout.
 #pragma once
 
 #include <sys/types.h>

@@ -11,11 +11,12 @@ namespace shoal::reactor {
 
 /// If stdout or stderr is a file on a remote file system, replaces it with a pipe, which a relay process copies to the
 /// file. The relay exits when the last writer closes the pipe. Call this before this process becomes a subreaper, or it
-/// would adopt the relay as its child.
+/// would adopt the relay as its child. Does nothing in PID 1.
 void relay_remote_output();
 
-/// Sends stdout through a relay process if it is a file opened for appending, as by `>>` or nohup. HAProxy clears
-/// O_APPEND when it first logs to a descriptor, and would then overwrite the file's earlier lines.
+/// Sends stdout through a relay process if it is a file opened for appending, as by `>>` or nohup. HAProxy inherits our
+/// stdout and clears O_APPEND when it first logs, so it would overwrite the file's earlier lines. In PID 1, this only
+/// seeks to the end of the file.
 void relay_appended_stdout();
 
 /// FilteredStderr is a pipe whose lines a relay process filters and copies to stderr. The relay runs until the last

@@ -1,9 +1,9 @@
 // Prevents a hung remote file system from freezing the event loop.
 //
-// After guard_against_stalls(), the functions in reactor/fs access remote paths from a forked child, and fail with
-// kStalled if the child takes more than half a second. Until that child finishes, all further calls for the same file
-// system fail with kStalled immediately, without forking. A file system that is merely slow may block the loop for at
-// most a fifth of the time.
+// After guard_against_stalls(), the functions in reactor/fs access remote paths from a forked child. The loop waits
+// while the child is blocked, but for at most half a second, and then the call fails with kStalled. Until that child
+// finishes, further calls for the same file system fail immediately. On a file system that is merely slow, calls also
+// fail once they block the loop for more than about a fifth of the time.
 //
 // Local paths are read directly. Writes can block even on a local disk, so they belong in a BackgroundJob.
 #pragma once
@@ -56,7 +56,7 @@ template <typename T, typename F>
 class StallCheck {
  public:
   StallCheck();
-  /// Returns true if any call has failed with kStalled since this object was created.
+  /// Returns true if a guarded call has failed with kStalled since this object was created.
   [[nodiscard]] bool has_met_one() const;
 
  private:

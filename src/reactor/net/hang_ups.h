@@ -23,13 +23,13 @@ class HangUps {
   /// `capacity` is the maximum number of simultaneous connections.
   HangUps(Loop& loop, std::size_t capacity, Handler handler);
 
-  /// Watches a connected socket until the peer closes or resets it, or is silent for two minutes despite TCP keep-alive
-  /// probes. The probes also stop firewalls from dropping the connection. They are sent every minute, or every second
-  /// if `probes_often` is set. each_quiet() covers only connections with that flag. Returns 0 on failure.
+  /// Watches a connected socket until the peer closes it, resets it, sends data, or leaves TCP keep-alive probes
+  /// unanswered for up to two minutes. The probes also stop firewalls from dropping the connection. They are sent every
+  /// minute, or every second if `probes_often` is set. Returns 0 on failure.
   [[nodiscard]] Id add(OwnedFd fd, std::uint32_t whose, bool probes_often = false);
-  /// Calls `visit` for each connection with an unanswered keep-alive probe, passing the time of the first such probe.
-  /// When a connection recovers, `visit` is called once more, with kNever. A healthy connection costs at most one
-  /// system call per second.
+  /// Calls `visit` for each `probes_often` connection with an unanswered keep-alive probe, passing the time of the
+  /// first such probe. When a connection recovers, `visit` is called once more, with kNever. A healthy connection costs
+  /// about one system call per second.
   void each_quiet(Instant now, const std::function<void(Id id, std::uint32_t whose, Instant quiet_since)>& visit);
   /// Closes the connection without calling the handler. Does nothing if the connection has already ended.
   void end(Id id);

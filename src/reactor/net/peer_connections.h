@@ -17,8 +17,9 @@ struct PeerConnections {
   std::uint32_t aborted = 0;
 };
 
-/// Counts the connections to `peer`. If `aborts` is true, connections that received nothing within `quiet_for` are
-/// reset, and their owners get ECONNABORTED. That needs CAP_NET_ADMIN and a kernel with CONFIG_INET_DIAG_DESTROY.
+/// Counts the established connections to `peer`. If `aborts` is true, those that received nothing within `quiet_for`
+/// are reset, and their owners get ECONNABORTED. Resetting needs CAP_NET_ADMIN and a kernel with
+/// CONFIG_INET_DIAG_DESTROY.
 [[nodiscard]] PeerConnections connections_to(const Endpoint& peer, Duration quiet_for, bool aborts);
 
 }  // namespace shoal::reactor

@@ -18,7 +18,7 @@ class BackgroundJob {
   using Work = std::function<Result<void>()>;
   using Done = std::function<void(const Result<void>&)>;
 
-  /// `done` is called once per job, and never from within start().
+  /// `done` is called at most once per job, and never from within start().
   BackgroundJob(Loop& loop, Done done);
   /// Waits for a running job as finish() does, but does not call `done`.
   ~BackgroundJob();

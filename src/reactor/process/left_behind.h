@@ -15,9 +15,10 @@ struct LeftBehind {
 };
 
 /// Returns the processes left running by `leader`, a child of ours that has exited. The caller must have called
-/// become_subreaper(), so that these orphans become our children. We recognise them through /proc: they are in the
-/// leader's process group, or have its pid in the environment variable LISTEN_PID. If `any` is true, all our children
-/// are returned, which is correct only if we started no child besides `leader`.
+/// become_subreaper(), so that these orphans become our children. We recognise them because they are in the leader's
+/// process group, or have inherited its LISTEN_PID environment variable, which holds its pid if we passed it sockets.
+/// If `any` is true, all our running children are returned, which is correct only if we started no child besides
+/// `leader`.
 [[nodiscard]] std::vector<LeftBehind> left_behind_by(pid_t leader, bool any);
 
 }  // namespace shoal::reactor

@@ -50,7 +50,7 @@ class Subprocess {
     /// survive, as when a reload command starts a new HAProxy.
     bool kills_group_at_exit = false;
   };
-  /// The callback runs once, and never from within start() or try_start(). It may start another program.
+  /// The callback runs at most once, and never from within start() or try_start(). It may start another program.
   using Done = std::function<void(const ProcessResult& result)>;
 
   explicit Subprocess(Loop& loop);
