@@ -1,8 +1,9 @@
 // ShareLapse decides when a share ends ("lapses") because its tasks are gone. A share is the part of a backend's
-// requests that a rule, such as `version=v2 5%`, gives to the tasks with that tag. The class does no I/O.
+// requests that a rule, such as `version=v2 5%`, gives to the `shoal task` processes with that tag. The class does no
+// I/O.
 //
 // A share of 100% ends only if a new version runs, meaning a version that was not running when the rule was set.
-// Otherwise the share waits indefinitely for its tasks to return.
+// Without a new version, a share of 100% waits indefinitely for its tasks to return.
 #pragma once
 
 #include "base/time.h"

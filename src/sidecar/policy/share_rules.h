@@ -112,7 +112,8 @@ class ShareRules {
   [[nodiscard]] const TagSource* tag_source() const { return tags_; }
   /// Sets the backend's rule, or removes it if `rule` is empty. Returns false if nothing changed or there is no room.
   bool set_rule(std::string_view backend, const share::Rule& rule, const RuleSource& source = {});
-  /// Sets the sidecar's own zone. An empty `tag` turns zones off. Returns false if nothing changed.
+  /// Sets the sidecar's own zone, such as an availability zone. A task is in that zone if its `tag` has this `value`.
+  /// An empty `tag` turns zones off. Returns false if nothing changed.
   bool set_zone(std::string_view tag, std::string_view value);
   /// Sets whether this sidecar is still waiting to receive rules from other members. While it waits, no server enters
   /// rotation and no weight changes. Returns false if nothing changed.
@@ -122,7 +123,8 @@ class ShareRules {
   /// unknown, the group is left alone unless `is_rule_new`. Also counts the task's new crashes.
   bool assign_group(TaskRecord& task, bool is_rule_new);
   void on_task_heard(Instant now, const TaskRecord& task);
-  /// Call this when the task's port has refused a probe. That counts as a crash if contact with the task is lost too.
+  /// Call this when the task's port has refused a probe. That counts as a crash if contact with the task is lost too,
+  /// and the task was not leaving on purpose.
   void on_refused(TaskRecord& task);
   /// Runs the census of the backend's rule if it is due. Also adds to the memory any task that started before the rule
   /// was set, but was discovered only later. Returns true if the census ran or the memory changed.

@@ -22,8 +22,8 @@ class SharedOutage {
   /// declare the task failed would take 6 s or more (docs/benchmarks.md).
   static constexpr Duration kAnswersWithin = 3s;
 
-  /// Returns the current phase of the outage, if any. `asks_members` is true if the sidecar queries a standby task by
-  /// gossip, and so can expect an immediate reply. A task registered in etcd shows that it is alive only when it next
+  /// Returns the current phase of the outage, if any. `asks_members` is true if the backend has tasks that use gossip.
+  /// kAnswersWithin applies only in that case, because a task registered in etcd gives no sign of life until it next
   /// renews its lease.
   OutagePhase update(Instant now, const BackendPolicy& policy, std::span<const Candidate> servers, bool asks_members);
   /// Returns when the current phase times out, or kNever.

@@ -50,7 +50,8 @@ class Tiers {
     if (policy_.rolled_back == 0 || of(server) != Tier::kRolledBack) return false;
     return has_alternative_ || (!policy_.knows_all_sides && server.present_weight == 0);
   }
-  /// Returns true if a version that is not rolled back has a working server.
+  /// Returns true if a version that is not rolled back has a working server. While a backend-wide outage may be
+  /// starting or ending, a server with an unready worker counts too.
   [[nodiscard]] bool has_alternative() const { return has_alternative_; }
   /// Returns true if this server may return to rotation although its worker is unready. That is allowed when the
   /// servers that replaced it (a later tier, or a canary) are failing too. For example, v1 fails, the standby v2 takes

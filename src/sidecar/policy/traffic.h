@@ -69,7 +69,8 @@ class ServerTraffic {
   [[nodiscard]] std::uint32_t quickest_ms() const;
   /// Returns the time of the last reading that showed a response, or kNever.
   [[nodiscard]] Instant answered_at() const { return answered_at_; }
-  /// Returns the number of requests sent to the server since its last response.
+  /// Returns the number of requests sent to the server since its last response, excluding those that failed. The count
+  /// is also reset when new requests stop arriving for a while.
   [[nodiscard]] std::uint32_t unanswered() const { return unanswered_; }
   /// Returns when unanswered() became high enough to suggest a hang, or kNever if it is below that threshold.
   [[nodiscard]] Instant waiting_since() const { return waiting_since_; }

@@ -1,7 +1,7 @@
 // Decides which idle tasks replace the serving tasks that leave a backend. A rule such as `version=v2 100%` divides the
 // tasks into groups ("sides"), and gives each side a share of the requests. A side has one "place" for each task that
-// it had at its largest. Tasks of a new version ("successors") fill vacant places at once. Other idle tasks fill them
-// only while the side is overloaded, which is called "spill-over".
+// it had at its largest. Tasks of a new version ("successors") fill recently vacated places at once. Other idle or
+// lightly loaded tasks fill places for a while after an overload of the side, which is called "spill-over".
 #include "sidecar/policy/vacancies.h"
 
 #include <algorithm>

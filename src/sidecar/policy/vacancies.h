@@ -4,8 +4,9 @@
 // of the requests. An orchestrator does not know the rule. It stops serving tasks as soon as new tasks are healthy,
 // even if the new tasks get no requests. Each task that leaves creates a vacancy, which is filled in one of two ways:
 //
-//   Successors   Tasks of a version that appeared after the rule was set (share/rule_memory.h) fill it at once.
-//   Spill-over   Other idle tasks fill it only while the side is overloaded. A rolled-back version never does.
+//   Successors   Tasks of a version that appeared after the rule was set fill a recent vacancy at once.
+//   Spill-over   Other idle or lightly loaded tasks fill it for a while after the side has become overloaded.
+//                A rolled-back version never does.
 //
 // A server that fills a vacancy is "lent" to that side: decide.h treats it as one of the side's own servers.
 #pragma once
@@ -73,9 +74,9 @@ struct VacancyInputs {
   bool knows_all_sides = true;
   // This has a bit for each side whose version the operator has rolled back.
   std::uint8_t rolled_back = 0;
-  // True if the sidecar has the record of which versions ran when the rule was set. Only with that record does a new
-  // sidecar infer the filled vacancies from the weights in HAProxy. Without it, those weights may be left over from a
-  // different rule.
+  // True if the sidecar has the record of which versions ran when the rule was set. A newly started sidecar then infers
+  // from HAProxy's weights which vacancies were filled. Without the record it does not, because the weights may be left
+  // over from a different rule.
   bool has_memory = true;
 };
 

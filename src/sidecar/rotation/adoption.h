@@ -2,10 +2,10 @@
 // An operator or shoal's Go prototype may have added them. They send requests to the same worker as shoal's own server,
 // and keep doing so after the worker has exited.
 //
-// A foreign server that the setting haproxy.adopt does not match is logged once and left alone. A matching server is
-// "adopted": it is drained and deleted as soon as shoal's own server is in rotation at that address, or the task
-// leaves. If HAProxy cannot delete it because the configuration refers to it, it stays in maintenance, which is logged
-// once.
+// A foreign server whose name does not match the setting haproxy.adopt is left alone, and logged once if it is enabled.
+// A matching server is "adopted": it is drained and deleted as soon as shoal's own server for the task is in rotation
+// or on standby, or the task leaves. If HAProxy cannot delete it because the configuration refers to it, it stays in
+// maintenance, which is logged once.
 //
 // A reload brings back the servers of haproxy.cfg, and they are adopted again in the same way.
 #pragma once
@@ -37,7 +37,8 @@ class Adoption {
 
   // Call begin_table(), on_row() and end_table() each time HAProxy's server table is read.
   void begin_table() { has_adopted_ = false; }
-  /// Handles a server without shoal's prefix. Returns its row if it is adopted, and otherwise ServerTable::kNone.
+  /// Handles a server without shoal's prefix. Returns its index in the ServerTable if it is adopted, and otherwise
+  /// ServerTable::kNone.
   [[nodiscard]] std::uint32_t on_row(const haproxy::ServerRow& row, Reporter& report);
   void end_table();
   [[nodiscard]] std::span<const Stranger> strangers() const { return strangers_.view(); }

@@ -1,5 +1,6 @@
-// Builds the Candidate for one server of one HAProxy, which is the input to decide(). It combines the state of the
-// server's task (if any), who owns the server's address, and what HAProxy reports. These functions are pure.
+// Builds a Candidate: the facts from which decide() determines whether one server of one HAProxy should be in rotation.
+// A Candidate combines the state of the server's task (if any), who owns the server's address, and what HAProxy
+// reports. These functions are pure.
 #pragma once
 
 #include "base/time.h"

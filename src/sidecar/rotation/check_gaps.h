@@ -37,8 +37,8 @@ class CheckGaps {
   void on_history(Instant now, Server& server, std::string_view reply);
   /// Call this before the result is recorded in `server.probe`.
   void on_probe_result(Instant now, Server& server, ConnectResult result);
-  /// Demands a proof from the server's task. No health check ran while the server was ejected from rotation, so the
-  /// task may have died unnoticed.
+  /// Demands a proof from the server's task, if the task has a way to give one. No health check ran while the server
+  /// was ejected from rotation, so the task may have died unnoticed.
   void on_ejection_ended(Instant now, const Server& server);
   static void on_process_replaced(Server& server) { server.gaps.up_seen_at_ = kNever; }
   /// Returns Step::kStopCheck, Step::kStartCheck or Step::kNone. This step precedes any other change to the server.
@@ -74,7 +74,7 @@ class CheckGaps {
   Endpoints& endpoints_;
   ServerTable& table_;
   PlanSchedule& schedule_;
-  HashChains unclaimed_;  // Indexes the rows that have no task by their address.
+  HashChains unclaimed_;  // This is an index, by address, of the servers that have no task.
   bool has_unclaimed_ = false;
   bool has_revived_ = false;
   bool lacks_history_ = false;

@@ -1,10 +1,10 @@
-// MaintenanceProbes probes the servers that `shoal share --move-clients` keeps in maintenance, if their tasks are
-// registered in etcd.
+// MaintenanceProbes probes standby servers whose tasks are registered in etcd. With `shoal share --move-clients`, the
+// servers of a version that gets 0% of the requests are kept in maintenance, so that their sticky clients move.
 //
 // HAProxy runs no health checks during maintenance, and an etcd key outlives a killed task until its lease expires.
 // Another program could take the address unnoticed, and get the requests when the server is enabled again. So the
-// sidecar connects to the address itself. After a failure, the server cannot be enabled until the task has renewed its
-// lease (endpoints.h).
+// sidecar beside HAProxy connects to the address itself. After a refusal, or two other failures in a row, the server
+// cannot be enabled until the task has renewed its lease (endpoints.h).
 //
 // Tasks that use gossip need no such probes. Each has a TCP connection with the sidecar, which closes when the task
 // dies.

@@ -2,8 +2,8 @@
 // decision says whether the server should be in rotation, and with which weight. A "row" is an index into ServerTable.
 //
 // A change to one server normally takes constant time, whatever the backend's size. But all servers of a backend are
-// decided together if it has a traffic-splitting rule, zones or backups, or a failing server that may have to stay in
-// rotation because too few others are healthy.
+// decided together if it has a traffic-splitting rule, zones, backups, a server that is warming up, or a failing server
+// that may have to stay in rotation because too few others are healthy.
 #pragma once
 
 #include <cstdint>
@@ -41,8 +41,8 @@ class Rotation {
   /// Returns when HAProxy's server table should next be read, since decisions depend on the results of its health
   /// checks.
   [[nodiscard]] Instant next_poll(Instant now) const;
-  /// Updates the decisions about the rows that PlanSchedule lists as due, and begins the schedule's pass over those
-  /// rows. Any other row whose decision changes as a result is added to that pass.
+  /// Updates the decisions about the rows that PlanSchedule lists as due. Any other row whose decision changes as a
+  /// result becomes due too. The caller then visits the due rows with PlanSchedule::run().
   void update(Instant now, Reporter& report);
   /// Updates the decision about a server that shoal did not add. Call this after Adoption::update().
   void update_foreign(Instant now, std::uint32_t row, Reporter& report);
@@ -57,8 +57,8 @@ class Rotation {
   /// Records a `server` line that an earlier sidecar wrote to haproxy.cfg. While HAProxy is unreachable, the line is
   /// all that is known about the server.
   void on_file_server(Instant now, const haproxy::FileServer& line);
-  /// Returns true if a server that is absent from HAProxy must keep its row, either because it will be added, or
-  /// because it still counts towards its backend's size.
+  /// Returns true if a server that is absent from HAProxy must keep its row. Either the server will be added, or it
+  /// still counts towards its backend's size, of which a percentage must stay in rotation (haproxy.removal_floor).
   [[nodiscard]] bool needs_row(Instant now, const Server& server) const;
 
   [[nodiscard]] CheckGaps& gaps() { return gaps_; }

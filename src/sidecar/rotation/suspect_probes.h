@@ -29,8 +29,8 @@ class SuspectProbes {
   /// with the number of `servers`, but never exceeds `usual`.
   [[nodiscard]] static Duration quick_interval(std::size_t servers, Duration usual);
 
-  /// Records a timed-out probe if SilentHosts has already found the host unresponsive. Call this before deciding
-  /// whether the server stays in rotation.
+  /// Records a timed-out probe if the server has no probe result yet, and its host is already known to be unresponsive.
+  /// Call this before deciding whether the server stays in rotation.
   void add_known_silence(Instant now, Server& server) const;
   /// Call this after each decision about a suspect server. `instance` is the HAProxy's index.
   void probe_if_due(Instant now, std::uint32_t row, std::uint8_t instance);

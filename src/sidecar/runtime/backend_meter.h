@@ -69,7 +69,7 @@ class BackendMeter {
     bool counts_from_zero = false;  // If this is false, the next reading only sets the baseline.
     bool was_read = false;
     bool is_awaited = false;
-    std::uint32_t streams = 0;  // This is CumReq from `show info`.
+    std::uint32_t streams = 0;  // This is the process's total request count (CumReq in `show info`).
   };
   struct Backend {
     BackendTraffic traffic;

@@ -31,11 +31,12 @@ class DrainPoller {
   /// Cancels the timing of the server's drain.
   static void on_entered_rotation(Server& server) { server.drain.out_since_ = kNever; }
   static void on_deleted(Server& server) { server.drain.in_flight_ = 0; }
-  /// Copies the drain state when the server in `row` takes over the `server-template` slot of `previous`.
+  /// Copies the drain state when the server in `row` takes over from `previous` a placeholder server created by
+  /// `server-template`.
   void inherit(std::uint32_t row, const Server& previous);
 
   /// Adds a query for each server that this batch takes out of rotation or, with `polls_all`, for every draining
-  /// server. Returns true if it added any.
+  /// server. Adds at most Batch::kDrainPollsMax queries, and returns true if it added any.
   [[nodiscard]] bool add_polls(Instant now, bool polls_all, Batch& batch);
   /// Handles the reply to a poll. Returns true if the server has just finished draining.
   [[nodiscard]] bool on_count(Instant now, Server& server, std::uint64_t in_flight, Reporter& report);
@@ -49,7 +50,8 @@ class DrainPoller {
   ServerTable& table_;
   IndexSet draining_;
   std::size_t cursor_ = 0;  // Polling resumes at this index of `draining_` after a batch ran out of room.
-  DoublingWait interval_;   // The interval doubles until a server starts or finishes draining.
+  // The polling interval doubles after each poll, and is reset when a server starts or finishes draining.
+  DoublingWait interval_;
   Instant poll_at_ = kNever;
   Instant paused_until_{};
 };

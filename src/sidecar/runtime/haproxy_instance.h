@@ -63,8 +63,8 @@ class HaproxyInstance final {
   void read_table_within(Duration gap) {
     if (has_read() && session_.can_begin()) next_read_at_ = earlier(next_read_at_, read_at_ + gap);
   }
-  /// Aborts the requests in flight at the task's server, so that HAProxy retries them. Returns false if that is not
-  /// possible with this HAProxy.
+  /// Schedules an abort of the requests in flight at the task's server, so that HAProxy retries them elsewhere. This is
+  /// for hosts that have stopped responding. Returns false if that is not possible with this HAProxy.
   bool shut_down_sessions(const TaskRecord& task) {
     return !options_.dry_run && session_.level() == haproxy::Level::kAdmin && shutdowns_.request(task, session_);
   }

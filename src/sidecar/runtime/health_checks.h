@@ -1,5 +1,6 @@
-// HealthChecks manages HAProxy's own health checks of shoal's servers. It decides when a check may start (crashes.h),
-// and whether a server must pass it before getting requests. It also polls the results, and records why a check fails.
+// HealthChecks manages HAProxy's own health checks of shoal's servers. It postpones checks that may have crashed
+// HAProxy (crashes.h), and decides whether a server must pass its check before getting requests. It also polls the
+// results, and records why a check fails.
 #pragma once
 
 #include <string_view>
@@ -33,8 +34,8 @@ class HealthChecks {
   /// Returns true if the server must pass its check before it gets requests. That applies with `verify = "check"`, or
   /// if the check tests more than the sidecar's own TCP connect does.
   [[nodiscard]] bool checks_first(const Server& server) const;
-  /// Returns true if the server's check is a plain TCP connect to its own port every few seconds. Such a worker
-  /// evidently tolerates empty connections, so the sidecar may probe it too.
+  /// Returns true if HAProxy's check is a plain, frequent TCP connect to the server's own port. The worker then
+  /// evidently tolerates connections without a request, so the sidecar may probe it too.
   [[nodiscard]] bool only_connects(const Server& server) const;
   /// Returns true if the check may start as soon as the server is enabled.
   [[nodiscard]] bool may_start(const Server& server) const;

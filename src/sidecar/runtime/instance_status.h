@@ -52,7 +52,8 @@ class InstanceStatus {
   /// Merges the state of the server `name` in this HAProxy into `status`. Each run of a task has its own server, and
   /// `is_current` is true if `name` belongs to the current run.
   void add_to_status(announce::Standing& status, const TaskRecord& task, std::string_view name, bool is_current) const;
-  /// Returns true if the task's backend has another shoal-managed server that is in rotation or on standby.
+  /// Returns true if the task's backend has another shoal-managed server that is in rotation or on standby, and is not
+  /// leaving. In a backend of more than 256 servers, this is assumed.
   [[nodiscard]] bool has_other_server(const TaskRecord& task) const;
   /// Writes into `status` the first reason why the task's server is not in its desired state in this HAProxy.
   /// REQUIRES: the session is up.

@@ -14,9 +14,9 @@ constexpr Duration kOldPollInterval = 250ms;
 // If the sidecar stops tracking ("abandons") an old process, the servers that may have requests there are not reported
 // as drained for this long. Clients can keep such a process alive for hours.
 constexpr Duration kAbandonedCountsFor = 24h;
-// The sidecar tracks at most kOldMax old processes, each for a limited time. Well before it abandons a process, it
-// polls all servers there to learn which are idle. It starts kPollAllAfter after the reload, or once kPollAllBehind
-// further reloads have left old processes behind.
+// The sidecar tracks at most kOldMax old processes, each for a limited time. If a process can forward new requests to
+// its successor, the sidecar polls all servers there well before abandoning it, to learn which are idle. That starts
+// kPollAllAfter after the reload, or once kPollAllBehind further reloads have left old processes behind.
 constexpr Duration kPollAllAfter = 10min;
 constexpr std::size_t kPollAllBehind = haproxy::kOldMax - 2;
 

@@ -3,8 +3,9 @@
 // when no process has a request for it.
 //
 // Idle clients can keep an old process alive for hours, but the sidecar tracks only a few processes, for a limited
-// time. So before it abandons a process, it polls all servers there. Polling also makes the old process forward all new
-// requests to the current process (the "hand-over"). A server that is idle at that poll therefore stays idle there.
+// time, and then abandons them. Some configurations let an old process forward all new requests to the current process
+// (the "hand-over"). Before the sidecar abandons such a process, it starts the hand-over and polls all servers there. A
+// server that is idle at that poll stays idle there, so its later drain need not wait for that process.
 #pragma once
 
 #include <bitset>

@@ -28,8 +28,8 @@ class ProcessVariables {
     bool waits = false;     // True if some servers have to wait for a later pass.
   };
 
-  /// HAProxy 3.4 leaks 32 bytes per `set var`, and the lease is normally renewed every second. After this many renewals
-  /// (one day, or 3 MB), we slow the leak by switching to leases that last an hour.
+  /// HAProxy 3.4 leaks 32 bytes per `set var`, and the lease is normally renewed every second. With 3.4 or later, we
+  /// slow the leak after this many renewals (one day, or 3 MB) by switching to leases that last an hour.
   static constexpr std::uint32_t kShortLeasesMax = 86400;
 
   explicit ProcessVariables(haproxy::RuntimeSession& session) : session_(session) {}

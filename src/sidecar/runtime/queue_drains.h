@@ -2,9 +2,9 @@
 // they began to leave. HAProxy gives queued requests only to a server in rotation, and responds with 503 if there is
 // none.
 //
-// When the last server is about to leave, the queued requests are counted. The server leaves once that many more
-// requests have started, or the queues are empty. It leaves at once if another server can take the queue, or if
-// connections to it fail.
+// When the last server is about to leave gracefully, the queued requests are counted. The server leaves once that many
+// more requests have started, the queues are empty, or a minute has passed. It leaves at once if another server can
+// take the queue, or if connections to it fail.
 #pragma once
 
 #include <cstdint>

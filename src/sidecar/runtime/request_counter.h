@@ -35,7 +35,7 @@ class RequestCounter {
 
   /// Requests one reading of all servers' counters, whether or not they have traffic.
   void set_wanted(bool is_wanted) { is_wanted_ = is_wanted; }
-  /// While `is_alert` is true, the counters are polled at the shorter interval that haproxy.eject also uses.
+  /// While `is_alert` is true, the counters are polled more often, for example to follow a server's warm-up.
   void set_alert(Instant now, bool is_alert);
   /// Call this with the latest result of `show info`.
   void on_info(const haproxy::Info& info);
@@ -90,7 +90,7 @@ class RequestCounter {
   Poll backends_poll_;
   Poll traffic_poll_;
   Poll failures_poll_;
-  std::uint32_t streams_ = 0;  // This is CumReq from the last `show info`.
+  std::uint32_t streams_ = 0;  // This is HAProxy's total request count (CumReq) from the last `show info`.
   // True if there is a weak sign of traffic: requests were still in flight at the last reading, or CumReq has risen.
   // CumReq is no proof, because it also counts connections to runtime sockets.
   bool may_have_traffic_ = false;

@@ -1,9 +1,9 @@
 // SessionShutdowns sends `shutdown sessions server` for servers whose host has stopped responding (silent_hosts.h), so
-// that HAProxy retries their requests elsewhere. It covers one HAProxy and its old processes.
+// that HAProxy retries their requests elsewhere. It covers one HAProxy, including the old processes left by reloads.
 //
 // The command would also abort requests that are still connecting, which HAProxy does not retry. So the sessions are
-// listed first, and the command is delayed until the server's last connection attempt has timed out. No new attempts
-// start, because the server is out of rotation.
+// listed first where possible, and the command is delayed until the server's last connection attempt has timed out. No
+// new attempts start, because the server is out of rotation.
 #pragma once
 
 #include "base/index_set.h"
@@ -24,7 +24,7 @@ class SessionShutdowns {
       : table_(table), slots_(slots), registry_(registry), waiting_(table.capacity()), due_(table.capacity()) {}
 
   /// Schedules the shutdown for the task's server. Returns false if no process of this HAProxy would retry the
-  /// requests.
+  /// requests, which only older HAProxy versions do.
   bool request(const TaskRecord& task, haproxy::RuntimeSession& session);
   /// Returns when add_commands() next has work to do.
   [[nodiscard]] Instant next_deadline() const;

@@ -29,8 +29,8 @@ class SlotAllocator {
   [[nodiscard]] bool uses_slots(std::uint32_t backend_number, const haproxy::Traits& traits) const;
   /// Returns false only if the backend is known to have no slots and to take no dynamic servers.
   [[nodiscard]] bool may_take_servers(std::string_view backend) const;
-  /// Creates a server for each free slot that has a mark, so that the mark survives a reload in case the slot's task
-  /// announces itself later. Call this before the servers' states are saved.
+  /// Creates a ServerTable entry for each free slot that has a mark, so that the mark survives a reload in case the
+  /// slot's task announces itself later. Call this before the servers' states are saved for the new HAProxy process.
   void bind_marked_slots(Instant now);
   /// Forgets all slots when a new HAProxy process appears. A server whose state was saved keeps its slot.
   void reset();

@@ -15,8 +15,9 @@
 namespace shoal::sidecar {
 
 /// A batch sends its commands in the order of these phases. All new servers are added with weight 0 before any gets its
-/// real weight. The first weight releases the requests that packaging/hold.lua has kept waiting, and a request whose
-/// cookie names a missing server would go to the wrong server. Servers are removed last, once their replacements serve.
+/// real weight. As soon as one server has a weight, the requests waiting at the empty backend (packaging/hold.lua) are
+/// released, and a request whose cookie names a missing server would go to the wrong server. Servers are removed last,
+/// once their replacements serve.
 enum class Phase : std::uint8_t { kAdd, kCookies, kServe, kRemove };
 
 struct StepCommand {

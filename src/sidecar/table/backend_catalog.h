@@ -1,5 +1,5 @@
 // BackendCatalog knows the backends of one HAProxy: which exist, how they are configured, and why a backend cannot take
-// tasks. It finds such faults as soon as the sidecar connects to HAProxy, before the first task arrives.
+// tasks. It finds most such faults as soon as the sidecar connects to HAProxy, before the first task arrives.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +21,7 @@ struct PoolFact {
   std::uint32_t id = 0;       // This is HAProxy's numeric id of the backend.
   FixedString<15> algorithm;  // This is the `balance` algorithm, without the `hash-type`.
   bool has_cookie = false;
-  bool is_published = true;    // Frontends skip a backend that is not published.
+  bool is_published = true;    // Frontends skip a backend that is not published (HAProxy's `publish backend` command).
   bool is_tried = false;       // True once we have tested whether added servers get a cookie value.
   bool was_given_key = false;  // True once we have set a dynamic-cookie-key for the cookie test.
 

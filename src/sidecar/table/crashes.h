@@ -1,17 +1,19 @@
 // Crashes works out which backend ("pool") makes HAProxy crash, so that the sidecar does not repeat the fatal commands
 // and take all other backends down each time.
 //
-// After a crash, the suspects are the backends whose commands were still unanswered. If there are none, the suspects
-// are the backends whose health checks had just started. A backend is blamed only if it is the sole suspect.
+// After a crash, the suspects are the backends with unanswered commands to add or enable servers. If there are none,
+// the suspects are the backends whose health checks had just started. A backend is blamed only if it is the sole
+// suspect.
 //
 // To separate the suspects, the next process is filled in "careful" mode. Servers are added one backend at a time.
-// After all have served for a while, health checks are started, again one backend at a time.
+// After all have served for a while, health checks are started, again one backend at a time. A check that a server must
+// pass before it serves is not postponed.
 //
 // If adding its servers is blamed twice, a backend gets no servers for a while. If its checks are blamed twice (as
 // happens with `option external-check`), it gets no more checks.
 //
 // A restart by an operator looks like a crash, but does no harm. Careful mode loses no requests, and a second restart
-// soon afterwards has no suspects, because no checks have started yet.
+// soon afterwards normally has no suspects, because the checks have not started yet.
 #pragma once
 
 #include <cstdint>

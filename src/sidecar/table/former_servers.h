@@ -1,5 +1,6 @@
-// Tracks "former servers", which a task leaves behind when it changes its port. A task does that to replace a worker
-// that binds its own port, since the old and the new worker run side by side.
+// Tracks "former servers", which a task leaves behind in HAProxy when it changes its port. `shoal task` changes the
+// port when it replaces a worker (its child process) that binds its own port, since the old and the new worker run side
+// by side.
 //
 //   shoal-web-k3x         10.0.0.7:41000   The former server serves until the new one is in rotation, then drains.
 //   shoal-web-k3x_41873   10.0.0.7:41873   This is the task's new server.
