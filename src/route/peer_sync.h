@@ -23,11 +23,12 @@ struct PageRequest {
 };
 
 struct Page {
-  // With `entries` up to this size, a page fits into one gossip response.
+  // A Page is a response with some of a table's changes. Up to this size of `entries`, it fits into one gossip message.
   static constexpr std::size_t kSizeMax = 600;
 
-  std::uint64_t table = 0;  // This id changes each time the proxy starts. It is 0 if the sender keeps no routes.
-  std::uint64_t last = 0;   // This is the sequence number of the last change in `entries`.
+  // Identifies the responder's route table, and changes at each restart. It is 0 if the responder keeps no routes.
+  std::uint64_t table = 0;
+  std::uint64_t last = 0;  // This is the sequence number of the last change in `entries`.
   bool has_more = false;
   std::string entries;  // Each line is one route, formatted by entry_line().
 };
@@ -48,7 +49,7 @@ class PeerSync {
   /// `router` must outlive this object.
   PeerSync(Router& router, Rng rng) : router_(router), rng_(rng), table_id_(rng_.next() | 1) {}
 
-  /// Starts polling the sidecar `node` if it is alive, and forgets it otherwise.
+  /// Starts polling `node`, the sidecar of another proxy, if it is alive. Forgets it otherwise.
   void on_sidecar(Instant now, std::string_view node, bool is_alive);
   [[nodiscard]] Page answer(Instant now, std::string_view node, const PageRequest& request);
   /// Completes a request. `page` is null if the peer did not respond.

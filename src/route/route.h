@@ -34,7 +34,7 @@ struct Target {
 };
 using Routes = std::map<std::string, Target, std::less<>>;
 
-/// A Declaration holds the routes that a task requests for one of its backends.
+/// A Declaration holds the routes that a `shoal task` process requests for one of its backends.
 struct Declaration {
   std::string routes;  // The routes are separated by spaces, and have not been validated.
   Options options{};

@@ -41,8 +41,8 @@ struct MapFile {
   std::vector<std::pair<std::string, Entry>> entries;
   std::size_t damaged_lines = 0;
 };
-/// Fails if the file has entries that shoal did not write, or is in a newer format. The caller must not overwrite such
-/// a file.
+/// Fails if the file has entries but no "# shoal routes" header before them, or is in a newer format. The caller must
+/// not overwrite such a file.
 [[nodiscard]] Result<MapFile> parse_map_file(std::string_view bytes);
 
 /// Returns the runtime commands that change HAProxy's map into `wanted`. `listed` is the reply to `show map`; the call

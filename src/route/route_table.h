@@ -19,7 +19,7 @@ namespace shoal::route {
 struct Entry {
   Target target;
   std::int64_t since_ms = 0;  // This is the Unix time at which the backend got the route.
-  // This is the Unix time of the last change in ms, raised if necessary to exceed all earlier versions.
+  // This is the Unix time of the last change in ms, raised if necessary to exceed the route's earlier versions.
   std::int64_t version = 0;
 
   [[nodiscard]] bool is_removed() const { return target.backend.empty(); }

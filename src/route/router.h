@@ -1,4 +1,4 @@
-// Router decides which backend owns each route. A task claims (requests) routes for its backend:
+// Router decides which backend owns each route. A `shoal task` process claims (requests) routes for its backend:
 //
 //   if the route is                             the claim is
 //   fixed in the proxy's settings               granted if the settings name the task's backend, otherwise refused
@@ -41,7 +41,8 @@ class Router {
   struct Rules {
     std::vector<std::string> domains;  // Routes must be under these domains. An empty list allows any host.
     Routes fixed;                      // These routes come from the proxy's settings.
-    std::string default_backend;       // If set, this backend's tasks claim kAnyHost when they declare no route.
+    // If set, this backend's tasks claim the catch-all route (kAnyHost) when they declare no route.
+    std::string default_backend;
     // Tasks may not join these backends, or any whose name begins with kReservedPrefix.
     std::set<std::string, std::less<>> reserved{};
   };
@@ -55,7 +56,7 @@ class Router {
   };
   struct Grant {
     std::vector<std::string> granted;
-    std::string refusal;      // Explains why the first refused route was refused, and how to fix that.
+    std::string refusal;      // Explains one of the refusals, and how to fix it. It is empty if nothing was refused.
     bool waits = false;       // True if some claim cannot be decided yet.
     bool is_admitted = true;  // True if the task may receive its backend's requests.
     // These routes were refused because the task's backend lacks custom lines that protect them.
@@ -66,7 +67,8 @@ class Router {
   /// An objection says why a route cannot be removed.
   struct Objection {
     std::string reason;  // The reason is empty if the route can be removed.
-    // This is true if the settings or a task need the route, and false if this proxy merely lacks information.
+    // This is true if the settings or a task need the route, and false if this proxy does not know the route or all of
+    // its tasks.
     bool is_needed = false;
   };
   /// Knowledge describes how complete this proxy's view of the cluster is.
@@ -91,7 +93,7 @@ class Router {
   /// backend.
   const Grant& set_task(std::int64_t now_ms, TaskId id, Task task);
   void remove_task(TaskId id);
-  /// Restores an entry that was saved in the map file. Returns false if the table is full.
+  /// Restores an entry that this proxy has saved to disk. Returns false if the table is full.
   bool load(std::string_view route, const Entry& entry) { return table_.put(route, entry); }
   /// Merges an entry received from another proxy.
   void merge(std::int64_t now_ms, std::string_view route, const Entry& theirs);
@@ -101,8 +103,8 @@ class Router {
 
   /// Re-evaluates the claims whose outcome may have changed. Returns the tasks whose verdict did change.
   [[nodiscard]] std::vector<TaskId> review(std::int64_t now_ms);
-  /// Returns true if review() should be called. Returns false while a peer's table is being copied, to avoid a review
-  /// after every page of that table.
+  /// Returns true if review() should be called. Returns false until `has_peers_routes` is set, to avoid repeated
+  /// reviews while the peers' tables are being copied.
   [[nodiscard]] bool needs_review() const {
     return knowledge_.has_peers_routes && (must_review_all_ || (has_news_ && !unsettled_.empty()));
   }

@@ -42,7 +42,7 @@ class AddressTracker {
   };
 
   /// Classifies an address that was chosen from the kernel's routing table. `seeds_hidden` means that the seeds listen
-  /// only on loopback.
+  /// only on loopback, in which case a loopback `addr` is intended and is not a kFallback.
   [[nodiscard]] static Source source_of(const IpAddress& addr, std::span<const Endpoint> seeds, bool seeds_hidden);
 
   AddressTracker() = default;
@@ -52,7 +52,8 @@ class AddressTracker {
   /// Starts the periodic checks. `present` is true if the host has the advertised address.
   void start(Instant now, bool present);
   /// Call this when the member list changes, provided that the list includes a sidecar (if this node is a task) or any
-  /// other node (if this node is a sidecar).
+  /// other node (if this node is a sidecar). For a kLocalSeed address, this brings the next check forward, because a
+  /// sidecar on this host may advertise a better address.
   void on_contact(Instant now);
   [[nodiscard]] Lookup lookup(const Check& check) const;
   /// `candidates` holds the addresses found by the search that lookup() requested. Empty addresses are skipped.

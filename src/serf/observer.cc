@@ -6,12 +6,12 @@
 namespace shoal::serf {
 namespace {
 
-// A broadcast goes to this many members, so that it survives a lost datagram or a dead member.
+// A broadcast goes to this many random members, so that it survives a lost datagram or a dead member.
 constexpr std::size_t kHandOverTo = 3;
 // A query goes out in bursts with pauses between them, so that the responses do not overflow the socket's buffer.
 constexpr std::size_t kFanOutBurst = 64;
 constexpr Duration kFanOutPause = 10ms;
-// A query is sent several times in case datagrams are lost. Members ignore the duplicates.
+// A query to all members is sent several times in case datagrams are lost. Members ignore the duplicates.
 constexpr std::uint32_t kFanOutPasses = 3;
 constexpr Duration kFanOutRepeat = 400ms;
 
@@ -59,7 +59,7 @@ void Node::advance_fan_out() {
 }
 
 // Records a member that left or failed a while ago. A state sync (push/pull) carries the name of such a member but no
-// address. The observer still needs the entry, because `force-leave` is meant for these members.
+// address. The observer still needs the entry, so that the `force-leave` command can find the member.
 void Node::observe_gone(std::string_view node, LamportTime ltime, bool left) {
   if (node.empty() || node.size() > swim::kNameBytesMax || members_.find(node) != kNoSlot) return;
   Text evicted;

@@ -51,8 +51,9 @@ struct Margin {
 };
 
 struct Standard {
-  Margin seen;    // The observed share must exceed this margin.
-  Margin proven;  // The true share must exceed this margin, with evidence of at least `evidence_with_history`.
+  Margin seen;  // The share measured in the window must exceed this margin.
+  // The second test must show that the share exceeds this margin, with evidence of at least `evidence_with_history`.
+  Margin proven;
   double evidence_in_window = 0;
   double evidence_with_history = 0;
   double bad_min = 5;

@@ -8,7 +8,7 @@
 namespace shoal::share {
 
 struct Counts {
-  // Counts finished attempts. Each is in at most one of `failures`, `aborts` and `status_4xx`.
+  // Counts finished attempts (tries of a request). Each is in at most one of `failures`, `aborts` and `status_4xx`.
   std::uint64_t requests = 0;
   std::uint64_t failures = 0;  // Counts errors and retries.
   // Counts requests that the client abandoned and, in TCP mode, connections to a server that stopped sending.
@@ -19,8 +19,8 @@ struct Counts {
   std::uint64_t time_ms = 0;  // Sums the times until the response headers arrived.
   std::uint64_t crashes = 0;
   std::uint64_t ejections = 0;
-  // Counts the subset of `ejections` that a cold start may explain, namely a server's first ejection if it was for
-  // slowness.
+  // Counts the `ejections` (temporary removals from rotation) that a cold start may explain, namely a server's first
+  // ejection if it was for slowness.
   std::uint64_t cold_ejections = 0;
 
   static constexpr auto fields() {

@@ -44,7 +44,8 @@ class Judge {
   void add(const Sample& sample);
   /// Resets the totals of `period`. Beginning a step also begins a stretch.
   void begin(Period period);
-  /// Forgets the bad requests of the last 10 to 20 s, which may have been the beginning of an outage.
+  /// Forgets the last 10 to 20 s for each symptom that currently exceeds its margin. Call this when an outage of both
+  /// sides is recognised, because it may have reached the new side first.
   void rewind();
   /// Loosens the margins so that only blatant failure counts. Use this when there are no old tasks to compare with.
   void expect_little();
@@ -96,7 +97,7 @@ class Judge {
     bool do_peers_fail = false;
     bool does_own_fail = false;
     std::array<Sides, 2> periods{};
-    std::array<Checkpoint, 2> checkpoints{};  // The older checkpoint comes first.
+    std::array<Checkpoint, 2> checkpoints{};  // These are snapshots for rewind(). The older checkpoint comes first.
 
     void add(const Outcomes& own, const Outcomes& peers, const Sample& sample, bool has_control);
     void note_failures(const Outcomes& own, const Outcomes& peers, bool has_control);

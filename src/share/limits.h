@@ -19,7 +19,8 @@ struct Limits {
   std::optional<double> slowdown = 10;  // The response time may grow by this factor.
   Duration slow_above = 1s;             // Response times up to this value never count as slow.
   bool counts_crashes = true;
-  // This many crashes are allowed per rollout step. If unset, one crash per ten new tasks is allowed.
+  // New tasks may crash this many times per rollout step, or more often if old tasks crash too. If unset, the limit is
+  // one crash per ten new tasks.
   std::optional<std::uint32_t> crashes;
 };
 

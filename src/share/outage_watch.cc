@@ -6,8 +6,8 @@ namespace {
 // Both the new and the old tasks must fail for this long (three polls) to count as an outage, because a single task
 // often fails for a second or two.
 constexpr Duration kOutageMin = 2s;
-// The new tasks are not judged for this long after an outage. That outlasts a server's first ejection (about 10 s), and
-// allows for a task that passes its health checks some seconds later than the rest.
+// The new tasks are not judged for this long after an outage. That outlasts a failing server's first removal from
+// rotation (about 10 s), and allows for a task that passes its health checks some seconds later than the rest.
 constexpr Duration kOutageRecovery = 15s;
 // Crashes within this time are added up, because an outage reaches the tasks some seconds apart. A much longer time
 // would make unrelated crashes look like an outage.

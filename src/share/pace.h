@@ -41,13 +41,13 @@ class Pace {
   [[nodiscard]] Outcomes slow_requests(const Limits& limits);
   /// Returns the {new side, old side} times, in seconds, from the last sample in which the new side was too slow.
   [[nodiscard]] std::array<double, 2> last_slow_times() const { return last_slow_times_; }
-  /// Returns how long the new side has had requests in flight without completing any successfully. Returns 0 if the old
-  /// side is stalled too, or if the old side's usual request duration could explain the wait.
+  /// Returns how long the new side has had several requests in flight without completing any successfully. Returns 0 if
+  /// the old side is stalled too, or if the old side's usual request duration could explain the wait.
   [[nodiscard]] Duration stalled_for() const;
   /// Returns true if the old side's requests are long-lived, so the new side's may not finish within a rollout step.
   [[nodiscard]] bool has_long_requests() const;
-  // These return true if the named side has sent no response for much longer than the old side's usual request
-  // duration.
+  // These return true if the named side has several requests in flight, but has completed none successfully for much
+  // longer than the old side's usual request duration.
   [[nodiscard]] bool is_new_silent() const { return is_silent(new_); }
   [[nodiscard]] bool is_old_silent() const { return has_control_ && is_silent(old_); }
 

@@ -297,7 +297,8 @@ Rollout::Reason Rollout::find_fault_of_tasks(Instant now, const RolloutLook& loo
     const SideCounts& seen = counter_of(sidecar).in_step;
     const std::uint64_t allowed = crashes_allowed(plan_.limits, sidecar, seen.old_side.crashes);
     if (has_task && plan_.limits.counts_crashes && seen.new_side.crashes > allowed) return Reason::kCrashes;
-    // Require ejections for half of the new tasks, because a single task may just be on a bad host.
+    // Require half as many ejections (removals from rotation for failing requests) as there are new tasks, because a
+    // single task may just be on a bad host.
     const std::uint64_t ejections =
         seen.new_side.ejections - std::min(seen.new_side.ejections, seen.new_side.cold_ejections);
     if (ejections > 0 && 2 * ejections >= sidecar.new_side.tasks) return Reason::kEjected;

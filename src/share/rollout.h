@@ -10,7 +10,7 @@
 // side has either proved worse or recovered.
 //
 // A general outage may also hit the new side first (see outage_watch.h). So a fault is first recorded as an Accusation,
-// and causes a rollback only if the old side does not fail too within a few seconds.
+// and causes a rollback only if the old side does not fail too during a wait of 0 to 20 s, depending on the fault.
 #pragma once
 
 #include <cstddef>
@@ -37,7 +37,8 @@ class Rollout {
     kHold,
     kAwaitsCheck,
     kAccused,
-    // If one of these reasons persists until the step's timeout, the rollout ends and leaves the share as it is.
+    // If one of these reasons persists until the step's timeout, the rollout ends. It leaves the share as it is, unless
+    // a final test finds the new side worse.
     kNotApplied,
     kNotHealthy,  // Some sidecar sees most of the new tasks as unhealthy.
     kFewRequests,
@@ -99,7 +100,7 @@ class Rollout {
     SideCounts counts;
     bool saw_outage = false;
     Instant ended_at = kNever;
-    std::uint32_t relapses = 0;  // Counts consecutive trials after which the failures returned at once.
+    std::uint32_t relapses = 0;  // Counts consecutive trials after which the failures returned within seconds.
   };
   struct Check {
     Instant due_at = kNever;

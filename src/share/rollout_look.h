@@ -1,4 +1,4 @@
-// Defines the reports that `shoal rollout` collects from the sidecars about once a second.
+// Defines the reports that `shoal rollout` collects about once a second from the sidecar beside each HAProxy.
 #pragma once
 
 #include <algorithm>
@@ -20,7 +20,8 @@ struct SideLook {
   // HAProxy's weights give these tasks this share of the requests, in hundredths of a percent.
   std::uint32_t possible = 0;
   std::uint32_t failing = 0;  // Counts the tasks that are unhealthy, restarting, marked down or ejected.
-  std::uint32_t held = 0;     // Counts the failing tasks that are kept in rotation. `healthy` includes them.
+  // Counts the failing tasks that stay in rotation because too few would remain otherwise. `healthy` includes them.
+  std::uint32_t held = 0;
 
   [[nodiscard]] std::uint32_t working() const { return healthy - std::min(healthy, held); }
 };

@@ -18,7 +18,7 @@ namespace shoal::share {
 
 /// Shares are counted in hundredths of a percent.
 inline constexpr std::uint16_t kWhole = 10000;
-// With kOthers and kUndecided, this many shares fill the eight bits of a side_bit() mask.
+// A mask of side_bit() values has eight bits: one per share, plus kOthers and kUndecided.
 inline constexpr std::size_t kSharesMax = 6;
 // The longest rule must fit into one gossip query (see RulePage::kBytesMost).
 inline constexpr std::size_t kRuleTextMax = 300;
@@ -43,7 +43,7 @@ inline constexpr Side kUndecided = kOthers + 1;
 inline constexpr std::size_t kSidesMax = kUndecided + 1;
 [[nodiscard]] constexpr std::uint8_t side_bit(Side side) { return static_cast<std::uint8_t>(1U << side); }
 
-/// This tag lists the tags whose values a node is still fetching from ECS, as in "zone,version".
+/// This tag lists the tags whose values a node is still fetching from Amazon ECS, as in "zone,version".
 inline constexpr std::string_view kPendingTag = "ecs_pending";
 /// Returns true if `name` is listed in `pending`, which is the value of kPendingTag.
 [[nodiscard]] bool is_pending(std::string_view name, std::string_view pending);
@@ -65,7 +65,8 @@ struct Rule {
   [[nodiscard]] Side position_of(const Share& like) const;
   /// Returns true if both rules give 100% to the same tag and value, or if neither has a 100% share.
   [[nodiscard]] bool has_whole_of(const Rule& other) const;
-  /// Returns the name of the tag that tells versions apart. REQUIRES: !empty().
+  /// Returns the name of the tag that tells versions apart: that of the 100% share, or else of the newest share.
+  /// REQUIRES: !empty().
   [[nodiscard]] std::string_view version_tag() const;
   /// Returns the part of the requests that `side` should get. The results for all sides add up to kWhole.
   [[nodiscard]] std::uint16_t wanted(Side side) const;

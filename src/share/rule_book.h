@@ -25,8 +25,8 @@ struct VersionedRule {
   // This is the command's Unix time in ms, raised if necessary to exceed all versions known to the command.
   std::uint64_t version = 0;
   RuleText text;  // The text is empty if the rule was cleared.
-  // Records which releases of the service were running when the rule was set. Older shoal members drop this field, so
-  // it affects neither is_newer_than() nor the digest.
+  // Records which releases of the service were running when the rule was set. Members that run an older shoal drop this
+  // field, so it affects neither is_newer_than() nor RuleBook::digest().
   std::optional<RuleMemory> memory{};
 
   [[nodiscard]] bool is_newer_than(const VersionedRule& other) const {

@@ -14,9 +14,9 @@ struct RuleFacts {
   std::optional<Share> previous;  // This version had 100% before the version that currently has 100%.
 };
 
-/// Copies the percentages in `change` into `rule`. If that reduces a version from 100% to, say, 90%, the other 10% go
-/// to `facts.previous`. If the rule is full, its oldest 0% shares that have no tasks are dropped to make room. Returns
-/// an error message, or an empty string on success.
+/// Copies the percentages in `change` into `rule`. If that reduces a version from 100% to, say, 90%, the other 10%
+/// normally go to `facts.previous`. If the rule is full, its oldest 0% shares that have no tasks are dropped to make
+/// room. Returns an error message, or an empty string on success.
 [[nodiscard]] std::string apply_change(Rule& rule, const Rule& change, const RuleFacts& facts);
 
 }  // namespace shoal::share

@@ -36,7 +36,8 @@ struct RuleMemory {
   VersionId previous = 0;        // This version had 100% before the current one. It is 0 if there was none.
 
   void add_seen(VersionId version);
-  /// Returns true if the version certainly did not exist when the rule was set.
+  /// Returns true if the version certainly did not exist when the rule was set. This is meaningful only for versions
+  /// that the rule does not name.
   [[nodiscard]] bool is_new(VersionId version) const;
   /// Merges another sidecar's memory of the same rule, and returns true if anything changed. The order of merges does
   /// not matter.

@@ -17,7 +17,8 @@ struct RulePage {
   /// `memory` fields. Even the largest rule fits.
   static constexpr std::size_t kBytesMost = 440;
   static constexpr std::size_t kRuleOverhead = 17;
-  // A rule's `memory` field takes this many bytes, plus its list of versions.
+  // A rule's optional `memory` field, which lists the versions that were running when the rule was set, takes this many
+  // bytes plus that list.
   static constexpr std::size_t kMemoryOverhead = 14;
 
   std::uint64_t digest = 0;  // This is the hash of the sender's whole book.

@@ -21,15 +21,15 @@ namespace shoal::share {
 /// The "=" in this name prevents a clash with user-defined tags, whose names cannot contain it. The encoded tag takes
 /// 14 bytes, which a sidecar's other tags always leave free.
 inline constexpr std::string_view kDigestTag = "rules=";
-/// A sidecar that does not accept rules publishes this value instead of a digest.
+/// A sidecar that does not accept rules (haproxy.accept_shares is off) publishes this value instead of a digest.
 inline constexpr std::string_view kTakesNoRules = "off";
 
 using DigestText = FixedString<6>;
 /// Encodes a digest as the value of kDigestTag. The result is empty for an empty book, and the tag is then omitted.
 [[nodiscard]] DigestText digest_text(std::uint64_t digest);
 
-/// Returns the version number for a new rule. `after` is the highest version that the caller has seen. The result may
-/// exceed kVersionMax.
+/// Returns the version number for a new rule, which is `unix_ms`, raised if necessary to exceed both `after` and the
+/// backend's version in `book`. The caller must check the result against kVersionMax.
 [[nodiscard]] std::uint64_t next_version(const RuleBook& book, std::string_view backend, std::int64_t unix_ms,
                                          std::uint64_t after);
 
@@ -42,7 +42,8 @@ class RuleSync {
   /// A task pauses between exchanges for this time multiplied by the number of members. All tasks together therefore
   /// start about 500 exchanges a second at most, whatever the cluster's size.
   static constexpr Duration kPacePerMember = 2ms;
-  // A tag change takes about this long to reach all members. In simulation it reaches 99% of 512 members in 0.64 s.
+  // The first retry waits about as long as a sidecar's new digest takes to reach all members. In simulation, a tag
+  // change reaches 99% of 512 members in 0.64 s.
   static constexpr Duration kRetryFirst = 1s;
   static constexpr Duration kRetryMost = 30s;
 
@@ -52,7 +53,8 @@ class RuleSync {
     /// Merges a rule received from the member `from` into the local book.
     virtual void merge(const VersionedRule& rule, std::string_view from) = 0;
     [[nodiscard]] virtual std::size_t members() const = 0;
-    /// Returns the name of a random other live task that supports rules, or an empty string if there is none.
+    /// Returns the name of a random other live task whose shoal release supports rules, or an empty string if there is
+    /// none.
     [[nodiscard]] virtual std::string pick_task(Rng& rng) const = 0;
 
    protected:

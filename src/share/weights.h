@@ -38,7 +38,8 @@ class WeightPlan {
   void reset();
   /// Adds a healthy server with its task's own weight. REQUIRES: 1 <= weight <= kWeightMax.
   void add(const Group& group, std::uint16_t weight);
-  /// Computes the weights. If `may_use_standby` is true, sides at 0% get the requests when no other side has servers.
+  /// Computes the weights. If `may_use_standby` is false, the fallback groups of step 1 get no requests even if no side
+  /// above 0% has servers.
   void solve(const Rule& rule, bool may_use_standby);
 
   /// Returns the HAProxy weight for a server whose own weight is `own`, or 0 if it should get no requests. For an
@@ -63,8 +64,9 @@ class WeightPlan {
     Part remote;
     Part local;
     InlineVector<std::uint32_t, kZonesMax> zones;
-    std::uint32_t given = 0;        // The side gets this share of the requests, in millionths.
-    std::uint16_t idle_weight = 0;  // Each of the side's servers has this weight while `given` is 0.
+    std::uint32_t given = 0;  // The side gets this share of the requests, in millionths.
+    // If the side has a share but no healthy server, its servers get this weight in case they recover.
+    std::uint16_t idle_weight = 0;
 
     [[nodiscard]] std::uint32_t count() const { return remote.count + local.count; }
     [[nodiscard]] std::uint64_t sum() const { return remote.sum + local.sum; }

@@ -18,7 +18,8 @@ namespace shoal::sidecar {
 [[nodiscard]] std::string cloudwatch_line(std::string_view name_space, std::int64_t timestamp_ms,
                                           std::string_view backend, const BackendTraffic& traffic);
 
-/// Splits the traffic evenly into `parts` parts, and returns the part at `index`. The parts add up to the whole.
+/// Splits the request and error counts evenly over `parts` intervals, and returns the traffic of the interval at
+/// `index`.
 [[nodiscard]] BackendTraffic part_of(const BackendTraffic& traffic, std::int64_t index, std::int64_t parts);
 
 /// Divides wall-clock time into reporting intervals. Timestamps whose names end in `_ms` are Unix milliseconds.

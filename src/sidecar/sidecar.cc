@@ -113,8 +113,8 @@ void Sidecar::note_refusal(const TaskRecord& record, const announce::Standing& s
   if (standing.reason == announce::Reason::kNone || !record.announcement.exists() ||
       record.announcement.has_departed() || !record.is_present())
     return;
-  // If another record has taken over an etcd key's address, that address still gets requests under the other server's
-  // name, so there is nothing to log.
+  // If this server came from an etcd key and another task has taken over its address, that address still gets requests
+  // under the other server's name, so there is nothing to log.
   if (record.by_key && core_.registry().claim_of(record).is_taken()) return;
   const std::uint64_t of =
       hash64(record.node.bytes(), record.is_further() ? hash64(record.announcement->pool.bytes()) : 0);

@@ -43,15 +43,15 @@ class Sidecar final : private Standings {
   void on_member(Instant now, const Member& member, SidecarOutbox& out);
   void on_query(Instant now, const Query& query, SidecarOutbox& out);
   void on_solicit_answer(Instant now, std::uint64_t token, std::string_view from, Bytes payload, SidecarOutbox& out);
-  /// Identifies the task that has opened a lifeline, which is an idle TCP connection whose closing reveals that the
-  /// task has died. Returns the index of the task's first Registry record, or Registry::kNone if the connection should
-  /// be dropped.
+  /// Identifies the task that has opened a lifeline, which is an idle TCP connection whose closing suggests that the
+  /// task has died. Returns the index of the task's first Registry record (it has one per backend), or Registry::kNone
+  /// if the connection should be dropped.
   [[nodiscard]] std::uint32_t lifeline_owner(std::string_view node, const Endpoint& source) const;
   /// Records connection `id` as the lifeline of `owner`. Returns the id of the connection that it replaces, or 0.
   std::uint64_t on_lifeline(Instant now, std::uint32_t owner, std::uint64_t id, SidecarOutbox& out);
   void on_lifeline_end(Instant now, std::uint32_t owner, std::uint64_t id, SidecarOutbox& out);
-  /// The caller passes input to silent_hosts() directly, and runs its timer. Call this afterwards to act on the
-  /// results.
+  /// The caller passes input directly to silent_hosts(), which detects unresponsive hosts, and runs its timer. Call
+  /// this afterwards to act on the results.
   void on_silent_hosts_changed(Instant now, SidecarOutbox& out);
   void on_deadline(Instant now, SidecarOutbox& out);
   [[nodiscard]] Instant next_deadline() const;

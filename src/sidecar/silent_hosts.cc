@@ -26,7 +26,8 @@ constexpr Duration kSlowGapMin = 1s;
 // between table reads with the number of servers. That limits the cost to 25 probes and 500 table rows a second.
 constexpr Duration kSlowGapPerHost = 40ms;
 constexpr Duration kReadGapPerServer = 2ms;
-// An abort is attempted several times, because a HAProxy reload may lose the command.
+// Aborting the requests that are stuck on a silent host is tried several times, because a HAProxy reload may lose the
+// command.
 constexpr std::uint8_t kAbortsMax = 3;
 
 /// Returns true if the server has had a failure that a silent host would explain.

@@ -7,7 +7,7 @@
 //
 // A task becomes suspected if TCP keep-alives go unanswered on its lifeline (an idle connection from the task to the
 // sidecar), or if a health check, request or test connection fails. While HAProxy has traffic and only a few servers,
-// each server is also probed every 400 ms as a routine.
+// each server whose health check is a plain connect is also probed every 400 ms as a routine.
 //
 // A paused process does not look silent, because its kernel still responds. But a worker with a full listen queue drops
 // connects, just like a dead host. To tell the two apart, a host whose lifeline responds never counts as silent. If a
@@ -66,7 +66,7 @@ class SilentHosts {
   SilentHosts(Core& core, Solicits& solicits);
 
   /// Reports that a lifeline's keep-alives have been unanswered since `quiet_since`. Pass kNever when they are answered
-  /// again. `first` is the index of the task's first Registry record.
+  /// again. `first` is the index of the task's first Registry record (it has one per backend).
   void on_lifeline(Instant now, std::uint32_t first, Instant quiet_since);
   void on_probe_result(Instant now, std::uint32_t index, const Endpoint& to, ConnectResult result);
   /// Returns true if the caller should abort the surveyed connections.
@@ -74,7 +74,8 @@ class SilentHosts {
   /// Asks HAProxy to end the server's sessions. This is the fallback if the kernel refuses to abort the connections.
   /// Returns false, and does nothing, if no HAProxy would retry the requests afterwards.
   bool shut_down_sessions(std::uint32_t index, const Survey& survey);
-  /// Call this at next_deadline(), and also about once a second. Returns true if Core has new work to do.
+  /// Call this at next_deadline(), and also about once a second. Returns true if the caller should run Core, which
+  /// applies the changes to HAProxy.
   bool on_tick(Instant now, Effects& out);
   [[nodiscard]] Instant next_deadline() const { return next_at_; }
   /// Returns true if the caller should read the TCP state of its `count` lifelines before on_tick(). Reading costs 2 us

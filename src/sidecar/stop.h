@@ -1,5 +1,6 @@
-// Stop is the state machine for shutting down a sidecar. Tasks may still start and stop while HAProxy serves requests,
-// so a sidecar that is told to stop keeps working until HAProxy exits or the shutdown timeout expires.
+// Stop is the state machine for shutting down the sidecar beside HAProxy. Servers may still come and go while HAProxy
+// serves requests, so a sidecar that is told to stop normally keeps working until HAProxy exits or the shutdown timeout
+// expires.
 #pragma once
 
 #include <cstddef>

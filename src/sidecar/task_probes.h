@@ -1,5 +1,6 @@
-// TaskProbes makes the test connections that are needed once per task, however many HAProxies there are. It connects to
-// the service's port before the task's server is added, and to the gossip port when the task stops responding.
+// TaskProbes makes the sidecar's test connections that are needed once per `shoal task` process, however many HAProxies
+// there are. It connects to the service's port before the task's server is added, and to the gossip port when the task
+// stops responding.
 #pragma once
 
 #include "base/rng.h"

@@ -1,5 +1,5 @@
-// Builds the status that a sidecar reports to a task: the state of its server across all HAProxies and, if that is not
-// the state that the task requested, the reason. It has no side effects.
+// Builds the status that a sidecar reports to a `shoal task` process: the state of its server across this sidecar's
+// HAProxies and, if that is not the state that the task requested, the reason. It has no side effects.
 #pragma once
 
 #include <span>

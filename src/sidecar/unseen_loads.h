@@ -42,7 +42,8 @@ class UnseenLoads {
   /// example) does not block the drains of all services.
   static constexpr Duration kStageCountsFor = 5s;
 
-  /// Returns true if `may_have` has become false for some server.
+  /// Takes in the current state of the file and the HAProxies. Returns true if may_have() may have become false for
+  /// some server, so that waiting drains should be checked again.
   bool follow(Instant now, const FileState& file, std::span<const HaproxyInstance> proxies);
   [[nodiscard]] bool may_have(std::string_view backend, std::string_view server) const;
   /// Like may_have(), but checks the servers that the same task had before it changed its port.

@@ -5,7 +5,7 @@
 //   2. Write rendered() to a temporary file, run `haproxy -c` on it, and call on_checked().
 //   3. Rename the file into place, and call on_written().
 //
-// Server changes are written once they have paused for 250 ms, and after 2 s at the latest. A new template is a
+// Server changes are written once they have paused for 250 ms, and normally within 2 s. A new template is a
 // "candidate" until HAProxy accepts it. A rejected candidate is retried, because the cause may be external, such as a
 // missing file. Meanwhile, server changes are written with the last good template. Failures of the candidate, of the
 // last good template and of the disk have separate back-offs, which only a new template or reset_backoff() cuts short.
@@ -46,7 +46,8 @@ class ConfigSync {
       kRefused,
       kWriteFailed,
       kUnchecked,  // There is no haproxy program to check the file. This is reported only once.
-      // The backend in `detail` has no `# shoal: servers` marker in the template. This is reported once per backend.
+      // The backend in `detail` has no `# shoal: servers` marker in the template, so its servers are left out. This is
+      // reported once per backend.
       kNoMarker,
     };
     Kind kind = Kind::kWritten;
@@ -69,8 +70,8 @@ class ConfigSync {
   void on_file_read(Instant now, const Result<std::string>& text);
   void on_template_read(Instant now, const Result<std::string>& text);
   void on_servers_changed(Instant now);
-  /// Exempts the next change of weights from the rate limit, because a user is waiting for a new traffic split to
-  /// apply.
+  /// Writes that change only weights are rate-limited. This exempts the next one, because a user is waiting for a new
+  /// traffic split to apply.
   void on_shares_changed() { weights_not_before_ = {}; }
   /// Retries every failed operation immediately. This is called on SIGHUP.
   void reset_backoff(Instant now);

@@ -27,8 +27,8 @@ namespace shoal::sidecar {
 /// table has not been read.
 [[nodiscard]] bool are_loaded(const Core& core, const std::vector<haproxy::FileServer>& servers);
 
-/// Returns true if every HAProxy has the weights that `servers` gives for `backend`, and has disabled the servers that
-/// --move-clients applies to. Skips any HAProxy whose server table has not been read.
+/// Returns true if every HAProxy has the weights that `servers` gives for `backend`, and has disabled the 0% servers
+/// from which --move-clients evicts sticky clients. Skips any HAProxy whose server table has not been read.
 [[nodiscard]] bool are_shares_loaded(const Core& core, const std::vector<haproxy::FileServer>& servers,
                                      std::string_view backend);
 

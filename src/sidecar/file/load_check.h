@@ -24,7 +24,8 @@ struct ServerDigest {
 /// Each HAProxy has its own LoadCheck.
 class LoadCheck {
  public:
-  // HAProxy counts as stuck after this long. A normal reload may wait 10 s for old processes.
+  // HAProxy counts as stuck once its servers have differed from the file's, without changing, for this long. A normal
+  // reload may be delayed by 10 s while it waits for old processes.
   static constexpr Duration kLoadsWithin = 15s;
 
   /// `reloads` counts the reloads that the sidecar has requested and seen complete.

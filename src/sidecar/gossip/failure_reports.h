@@ -21,8 +21,8 @@ class FailureReports {
 
   /// Forwards a membership change to Queries, unless it is a failure report that must be deferred.
   void on_member(Instant now, const Member& member, TaskOutbox& out);
-  /// Records that a task has responded to a query. `index` is its first Registry record. Returns true if the caller
-  /// should log a warning about a false failure report.
+  /// Records that a task has responded to a query. `index` is its first Registry record (it has one per backend).
+  /// Returns true if the caller should log a warning about a false failure report.
   [[nodiscard]] bool on_answer(Instant now, std::uint32_t index, TaskOutbox& out);
   void on_deadline(Instant now);
   [[nodiscard]] Instant next_deadline() const { return disputed_.empty() ? kNever : next_round_at_; }
@@ -32,7 +32,7 @@ class FailureReports {
     // Counts timer ticks since the task's last response. Unlike elapsed time, ticks do not add up while the sidecar is
     // paused.
     std::uint8_t rounds;
-    bool was_never_away;  // True if the task's lifeline has been open the whole time.
+    bool was_never_away;  // True if the report was deferred, and false if it took effect and a response reversed it.
   };
   void dispute(Instant now, std::uint32_t index, Dispute begun);
   void fail(Instant now, std::uint32_t index);

@@ -42,7 +42,8 @@ class Solicits final {
   /// Sends queued solicits, up to the limit on solicits in flight.
   void start_wanted(Instant now, TaskOutbox& out);
 
-  /// Processes a response. Returns the index of the task that it confirms, or Registry::kNone if it confirms none.
+  /// Processes a response. Returns the task's index if the response is the task's own and carries a nonce, and
+  /// Registry::kNone otherwise.
   std::uint32_t on_answer(Instant now, std::uint64_t token, std::string_view from, Bytes payload, TaskOutbox& out);
   void on_deadline(Instant now, TaskOutbox& out);
 
@@ -54,7 +55,8 @@ class Solicits final {
   /// Asking tracks one solicit in flight. All of its attempts use the same nonce.
   struct Asking {
     std::uint32_t fact = 0;
-    InlineVector<std::uint64_t, 5> tokens;  // Each attempt has its own token.
+    // Each attempt has its own token, which the caller passes to on_answer() with the response.
+    InlineVector<std::uint64_t, 5> tokens;
     Instant first_try{};
     std::uint64_t nonce = 0;
     std::uint32_t tries = 0;

@@ -1,6 +1,6 @@
-// WaitingQueries holds the tasks' queries that cannot be answered until HAProxy has applied a change. Each query is in
-// two linked lists: a global list ordered by deadline, and a circular list of its task's queries. A `fact` is the index
-// of a task's record.
+// WaitingQueries holds the queries from `shoal task` processes that the sidecar cannot answer until HAProxy has applied
+// a change. Each query is in two linked lists: a global list ordered by deadline, and a circular list of its task's
+// queries. A `fact` is the index of a task's record.
 #pragma once
 
 #include <cstddef>

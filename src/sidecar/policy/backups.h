@@ -1,5 +1,6 @@
 // BackupOrder decides which backup server (a task with the setting task.backup) gets requests. Backups serve only while
-// no active server can, and then only the backup whose name sorts first. This is step 6 of decide.h.
+// no active server can, and then only the backup whose name sorts first (or all, with `option allbackups`).
+// This is step 6 of decide.h.
 //
 // HAProxy's `backup` keyword does most of the work. This class covers three gaps:
 //

@@ -325,8 +325,9 @@ class RolePlan {
       const bool is_needed = awaits_probe || (is_unproven ? summary_.healthy : summary_.staying) < enough;
       const bool is_relieved = yields ? relief == Relief::kServing || has_sound_server_
                                       : (is_unproven ? serving_before : serving_) >= enough;
-      // An ejection can be undone, so it need not wait until HAProxy shows the replacement in rotation. A suspect
-      // server must wait, because once it is out it stays out until its task recovers.
+      // An ejection (a removal for failing requests) can be undone, so it need not wait until HAProxy shows the
+      // replacement in rotation. A suspect server must wait, because once it is out it stays out until its task
+      // recovers.
       if (!is_needed && (is_relieved || (is_ejected && !server.is_suspect()) || server.position == Position::kClosed))
         return release(server, out);
       if (is_unproven && tier_of(server) > active_tier_) return;  // The server stays on standby.

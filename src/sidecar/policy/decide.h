@@ -130,7 +130,7 @@ struct Candidate {
   Cause cause = Cause::kNone;
   bool is_verified = false;  // True if the server has accepted a test connection.
   // True if the task has responded since the most recent failure of any task, which shows that the sidecar is not cut
-  // off.
+  // off. Also true for a task from etcd that cannot be queried.
   bool is_fresh = false;
   // True if the server is left out when the floor is computed, because it has been replaced or has never served.
   bool is_uncounted = false;
@@ -142,10 +142,10 @@ struct Candidate {
   // taken out, but never enabled.
   std::uint16_t weight = 0;
   std::uint16_t present_weight = 0;  // This is the current weight, or 0 if the server gets no new clients.
-  Instant changes_at = kNever;       // A timeout will change this Candidate at this instant.
+  Instant changes_at = kNever;  // This Candidate must be recomputed at this instant, when one of its timeouts expires.
 
-  /// Returns true if the server is still meant to get requests, according to its task or to the earlier sidecar that
-  /// added it.
+  /// Returns true if the server is still meant to serve, at least its sticky clients, according to its task or to the
+  /// earlier sidecar that added it.
   [[nodiscard]] bool is_wanted() const { return intent <= Intent::kDrain && ownership != Ownership::kTaken; }
   /// Returns true if the server is under a suspicion that calls for repeated test connections.
   [[nodiscard]] bool is_suspect() const {
@@ -250,8 +250,8 @@ struct Backups {
 /// shared_outage.h). A version that looks healthier at such a moment may only have had luckier timing.
 enum class OutagePhase : std::uint8_t {
   kNone,
-  kOnset,     // Do not switch to a rolled-back version while an unready server still responds.
-  kRecovery,  // Do not replace a server that still responds with a standby server.
+  kOnset,  // An outage may be starting. Do not switch to a rolled-back version while an unready server still responds.
+  kRecovery,  // An outage may be ending. Do not replace a server that still responds with a standby server.
 };
 
 struct BackendPolicy {

@@ -16,7 +16,8 @@ constexpr std::uint64_t kAverageWindow = 512;  // This is HAProxy's TIME_STATS_S
 // also connects and closes without data. So such connections count as aborts only after this many in a row, or from the
 // first if the server has never sent a byte.
 constexpr std::uint32_t kMuteConnectionsMin = 8;
-// If the server has sent data again after a run of empty connections, tolerate a run this many times as long, up to 64.
+// If the server has sent data again after a run of empty connections, tolerate a run this many times as long, up to 64
+// connections.
 constexpr std::uint32_t kMuteRunFactor = 4;
 
 /// Returns `a - b`, clamped to the range from 0 to kGrowthMax.

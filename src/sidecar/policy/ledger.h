@@ -64,10 +64,12 @@ class Ledger {
   // This many of `headless_` may in fact have failed already. The counters show how many attempts are open but not
   // which, so an attempt that is still sending its response body can be mistaken for one that awaits its headers.
   std::uint32_t maybe_broken_ = 0;
-  Tally early_;                 // Holds bad outcomes that HAProxy counted while their attempts were still open.
-  std::uint32_t mute_ = 0;      // Counts the connections that have ended since the server last sent a byte.
-  std::uint32_t mute_max_ = 0;  // This is the highest `mute_` after which the server sent data again.
-  double average_ms_ = 0;       // Estimates HAProxy's exact average response time, which HAProxy reports rounded up.
+  Tally early_;  // Holds bad outcomes that HAProxy counted while their attempts were still open.
+  // Counts the TCP connections that have ended since the server last sent a byte. A long run suggests a hang.
+  std::uint32_t mute_ = 0;
+  // This is the highest `mute_` that proved harmless, because the server sent data again afterwards.
+  std::uint32_t mute_max_ = 0;
+  double average_ms_ = 0;  // Estimates HAProxy's exact average response time, which HAProxy reports rounded up.
 };
 
 }  // namespace shoal::sidecar

@@ -1,8 +1,8 @@
 // Detects whether a group of servers gets more requests than it can handle. It does no I/O.
 //
 // A server's capacity is not known in advance. So a group counts as overloaded when most of its servers at once fail,
-// refuse or queue more requests than is usual for their backend. Callers test this only after the group has lost
-// servers.
+// refuse or queue more requests than is usual for their backend, or when the backend's queue in HAProxy is long.
+// Callers test this only after the group has lost servers.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Defines the options with which a sidecar starts, and the statistics that it collects.
+// Defines the options with which the sidecar beside HAProxy starts, and the statistics that it collects.
 #pragma once
 
 #include <algorithm>

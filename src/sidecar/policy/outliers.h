@@ -59,7 +59,7 @@ class OutlierDetector {
   [[nodiscard]] bool is_stalled() const { return is_stalled_; }
   /// Returns kGood, kErrors or kUseless, based on the server's recent requests and without comparing it to its peers.
   [[nodiscard]] Health health(Instant now) const;
-  /// Returns the fraction of the server's recent requests that failed, or 0 if its health is kGood.
+  /// Returns the fraction of the server's recent requests that failed. It is 0 if health() is kGood, and 1 if kUseless.
   [[nodiscard]] double failing_share(Instant now) const;
   /// Returns kAborts or kSlow if the server was recently such an outlier, and kNo otherwise. This is for status
   /// reports.
@@ -87,12 +87,12 @@ class OutlierDetector {
   share::Comparison aborts_;
   share::Comparison slow_;
   StallEvidence stall_;
-  // Counts the requests started during the test window of `aborts_`. Requests from bound clients are left out while the
-  // server is responding.
+  // Counts the requests started since the current test of `aborts_` began. Requests from bound clients are left out
+  // while the server is responding.
   double given_ = 0;
   Outcomes history_;  // Holds the server's past requests, with counts that decay over time.
   Outcomes latest_;   // Covers the server's last few dozen requests.
-  // These count the requests from bound clients during the test window of `failures_`.
+  // These count the requests from bound clients since the current test of `failures_` began.
   double own_bound_ = 0;
   double peers_bound_ = 0;
   double failures_in_a_row_ = 0;
@@ -111,8 +111,8 @@ class OutlierDetector {
   bool is_stalled_ = false;
 };
 
-/// Ejection times one server's ejections. The first lasts 10 s, and each repeat lasts twice as long as the previous
-/// ejection.
+/// Ejection times one server's ejections. The first lasts about 10 s, and each repeat doubles that, up to about
+/// kLongestPause.
 class Ejection {
  public:
   // The first ejection is short, so that a false alarm costs little. The cap bounds how long a repaired server stays
@@ -172,7 +172,7 @@ struct OutlierFacts {
 
 /// EjectionState combines a server's ejection timer with the reasons for its latest ejection.
 struct EjectionState : Ejection, OutlierFacts {
-  EjectionPause for_load;  // This pause begins if the other servers did no better while this server was ejected.
+  EjectionPause for_load;  // Suspends this server's ejections if the other servers did no better while it was ejected.
   Instant began_at{};
   double harm = 0;  // The server failed this fraction of the whole backend's requests.
   // True if this is the server's first ejection and it is for slowness, so a cold start may explain it.

@@ -23,12 +23,12 @@ class RuleCensus {
   /// Begins the census for a rule that was set before this sidecar started.
   [[nodiscard]] static RuleCensus of_found_rule(const share::Rule& rule, bool is_from_settings);
   /// Begins the census for `next`, which has just replaced the rule `last`. Call this on the census of `last`, which
-  /// may be an empty rule.
+  /// may be an empty rule. `has_successors` is true if a newly deployed version is taking over.
   [[nodiscard]] RuleCensus of_next_rule(const share::Rule& last, const share::Rule& next, bool has_successors) const;
 
   /// Merges a memory received from another member. Returns true if anything changed.
   bool adopt(const share::RuleMemory& remembered);
-  /// Adds the versions of the backend's tasks to the memory once `due_at` has come. Returns true if it did so.
+  /// Adds the versions of the backend's tasks to the memory once due_at() has come. Returns true if it did so.
   bool take_if_due(Instant now, const Registry& registry, std::string_view backend);
   /// A newly started sidecar may see a rule being set before it has discovered every task. This adds such
   /// late-discovered tasks to the memory, if they started before the rule was set at `set_at_ms`. Returns true if the
