@@ -18,8 +18,8 @@ class RouteAdmission {
   RouteAdmission(const sidecar::Core& core, const DeclaredRoutes& declared, route::Router& router)
       : core_(core), declared_(declared), router_(router) {}
 
-  /// Returns true if the task's routes allow it to join its backend (see sidecar::RouteJudge::admits). `published`
-  /// holds the routes that are in HAProxy's map.
+  /// Returns true if the task's routes allow it to join its backend. `published` holds the routes that are in HAProxy's
+  /// map. `is_allowed` is true if nothing else keeps the task out, and `is_ready` if it could take requests now.
   [[nodiscard]] bool admits(std::int64_t unix_ms, const route::Routes& published, const sidecar::TaskRecord& record,
                             bool is_allowed, bool is_ready);
   /// Returns and clears the set of task records whose routes were missing from HAProxy's map. The next call of `admits`

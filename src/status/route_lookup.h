@@ -1,4 +1,5 @@
-// Gathers what a proxy knows about one host and path. cli/url_verdict uses the result to explain how a URL is routed.
+// Gathers what `shoal proxy` or a sidecar knows about one host and path, so that the CLI can explain how a URL is
+// routed.
 #pragma once
 
 #include <string_view>
@@ -10,8 +11,8 @@
 
 namespace shoal::status {
 
-/// `all` must be the list of routes that `report` produced. The result omits information about certificates and about
-/// the user's custom HAProxy configuration lines, which the caller adds.
+/// `all` must be the result of `report.list`. The caller must add the information about certificates and about the
+/// user's custom HAProxy configuration lines to the returned lookup.
 [[nodiscard]] admin::RouteLookup look_up_route(std::string_view host_and_path, const admin::RouteList& all,
                                                const RouteReport& report, const DeclaredRoutes& declared,
                                                const config::Proxy& settings);

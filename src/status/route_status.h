@@ -1,4 +1,5 @@
-// Reports to a task whether its routes work, and reports the state of each route to operators.
+// Reports to a `shoal task` process whether the routes that it declared work, and reports the state of each route to
+// operators.
 #pragma once
 
 #include <cstddef>

@@ -51,11 +51,12 @@ struct ListedServer : admin::Server {
 /// Maps the node name in a task record to the task's etcd key. The function may be null.
 using KeyLookup = std::function<std::string(std::string_view)>;
 
-/// Returns one row for each pair of task and backend, plus one row for each shoal-managed server that has no task.
+/// Returns one row per backend for each task that is live or still has a server, plus one row for each shoal-managed
+/// server that has no task.
 [[nodiscard]] std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now, const KeyLookup& key_of);
 
-/// Describes how the setting task.backup, health.any_of or task.warm_up currently affects a healthy server. Returns an
-/// empty string if none of these settings applies.
+/// Describes the current effect on a server of task.backup (serve only if no other server can), health.any_of (pass the
+/// check of just one backend) or task.warm_up (gain weight gradually). Returns an empty string if none applies.
 [[nodiscard]] std::string role_text(const sidecar::Core& core, const sidecar::TaskRecord& record);
 
 }  // namespace shoal::status

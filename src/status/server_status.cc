@@ -53,7 +53,7 @@ class OwnedServer {
     return state_over_proxies(proxies_, state_if_idle());
   }
 
-  /// Returns ReasonCode::kNone only if the server is in rotation in all HAProxies.
+  /// Returns ReasonCode::kNone only if the sidecar reports to the task that its server is in rotation.
   [[nodiscard]] ReasonCode choose_reason(ServerState state) const {
     if (proxies_.is_held) {
       return proxies_.in_rotation + proxies_.standby == 0 ? ReasonCode::kHeldButDown : ReasonCode::kHeld;

@@ -49,7 +49,8 @@ struct OwnerFacts {
   bool is_etcd_key = false;
   bool is_host_silent = false;
   bool is_being_probed = false;
-  // True if the setting task.backup, task.warm_up or health.any_of currently affects the server.
+  // True if the server is a backup (task.backup), is affected by the weight ramp of task.warm_up, or is excused (see
+  // ProxyTally::excused).
   bool has_role = false;
   // True if a traffic-splitting rule uses tags that the task has yet to fetch from Amazon ECS.
   bool awaits_tags = false;

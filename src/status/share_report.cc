@@ -248,8 +248,8 @@ class ShareReport {
     }
   }
 
-  /// Adds a note if the weights give a group of tasks more than its share. The note names the group with the largest
-  /// excess.
+  /// Adds a note if the weights give a group of tasks more than its share plus a tolerance. The note names the group
+  /// with the largest excess.
   void note_weights() {
     const admin::ShareSide* worst = nullptr;
     for (const admin::ShareSide& side : out_.sides) {

@@ -12,7 +12,8 @@
 
 namespace shoal::status {
 
-/// Describes a backend in the haproxy.cfg that shoal writes. The defaults suit a sidecar that writes no file.
+/// Describes a backend in the haproxy.cfg that shoal writes. If shoal writes no such file, pass a default-constructed
+/// value.
 struct WrittenBackend {
   std::span<const haproxy::FileServer> servers{};  // This may include the servers of other backends.
   bool may_exist = true;
@@ -20,8 +21,8 @@ struct WrittenBackend {
   std::string why_without_shares{};
 };
 
-/// Builds the report, except for the fields `version` and `is_from_settings`. `start_id` identifies this run of the
-/// sidecar.
+/// Builds the report, except for the rule's `version` and `is_from_settings`, which the caller sets. `start_id`
+/// identifies this run of the sidecar, so that readers of the report can tell when its request counts were reset.
 [[nodiscard]] admin::BackendShares report_shares(Instant now, const sidecar::Core& core, const WrittenBackend& file,
                                                  std::string_view backend, std::uint64_t start_id);
 

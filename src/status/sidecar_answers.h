@@ -1,4 +1,5 @@
-// Turns the sidecars' responses to a task's announcements into status output for operators.
+// Builds status output for operators in a `shoal task` process. The task announces its server to the sidecars, which
+// run beside HAProxy, and the output describes their responses.
 #pragma once
 
 #include <cstdint>
@@ -35,7 +36,7 @@ enum class Urgency : std::uint8_t {
 /// Returns true if the sidecars report that an operator's action is the only reason why the task is out of rotation.
 [[nodiscard]] bool is_out_only_by_operator(const announce::AnnouncerSet& sidecars);
 
-/// Returns the row of `shoal servers` for one service at one sidecar.
+/// Returns the row of `shoal servers` for one of the task's services (listening ports), as one sidecar reports it.
 [[nodiscard]] admin::Server server_row(const SidecarAnswer& sidecar, const admin::ServiceRow& service,
                                        const TaskCondition& own);
 

@@ -11,8 +11,8 @@ namespace shoal::status {
 inline constexpr std::string_view kOpenGossipPorts =
     "open the gossip ports, TCP and UDP, between all members in the firewall or security group";
 
-/// Logs `event`, unless it is only of internal interest. `socket` and `version` describe the HAProxy that the event is
-/// about.
+/// Logs `event`, unless it is only of internal interest or is logged elsewhere. `socket` and `version` describe the
+/// HAProxy that the event is about.
 void log_event(Log& log, const sidecar::Event& event, std::string_view socket, std::string_view version);
 
 }  // namespace shoal::status

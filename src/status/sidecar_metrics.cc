@@ -19,7 +19,7 @@ namespace {
 constexpr std::size_t kBackendsMax = 64;
 constexpr std::string_view kOther = "other";
 
-/// Represents one value of the `state` label of the metric shoal_servers. A server that is out of rotation is labelled
+/// Represents one value of the `state` label of the metric shoal_servers. A server in the state kOut is labelled
 /// "by_hand" if an operator took it out, and "out" otherwise.
 struct StateSeries {
   admin::ServerState state;

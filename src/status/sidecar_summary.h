@@ -15,10 +15,11 @@ using ProxyFactsList = InlineVector<admin::ProxyFacts, config::kSocketsMax>;
 /// The result holds string views into `core` and `settings`.
 [[nodiscard]] ProxyFactsList proxy_facts(const sidecar::Core& core, const config::Haproxy& settings, Instant now);
 
-/// Counts the tasks, and lists up to admin::kRowsMax of them. Tasks that are out of rotation in every HAProxy come
-/// first.
+/// Counts the live tasks, and lists them in up to admin::kRowsMax rows, one per task and backend. Tasks that no HAProxy
+/// has in rotation or in reserve come first.
 void fill_backends(const sidecar::Core& core, const KeyLookup& key_of, admin::SidecarStatus& out);
-/// Lists the traffic-splitting rules. The caller must set each rule's `is_from_settings`, which `core` does not know.
+/// Lists the traffic-splitting rules. The caller must set each rule's `is_from_settings`, because `core` does not know
+/// whether a rule came from the settings or from a command.
 void fill_rules(const sidecar::Core& core, admin::SidecarStatus& out);
 /// Lists the HAProxies and two kinds of servers in them: failing servers that stay in rotation because too few would
 /// remain (haproxy.removal_floor), and unmanaged servers that have a task's address.

@@ -1,4 +1,4 @@
-// TaskCondition holds what a task knows about its own state without querying a sidecar.
+// TaskCondition holds what a `shoal task` process knows about itself and its worker without querying a sidecar.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// TaskLine builds the one-line status that a task reports to its service manager, such as systemd.
+// TaskLine builds the one-line status that `shoal task` reports to its service manager, such as systemd.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,8 @@ namespace shoal::status {
 
 class TaskLine {
  public:
-  /// Returns the line if it has changed since the last call, and an empty string otherwise. Does not allocate memory.
+  /// Returns the line on the first call and whenever its inputs have changed, and an empty string otherwise. Does not
+  /// allocate memory.
   [[nodiscard]] std::string_view take(const TaskReport& report);
 
  private:

@@ -1,4 +1,5 @@
-// TaskReport computes a task's health, status and server list from the task's own state and the sidecars' responses.
+// TaskReport computes the health, status and server list of a `shoal task` process from its own state and from the
+// responses of the sidecars, which run beside HAProxy.
 #pragma once
 
 #include <vector>
@@ -33,7 +34,8 @@ struct TaskReport {
   [[nodiscard]] std::vector<admin::Server> servers(const admin::TaskStatus& task) const;
 };
 
-/// Updates `latch`, which remembers whether the task has been fully in rotation. Does not allocate memory.
+/// Updates `latch`, which remembers for `health()` whether the task has ever been ready and in rotation in the required
+/// number of HAProxies. Does not allocate memory.
 void observe_rotation(const announce::AnnouncerSet& sidecars, const TaskCondition& own, admin::TaskHealth& latch);
 
 }  // namespace shoal::status

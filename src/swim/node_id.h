@@ -1,9 +1,10 @@
 // NodeId is a random number that distinguishes a node from earlier nodes with the same address or even the same name.
 //
 // Members keep gossiping to a dead member's address for a while, and a new node, possibly of another cluster, may have
-// that address by then. So each message carries the id of its intended recipient, and a node with a different id drops
-// the message. A member publishes its id in the last bytes of its metadata (memberlist's Meta field), which serf
-// forwards without reading them. docs/internals/wire-protocol.md has the format.
+// that address by then. So a message can carry the id of its intended recipient, and a node with a different id drops
+// the message. Any node accepts messages for kNoId or kUnknownId. A member publishes its id in the last bytes of its
+// metadata (memberlist's Meta field), which serf forwards without reading them. docs/internals/wire-protocol.md has the
+// format.
 #pragma once
 
 #include <cstddef>
@@ -17,7 +18,8 @@ namespace shoal::swim {
 using NodeId = std::uint32_t;
 // Stock serf agents and older versions of shoal have no id, and accept every message.
 inline constexpr NodeId kNoId = 0;
-// A ping carries this id if the sender knows the recipient only by name.
+// A node uses this id when it pings, on another member's behalf, a target that it does not know. The target responds as
+// usual, but does not take the ping as a sign that the sender counts it as a member.
 inline constexpr NodeId kUnknownId = UINT32_MAX;
 
 inline constexpr std::size_t kIdBytes = 5;       // In the metadata, an id takes one marker byte plus four bytes.

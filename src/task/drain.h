@@ -82,8 +82,8 @@ class Drain final {
   /// Call this after the Supervisor has handled each event, and before the resulting actions are carried out. Setting
   /// the current phase again has no effect.
   void set_phase(Instant now, Phase phase);
-  /// Records the combined result of all sidecars for the current drain. `confirmed` is false if any sidecar cannot
-  /// confirm the drain.
+  /// Records the combined result of all sidecars for the current drain. `confirmed` is false if some sidecar does not
+  /// understand drain requests, and so removes the server only when the task leaves the cluster.
   void on_sidecars_drained(bool confirmed);
   void on_gossip_left();
   /// Returns the next outcome for the Supervisor. After any change, call this until it returns nullopt.

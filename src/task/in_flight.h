@@ -43,13 +43,15 @@ struct Conversation {
 /// Selects how much evidence is needed to count a connection as having a request in flight.
 enum class Evidence : std::uint8_t {
   kClear,  // Counts only unmistakable requests. This is used when HAProxy itself reports no requests.
-  // Works like kLikely, but without the grace period after a response. This finds gaps in continuous traffic.
+  // Works like kLikely, but without the brief minimum time for which a connection counts as busy after a response. This
+  // finds gaps in continuous traffic.
   kCurrent,
   kLikely,  // Applies the rules at the top of this file, and counts every HTTP/2 connection that has been used.
   kOpen,    // Counts every open connection.
 };
 
-/// Returns true if the client sent data last, and so appears to be waiting for a response.
+/// Returns true if the client sent data last or the worker has unread bytes, so the client appears to be waiting for a
+/// response.
 [[nodiscard]] bool is_waiting(const Conversation& it);
 [[nodiscard]] bool has_request(const Conversation& it);
 /// Returns true if the client closed the connection before the worker accepted it, as a health check does when the

@@ -14,7 +14,8 @@ constexpr Duration kFirstPatience = 1s;
 // Later withdrawals last longer, so that slow requests can finish too. The time must stay below the 5 s for which
 // HAProxy lets a new request wait for a server.
 constexpr Duration kLaterPatience = 3s;
-// A task departs at least this long before it deletes its keys, so that sidecars can read in etcd that it is stopping.
+// A stopping task departs at least this long before it deletes its etcd keys, so that sidecars have time to read in
+// those keys that it is stopping.
 constexpr Duration kLeadForEtcd = 750ms;
 // The task leaves rotation this long before the drain's deadline, so that short requests can finish. In a restart, the
 // worker is signalled at the deadline. In a stop, the worker runs for another second while the task leaves the cluster.

@@ -3,8 +3,8 @@
 //
 // HAProxy has reported the number of these requests, N, but not which connections carry them. The kernel lists the
 // connections, but an idle websocket looks like an idle keep-alive connection. So the class tracks the connections that
-// were open at the start. A wrong guess takes the task out of rotation and makes new requests wait, so each guess
-// within one drain needs more evidence than the last:
+// were open when the task returned to rotation. A wrong guess takes the task out of rotation and makes new requests
+// wait, so later guesses within one drain need more evidence:
 //
 //   first guess     N of the connections have closed, or have had their slow request answered
 //   second guess    N of the connections have closed
@@ -33,7 +33,8 @@ class LongRequests final {
   void update(Instant now, std::span<const Connection> open);
   /// Always returns false if `begin` was given no connections.
   [[nodiscard]] bool have_ended() const { return have_ended_; }
-  /// Returns the longest observed wait for a response among the requests that arrived after `begin`.
+  /// Returns the longest observed wait for a response, ignoring requests that were already pending at `begin`. A
+  /// further call of `begin` does not reset the value.
   [[nodiscard]] Duration slowest_new_request() const { return slowest_; }
 
  private:

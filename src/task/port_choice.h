@@ -3,8 +3,9 @@
 // handles workers that do not accept connections on the passed socket.
 //
 // For example, `node --inspect server.js` listens on 9229 at once, may open 9464 for metrics, and opens $PORT only
-// seconds later. User requests must never reach the first two ports. So the offered port is chosen quickly, but any
-// other port is chosen only if it is the sole candidate and the worker seems to have finished starting.
+// seconds later. User requests must never reach the first two ports. So $PORT, or a port that the previous worker chose
+// and served on, is chosen quickly. Any other port must be the sole candidate, and is chosen only once the worker seems
+// to have finished starting or Options::patience has passed.
 #pragma once
 
 #include <cstdint>

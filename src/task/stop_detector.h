@@ -31,7 +31,8 @@ class StopDetector {
   static constexpr std::size_t kWatchedMax = 8;
   static constexpr std::uint32_t kAllServices = ~0U;
 
-  /// Takes a snapshot of all the worker's processes. Call this again whenever a process in watched() changes state.
+  /// Records `processes`, which lists all the worker's processes. Call this again whenever a process in watched()
+  /// changes state.
   void on_processes(Instant now, std::span<const WorkerProcess> processes);
   /// Records probe results. Call this while is_undecided() is true. `waiting` has a bit set for each service that has
   /// not accepted the probe's connection.

@@ -26,8 +26,8 @@ class NameConstraints {
   enum class Answer : std::uint8_t {
     kAllowed,
     kForbidden,
-    // The constraints are malformed, or they are critical and restrict a kind of name other than DNS names and IP
-    // addresses.
+    // The constraints are malformed, or they are critical and restrict the given `kind` of name, which is neither a DNS
+    // name nor an IP address.
     kUnknown,
   };
   [[nodiscard]] Answer judge(int kind, Bytes name) const;

@@ -19,7 +19,7 @@ struct Changes {
 
   IndexSet statuses;       // These task records need their server status recomputed.
   bool backends = false;   // True if the set of backends that accept servers may have changed.
-  std::uint64_t file = 0;  // Counts the events that may change HAProxy's configuration file.
+  std::uint64_t file = 0;  // Counts the events that may change the haproxy.cfg that shoal writes.
   Counts counts;
   Times times;
 };
@@ -35,7 +35,7 @@ class Reporter {
   Event* log(EventKind kind, const TaskRecord& task, std::string_view text = {});
   Event* log(EventKind kind, const Server& server, std::string_view text = {});
 
-  /// Schedules a recomputation of the status that is reported to the server's task, if the server has a task.
+  /// Schedules a recomputation of the status reported to the `shoal task` process that owns the server, if any.
   void status_changed(const Server& server);
   void status_changed(std::uint32_t record) { changes_.statuses.insert(record); }
   void all_statuses_changed();

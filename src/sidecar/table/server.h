@@ -37,8 +37,8 @@ class TaskLink {
     record_ = record;
     abandon(now, true);
   }
-  /// Returns true only on the first call with a given `ready_since`, so that the time-to-rotation metric gets one
-  /// sample each time the task becomes ready.
+  /// Returns true only on the first call with a given `ready_since` other than kNever, so that the time-to-rotation
+  /// metric gets one sample each time the task becomes ready.
   bool count_once(Instant ready_since) {
     return std::exchange(counted_ready_since_, ready_since) != ready_since && ready_since != kNever;
   }
@@ -285,14 +285,15 @@ class Server {
   haproxy::BackendName backend;
   // This is the name derived from the task, even if HAProxy knows the server by a slot's name.
   haproxy::ServerName name;
-  std::uint32_t backend_number = 0;  // See ServerTable::backend_number.
+  // This is the sidecar's own number for the backend (see ServerTable::backend_number).
+  std::uint32_t backend_number = 0;
 
   TaskLink task;
   SlotBinding slot;
   AdoptionState adoption;
   ServerRetry retry;
   RotationState rotation;
-  ProbeHistory probe;  // SuspectProbes writes this field.
+  ProbeHistory probe;  // SuspectProbes records its test connections here while the task is suspected of having failed.
   MaintenanceProbe maintenance_probe;
   GapState gaps;
   DrainState drain;

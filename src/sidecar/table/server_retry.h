@@ -54,7 +54,8 @@ class ServerRetry {
   void retry_at_once() { not_before_ = kNever; }
   void wait_until(Instant until) { not_before_ = until; }
 
-  /// Records that the sidecar has requested only this server's `show stat` row, instead of the state of all servers.
+  /// Records that the sidecar will read the step's result from this server's `show stat` row, instead of from the state
+  /// of all servers.
   void expect_row() { expects_row_ = true; }
   [[nodiscard]] bool take_expected_row() { return std::exchange(expects_row_, false); }
   [[nodiscard]] bool expects_row() const { return expects_row_; }

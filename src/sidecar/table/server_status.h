@@ -1,5 +1,5 @@
-// Describes a server's state in one HAProxy, and explains why the server gets no requests. The results go to the
-// server's task and to operators. These functions do no I/O and keep no state.
+// Describes a server's state in one HAProxy, and explains why the server gets no requests. The results go to the `shoal
+// task` process that owns the server, and to operators. These functions do no I/O and keep no state.
 #pragma once
 
 #include <cstdint>
@@ -30,7 +30,8 @@ enum class Visibility : std::uint8_t {
 void add_to_status(announce::Standing& status, const TaskRecord& task, const Server* server, bool is_current,
                    Visibility visibility, std::string_view server_prefix, bool has_excuse = false);
 
-/// Writes into `status` why HAProxy sends no requests to a task that wants them. `server` may be null.
+/// Writes into `status` why HAProxy sends no requests to a task that wants them, if the reason is known. `server` may
+/// be null.
 void explain_server(announce::Standing& status, const TaskRecord& task, const Server* server, bool has_slots,
                     std::string_view socket, const Options& options);
 

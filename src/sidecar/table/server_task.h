@@ -1,5 +1,5 @@
-// Finds the task that owns a HAProxy server, and determines when a new sidecar may conclude that a server has no owner.
-// A task "claims" its server by announcing itself to the sidecar.
+// Finds the `shoal task` process that owns a HAProxy server, and determines when a newly started sidecar beside HAProxy
+// may conclude that a server has no owner. A task "claims" its server by announcing itself to the sidecar.
 #pragma once
 
 #include "base/time.h"
@@ -23,7 +23,8 @@ struct Startup {
   /// Records that a task has confirmed that it is alive. `was_awaited` is true if HAProxy already had the task's
   /// server.
   void on_claim(Instant now, bool was_awaited);
-  /// Returns the time by which every member has had a chance to claim its server.
+  /// Returns the time by which every member has had a chance to claim its server, or kNever until the sidecar has
+  /// joined the cluster.
   [[nodiscard]] Instant members_known_at(const Options& options) const;
 };
 
@@ -37,7 +38,7 @@ struct GoalInputs {
 /// Returns the task that claims the server, or null if there is none.
 [[nodiscard]] const TaskRecord* task_of(const Server& server, const Registry& registry);
 
-/// Returns true if the server's name shows that it was added for an etcd key.
+/// Returns true if the server's name shows that it was added for a task registered in etcd.
 [[nodiscard]] bool has_name_of_a_key(const Server& server, const Registry& registry);
 
 /// Returns the address to which HAProxy sends the server's requests, or will send them once the server is restored. The

@@ -1,4 +1,5 @@
-// Emulates the weight ramp of HAProxy's `slowstart` for servers that were added without that option after a reload.
+// Emulates the weight ramp of HAProxy's `slowstart`. After a reload, shoal adds the servers that were up without that
+// option, so that their ramp does not start over.
 #include "sidecar/table/slow_start.h"
 
 #include <algorithm>

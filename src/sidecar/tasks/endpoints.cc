@@ -120,8 +120,9 @@ void Endpoints::compare_gossip_addresses(Instant now, std::uint32_t index) {
   });
 }
 
-/// Returns true if the member's claim makes the key redundant. A live member covers all keys at its endpoint. A member
-/// that is not live covers only keys of its own backend and, if it has failed, only keys from before the failure.
+/// Returns true if the member's claim makes the key redundant. A member that has left, or whose server no HAProxy
+/// accepts, covers no keys. Otherwise, a live member covers all keys at its endpoint. A member that is not live covers
+/// only keys of its own backend and, if it has failed, only keys from before the failure.
 bool Endpoints::speaks_for(const ClaimState& member, const ClaimState& key) {
   if (member.claim_.is_key || !key.claim_.is_key || member.claim_.is_refused) return false;
   if (member.is_live()) return true;
@@ -141,8 +142,8 @@ bool Endpoints::outranks(const ClaimState& rival, const ClaimState& other) {
            !rival.claim_.is_refused;
   }
   if (other.claim_.is_key) return rival.is_live() && !other.is_live();
-  // Between two members, the later claim wins. However, a member that is serving or draining loses only to a member
-  // that is also serving or draining.
+  // Between two members, the later claim normally wins. However, a member that is serving or draining loses only to a
+  // later member that is also serving or draining, and any other member loses to a serving member.
   if (other.stage() >= ClaimStage::kDeparting) return is_later && rival.stage() >= ClaimStage::kDeparting;
   return is_later || rival.stage() == ClaimStage::kServing;
 }

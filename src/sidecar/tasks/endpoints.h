@@ -85,12 +85,13 @@ struct Claim {
 /// Holds evidence that was seen in a single HAProxy. It does not affect the task's servers in other HAProxies.
 struct LocalEvidence {
   Instant doubted_at = kNever;
-  // From this time on, the verdict is kTaken. The field is used only for a server that no task claims.
+  // From this time on, the verdict is kTaken, because another task has the server's endpoint. The field is used only
+  // for a server that no task claims.
   Instant taken_at = kNever;
   bool is_overdue = false;  // If true, the doubt takes effect at once instead of after kConfirmWithin.
 
   /// Returns when the doubt takes the server out of rotation, or kNever if there is no doubt. The kConfirmWithin period
-  /// starts no earlier than `asked_at`.
+  /// starts no earlier than `asked_at`, when the task was asked for a proof.
   [[nodiscard]] Instant closes_at(Instant asked_at = {}) const;
 };
 
@@ -200,7 +201,8 @@ class Endpoints {
   void release(Instant now, std::uint32_t index);
 
   void doubt(Instant now, std::uint32_t index, Doubt doubt);
-  /// Records that the task has responded to a query sent at `asked_at`. A doubt raised after `asked_at` remains.
+  /// Records that the task has responded to a query sent at `asked_at`. A doubt raised after `asked_at` remains. Does
+  /// nothing before the claim's `unexcused_until_`, when only `on_renewal` counts as a proof.
   void prove(Instant now, std::uint32_t index, Instant asked_at);
   /// Raises a doubt again that was cleared only because the sidecar found this key at startup. Finding the key is too
   /// weak a proof, because a dead task's key also exists until its lease expires.

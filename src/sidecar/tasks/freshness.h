@@ -1,6 +1,6 @@
-// StartHistory decides whether a task's message (an announcement or a departure) is new, repeated or stale. A "start"
-// is one run of a task, identified by its start time. A start that has departed or been forgotten leaves a tombstone,
-// so that a delayed message cannot revive it.
+// StartHistory decides whether a task's message to the sidecar (an announcement or a departure) is new, repeated or
+// stale. A "start" is one run of a `shoal task` process, identified by its start time. A start that has departed or
+// been forgotten leaves a temporary tombstone, so that a delayed message cannot revive it.
 #pragma once
 
 #include <cstdint>

@@ -28,7 +28,8 @@ std::string cleaned(std::string_view key) {
 
 }  // namespace
 
-/// Returns the node name for a key. The name is deterministic, so that all sidecars agree on it.
+/// Returns the name of the key's `number`th node, counting from 1. The name is deterministic, so that it is the same in
+/// every sidecar.
 std::string KeyFacts::name_of(std::string_view key, std::size_t number) const {
   const std::string suffix = number == 1 ? "" : ":" + std::to_string(number);
   const std::size_t taken = options_.prefix_size + kKeyNodePrefix.size() + suffix.size() + kPortSize;

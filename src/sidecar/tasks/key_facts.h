@@ -72,7 +72,8 @@ struct LeaseFact {
     kCannotAsk,  // No lease can be queried, because etcd is unreachable or refuses the queries.
     kWatchLost,  // No lease can be queried, and deletions of keys go unnoticed until the next kCanAsk.
     kRenewed,    // The lease was renewed, or the key rewritten, since the sidecar began to wait for a proof.
-    kLongWait,   // The lease's next renewal may be a long time away.
+    // The lease's next renewal may be far off, so Core stops waiting for it if the backend needs the server.
+    kLongWait,
     kReturning,  // The task has withdrawn its key only for a planned replacement of its worker.
     kNotReturning,
   };
@@ -97,7 +98,7 @@ class KeyFacts {
   void doubt(Instant until) { doubted_until_ = until; }
   /// Restores a node from the state file. Call this before the first read of etcd.
   void remember(std::string_view node, const Endpoint& place);
-  /// Returns false if the key already has this value and these tags.
+  /// Stores the key's value and tags. Returns false if neither has changed.
   bool put(Instant now, std::string_view key, const KeyValue& value, const KeyTags& tags = {});
   /// Returns false if the key is unknown or never had a valid value.
   bool remove(Instant now, std::string_view key);

@@ -1,5 +1,5 @@
-// Finds the tasks whose workers fail at the same time as most other workers in their backend. A task cannot detect this
-// on its own, and would blame its own worker for each outage of a shared database.
+// Finds the tasks whose workers fail at the same time as most other workers in their backend. A `shoal task` process
+// sees only the worker that it runs, and would otherwise blame that worker for each outage of a shared database.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,9 @@ namespace shoal::sidecar {
 
 /// Describes the state of a worker, as its task reports it.
 enum class WorkerState : std::uint8_t {
-  kAbsent,  // The record is not counted, because it is a duplicate or its task is starting, stopping, gone or drained.
+  // The record is not counted, because its task is starting, stopping, gone or drained, or because it is the etcd
+  // record of a task that gossip also reports.
+  kAbsent,
   kReady,
   kFailing,  // The worker is unhealthy or restarting.
 };

@@ -1,5 +1,5 @@
-// Silence tracks whether a task's host has gone silent, meaning that it responds to no packets at all. The state is
-// part of the task's record, and SilentHosts (silent_hosts.h) updates it.
+// Silence tracks whether a task's host has gone silent, meaning that it responds to no packets from the sidecar beside
+// HAProxy. The state is part of the sidecar's record of the task, and SilentHosts (silent_hosts.h) updates it.
 #pragma once
 
 #include <cstdint>

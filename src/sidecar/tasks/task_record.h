@@ -184,10 +184,11 @@ struct GossipPeer {
   Instant unreachable_at = kNever;
 };
 
-/// Records which of a task's crashes the class ShareRules has already counted.
+/// Records which of a task's crashes are already counted in the statistics of its backend's traffic-splitting rule.
 struct CrashCount {
-  std::optional<std::uint32_t> of_worker;  // This is the worker's crash count, from the tag share::kCrashesTag.
-  bool has_died = false;                   // True if the task has ended without a drain.
+  // This is the worker's crash count, as last read from the task's tag share::kCrashesTag.
+  std::optional<std::uint32_t> of_worker;
+  bool has_died = false;  // True if the task has ended without a drain.
   bool is_death_counted = false;
 };
 
@@ -212,14 +213,16 @@ struct TaskRecord {
   // Records which share of a traffic-splitting rule the task's tags match, and whether the task is in the sidecar's
   // zone.
   share::Group group;
-  std::uint32_t version = 0;  // This is the task's share::VersionId while its backend has a traffic-splitting rule.
+  // This is a hash of the task's version tag, set while its backend has a traffic-splitting rule.
+  std::uint32_t version = 0;
   CrashCount crashes;
   // This is the admin state (drain or maintenance) that an operator has set. The task publishes it in a tag.
   announce::Wish wish = announce::Wish::kNone;
   // True if the task deleted its etcd key in order to leave. Its server leaves rotation even if too few servers remain.
   bool is_withdrawn = false;
   bool is_key_unready = false;  // True if the task deleted its etcd key because the worker is unready.
-  // Until this time, a missing etcd key takes the server out of rotation only if the endpoint also refuses connections.
+  // Just after an etcd outage, live tasks may still be restoring their keys. So until this time, a missing key takes
+  // the server out of rotation only if the endpoint also refuses connections.
   Instant doubted_until{};
   // Identifies the lifeline, a connection that the task keeps open so that the sidecar notices its death. The value is
   // 0 if there is none.
