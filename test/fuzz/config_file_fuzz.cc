@@ -1,5 +1,5 @@
 // Fuzzes ConfigTemplate, which inserts server lines into an operator's haproxy.cfg. Rendering must add exactly one line
-// per server. Parsing the output and rendering it again must give the same text.
+// per server whose backend the template manages. Parsing the output and rendering it again must give the same text.
 #include <algorithm>
 #include <string>
 #include <vector>

@@ -1,6 +1,6 @@
-// Conversation simulates tasks, a sidecar and HAProxy on virtual time. It connects the real Announcer and Sidecar
-// classes through a network that drops, delays and duplicates messages. Despite these faults, each task's server must
-// reach the state that the task requested, and the task must receive a confirmation.
+// Conversation simulates `shoal task` processes, HAProxy and its sidecar on virtual time. It connects each task's real
+// Announcer to the real Sidecar class through a network that drops, delays and duplicates messages. Despite these
+// faults, each task's server must reach the state that the task requested, and the task must receive a confirmation.
 #pragma once
 
 #include <array>
@@ -35,8 +35,9 @@ class Conversation final : private HostClient, private HaproxyWatcher {
   /// Stops dropping, delaying and duplicating messages.
   void calm_down() { options_.lost_ppm = options_.repeated_ppm = options_.late_ppm = 0; }
 
-  /// Adds a task to the cluster and returns its index. If `counts` is true, the task's messages carry an id that
-  /// changes with each restart, as those of `shoal task` do. Otherwise this start id is always 0.
+  /// Adds a task to the cluster and returns its index. If `counts` is true, the task's messages carry a start id that
+  /// grows with each restart, so the sidecar can recognize messages from an earlier run. Otherwise the start id is
+  /// always 0.
   std::size_t join(bool counts);
   /// Restarts the task under the same member name, whether or not its previous run has announced a departure.
   void begin(std::size_t task);
@@ -49,8 +50,8 @@ class Conversation final : private HostClient, private HaproxyWatcher {
   HaproxyHost& haproxy() { return haproxy_; }
   [[nodiscard]] std::size_t tasks() const { return tasks_.size(); }
 
-  /// Describes the first task whose server is not in the requested state, or that has received no confirmation. Returns
-  /// an empty string if there is no such task.
+  /// Describes the first task whose server is not in the requested state, or that is running but has received no
+  /// confirmation. Returns an empty string if there is no such task. The last server in rotation may be unready.
   [[nodiscard]] std::string complaint();
   /// Returns an error message if a task was ever wrongly told that its server was drained, or else an empty string.
   [[nodiscard]] const std::string& untruth() const { return untruth_; }
@@ -96,8 +97,9 @@ class Conversation final : private HostClient, private HaproxyWatcher {
   void ask_sidecar(std::size_t task, const announce::SendQuery& query);
   void answer_task(std::uint64_t ref, std::string payload);
   void solicit(const sidecar::Solicit& solicit);
-  /// Simulates sending a message, and calls `what` on delivery. `in_order` exempts the message from long delays. Tasks
-  /// whose start id is always 0 need this, because the sidecar cannot tell their stale messages from new ones.
+  /// Simulates sending a message, and calls `what` on delivery. `in_order` exempts the message from long delays, so
+  /// that it cannot arrive after much newer messages. Tasks whose start id is always 0 need this, because the sidecar
+  /// cannot recognize their stale messages.
   void send(bool by_datagram, bool in_order, const std::function<void()>& what);
   void meet(std::size_t task, MemberStatus status);
   void start_sidecar();

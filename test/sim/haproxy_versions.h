@@ -20,7 +20,8 @@ struct VersionFacts {
   bool has_idle_pool = true;  // True if an added server keeps idle connections even without `pool-max-conn`.
   bool closes_idle = true;    // True if `del server` closes idle connections instead of failing because of them.
   bool idles_late = true;     // True if a request that ends during maintenance leaves an idle connection open.
-  bool moves_late = true;     // True if `set server ... addr` takes effect only shortly after HAProxy's response.
+  // True if HAProxy responds to `set server ... addr` first, and changes the address a moment later.
+  bool moves_late = true;
 
   // ---- differences in the responses on the runtime socket
   bool ends_with_empty_line = true;  // True if every response ends with an empty line, even for `del server`.

@@ -1,11 +1,12 @@
 // BackendWatch reports to the simulation's checkers which tasks of a backend are healthy and which get requests. It
-// calls the checkers whenever either changes.
+// calls the checkers once a second, and after events that can change either.
 //
 // A sidecar needs time to react, and injected faults can delay it indefinitely. Its deadlines are therefore measured in
-// rounds instead of seconds. A *round* passes each time the sidecar reads HAProxy's server table and is able to change
-// it. A condition becomes *established* once it has been true for several rounds. It stays established, even across
-// reloads and outages, until it becomes false. For example, suppose that version v2 should get all the traffic. Once it
-// is established that v2 has enough healthy tasks, any command that sends requests to v1 is a violation.
+// rounds instead of seconds. A *round* passes when the sidecar reads HAProxy's server table and is able to change it,
+// at most four times a second. A condition becomes *established* once it has been true for several rounds. It stays
+// established, even across reloads and outages, until it becomes false. For example, suppose that version v2 should get
+// all the traffic. Once it is established that v2 has enough healthy tasks, any command that sends requests to v1 is a
+// violation.
 #pragma once
 
 #include <cstddef>
@@ -43,9 +44,10 @@ struct TaskView {
   bool gets_requests = false;
   bool is_known = false;    // True if the sidecar knows that the server belongs to this task.
   bool is_healthy = false;  // True if the task can take requests, and the sidecar has known so for several rounds.
-  bool is_unready = false;  // True if the task has told the sidecar that it is unready, and has no other fault.
-  // The sidecar keeps a minimum percentage of a backend's servers in rotation (the removal floor), such as 50% of
-  // 6 servers. True if the sidecar might count this task in that total.
+  // True if the task has told the sidecar that it is unready, and the sidecar still considers it alive.
+  bool is_unready = false;
+  // True if the sidecar might include this task in the backend's size. A minimum percentage of that size (the removal
+  // floor) must stay in rotation.
   bool counts_for_floor = false;
   // True if the checkers must tolerate this server being in rotation. For example, an operator may have enabled it, and
   // the sidecar has not yet had time to react.

@@ -5,7 +5,8 @@
 //   - Only the healthy backup whose node name sorts first gets requests. With `option allbackups`, all healthy ones do.
 //   - A healthy backup takes over when the last active task becomes unready.
 //
-// Tasks of a rolled-back version do not count as healthy here, because they serve only as a last resort.
+// If an operator has rolled back a version of the service, its tasks do not count as healthy here, because they serve
+// only as a last resort.
 //
 // Two related faults are detected elsewhere. VersionChecker reports a backend that serves nothing despite a healthy
 // backup. FloorChecker reports an active server that is taken out merely because gossip has failed.

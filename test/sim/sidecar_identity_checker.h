@@ -34,7 +34,7 @@ class IdentityChecker final : public WorldObserver {
     std::size_t start = Node::kNoStart;
     Instant since{};
     bool is_asked = false;
-    Instant responded{};  // The task last confirmed its address at this time.
+    Instant responded{};  // At this time the task last responded to the sidecar, proving that it still has its address.
   };
   [[nodiscard]] bool has_heard_of_a_member_at(const World& world, const ModelServer& server, const Endpoint& place);
   [[nodiscard]] bool can_act(World& world, std::size_t host);

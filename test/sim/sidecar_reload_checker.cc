@@ -70,7 +70,8 @@ void ReloadChecker::on_told(World& world, std::size_t node) {
 
 void ReloadChecker::forget_outdated(World& world) {
   std::erase_if(expected_, [&](const auto& entry) {
-    // With `--move-clients`, the sidecar need not restore a server whose version has a 0% traffic share.
+    // `shoal share --move-clients` disables the servers of a version with a 0% traffic share, so the sidecar need not
+    // restore them.
     const Expected& expected = entry.second;
     const bool is_marked = expected.server.admin != 0 && expected.server.weight > 0;
     if (!is_marked && may_be_closed_by_rule(world, world.starts()[expected.start], expected.read_at)) return true;

@@ -37,8 +37,9 @@ struct VersionRole {
   bool has_existed = false;  // True if the version certainly had tasks when the rule was set.
   // True if the latest rule set this version to 0%. That counts as a rollback if the version has tasks.
   bool is_newly_at_zero = false;
-  // These are the times when the version stopped being on standby, on standby with `--move-clients`, and possibly
-  // rolled back. Each is kNever while that state lasts, and empty if the state never began.
+  // These fields record when the version last left each of three states: standby, standby with its servers disabled
+  // (`shoal share --move-clients`), and may_be_rolled_back(). A field is kNever while its state lasts, and empty if the
+  // state never began.
   std::optional<Instant> standby_until;
   std::optional<Instant> moves_clients_until;
   std::optional<Instant> rollback_until;
@@ -91,8 +92,8 @@ class WorldRules final : public sidecar::TagSource {
     RuleInForce in_force;
     std::uint64_t version_in_force = 0;
     bool awaits_census = false;
-    // True if the same version has 100% before and after the latest change. A rolling deployment that is replacing that
-    // version then continues.
+    // True if the same version has 100% before and after the latest change of the rule. Such a change does not
+    // interrupt a rolling deployment that is replacing that version.
     bool keeps_successors = false;
   };
 

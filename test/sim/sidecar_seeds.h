@@ -118,8 +118,8 @@ inline constexpr std::uint64_t kPlainSeeds[] = {
     // Sidecar bug: a task was reported as drained while the previous task's slot at the same address still had
     // requests.
     67370,
-    // A task distrusts a restarted sidecar's report of a drain if it ever had a response from the previous sidecar. The
-    // checker counted only responses that accepted the task.
+    // A task does not rely on a restarted sidecar's "drained" response if the previous sidecar had ever responded to
+    // the task. The checker assumed this only if the previous sidecar had accepted the task's announcement.
     9571,
     // The checker missed a failed health check of a server that was already down.
     45426,
@@ -156,8 +156,8 @@ inline constexpr std::uint64_t kStandbySeeds[] = {
     10075, 10345,
     // A new sidecar detected a rollback, but forgot it if the rule changed immediately afterwards.
     12768,
-    // A standby version served because the version that should get the traffic had no tasks. A new sidecar mistook this
-    // for an overflow from overloaded servers.
+    // A standby version served because the version that should get the traffic had no tasks. A new sidecar wrongly
+    // concluded that the standby version had been brought in to relieve overloaded servers.
     14139,
     // After a reload, a backup that was about to leave was restored earlier than the active servers.
     15817,

@@ -11,8 +11,9 @@ bool is_subject_to_rule(const World& world, const Start& start, Instant since) {
   return !start.kind.is_backup || world.rules().role_of(start).rollback_until >= since;
 }
 
-/// Returns true if the task is a backup that may have weight 0 until it is needed. That is the case if a
-/// higher-priority backup exists, or if the backend uses a `server-template` (docs/reference/backups.md).
+/// Returns true if the task is a backup that may have weight 0 until it is needed. That is the case if the backend uses
+/// a `server-template`, or if a higher-priority backup was ever started and `option allbackups` is off
+/// (docs/reference/backups.md).
 bool may_await_its_turn(const World& world, const Start& start) {
   if (!start.kind.is_backup) return false;
   if (start.pool == world.options().backend_with_slots) return true;

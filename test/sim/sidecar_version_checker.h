@@ -1,15 +1,17 @@
-// VersionChecker checks that requests go to the right versions (docs/reference/precedence.md and
+// VersionChecker checks that requests go to the right versions of a service (docs/reference/precedence.md and
 // docs/reference/shares.md).
 //
 // A rule gives each version of a backend a share of the traffic. Versions with a share above 0% are *chosen*, and the
-// others are on *standby*. A version is *new* if its tasks first appeared after the rule was set. The checks are:
+// others are on *standby*. A standby version is *new* if the rule does not name it and its tasks first appeared after
+// the rule was set. The checks are:
 //
-//   - A standby version gets no request while enough chosen tasks are healthy. Clients with a sticky cookie are an
-//     exception, unless the rule has `--move-clients`.
-//   - At most one task of a new version enters rotation for each chosen task that leaves.
-//   - A rolled-back version gets no request while any other task is healthy.
-//   - Every healthy task of a chosen version gets requests, and a rule never leaves a backend without servers.
-//   - A share expires only when its version has no tasks. A 100% share also needs a new version to take over.
+//   - While enough chosen tasks are healthy, a standby version that is not new gets no new clients. If the rule was set
+//     with `--move-clients`, clients with a sticky cookie must not reach that version either.
+//   - While enough chosen tasks are healthy, at most one task of a new version serves per chosen task that is lost.
+//   - A rolled-back version gets no request while a task that is not rolled back is healthy.
+//   - Every healthy non-backup task of a chosen version gets requests, and a rule never empties a backend.
+//   - The sidecar ends a share by itself only if that version has no ready task. To end a 100% share, it also needs a
+//     new version to take over.
 //
 // The simulated workers are never overloaded, so overload never justifies sending requests to another version.
 #pragma once

@@ -11,8 +11,8 @@
 namespace shoal {
 
 /// Returns true if serf::tag_matches, including its fast path for literal patterns, gives the same result as RE2. Two
-/// intended differences are tolerated: shoal rejects very large expressions to limit memory, and it handles invalid
-/// UTF-8 in `text` as Go does.
+/// intended differences are tolerated: shoal rejects very large expressions to limit memory, and the result may differ
+/// if `text` is not valid UTF-8.
 inline bool agrees_with_re2(std::string_view expression, std::string_view text) {
   const bool matches = serf::tag_matches(expression, text);
   RE2::Options options;

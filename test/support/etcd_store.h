@@ -108,7 +108,7 @@ class EtcdStore {
   [[nodiscard]] Answer keep_alive(Instant now, Bytes request);
 
   Keys keys_;
-  std::vector<Change> history_;  // Holds every change, including those of compacted revisions.
+  std::vector<Change> history_;  // Holds the changes, even those of compacted revisions. put_unheard() adds no entry.
   std::map<std::int64_t, Lease> leases_;
   std::int64_t revision_ = 1;
   std::int64_t compacted_ = 0;

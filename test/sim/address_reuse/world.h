@@ -3,7 +3,7 @@
 // leader, and HAProxy reloads. Two properties of HAProxy's server table are checked:
 //
 //   - Soon after the sidecar reads a running task's key, only that task's backend sends requests to its address.
-//   - If a running task has the only key for its address, the task is in rotation after two renewals of its lease.
+//   - If a running task has the only key for its address, the task is in rotation after 12 s without a fault.
 #pragma once
 
 #include <cstdint>

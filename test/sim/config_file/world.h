@@ -15,7 +15,7 @@ namespace shoal::test::config_file {
 /// A Plant is a deliberately injected bug that the simulation must detect.
 enum class Plant : std::uint8_t {
   kNone,
-  kSignalOneWaitForAll,  // Every reload request goes to the first HAProxy.
+  kSignalOneWaitForAll,  // The sidecar waits for every HAProxy to reload, but its requests all go to the first.
   kRefusalIsFinal,       // A template that was refused once is never checked again.
   kFallbackLoggedAsWritten,
   kRefreshResetsBackoff,  // The backoff after a failed `haproxy -c` or write is reset every 5 s.

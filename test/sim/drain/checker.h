@@ -1,6 +1,7 @@
-// Checker verifies that a simulated task drains its worker correctly. A task drains when it stops, when it restarts an
-// unhealthy worker, and during a *renewal*, which starts a new worker before it stops the old one. Each HAProxy is
-// controlled by a shoal sidecar, by a reader of etcd, or by the sidecar of shoal's Go prototype.
+// Checker verifies that a simulated `shoal task` correctly drains its child process, the worker. A task drains when it
+// stops, when it restarts an unhealthy worker, and during a *renewal*, which starts a new worker before it stops the
+// old one. Each HAProxy is controlled by a shoal sidecar, by a reader of etcd, or by the sidecar of shoal's Go
+// prototype.
 //
 // There are three kinds of failure:
 //
@@ -8,8 +9,8 @@
 //              It is also too early if the task exits before it has left the cluster. In a renewal, the task must first
 //              leave rotation by reporting itself unready, and it is too early to request a drain before that.
 //   too late   The signal or the exit is delayed by more than the polling intervals after it has become safe. Waiting
-//              for idle connections is allowed only with etcd or the prototype. If a sidecar has died, any delay of
-//              the signal is allowed.
+//              for idle connections to close is allowed only with etcd or the prototype. If a sidecar has died, the
+//              signal may be delayed until the drain times out.
 //   never      A drain does not end within its timeout.
 //
 // The task may cut a drain short in these cases, provided that it logs doing so:
@@ -26,8 +27,8 @@
 //   - A reader of etcd controls HAProxy, and etcd has not confirmed the deletion of the task's key within 5 s.
 //   - HAProxy's sidecar has died, and the task cannot block new connections.
 //
-// The task alone cannot distinguish a stalled HTTP/1 response from a finished one. Such a response may therefore be
-// interrupted, unless a sidecar was asked to count the requests in flight.
+// The task sees only TCP statistics, in which a stalled HTTP/1 response looks finished. Such a response may therefore
+// be interrupted, unless a sidecar was asked to count the requests in flight.
 #pragma once
 
 #include <cstdint>

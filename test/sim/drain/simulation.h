@@ -1,6 +1,6 @@
-// Simulates one task from start to exit on virtual time, using the real Supervisor, Drain and AnnouncerSet. The seed
-// determines the setup, the traffic and the faults, which occur both before and during the task's stop. Workers crash
-// or are replaced, HAProxy reloads, sidecars freeze, die or restart, and etcd stalls.
+// Simulates one `shoal task` process from start to exit on virtual time, using the real Supervisor, Drain and
+// AnnouncerSet. The seed determines the setup, the traffic and the faults, which occur both before and during the
+// task's stop. Workers crash or are replaced, HAProxy reloads, sidecars freeze, die or restart, and etcd stalls.
 #pragma once
 
 #include <cstdint>

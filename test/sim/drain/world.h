@@ -1,5 +1,6 @@
-// World simulates the environment of a draining task: HAProxies and their requests, the sidecars and etcd that control
-// them, and the worker processes. The checker compares the task's actions with this state.
+// World simulates the environment of a draining `shoal task` process: HAProxies and their requests, the sidecars and
+// etcd that control them, and the task's child processes (workers). The checker compares the task's actions with this
+// state.
 #pragma once
 
 #include <cstddef>
@@ -49,7 +50,8 @@ struct Scenario {
 
 struct Proxy {
   Source source = Source::kSidecar;
-  std::size_t backend = 0;  // This is the backend's index, 0 or 1. An HAProxy has one Proxy per backend of the task.
+  // This is the backend's index, 0 or 1. An HAProxy has one Proxy for each backend in which it lists the task.
+  std::size_t backend = 0;
   // This is the index in World::proxies() of the first Proxy that belongs to the same HAProxy. The fields from
   // `frozen_until` onwards apply to the whole HAProxy, and are valid only in that first Proxy.
   std::size_t host = 0;

@@ -153,7 +153,8 @@ sidecar::Options sidecar_options() {
   sidecar::Options options = Harness::default_options();
   options.registry.members_max = options.registry.tombstones_max = 8;
   options.session.reply_bytes_max = 1 << 13;
-  options.policy.removal_floor = 0;  // Keeping a minimum share of the servers in rotation would hide wrong removals.
+  // By default the sidecar keeps a minimum share of the servers in rotation, which would hide wrong removals.
+  options.policy.removal_floor = 0;
   // Poll HAProxy rarely. It never fails in this simulation, and frequent polling would dominate the run time.
   options.reconcile_interval = options.session.watch_interval = options.session.probe_interval = 1min;
   return options;

@@ -16,10 +16,10 @@ namespace shoal::test::etcd_outage {
 /// which the sidecar keeps a server whose key is missing after an outage.
 enum class Plant : std::uint8_t {
   kNone,
-  kNoGrace,           // A server is removed as soon as its key is missing.
-  kNoProbe,           // The sidecar does not probe etcd, so it notices an outage only if its watch fails.
-  kNoExtension,       // The grace period is not extended when another outage begins.
-  kNoGraceAtStart,    // A restarted sidecar gives no grace period to the servers in its state file.
+  kNoGrace,         // A server is removed as soon as its key is missing.
+  kNoProbe,         // The sidecar sends etcd no periodic test request, so it notices an outage only if its watch fails.
+  kNoExtension,     // The grace period is not extended when another outage begins.
+  kNoGraceAtStart,  // A restarted sidecar gives no grace period to the servers in its state file.
   kOldCopyIsCurrent,  // The sidecar trusts stale data from an etcd member that has no quorum.
   kGraceForAll,       // Every deleted key gets the grace period, even if no outage can explain the deletion.
   kGraceTooLong,

@@ -1,6 +1,6 @@
 // Tests `decide`, which chooses the state and weight of each server in a backend, against the invariants ("laws") in
-// docs/reference/precedence.md. The tests try every input for a single server, and every combination of reachable
-// states for two and three servers.
+// docs/reference/precedence.md. The tests enumerate the states of a single server, and combine the relevant states for
+// two and three servers.
 //
 // Backup servers and traffic splitting between versions multiply the combinations, so most tests of these features use
 // only typical server states. Set SHOAL_LAWS=all to try far more.
@@ -108,8 +108,8 @@ const States& distinct_states() {
   return states;
 }
 
-/// Returns distinct_states() without the variations by zone. Each state is repeated for four versions: kNamed, kStaged,
-/// kRolledBack and a version that the rule does not mention.
+/// Returns distinct_states() without the variations by zone. The states of servers that have a task are repeated for
+/// four versions: kNamed, kStaged, kRolledBack and a version that the rule does not mention.
 States version_states() {
   States states;
   for (Candidate s : distinct_states()) {
@@ -180,7 +180,7 @@ void try_all_policies(std::size_t size) {
 
 constexpr BackendPolicy kAfterRollback{.rolled_back = 1U << kRolledBack, .ejects = true};
 
-/// Returns kAfterRollback, and the policies that differ from it in one respect.
+/// Returns kAfterRollback, and seven policies that each differ from it in one field.
 std::array<BackendPolicy, 8> version_policies() {
   std::array<BackendPolicy, 8> policies;
   policies.fill(kAfterRollback);

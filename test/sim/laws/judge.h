@@ -15,8 +15,9 @@ namespace shoal::sidecar::decide_laws_test {
 
 class Judge {
  public:
-  /// `rule` is a traffic-splitting rule such as "v=2 80%", or "none". `layout` says how servers are added through the
-  /// runtime socket. check_all() also checks that writing them to haproxy.cfg gives the same result.
+  /// `rule` is a traffic-splitting rule such as "v=2 80%", or "none". `layout` says how servers are added through
+  /// HAProxy's runtime socket. Where the two are comparable, check_all() also checks that writing the servers to
+  /// haproxy.cfg routes requests in the same way.
   Judge(const BackendPolicy& policy, std::string_view rule, Layout layout = Layout::kAdded);
   Judge(const Judge&) = delete;
   ~Judge();

@@ -133,8 +133,8 @@ bool Cluster::rollout(int version, bool keeps_clients) {
     if (rollout.must_set_rule()) set_rule(rules.with_amount(rollout.amount()).value(), wall_clock_ms());
     const share::Rule own = rule_;
     pass(rollout.must_set_rule() ? 100ms : 1s);
-    // The sidecar changes the rule by itself when a replaced version's traffic share expires. The rollout must accept
-    // that change.
+    // The sidecar edits the rule by itself to end the traffic share of a version whose tasks are gone. The rollout must
+    // accept that change.
     if (rule_ != own) SHOAL_ASSERT(rules.follow(own, rule_));
     rollout.on_look(stage_.now, look(version, rollout.amount()));
   }

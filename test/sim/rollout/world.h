@@ -42,12 +42,14 @@ struct World {
   double not_found = 0;      // Both versions respond with 4xx to this fraction of their requests.
   double unevenness = 0;     // Response times are log-normal, and this is the standard deviation of their logarithm.
   double slowdown = 1;       // The new version's response time is multiplied by this factor.
-  // During this warm-up period, the new version takes 3 s longer to respond, and 30% of its clients abort.
+  // For this long after the rollout starts, the new version takes 3 s longer to respond, and 30% of its clients abort.
   Duration cold_start{};
   // The new version also behaves as in `cold_start` until it has served this many requests per task.
   std::uint32_t cold_requests = 0;
   Fault fault = Fault::kNone;
-  double failing = 0.2;  // With Fault::kFails, the new version fails this fraction of its requests.
+  // With kFails, kFailsAfterOutage or kFailsUnderLoad, the new version fails this fraction of its requests on top of
+  // `baseline`.
+  double failing = 0.2;
   std::size_t fault_from_step = 0;
 };
 

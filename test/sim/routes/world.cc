@@ -27,7 +27,7 @@ void World::start(Proxy& proxy) {
   for (const auto& [route, entry] : file.entries) {
     if (plant_ != Plant::kDropsRemovals || !entry.is_removed()) process.router.load(route, entry);
   }
-  // On joining the cluster, a proxy learns of all other proxies immediately.
+  // On joining the cluster, a proxy immediately learns of all reachable proxies.
   for (const Proxy& other : proxies) tell_of_proxy(proxy, other);
   after(gossip_delay, proxy, [&process] { process.knows_tasks = true; });
   gossip();

@@ -1,6 +1,7 @@
-// World simulates proxies that synchronize their route tables, which they send to each other in pages. Each proxy runs
-// the real Router, PeerSync and map file code, connected as in app/proxy. Time, the network, clock skew and gossip are
-// simulated. Gossip informs each proxy about tasks and other proxies with a delay.
+// World simulates `shoal proxy` processes that synchronize their route tables, which map host names and paths to
+// backends. A table is sent in several messages (pages). Each proxy runs the real Router, PeerSync and map file code,
+// connected as in app/proxy. Time, the network, clock skew and gossip are simulated. Gossip informs each proxy about
+// tasks and other proxies with a delay.
 #pragma once
 
 #include <cstdint>
@@ -19,10 +20,11 @@ namespace shoal::test::routes {
 /// A Plant is a deliberately injected bug that the simulation must detect.
 enum class Plant : std::uint8_t {
   kNone,
-  kLosesFile,        // A proxy loses its saved routes when it restarts.
-  kDropsRemovals,    // A proxy's map file does not record which routes were removed.
-  kSkipsLines,       // A proxy ignores the first line of each page of routes that it receives.
-  kForgetsLifetime,  // Whenever a proxy receives a page of routes, it treats all tasks as newly started.
+  kLosesFile,      // A proxy loses its saved routes when it restarts.
+  kDropsRemovals,  // A proxy's map file does not record which routes were removed.
+  kSkipsLines,     // A proxy ignores the first line of each page of routes that it receives.
+  // On receiving a page, a proxy forgets how long its tasks have run, so a backend can lose its route to another.
+  kForgetsLifetime,
 };
 
 struct Task {

@@ -45,7 +45,7 @@ Member& World::start(bool is_sidecar, bool is_released) {
   members_.push_back(std::make_unique<Member>(*this, std::to_string(members_.size()), is_sidecar, rng.fork()));
   Member& member = *members_.back();
   member.is_released = is_released;
-  // On joining the cluster, a member learns of all other members immediately.
+  // On joining the cluster, a member learns of the reachable members without the gossip delay.
   for (const auto& other : members_) tell(member, *other);
   gossip(member, {});
   return member;

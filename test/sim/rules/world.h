@@ -21,7 +21,7 @@ enum class Plant : std::uint8_t {
   kOnlyPulls,        // A member ignores the rules that are included in a sync request.
   kClockAlone,       // A new rule is stamped with the local time, even if the current rule has a later timestamp.
   kNeverWaits,       // A new sidecar enables servers without waiting for the rules.
-  kAnnouncesNothing  // Announcements carry no rule.
+  kAnnouncesNothing  // A task omits its backend's rule when it announces itself to a sidecar.
 };
 
 class World;
@@ -75,8 +75,8 @@ class World {
   void kill(Member& member);
   /// Splits the members randomly into two sides if `is_cut` is true, and heals the partition otherwise.
   void partition(bool is_cut);
-  /// Simulates running `shoal share` on member `at`. Reads the rule's current version from the reachable sidecars, then
-  /// sends them the new rule and returns it.
+  /// Simulates running `shoal share` on member `at`, and returns the new rule. The rule gets a later timestamp than any
+  /// copy that the reachable sidecars have, and is then sent to them.
   share::VersionedRule command(Member& at, std::string_view backend, std::string_view text);
   void run_for(Duration time);
 

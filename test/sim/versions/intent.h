@@ -27,8 +27,9 @@ using Counts = std::array<VersionCount, kVersions>;
 class Intent {
  public:
   void on_command(const share::Rule& next, const Counts& counts);
-  /// Call this when the sidecar has expired a version's traffic share, resulting in the rule `next`. Returns an error
-  /// message if the expiry was not allowed, or else an empty string.
+  /// Call this when the sidecar has ended a version's traffic share by itself, as it may once that version has no
+  /// tasks. `next` is the resulting rule. Returns an error message if the change was not allowed, or else an empty
+  /// string.
   [[nodiscard]] std::string on_lapse(const share::Rule& next, const Counts& counts);
   /// Returns an error message if requests go to the wrong versions, or else an empty string.
   [[nodiscard]] std::string judge(const Counts& counts) const;

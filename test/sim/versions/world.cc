@@ -257,7 +257,8 @@ class World final : sidecar::TagSource {
   int hosts_ = 0;
   std::uint64_t rule_version_ = 0;
   bool has_sidecar_ = false;
-  // True if the sidecar has warned that a rolled-back version is getting requests. This is reset when they stop.
+  // True if the sidecar has warned that a rolled-back version is getting requests. This is reset when those requests
+  // stop.
   bool has_warned_ = false;
   std::string story_;
   std::string breach_;
