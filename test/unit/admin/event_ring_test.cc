@@ -24,7 +24,8 @@ TEST_CASE("events are told from a number on, and which one is next") {
   CHECK(ring.to_json(0) == R"({"events":[{"n":1},{"n":2},{"n":3}],"next":4,"missed":0})");
   CHECK(ring.to_json(3) == R"({"events":[{"n":3}],"next":4,"missed":0})");
   CHECK(ring.to_json(4) == R"({"events":[],"next":4,"missed":0})");
-  // An event number beyond `next` must date from before shoal restarted, so the client receives all events.
+  // A request for an event beyond `next` must come from a client that last polled before shoal restarted, so the client
+  // receives all stored events.
   CHECK(ring.to_json(5) == ring.to_json(0));
 }
 

@@ -7,7 +7,8 @@
 namespace shoal::admin::shares_test {
 namespace {
 
-// This response sets every field to a distinct value. The field names are part of the released API and must not change.
+// This sample response gives each numeric field a distinct value. The field names are part of the released API and must
+// not change.
 constexpr std::string_view kAnswer =
     R"({"version":9007199254740991,"rule":"v=2 5%","sidecars":[{"name":"p\"1","error":"e","accepts_rules":false,)"
     R"("backends":[{"backend":"web","exists":true,"rule":"v=2 6%","is_from_settings":true,"version":1,"waits_for":"w",)"

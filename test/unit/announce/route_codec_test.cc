@@ -15,8 +15,9 @@ using Memory = std::array<std::uint8_t, kPayloadBytesMax>;
 
 constexpr std::uint64_t kLargest = ~std::uint64_t{0};
 
-/// Returns the longest announcement that a real task can send. Two fields stay below the maximum of their type, because
-/// the start id in `generation` is a Unix time in milliseconds and a task has at most 16 backends.
+/// Returns the longest announcement, without routes and rules, that a real task can send. `generation` and `backends`
+/// stay below the maximum of their types, because `generation` begins with a Unix time in milliseconds and a task has
+/// at most 16 backends.
 Announcement longest_answer_to_solicit() {
   return {.port = 65535,
           .pool = PoolName(std::string(64, 'p')),

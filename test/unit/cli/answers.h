@@ -16,7 +16,7 @@ using Lines = std::vector<std::string>;
 
 inline bool has(const std::string& text, std::string_view part) { return text.find(part) != std::string::npos; }
 
-/// Returns the server of the task `node`. There is one HAProxy, and it has the server in rotation.
+/// Returns the HAProxy server entry of the task named `node`. There is one HAProxy, and it has the server in rotation.
 inline admin::Server serving(const std::string& node, const std::string& backend, const std::string& version = "v1") {
   std::vector<admin::Server> read;
   const bool is_read = from_json(R"({"servers":[{"state":"serving","told_by":"gossip"}]})", read);
@@ -35,8 +35,8 @@ inline admin::Member living(const std::string& name, const admin::TagPairs& tags
   return {name, "10.0.0.1", 7946, shoal::admin::MemberState::kAlive, tags, {}, {}, {}};
 }
 
-/// Returns a response in which sidecars "a" and "b" have both applied the traffic-splitting rule "version=v2 25%" to
-/// the backend "web". The rule's own version number is 7.
+/// Returns a response in which sidecars "a" and "b" have both applied the rule "version=v2 25%", which sends 25% of the
+/// backend "web"'s requests to tasks with that tag. The `version` fields hold the rule's revision number, 7.
 inline admin::ShareAnswer applied_share() {
   admin::ShareAnswer answer;
   admin::BackendShares web;

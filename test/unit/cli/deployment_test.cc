@@ -94,7 +94,8 @@ struct Site {
     }
   }
 
-  /// Runs a deployment and returns its result, or "interrupted" once `steps` has `steps_most` entries.
+  /// Runs a deployment and returns its result. Returns "interrupted" once `steps` has `steps_most` entries, or after 10
+  /// simulated minutes.
   std::string deploy(std::size_t steps_most = 100) {
     Deployment deployment(options, kUnixMs);
     for (elapsed = {}; steps.size() < steps_most && elapsed < 10min; elapsed += 500ms) {

@@ -11,7 +11,7 @@
 namespace shoal::config::limits_test {
 namespace {
 
-/// Returns `pattern` repeated `count` times. An @ in the pattern is replaced by the index of the repetition.
+/// Returns `pattern` repeated `count` times. The first @ in the pattern is replaced by the index of the repetition.
 std::string numbered(const std::string& pattern, std::size_t count) {
   const std::size_t mark = pattern.find('@');
   std::string out;

@@ -1,5 +1,6 @@
-// Tests the etcd client against a server that behaves randomly, with responses split at random points. Each call must
-// end exactly once, and the client must never spin on an expired deadline or reconnect without a delay.
+// Tests the etcd client against a server that behaves randomly, with responses split at random points. Each call that
+// is not cancelled must end exactly once, and the client must never spin on an expired deadline or reconnect without a
+// delay.
 #include <map>
 
 #include "client_stage.h"

@@ -64,17 +64,18 @@ class ClusterStage : public CredentialFiles, public ClientStage {
 
   test::EtcdStore store;
   bool has_auth = true;
-  // If true, renewing a lease requires a valid token, as it does since etcd 3.5.28 and 3.6.9.
+  // If true, renewing a lease requires a valid token, as in etcd 3.5.28 and later 3.5 releases, and from 3.6.9 on.
   bool checks_leases = true;
   bool has_jwt = true;
   Duration token_ttl = 5min;
   std::string password = "right";
   bool is_permitted = true;
-  // If true, a request without a token runs as the user named in the client's TLS certificate, who has no permissions.
+  // If true, a request without a token fails with "permission denied", as if etcd had taken the user from the client's
+  // TLS certificate and that user had no permissions.
   bool knows_certificate = false;
   std::optional<Refusal> refusal;  // If set, every call fails with this error.
   bool is_down = false;
-  std::optional<std::size_t> frozen;  // If set, the endpoint with this index responds to no call.
+  std::optional<std::size_t> frozen;  // If set, the client's etcd endpoint with this index never responds to calls.
 
   int logins = 0;
   int calls_served = 0;

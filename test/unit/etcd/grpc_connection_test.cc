@@ -1,4 +1,4 @@
-// Tests how the gRPC client handles each kind of response, valid or not, that a server may send to a call.
+// Tests how the gRPC client handles valid and invalid responses to a call.
 #include "etcd/grpc_connection.h"
 
 #include "client_stage.h"

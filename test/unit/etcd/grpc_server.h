@@ -84,7 +84,7 @@ class GrpcServer {
     return out;
   }
 
-  /// Holds all calls in order of arrival, including finished calls.
+  /// Holds the calls in order of arrival. The server does not remove finished calls.
   std::vector<Call> calls;
   std::vector<std::string> never_indexed;  // Lists the request headers that had HPACK's "never indexed" flag.
   int pings = 0;

@@ -69,8 +69,8 @@ TEST_CASE("what each input makes of the key, in both formats") {
   const struct {
     const char* name;
     void (*input)(ServiceKey&, Instant);
-    // Each flag is true if a key in JSON format should be marked as draining, and false if it should be deleted.
-    // `drains_first` is checked right after the input, and `drains_on` once kDrainingFor has passed.
+    // `drains_first` and `drains_on` are true if a key in JSON format should be marked as draining, and false if it
+    // should be deleted. `drains_first` is checked right after the input, and `drains_on` once kDrainingFor has passed.
     bool drains_first, drains_on;
   } rows[] = {
       {"unready", [](ServiceKey& k, Instant now) { k.set_unready(now); }, false, false},

@@ -1,5 +1,5 @@
-// ShareStage simulates sidecars and a CLI command that exchange traffic-splitting rules through a fake etcd, on virtual
-// time.
+// ShareStage simulates sidecars and a CLI command that exchange traffic-splitting rules, such as "version=v2 5%",
+// through a fake etcd, on virtual time.
 #pragma once
 
 #include <algorithm>
@@ -90,7 +90,7 @@ struct ShareStage {
   Instant now{};
   Rng rng{30};
   std::list<Sidecar> sidecars;
-  // These three members belong to the simulated CLI command.
+  // `calls`, `book` and `survey` belong to the simulated CLI command.
   test::EtcdCalls calls{store};
   share::RuleBook book;
   std::unique_ptr<Survey> survey;

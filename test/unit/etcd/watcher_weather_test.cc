@@ -1,6 +1,6 @@
 // Tests a Watcher under a random sequence of etcd faults, which the code calls "weather". Once the faults stop, the
-// watcher's keys must match etcd's. It must never report the removal of a key that existed throughout. A failure prints
-// its random seed.
+// watcher's keys must match etcd's, up to the limit `keys_max`. The watcher must never report the removal of a key that
+// existed throughout. A failure prints its random seed.
 
 #include "unit/etcd/watcher_world.h"
 

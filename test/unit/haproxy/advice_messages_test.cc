@@ -13,8 +13,8 @@
 namespace shoal::haproxy::advice_messages_test {
 namespace {
 
-/// Returns the finding whose description contains `words`. The analyzed haproxy.cfg has a backend "web", which consists
-/// of `backend_lines` and has one task.
+/// Returns the first finding whose description contains `words`. The analyzed haproxy.cfg has a backend "web", which
+/// consists of `backend_lines` and has one task.
 ConfigAdvice finding_with(const std::string& words, const std::string& backend_lines = "") {
   const std::string text = "global\ndefaults\nmode http\nfrontend www\nbind :80\nbackend web\n" + backend_lines;
   const ConfigFile file{"haproxy.cfg", text};

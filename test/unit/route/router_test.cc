@@ -242,8 +242,8 @@ TEST_CASE("Proxies that see tasks with different options come to rest") {
   }
   CHECK(without.entry("a.com") == with.entry("a.com"));
   CHECK(without.entry("a.com").target.options.text() == "a=1");
-  // The proxy `without` has given way, and stopped overwriting the route's options. A new task makes it overwrite them
-  // once more.
+  // The proxy `without` has accepted the other proxy's options for the route, and stopped overwriting them. A new task
+  // makes it overwrite them once more.
   without.now_ms = now_ms;
   without.claim(2, "api", "a.com");
   CHECK(without.entry("a.com").target == Target{"api"});

@@ -158,8 +158,8 @@ TEST_CASE_FIXTURE(RolloutStage, "a step passes only by a check that began after 
   SUBCASE("fails") { passes = false; }
   rollout.on_check(now, passes);
   look();
-  // After a failed check, the rollout waits 10 s before it rolls back. If the old tasks began to fail in that time, the
-  // cause would be a shared outage and not the new version.
+  // After the user's check command fails, the rollout waits 10 s before it rolls back. If the old tasks began to fail
+  // in that time, the cause would be a shared outage and not the new version.
   if (!passes) CHECK(serve({50, 0}) == 10s);
   CHECK(rollout.amount() == (passes ? kWhole : 0));
 }

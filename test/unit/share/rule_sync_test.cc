@@ -108,7 +108,8 @@ TEST_CASE("A silent sidecar is asked less and less often, and no more once it ha
     const Instant before = task.now;
     REQUIRE(task.next().has_value());
     pause = task.now - before;
-    task.sync.on_sidecar(task.now, "proxy", "AAAAAB");  // Seeing the same digest again must not reset the backoff.
+    // Seeing the same digest (a hash of the sidecar's rules) again must not reset the backoff.
+    task.sync.on_sidecar(task.now, "proxy", "AAAAAB");
     task.sync.on_answer(task.now, "proxy", nullptr);
   }
   CHECK(pause > RuleSync::kRetryMost / 2);

@@ -63,7 +63,7 @@ TEST_CASE("Neither the places of servers that come nor those of servers that lea
     for (std::uint16_t port = 1; port <= 200; ++port) ids.push_back(a.ask(storm, port));
     CHECK(a.ask(storm, 201) == 0);  // The queue holds 200 attempts, so ask() rejects this one by returning 0.
     CHECK(a.begin().size() == 64);
-    CHECK(a.ask(other, 1000) != 0);  // Connection attempts of the other kind have a separate queue.
+    CHECK(a.ask(other, 1000) != 0);  // kComing and kLeaving attempts have separate queues.
     CHECK(a.begin() == std::vector{1000});
     // When one attempt finishes, the oldest queued attempt starts.
     REQUIRE(a.connects.take(ids[5]));

@@ -62,7 +62,8 @@ struct Stage : Harness {
     return registry().endpoints().take_asked(first);
   }
 
-  announce::WorkerKind worker = announce::WorkerKind::kUnknown;  // answer() reports this kind of worker to the sidecar.
+  // answer() reports this value, which says whether the task started its worker or attached to a running server.
+  announce::WorkerKind worker = announce::WorkerKind::kUnknown;
 };
 
 KeyFact leased_key(std::string_view name, std::string_view backend) {
@@ -481,8 +482,9 @@ TEST_CASE("A key with a lease stays down after a lapse until that is renewed, or
   REQUIRE(server.is_check_stopped);
   CHECK(s.registry().endpoints().lease_questions() == 1);
   CHECK(!s.is_asked());
-  // The server stays down until its task proves that it is alive by renewing its lease, and kLongWait reports that this
-  // will take long. The sidecar can afford to wait, because half of the backend (task `a`) is still in rotation.
+  // The server of key `k` stays down until its task proves that it is alive by renewing its lease, and kLongWait
+  // reports that this will take long. The sidecar can afford to wait, because half of the backend (task `a`) is still
+  // in rotation.
   s.lease(Kind::kLongWait, "etcd:k");
   s.run(1s);
   CHECK(server.is_check_stopped);

@@ -1,5 +1,5 @@
-// Tests that the sidecar restores the full state of each server after HAProxy reloads (see saved_states.h and
-// slow_start.h).
+// Tests that the sidecar restores each server's admin state, weight and health after HAProxy reloads (see
+// saved_states.h and slow_start.h).
 #include <doctest/doctest.h>
 
 #include "harness.h"

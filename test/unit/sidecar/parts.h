@@ -1,5 +1,6 @@
-// Provides fixtures for testing each component of HaproxyInstance in isolation. They hold a task registry, a server
-// table, and an outbox that collects the component's output.
+// Provides fixtures for testing, in isolation, the components of HaproxyInstance, the class through which the sidecar
+// manages one HAProxy. The fixtures hold a task registry, a server table, and an outbox that collects a component's
+// output.
 #pragma once
 
 #include <doctest/doctest.h>

@@ -16,20 +16,21 @@ namespace shoal::sidecar {
 class SilentStage {
  public:
   struct Host {
-    // A lifeline is a TCP connection that the task keeps open to the sidecar. A task without one acts like a task that
-    // is registered only in etcd: the sidecar cannot exchange messages with it.
+    // A lifeline is a TCP connection that the `shoal task` process keeps open to the sidecar. Here, a task without one
+    // acts like a task that is registered only in etcd: the sidecar cannot exchange messages with it.
     bool has_lifeline = true;
     bool is_up = true;
     bool takes_connections = true;
     bool refuses_next_probe = false;  // Simulates a host that comes up just before its server listens.
     bool passes_gossip = true;
     Duration round_trip = 1ms;
-    // While the host is down, the kernel reports these counts for HAProxy's connections to it.
+    // While the host is down, the kernel reports these counts of HAProxy's connections to it: all connections, those
+    // that still receive packets, and those that are stuck waiting for an acknowledgement.
     SilentHosts::Survey connections{2, 0, 2};
     int probes = 0;
     std::vector<Instant> aborts;
 
-    Instant heard_at{};  // This is when the host last acknowledged a TCP keep-alive.
+    Instant heard_at{};  // This is when the host last acknowledged a TCP keep-alive on its lifeline.
     Instant keep_alive_at{};
     bool is_quiet = false;
   };
@@ -77,7 +78,9 @@ class SilentStage {
   bool is_paused = false;      // If true, the sidecar is suspended while the hosts keep running.
   bool kernel_aborts = true;
   Duration tick_gap = 1s;
-  // Setting either of these to false injects a bug, to check that the simulation tests detect it.
+  // Setting either flag to false injects a bug, to check that the simulation tests detect it. Without
+  // `reads_lifelines`, the sidecar ignores unanswered keep-alives. Without `hears_quick_probes`, probes with a short
+  // timeout always fail.
   bool reads_lifelines = true;
   bool hears_quick_probes = true;
 

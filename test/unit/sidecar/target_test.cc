@@ -1,6 +1,6 @@
 // Tests that the sidecar brings a server into the same target state by each of its four methods: managing a dynamic
-// server, filling a `server-template` slot, restoring a server after a reload, and writing haproxy.cfg. The tests cover
-// every combination of the sidecar's decision and the server's current state.
+// server, filling a `server-template` slot, restoring a server after a reload, and writing haproxy.cfg. The tests
+// combine each decision from all_decisions() with each current server state from all_states().
 #include "sidecar/policy/target.h"
 
 #include <doctest/doctest.h>
@@ -31,7 +31,7 @@ std::vector<ServerState> all_states() {
   return states;
 }
 
-/// Returns every combination of the Decision fields that affect a server's target state.
+/// Returns combinations of the Decision fields that affect a server's target state.
 std::vector<Decision> all_decisions() {
   std::vector<Decision> decisions;
   for (const Goal goal : {Goal::kNone, Goal::kUnverified, Goal::kInRotation, Goal::kOut, Goal::kDrain, Goal::kAbsent}) {
@@ -132,7 +132,7 @@ class ModelServer {
   bool has_got_new_clients_ = false;
 };
 
-/// Calls `check(decision, current, target)` for every combination of a decision and a current server state.
+/// Calls `check(decision, current, target)` for every pair from all_decisions() and all_states().
 template <typename Check>
 void for_every_case(const Check& check) {
   const std::vector<ServerState> states = all_states();

@@ -1,4 +1,5 @@
-// WrittenFile simulates writing haproxy.cfg and reloading HAProxy, for tests that run a sidecar in a Harness.
+// WrittenFile simulates writing haproxy.cfg and reloading HAProxy, for tests in which a Harness runs a sidecar against
+// a fake HAProxy.
 #pragma once
 
 #include <algorithm>

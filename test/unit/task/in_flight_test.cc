@@ -1,5 +1,6 @@
-// Tests how a task infers from the kernel's TCP statistics whether a connection has a request in flight. The values
-// were recorded on connections from HAProxy 2.6 to a server, on Linux 6.18 with a 4 ms clock tick.
+// Tests how `shoal task` infers from the kernel's TCP statistics whether a connection to its worker has a request in
+// flight. The values are based on recordings of connections from HAProxy 2.6 to a server, on Linux 6.18 with a 4 ms
+// clock tick.
 #include "task/in_flight.h"
 
 #include <doctest/doctest.h>
@@ -84,8 +85,8 @@ TEST_CASE("an answer that took long is over soon for who has seen it being made"
   CHECK(has_request(it));  // This could be a pause in a response that has streamed for 3 s.
   it.since_waiting = 750ms;
   CHECK_FALSE(has_request(it));
-  // If the client was last seen waiting 3 s ago, the response may have streamed for 2.3 s, which allows a pause of
-  // 700 ms.
+  // If the client was last seen waiting 3 s ago, the response may have streamed for 2.3 s. A stream may pause for as
+  // long as it has run, so it still counts after 700 ms of silence.
   it.since_waiting = 3s;
   CHECK(has_request(it));
 }
