@@ -279,20 +279,19 @@ std::map<std::string, std::set<std::string>> emptied_backends(const std::vector<
 }
 
 std::vector<std::string> last_server_warnings(const std::vector<admin::Server>& servers,
-                                              const std::vector<std::string>& names) {
+                                              const std::vector<std::string>& names, bool stops_tasks) {
   std::vector<std::string> out;
   for (const auto& [pool, nodes] : emptied_backends(servers, names)) {
     const std::string node = plain_text(*nodes.begin());
+    const bool is_one = nodes.size() == 1;
     std::string& line = out.emplace_back();
-    if (nodes.size() == 1) {
-      line.append(node).append(" is the last server of the backend ").append(plain_text(pool));
-      line.append(" in rotation: requests will fail until another is added; `shoal ready ").append(node);
-      line.append("` undoes this, but not --stop");
+    if (is_one) {
+      line.append(node).append(" is the last server of the backend ");
     } else {
       line.append("these ").append(std::to_string(nodes.size())).append(" tasks are the last servers of the backend ");
-      line.append(plain_text(pool)).append(" in rotation: requests will fail until another is added; ");
-      line.append("`shoal ready` undoes this, but not --stop");
     }
+    line.append(plain_text(pool)).append(" in rotation: requests will fail until another is added");
+    if (!stops_tasks) line.append("; `shoal ready").append(is_one ? " " + node : "").append("` undoes this");
   }
   return out;
 }

@@ -50,8 +50,9 @@ struct TaskChoice {
 /// by a task, which lists only its own servers.
 [[nodiscard]] std::map<std::string, std::set<std::string>> emptied_backends(const std::vector<admin::Server>& servers,
                                                                             const std::vector<std::string>& names);
-/// Returns one warning for each backend that emptied_backends() finds.
+/// Returns one warning for each backend that emptied_backends() finds. A warning suggests `shoal ready` unless the
+/// command stops the tasks, because a stop cannot be undone.
 [[nodiscard]] std::vector<std::string> last_server_warnings(const std::vector<admin::Server>& servers,
-                                                            const std::vector<std::string>& names);
+                                                            const std::vector<std::string>& names, bool stops_tasks);
 
 }  // namespace shoal::cli

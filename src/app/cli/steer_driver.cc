@@ -132,11 +132,11 @@ cli::WaitGoal goal_of(const cli::SteerOptions& command, std::vector<std::string>
 }
 
 /// Returns a warning if the task is a backend's last server, as far as the shoal at `socket` knows.
-std::string last_server_warning(const std::string& socket, std::string_view name) {
+std::string last_server_warning(const std::string& socket, std::string_view name, bool stops_task) {
   const auto body = ask_for(socket, "/v1/servers", 0, kWarningWait);
   std::vector<admin::Server> servers;
   if (!body.ok() || !admin::from_json(body.value(), servers)) return {};
-  const std::vector<std::string> warnings = cli::last_server_warnings(servers, {std::string(name)});
+  const std::vector<std::string> warnings = cli::last_server_warnings(servers, {std::string(name)}, stops_task);
   return warnings.empty() ? "" : warnings[0];
 }
 
@@ -154,7 +154,7 @@ std::optional<cli::Outcome> ask_about_one_task(const cli::SteerOptions& command,
 cli::Outcome steer_named_task(const cli::SteerOptions& command, cli::Format format, const std::string& socket) {
   const std::string& task = command.names[0];
   if (auto called_off = ask_about_one_task(command, socket)) return *std::move(called_off);
-  const std::string warning = command.wish == "ready" ? "" : last_server_warning(socket, task);
+  const std::string warning = command.wish == "ready" ? "" : last_server_warning(socket, task, command.stop);
   cli::ClusterLook before;
   if (command.wish == "ready") {
     // Ignore a failure here, because the command must work even when no sidecar responds.
@@ -200,7 +200,7 @@ cli::Outcome steer_set(const cli::SteerOptions& command, cli::Format format, con
   cli::WaitGoal goal = goal_of(command, steer_each(command, socket, choice.tasks, json, out));
   goal.ends_with_asked_task = stops_asked_task && goal.names == std::vector{choice.tasks.back()};
   if (command.wish != "ready") {
-    for (const std::string& line : cli::last_server_warnings(servers, goal.names))
+    for (const std::string& line : cli::last_server_warnings(servers, goal.names, command.stop))
       out.errors.push_back("warning: " + line);
   } else {
     for (std::string& line : report_ejections(socket, goal.names, servers)) out.errors.push_back(std::move(line));

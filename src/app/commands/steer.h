@@ -27,6 +27,7 @@ inline constexpr std::string_view kHelp =
     "  shoal drain --backend web --tag version=v1 --stop\n\n"
     "Flags:\n"
     "  --stop                    With drain or maint: drain and stop the task, as SIGTERM does.\n"
+    "                            `shoal ready` cannot undo this.\n"
     "  --tag NAME=VALUE          Select the tasks that have this tag now. Repeatable: all must match.\n"
     "  --backend BACKEND         Only tasks of this backend. Without it, a tag reaches every service.\n"
     "  --wait                    Wait until no request is in flight; with --stop, until the tasks have\n"

@@ -152,15 +152,26 @@ TEST_CASE("a wildcard needs the tag, and only an empty pattern stands for a miss
 
 TEST_CASE("a warning names each backend that loses its last servers") {
   std::vector<admin::Server> servers = {server("a", "web"), server("b", "api"), server("c", "web")};
-  CHECK(last_server_warnings(servers, {"a"}).empty());
-  const Names warnings = last_server_warnings(servers, {"a", "b", "c"});
+  CHECK(last_server_warnings(servers, {"a"}, false).empty());
+  const Names warnings = last_server_warnings(servers, {"a", "b", "c"}, false);
   REQUIRE(warnings.size() == 2);
   CHECK(warnings[0].starts_with("b is the last server of the backend api"));
   CHECK(warnings[1].starts_with("these 2 tasks are the last servers of the backend web"));
   servers[2].proxies_in_rotation = 0;
-  CHECK(last_server_warnings(servers, {"a"}).size() == 1);
+  CHECK(last_server_warnings(servers, {"a"}, false).size() == 1);
   servers[2].proxies_standby = 1;
-  CHECK(last_server_warnings(servers, {"a"}).empty());
+  CHECK(last_server_warnings(servers, {"a"}, false).empty());
+}
+
+TEST_CASE("a warning suggests `shoal ready` only if the tasks keep running") {
+  const std::vector<admin::Server> servers = {server("a", "web"), server("b", "api"), server("c", "web")};
+  const Names drained = last_server_warnings(servers, {"a", "b", "c"}, false);
+  REQUIRE(drained.size() == 2);
+  CHECK(drained[0].ends_with("; `shoal ready b` undoes this"));
+  CHECK(drained[1].ends_with("; `shoal ready` undoes this"));
+  const Names stopped = last_server_warnings(servers, {"a", "b", "c"}, true);
+  REQUIRE(stopped.size() == 2);
+  for (const std::string& warning : stopped) CHECK(warning.ends_with("until another is added"));
 }
 
 TEST_CASE("servers get a column of tags only if one has any, and tags stay text") {
