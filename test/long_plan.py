@@ -122,8 +122,9 @@ def fuzz_targets():
 def fuzzed_paths(target, changed, whole_folders):
     """Returns the changed paths that affect a fuzz target.
 
-    A target is affected by its own source, the headers that it includes, and their .cc files. With `whole_folders`, any
-    file in those headers' directories counts. src/base is ignored, because every target includes it."""
+    A target is affected by its own source, the headers that it includes directly, and their .cc files. With
+    `whole_folders`, any file in those headers' directories counts. src/base is ignored, because nearly every target
+    includes it."""
     source = f"test/fuzz/{target}_fuzz.cc"
     headers = re.findall(r'#include "(?!base/)(.+)/(\w+)\.h"', (ROOT / source).read_text(encoding="utf-8"))
     patterns = [f"src/{folder}/" if whole_folders else f"src/{folder}/{name}." for folder, name in headers]

@@ -9,8 +9,9 @@ finish() {
   exit "$1"
 }
 
-# Succeeds if every sidecar gives the new tasks $1 percent of the requests and has healthy tasks for the rest. It checks
-# both the configured percentage and the one in effect, because tasks set to 0% still serve when no others are left.
+# Succeeds if every sidecar that has the backend gives the new tasks $1 percent of its requests, and has healthy tasks
+# for the rest. The percentage in effect is checked as well as the configured one, because tasks set to 0% still serve
+# when no others are left.
 has_share() {
   shoal share "$backend" -o json | jq -e --arg backend "$backend" --arg tag "$tag" --argjson share $(($1 * 100)) '
     all(.sidecars[]; (.error // "") == "") and (

@@ -51,7 +51,7 @@ spec:
             failureThreshold: 30
           livenessProbe:
             httpGet: {port: admin, path: /livez}
-          # Keep HAProxy accepting connections until every node has removed the pod from the Service.
+          # Keep HAProxy accepting connections for 5 s, to give the nodes time to remove the pod from the Service.
           lifecycle:
             preStop: {sleep: {seconds: 5}}
           securityContext:

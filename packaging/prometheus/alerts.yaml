@@ -114,7 +114,7 @@ groups:
         annotations:
           summary: "The certificate for {{ $labels.host }} has expired at {{ $labels.instance }}"
           description: "Clients refuse it. `shoal doctor` names the file or the failed order."
-      # The delay of 30 minutes leaves time for the first three retries of an order, which take about 21 minutes.
+      # The delay of 30 minutes leaves time for the first three retries of an ACME order, which take about 21 minutes.
       - alert: ShoalCertificateOrdersFail
         expr: shoal_acme_hosts_failing > 0
         for: 30m

@@ -32,7 +32,8 @@ PATIENCE_SECONDS = 45  # The clients' timeout is longer than the proxies' timeou
 DELAYED_SECONDS = ANSWER_SECONDS + 0.25
 
 Request = collections.namedtuple("Request", "method began seconds ok")
-# `begin(hosts, failing)` injects the fault. `answer_seconds` is the response time of a healthy server.
+# `begin(hosts, failing)` injects the fault, where `failing` is the file that controls the fourth servers' responses.
+# `answer_seconds` is the response time of a healthy server.
 Fault = collections.namedtuple("Fault", "begin seconds answer_seconds kinds",
                                defaults=(FAULT_SECONDS, ANSWER_SECONDS, ways.COMPLETE))
 
@@ -107,7 +108,7 @@ def set_answer(path, status, seconds):
 
 
 def start_servers(way, hosts, failing, answer_seconds):
-    """Starts four servers. Only the server on the second host takes its behaviour from the file `failing`."""
+    """Starts four servers. Only the one on the second host reads its HTTP status and delay from the file `failing`."""
     for path in (failing, failing + ".never"):
         set_answer(path, 200, answer_seconds)
     for number in (1, 2, 3):

@@ -14,7 +14,7 @@ def cpu_ms(pid):
 
 
 def rounds(most, seconds):
-    """Yields round numbers like range(most), but stops early once `seconds` have passed."""
+    """Yields the numbers of range(most), one for each benchmark round, but stops early once `seconds` have passed."""
     end = time.monotonic() + seconds
     for number in range(most):
         if number and time.monotonic() > end:

@@ -15,7 +15,7 @@
 #include "support/lone_node.h"
 #include "wire/crc32.h"
 
-// callgrind counts from this function's entry to its return, so it must not be inlined or end in a tail call.
+// callgrind counts from this function's entry to its return, so the function must not be inlined or end in a tail call.
 extern "C" [[gnu::noinline]] void shoal_counted(void (*call)(const void*), const void* with) {
   call(with);
   asm volatile("" ::: "memory");

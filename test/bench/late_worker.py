@@ -1,9 +1,9 @@
 #!/usr/bin/python3
 """Serves HTTP as a benchmark's worker, and records the time at which it became ready.
 
-    late_worker.py FILE            runs under a task, and accepts connections on descriptor 3 immediately
+    late_worker.py FILE            runs under `shoal task`, and accepts connections on descriptor 3 immediately
     late_worker.py FILE notify     does the same, and also sends READY=1 (sd_notify) when it gets SIGUSR1
-    late_worker.py FILE PORT       runs without a task, and listens on PORT
+    late_worker.py FILE PORT       runs without shoal, and listens on PORT
 
 The worker writes to FILE the monotonic time at which it began to accept connections or, with `notify`, sent READY=1. It
 writes its PID to FILE.waits once it is waiting for SIGUSR1. The environment variable ANSWER sets the response body."""

@@ -105,7 +105,8 @@ def storm(quick):
     for number in range(most):
         for kind in ways.ALL:
             if number and kind in (ways.Serf, ways.Etcd):
-                # One round is enough, because these setups add all servers in one reload, whose time does not vary.
+                # One round is enough, because these setups add the servers in bulk by reloading, whose time varies
+                # little.
                 continue
             with staged() as scene:
                 way, why[kind] = ways.set_up(kind, scene, known=0, members=count)

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """Serves HTTP as a benchmark's worker, and can be made to fail or to respond slowly.
 
-    plain_worker.py FILE         runs under a task, and accepts connections on descriptor 3
-    plain_worker.py FILE PORT    runs without a task, and listens on PORT on all addresses
+    plain_worker.py FILE         runs under `shoal task`, and accepts connections on descriptor 3
+    plain_worker.py FILE PORT    runs without shoal, and listens on PORT on all addresses
 
 FILE is read for each request, and contains the response's status code and delay in seconds. /health always returns 200
 immediately, to simulate faults that health checks miss."""

@@ -50,8 +50,8 @@ HEALTHY_SECONDS = 8
 LINGER_SECONDS = 2
 # Use the production gossip profile and log level instead of the test rig's.
 AS_USERS = {"gossip": {"profile": "lan", "members_max": 12000}, "log": {"level": "info"}}
-# Enable `eject`, as packaging/systemd/sidecar.toml does. None restores shoal's default for an interval that the test
-# rig shortens.
+# Enable `eject`, which takes failing servers out of rotation, as packaging/systemd/sidecar.toml does. None restores
+# shoal's default for an interval that the test rig shortens.
 AS_SHIPPED = {"haproxy": {"eject": True, "grace": None, "reconcile_interval": None}}
 STATUS = 17  # This is the index of the status column in `show stat`.
 
@@ -116,7 +116,7 @@ def rest_after_reload(haproxy):
 def wait_forgotten(haproxy, name, seconds=20):
     """Waits up to `seconds` for the proxy to drop the killed server `name`. Does nothing if `name` is None.
 
-    This keeps the resulting reload out of the next measurement."""
+    Dropping a server reloads the proxy's configuration, which must not happen during the next measurement."""
     end = time.monotonic() + seconds
     while name and time.monotonic() < end and any(name in server.name for server in haproxy.servers() or []):
         time.sleep(0.2)

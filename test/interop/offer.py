@@ -232,7 +232,8 @@ class Members:
         haproxy.wait_in_rotation("task", "second", "third")
         for other in others:  # The first task must know the other tasks before it can see them fail.
             self.task.wait_status(other.name, "alive", 40)
-        # Gossip declares these tasks failed, but their workers keep serving, so the sidecar can keep them in rotation.
+        # Suspend only the `shoal task` processes. Gossip declares them failed, but their workers keep serving, so the
+        # sidecar can keep the workers in rotation.
         for other in others:
             other.signal(signal.SIGSTOP)
         wait_until(lambda: json.loads(self.sidecar.command("status", "-o", "json"))["sidecar"]["held"], 40,
@@ -243,7 +244,7 @@ class Members:
                 one.wait_status(other.name, "failed", 40)
 
     def ask(self, whom, words):
-        """Sends a command or HTTP request. Returns the response's fields, plus the exit code or HTTP status."""
+        """Sends a command or HTTP request. Returns the response's field types, plus the exit code or HTTP status."""
         place = getattr(self, whom).settings["control"]["socket"]
         if words[0].startswith("/"):  # Request an HTTP path directly from the control socket.
             done = subprocess.run(["curl", "-s", "-w", "\n%{http_code}", "--unix-socket", place,

@@ -26,7 +26,7 @@ def test_an_unready_worker_keeps_its_released_event_and_gets_the_reason_that_doc
     reserve = ', or set worker.socket = "reserve" and let it listen on SHOAL_PORT'
     idle = ["sleep", "100"]
     stray = [PYTHON, "-m", "http.server", "0", "--bind", "127.0.0.1"]
-    # This launcher does not pass descriptor 3, the listening socket, on to its child.
+    # This launcher does not pass descriptor 3, the listening socket from shoal, on to its child.
     launcher = [PYTHON, "-c", "import subprocess, sys; subprocess.run(sys.argv[1:])"]
     cases = [  # Each case has the worker's settings, the end of the expected log event, and part of its `reason` field.
         ({"command": stray},

@@ -1,6 +1,5 @@
-"""Tests `shoal drain`, `maint` and `ready` with --tag.
-
-The selected tasks are starting, stopping, or the last ones that serve their backend."""
+"""Tests `shoal drain`, `maint` and `ready` with --tag, in the edge cases where a selected task is starting, is
+stopping, or is the last to serve its backend."""
 import json
 import signal
 
@@ -18,10 +17,10 @@ def admin_state(task):
 
 
 def check_last_tasks_are_kept(asked, haproxy, last):
-    """Checks that commands refuse to take the last serving version out of rotation after it was set to 0%.
+    """Sets version v3's share of the requests to 0%, and checks that commands refuse to take v3 out of rotation.
 
-    A version at 0% still gets the requests if no other is healthy. The task `last` must have the tag version=v3, and be
-    the only healthy task."""
+    They must refuse because a version at 0% still gets the requests if no other is healthy. The task `last` must have
+    the tag version=v3, and be the only healthy task."""
     run(asked, f"share {POOL} version=v3 0%")
     for command in ("drain --stop", "drain", f"maint --backend {POOL}"):
         run(asked, f"{command} --tag version=v3", 1, ["start the old version first", "nothing was changed"])

@@ -33,7 +33,7 @@ def test_servers_events_and_explain_tell_a_tasks_whole_way(scene):
     text = proxy.command("servers", "a")
     line = rf"^a +{POOL} +\S+ +100 +serving +\d+ +\d+ +[\d.]+ +0% +0% +\d+ms$"
     check(re.search(line, text, re.M) and "\nb " not in text, f"text: {text}")
-    # A task gets the server list from a sidecar.
+    # The command also works when sent to a `shoal task` process, which fetches the server list from a sidecar.
     check({row["node"]: row["state"] for row in json.loads(a.command("servers", "-o", "json"))["servers"]} ==
           {"a": "serving", "b": "serving"}, "the same from a task")
 

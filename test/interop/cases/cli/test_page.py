@@ -197,7 +197,7 @@ def test_the_page_shows_a_proxys_routes_with_those_in_trouble_first(scene):
 
 
 def start_rollout(scene, proxy, route, source=None):
-    """Starts `shoal rollout` through a task, so that the proxy must learn of the rollout from another member."""
+    """Starts two tasks, and runs `shoal rollout` through one, so that the proxy learns of the rollout indirectly."""
     tasks = [routed_task(scene, [] if source else proxy, f"shop-{version}-ip-10-0-113-27.eu-west-1.compute.internal",
                          route, backend="shop", more={**(source or {}), "node": {"tags": {"version": version}}})
              for version in ("v1", "v2")]

@@ -1,6 +1,7 @@
-"""Tests `shoal renew`, which replaces a task's worker with a new process, and the reload of a task's systemd unit.
+"""Tests `shoal renew`, which makes a running `shoal task` replace its worker (the user's server) with a new process.
 
-The tests cover how the command finds a task, and what it reports to the operator."""
+The tests cover how the command finds a task, what it reports to the operator, and the reload of a task's systemd
+unit."""
 import json
 import os
 import pathlib

@@ -84,7 +84,7 @@ def test_a_task_that_is_taken_out_by_hand_is_draining_then_out_and_never_a_fault
             check(sample(http(task_port, "/metrics")[2], "shoal_task_out_by_hand") == 1, "the task's metric")
             way("ready")
             check(not wait_state(proxy, "a", "serving")["by_hand"], "still by hand")
-    # Cancel a drain while a request is in flight. The reported count must still drop to 0 when the request ends.
+    # Cancel a drain while a request is in flight. `requests_now` must still drop to 0 when the request ends.
     with held_request(haproxy):
         proxy.command("maint", "a")
         wait_state(proxy, "a", "draining")

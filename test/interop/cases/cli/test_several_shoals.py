@@ -1,4 +1,6 @@
-"""Tests how commands choose among several shoal processes on one host. For a cluster-wide command, any will do."""
+"""Tests how commands choose among several shoal processes on one host.
+
+A cluster-wide command may use any of them, provided that they all belong to one cluster."""
 import json
 import re
 import signal
