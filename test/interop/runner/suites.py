@@ -21,7 +21,8 @@ SUBJECTS = {
         sorry storm twin""",
     # These test features that only the HAProxy in Debian experimental has.
     "experimental": "haproxy_3_4",
-    # These make shoal parse data from other programs, so they run with ASan and UBSan. They use Debian 13's programs.
+    # These make shoal parse data from other programs, so they run with ASan and UBSan. They use Debian 13's HAProxy,
+    # serf and etcd.
     "sanitized": "events gossip_rules hostile serf_rules snapshot",
     # These need the static binaries for both architectures.
     "release": "crash hardening image pid1",
@@ -35,8 +36,9 @@ CI_HOMES = (*ORDINARY_HOMES, "experimental", "platforms")
 LONG_HOMES = ("long-deploys", "long-pairs", "long-platforms", "long-rollouts", "long-twin", "long-variations",
               "long-zoo")
 
-# By default, test/run runs these tests on the unoptimised build. They cover shoal's main job: a server enters rotation
-# when it is ready, and leaves without a failed request. They do so for gossip and etcd, and for sidecars and proxies.
+# By default, test/run runs the tests of these subjects that pass `is_quick`, on the unoptimised build. They cover
+# shoal's main job: a server enters rotation when it is ready, and leaves without a failed request. They do so for
+# gossip and etcd, and for sidecars and proxies.
 QUICK = """accept attach churn drained etcd_walk first_steps hand_over leave local minimal_task proxy_start recorded
     reload restart rotation routes serf_agent share_status share_stops status stop stop_signals wait worker_restart
     zero_drop""".split()
@@ -55,7 +57,7 @@ FOREIGN_INPUT = [*SUBJECTS["sanitized"].split(), "network", "serf_agent"]
 # These tests never run with sanitizers, because they test other programs or properties of the release build.
 NOT_SANITIZED = """crash examples gvisor hardening idle image process_limits reference released share_upgrade upgrade
     zoo""".split()
-# These tests run for longer when test/long sets an environment variable.
+# test/long makes these tests run for longer, by setting variables such as SHOAL_TEST_CHURN_SECONDS.
 WITH_LONG_PROFILE = "churn config_file cut cycles logs reload sidecar_killed".split()
 
 
@@ -75,8 +77,8 @@ def is_ordinary(test):
 
 
 def can_be_sanitized(test):
-    """Returns true if the test suits the sanitized build, which is too slow and large for measurements or long
-    tests."""
+    """Returns true if the test suits the sanitized build. That build is too slow and large for measurements, and runs
+    long tests only if they are in FOREIGN_INPUT."""
     marks = test.shoal_test
     return (is_ordinary(test) and not marks["alone"] and subject(test) not in NOT_SANITIZED and
             (marks["seconds"] <= 60 or subject(test) in FOREIGN_INPUT))

@@ -14,14 +14,15 @@ CHECK_FAILS = 5    # HAProxy marks a dead server down after up to 2 s until its 
 CHECK_PASSES = 1.2
 ABORTED = 5        # A request that is stuck at an unresponsive host is aborted and retried within this time.
 # A suspended worker leaves rotation within this time. It must have been suspended for 1.5 s, and the rest allows for
-# its task to notice that and to tell the sidecar.
+# its parent, `shoal task`, to notice that and to tell the sidecar beside HAProxy.
 SUSPENDED = 3
 # A hung server is detected within this time. The sidecar waits for ten times the backend's response time, which the
 # test's few slow requests may have raised.
 STALLED = 6
 POLL = 2           # The sidecar reads HAProxy's counters at this interval.
 EJECTION, LONGEST_EJECTION = 10, 300  # A failing server is ejected (taken out) for 10 s at first, and 300 s at most.
-# Standby servers (those of a version at 0%) replace an ejected server, and keep serving this long after its return.
+# Standby servers (those of a version at 0%) replace an ejected server. They keep serving for this long after the
+# ejected server is back in rotation.
 ON_TRIAL = 5
 # A failing server is ejected within 10 requests, or within 40 if other servers fail too.
 TO_EJECT, TO_EJECT_AMONG_FAILING = 10, 40
@@ -32,10 +33,11 @@ TOLERATED = 3      # A task that is frozen or disconnected for less than this ca
 # If etcd's leader is frozen for this long, it may revoke a healthy task's lease when it resumes, because it has missed
 # the task's renewals. This was seen even with etcd 3.5.16.
 STALE_LEADER = 6
-KEY_GRACE = 8      # If a key expired while etcd was unreachable, its server stays for this much longer.
+# If a task's etcd key disappeared while the sidecar was not watching, the sidecar keeps the server this much longer.
+KEY_GRACE = 8
 ETCD_TIMEOUT = 3   # A call to a frozen etcd member times out after this long.
-# A server that was unreachable normally returns only when its lease is renewed. Once etcd has been unavailable for this
-# long, a passing health check is enough if the backend has too few servers.
+# A server that was unreachable normally returns to rotation only when its task renews its etcd lease. Once etcd has
+# been unavailable for this long, a passing health check is enough if the backend has too few servers.
 ETCD_AWAY = 3
 TAKE_OVER = 2      # A restarted sidecar learns of all tasks within this time.
 TO_STANDBY = 3     # A restarted sidecar waits this long for missing tasks before it may use a version at 0% instead.

@@ -101,8 +101,8 @@ class ReleaseFaults(Faults):
         return [proxy for proxy in self._free_proxies() if proxy.host.address not in blind]
 
     def _share(self, words, rule):
-        """Retries `shoal share` until the rule is set. The command may fail only because a faulty sidecar has not
-        confirmed the rule. That counts as success, because the rule stays set."""
+        """Retries `shoal share` until the rule is set. A command that fails merely because some sidecar has not
+        confirmed the rule counts as a success, because the rule stays set."""
         for _ in range(ATTEMPTS):
             proxies = yield from until(self._connected_proxies, 250, "a sidecar without a fault")
             with self._claim(self._operator.choice(proxies)) as proxy:
@@ -153,8 +153,9 @@ class ReleaseFaults(Faults):
         yield from self._operate(backend, self._restart_all(backend))
 
     def close_by_hand(self, task):
-        """Takes the task's server out manually, provided that its version has a share. Rule changes wait meanwhile,
-        because a state that is set on HAProxy's socket does not persist on a standby server."""
+        """Puts the task's server in maintenance through HAProxy's socket, if its version has a share and no other
+        operator action is in progress. Rule changes wait meanwhile, because that state does not persist on a standby
+        server."""
         rule = [rule for rule in self._ledger.rules if rule.backend == task.backend][-1]
         if task.version in rule.shares and task.backend not in self._operated:
             yield from self._operate(task.backend, super().close_by_hand(task))

@@ -126,7 +126,8 @@ class RuledRoute(Route):
                    for request in self.requests(second - EJECTION - ON_TRIAL, second + 1))
 
     def _may_use_old_server(self, task, second):
-        """Returns true if the task's requests may come through the server of a dead task that had its address."""
+        """Returns true if requests may reach the task through a HAProxy server that is left over from a dead task at
+        the same address."""
         return any(self.too_early(second, self.history.key_gone(old) if self.ledger.uses_etcd else self.lives[task].up,
                                   AT_ONCE, Limit.MEMBER_NOT_SEEN_YET)
                    for old in self.history.predecessors(task) if self.owns(old))

@@ -9,7 +9,8 @@ CLEAN = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
 
 
 def doctor(*words, env=None, inside=()):
-    """Runs `shoal doctor` and returns its findings. The exit code must be 1 if any is an error or warning, else 0."""
+    """Runs `shoal doctor` and returns its findings. Checks that it exits with 1 if any finding is an error or a
+    warning, and with 0 otherwise."""
     done = subprocess.run([*inside, SHOAL, "doctor", "-o", "json", *words], capture_output=True, text=True, timeout=30,
                           check=False, env=env or CLEAN)
     found = json.loads(done.stdout)["findings"]

@@ -10,7 +10,8 @@ PYTHON = "/usr/bin/python3"
 POOL = "web"
 KEY = bytes(range(32))  # Tests that encrypt gossip use this key.
 KEY_TEXT = base64.b64encode(KEY).decode()
-GRACE_SECONDS = 10  # The delay before the sidecar deletes a departed server. A shorter delay can crash HAProxy 2.6.
+# The sidecar waits this long before deleting a departed server. A shorter delay can crash HAProxy 2.6.
+GRACE_SECONDS = 10
 SEED = int(os.environ.get("SHOAL_TEST_SEED", "1"))  # This value seeds the tests' random choices.
 
 # An ordinary user's PATH lacks haproxy and nft.

@@ -40,7 +40,8 @@ class Server:
 def runtime(path, command, timeout=3):
     """Sends one command on a new connection to a runtime socket, and returns the whole response.
 
-    A `show` command is retried once, because HAProxy 3 drops a connection that it accepted just before a reload."""
+    A `show` command that gets no response is retried once, because HAProxy 3.x drops a connection that it accepted just
+    before a reload."""
     if command.startswith("show "):
         with contextlib.suppress(ConnectionResetError, BrokenPipeError):
             if answer := _runtime_once(path, command, timeout):

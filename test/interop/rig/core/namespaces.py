@@ -31,8 +31,8 @@ def own_host():
     but no connection to the outside. If that is not permitted, the test stays in the machine's network."""
     if libc.unshare(_CLONE_NEWNET) != 0:
         return
-    # This sysctl (Linux 6.1) gives child namespaces their own TCP hash table, which is why we unshare a second time.
-    # The global table holds the closed connections of all tests, which slows each read of /proc/net/tcp or sock_diag.
+    # Since Linux 6.1, this sysctl gives child namespaces their own TCP hash table, so we unshare a second time. The
+    # global table holds the closed connections of all tests, which slows each read of /proc/net/tcp or sock_diag.
     with contextlib.suppress(OSError), open("/proc/sys/net/ipv4/tcp_child_ehash_entries", "w", encoding="ascii") as f:
         f.write("4096")
     libc.unshare(_CLONE_NEWNET)

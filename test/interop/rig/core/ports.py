@@ -52,7 +52,8 @@ def accepts_tcp(address):
 def http_get(port, path="/", timeout=5):
     """Sends a GET on a new connection, and returns (status, headers in lower case, body). Raises OSError if there is no
     response."""
-    sys.audit("shoal.request")  # runner/verdict.py uses this event to detect that the test sends requests.
+    # This event tells runner/verdict.py never to retry the test, because a retry could hide a lost request.
+    sys.audit("shoal.request")
     with socket.create_connection(("127.0.0.1", port), timeout) as s:
         s.sendall(f"GET {path} HTTP/1.1\r\nHost: test\r\nConnection: close\r\n\r\n".encode())
         data = b""

@@ -44,7 +44,8 @@ def needed_for_the_checkout():
 
 
 def keeping(*names):
-    """Returns a command prefix that drops all capabilities except `names`. Skips the test if it lacks any of them."""
+    """Returns a command prefix that keeps only the capabilities in `names`, and any needed to read the source tree.
+    Skips the test if it lacks any of `names`."""
     need_capabilities(*names)
     if not capabilities_of():
         return []
@@ -60,7 +61,8 @@ def as_user(uid=NOBODY):
 
 
 def without_capabilities(argv):
-    """Returns `argv` with setpriv inserted before the program, but after any nsenter or unshare."""
+    """Returns `argv` with setpriv inserted before the program, but after any nsenter or unshare. A command that runs
+    setpriv or one of HOST_TOOLS is returned unchanged."""
     for at, word in enumerate(map(os.fsdecode, argv)):
         if word == SETPRIV or word in HOST_TOOLS:
             break

@@ -14,8 +14,7 @@ _PR_SET_PDEATHSIG, _PR_SET_CHILD_SUBREAPER = 1, 36
 
 
 def become_subreaper():
-    """Makes this process adopt orphans, such as the worker of a killed task, so that the test can find and kill
-    them."""
+    """Makes this process adopt orphans, such as the child of a killed shoal, so that the test can kill them."""
     libc.prctl(_PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
 
 
@@ -66,8 +65,7 @@ def handles(pid, number):
 
 
 def freeze(pid):
-    """Sends SIGSTOP and waits until all threads have stopped. They can still serve requests just after kill()
-    returns."""
+    """Sends SIGSTOP and waits until all threads have stopped, because they can run briefly after kill() returns."""
     os.kill(pid, signal.SIGSTOP)
     wait_until(lambda: all(state_of(thread) in "TZX" for thread in os.listdir(f"/proc/{pid}/task")), 10,
                f"all threads of {pid} stopped", every=0.001)

@@ -1,4 +1,4 @@
-"""Runs a shoal process for a test, and reads the log of its worker."""
+"""Runs a shoal process for a test. Also reads the log of a worker, the server that `shoal task` runs as its child."""
 import contextlib
 import json
 import os

@@ -1,8 +1,8 @@
 """Imitates the sidecar of shoal's earlier prototype in Go, following the prototype's code rather than its README.
 
-The prototype accepts every `announce` query, and adds a server that has the task's node name and no health check. It
-ignores `depart` queries. When the task has left the cluster, it sets the server to `drain`. It never deletes a
-server."""
+A task sends the serf query `announce` to enter rotation, and `depart` to be drained. The prototype accepts every
+`announce`, and adds a HAProxy server that has the task's node name and no health check. It ignores `depart`. When the
+task has left the cluster, the prototype sets the server to `drain`. It never deletes a server."""
 from rig import free_port, wait_until
 from rig.gossip.peer import Peer
 from rig.gossip.wire import DEAD, SERF_LEAVE, SERF_QUERY, SERF_RESPONSE, USER, field, fields, pack

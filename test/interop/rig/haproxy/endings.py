@@ -143,7 +143,8 @@ async def play(listeners, exchanges, until):
                     await exchanges[int(found[1])].play_worker(writer, received.startswith(PREFACE))
                     received = b""
 
-    sys.audit("shoal.request")  # runner/verdict.py uses this event to detect that the test sends requests.
+    # This event tells runner/verdict.py never to retry the test, because a retry could hide a lost request.
+    sys.audit("shoal.request")
     for listener in listeners:
         await asyncio.start_server(serve, sock=listener, backlog=len(exchanges))
     clients = asyncio.gather(*(exchange.play_client(number) for number, exchange in enumerate(exchanges)))

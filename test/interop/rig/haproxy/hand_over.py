@@ -32,7 +32,7 @@ def use_earlier_form(haproxy, backends):
 
 def with_servers(text, backends):
     """Returns the configuration `text` with a server added to each backend. The server responds with the backend's name
-    and the Shoal-Backend header that it received."""
+    and any Shoal-Backend header that it received. That header tells the new process a forwarded request's backend."""
     for name in backends:
         port = free_port()
         text = re.sub(rf"(?m)^(backend|listen) {name}\b.*\n", rf"\g<0>    server one 127.0.0.1:{port}\n", text)

@@ -13,7 +13,7 @@ FAULT = "default-server ssl verify none"
 
 
 class Setup(HAProxy):
-    """A HAProxy whose configuration is packaging/haproxy.cfg split into two files. `run` takes any command line."""
+    """A HAProxy whose configuration is packaging/haproxy.cfg split into two files, with the line `fault` appended."""
 
     def __init__(self, scene, name="haproxy", fault=FAULT, **options):
         super().__init__(scene, name=name, **options)

@@ -1,7 +1,7 @@
 """Defines the events, such as crashes and reloads, that the pair tests combine with shoal's features.
 
-The cluster has the tasks a, b, c and d. The SUBJECTS, a and b, share a version and a zone. Most events affect first a
-and then b, to test both a partial and a complete failure of that group."""
+The cluster has four `shoal task` processes: a, b, c and d. The SUBJECTS, a and b, share a version and a zone. Several
+events affect first a and then b, to test both a partial and a complete failure of that group."""
 import signal
 import time
 

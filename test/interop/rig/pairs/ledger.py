@@ -24,7 +24,8 @@ class Request:
 def get(port, path, header="Accept: */*"):
     """Sends a GET and returns (status, worker name, cookie). A missing status is 0, and other missing values are
     None."""
-    sys.audit("shoal.request")  # runner/verdict.py uses this event to detect that the test sends requests.
+    # This event tells runner/verdict.py never to retry the test, because a retry could hide a lost request.
+    sys.audit("shoal.request")
     text = ""
     with contextlib.suppress(OSError), socket.socket() as s, s.makefile("rb") as answer:
         s.settimeout(20)
@@ -46,7 +47,7 @@ class Ledger:
     @contextlib.contextmanager
     def load(self, port, cookies):
         """Sends requests in the background during the `with` block. `cookies` maps task names to their sticky cookies.
-        Every second request carries one of these cookies, in round-robin order."""
+        Unless it is empty, requests alternate between having no sticky cookie and having the next of these cookies."""
         stop = threading.Event()
         thread = threading.Thread(target=self._send, args=(port, cookies, stop), daemon=True)
         thread.start()

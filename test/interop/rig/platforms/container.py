@@ -17,8 +17,8 @@ def compiled_worker(scene):
 
 
 class Container:
-    """A task that runs as PID 1. `outer` is the unshare process, which stands in for a container engine. `pid` is
-    shoal's PID as the test sees it."""
+    """A `shoal task` process that runs as PID 1. `outer` is the unshare process, which stands in for a container
+    engine. `pid` is shoal's PID as the test sees it."""
 
     def __init__(self, scene, name, worker=(), command=None, join=(), task=None, more=None, arguments=None):
         """Starts the task. If `arguments` is given, it replaces `-c FILE` on shoal's command line."""

@@ -56,7 +56,7 @@ class Nomad:
         return self
 
     def __exit__(self, *_):
-        self.agent.stop(60)  # With -dev, the agent stops its tasks on exit and removes their mounts and cgroups.
+        self.agent.stop(60)  # With -dev, the agent stops its jobs on exit and removes their mounts and cgroups.
 
     @staticmethod
     def run(*words):

@@ -40,7 +40,8 @@ class Client:
         return self
 
     def socket_to(self, host):
-        sys.audit("shoal.request")  # runner/verdict.py uses this event to detect that the test sends requests.
+        # This event tells runner/verdict.py never to retry the test, because a retry could hide a lost request.
+        sys.audit("shoal.request")
         plain = socket.create_connection(("127.0.0.1", self.port), 30)
         return self._context.wrap_socket(plain, server_hostname=host) if self._context else plain
 

@@ -43,7 +43,7 @@ class Node:
         self.name, self._version = f"Node/{version}", version
 
     def fetch(self, front, path, method="GET", headers=(), body=None, service="app", give_up_after=PATIENCE, **pauses):
-        """Sends the request. `pauses` are extra options, which programs/reference_client.js describes."""
+        """Sends the request. `pauses` are options of programs/reference_client.js, such as pauseUpload=SECONDS."""
         order = {"version": self._version, "host": f"{service}.tls.test", "port": front.https, "caFile": front.ca_file,
                  "path": path, "method": method, "headers": list(headers), "giveUpAfter": give_up_after, **pauses}
         done = subprocess.run(["node", f"{PROGRAMS}/reference_client.js", json.dumps(order)], input=body or b"",

@@ -43,7 +43,8 @@ def deadly_request(front, client, method, most):
 
 
 @exchange("a GET whose first worker dies", CURLS, size=1)
-# HAProxy keeps a copy of each request for retries. At 7 kB, the copy does not fit into tune.bufsize.small.
+# HAProxy keeps a copy of a request for retries. The size of 7 kB tests a copy that does not fit into
+# tune.bufsize.small.
 @exchange("a GET with 7 kB of cookies whose first worker dies", CURLS, size=7000)
 def one_death(front, client, size):
     cookie = "s=" + "x" * size

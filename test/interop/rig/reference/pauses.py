@@ -1,4 +1,4 @@
-"""Defines scenarios in which the client or the worker pauses for longer than common timeouts allow. They all run
+"""Defines scenarios in which the client or the worker pauses long enough to test a proxy's timeouts. They run
 concurrently, and compare shoal with nginx and Caddy."""
 import pathlib
 import queue

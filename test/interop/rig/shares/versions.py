@@ -42,7 +42,7 @@ def start(service, version, count=1):
 
 
 def set_share(service, version, percent):
-    """Sets the version's percentage, and waits until the tasks have the rule, so they can pass it to a new sidecar."""
+    """Sets the version's percentage. With gossip, waits until the tasks have the rule to pass on to a new sidecar."""
     service.share(version, percent)
     for tasks in service.tasks.values():
         for task in tasks:

@@ -1,4 +1,4 @@
-"""Sends requests to one backend, singly or at a fixed rate. A request fails if it times out or gets no body."""
+"""Sends requests to one backend, singly or at a fixed rate. A request fails unless it gets status 200 and a body."""
 import collections
 import contextlib
 import random

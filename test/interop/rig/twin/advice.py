@@ -44,8 +44,7 @@ class Advice:
         return done
 
     def _warnings(self):
-        """Counts the warnings of `haproxy -c` by their text without digits. Warnings about the state file are
-        omitted."""
+        """Counts the warnings of `haproxy -c` by their text without digits, except those due to `server-state-file`."""
         done = self._run("haproxy", "-c", "-f", self._config)
         said = done.stdout + done.stderr
         check(done.returncode == 0, f"HAProxy refuses the file: {said}")
@@ -87,7 +86,8 @@ class Advice:
         return faults
 
     def check_findings(self, verdict):
-        """Checks that doctor reports the keyword under test if `verdict` is REPORTED, and does not if it is SAME."""
+        """Checks that doctor reports the HAProxy keyword under test if `verdict` is REPORTED. If `verdict` is SAME, the
+        keyword works alike in both HAProxies, and doctor must not report it."""
         example, faults = self.example, []
 
         def is_as_in_the_table():

@@ -82,7 +82,7 @@ class Twin:
         return self.example.parallel and (VERSION < (3, 0) or DRAINING not in self.events.expected.values())
 
     def _observe(self, side):
-        """Returns (observations, outcomes of new clients). Starts over if HAProxy was reloaded in the meantime."""
+        """Returns (observations, outcomes of new clients). Makes up to five attempts if HAProxy reloads meanwhile."""
         # If no server is up, send only one request, because on shoal's side each one waits for seconds and then fails.
         if SERVING not in side.states().values():
             outcome = observe.ask(side).outcome

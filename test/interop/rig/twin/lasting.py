@@ -111,8 +111,8 @@ class Streams:
 
 
 def idle_clients(side, bound):
-    """Returns keep-alive clients that have each completed one request. Returns none in TCP mode, where a connection is
-    tied to its worker just as a WebSocket is."""
+    """Returns keep-alive clients that have each completed one request. They include a sticky client for each (key,
+    cookie) in `bound`. The list is empty in TCP mode, where a connection is tied to its worker as a WebSocket is."""
     if side.example.mode != "http":
         return []
     clients = [Client(side, *client) for client in bound] + [Client(side) for _ in range(IDLE_CLIENTS)]

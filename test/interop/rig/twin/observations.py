@@ -128,7 +128,7 @@ def new_clients(side):
 
 
 def checks(side, patience):
-    """Returns the properties of HAProxy's HTTP health checks, as the workers saw them."""
+    """Returns the properties of HAProxy's HTTP health checks, as the workers saw them on their main port."""
     if "/health/" not in side.example.backend or "check_port" in side.example.server:
         return set()
     wanted = [(side.name, name) for name, state in side.states().items() if state != OUT]

@@ -152,7 +152,7 @@ class Trial:
         return harms
 
     def replaced_line(self, side):
-        """Checks idle clients after a reload that replaces the second backend's only `server` line, with no tasks."""
+        """Checks idle clients after a reload that replaces the second backend's only `server` line. No task may run."""
         visitors = self._visitors(side)
         for visitor in visitors:
             visitor.visit()

@@ -96,7 +96,7 @@ class Side(ReloadedHAProxy):
             wait_until(has_learnt, 40, f"{self.name} to learn its stick tables", every=0.1)
 
     def reload(self):
-        """Saves the server state and reloads, as an init script would. Waits until the old process stops accepting."""
+        """Writes the state file, if there is one, and reloads. Waits until the old process stops accepting."""
         if self.state_file:
             with open(self.state_file + "~", "w", encoding="utf-8") as f:
                 f.write(runtime(self.socket, "show servers state"))
@@ -166,8 +166,8 @@ class Pair:
         return True
 
     def start_task(self, name):
-        """Starts a task that advertises the address of the worker `name`. That worker runs inside the test's process,
-        so the task's own child is a dummy that only listens."""
+        """Starts a `shoal task` that advertises the address of the worker `name`. That worker runs inside the test's
+        process, so the task's own child is a dummy that only listens."""
         worker, weights = self.farm.workers[name], dict(zip(TASKS, self.example.weights))
         task = self.tasks[name] = self.scene.task(self.sidecar, name, start=False, more=merged(GOSSIP, {
             "gossip": {"bind": f"{worker.host}:{free_port()}"}, "log": {"level": "info"},
@@ -199,8 +199,8 @@ class Pair:
                    for name, task in self.tasks.items()) and self.has_loaded_file()
 
     def is_file_current(self, expected, draining=()):
-        """Returns true if the generated haproxy.cfg is up to date. It must enable the `expected` workers, list the
-        `draining` workers, and enable no task that has stopped or is in `withdrawn`."""
+        """Returns true if shoal does not generate haproxy.cfg, or if the file is up to date. The file must enable the
+        `expected` workers, list the `draining` workers, and enable no task that has stopped or is in `withdrawn`."""
         with open(self.shoal.config, encoding="utf-8") as f:
             text = f.read()
         addresses = re.findall(r"(?m)^ *server \S+ (\S+)(?!.* (?:weight 0|disabled)\b) ", text)

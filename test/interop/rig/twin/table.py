@@ -47,7 +47,8 @@ class Example:
     cause: str = ""            # The keywords that doctor's finding may name, if they differ from `keywords`.
     since: tuple = (2, 6)      # The oldest HAProxy version that supports the example.
     only: tuple = WAYS         # The ways in which the example can be configured.
-    is_missed: bool = True     # If true, doctor must report that shoal's servers lack these `default-server` options.
+    # If true, doctor must report that shoal's servers lack the `server` options when the way is DEFAULT_SERVER.
+    is_missed: bool = True
     script: str = ""           # The events, such as "drain a, reload", that run before the random events.
     has_random_events: bool = True
     never: tuple = ()          # The events to exclude from the random events.
@@ -165,11 +166,13 @@ def lines(*texts):
 
 TLS = "ssl verify none"
 H2_NOT_SHARED = {"limits": {Limit.H2_NOT_SHARED: (*ADDED, PLAIN) if VERSION < (3, 0) else ()}}
-# These positions make `server next`, which forwards requests to the new process after a reload, inherit the options.
+# With `default-server` in these positions, `server next` inherits the options too. That server forwards requests to the
+# new process after a reload.
 ALSO_FOR_NEXT = {"default_server_at": {DEFAULT_SERVER: "defaults", INHERIT: "top", PLAIN: "bottom"}}
 WITHOUT_AGENT = (DEFAULT_SERVER, INHERIT, PLAIN)
 RAMPS_AGAIN = {"ways": (SLOTS,), "by_hand": (SLOTS,), "limits": {Limit.SLOTS_RAMP_AGAIN: (SLOTS,)}}
-STARTS_UP = (RELOAD,) if VERSION < (3, 1) else ()  # Without `init-state` (3.1), a new server is UP until checked.
+# Before HAProxy 3.1 added `init-state`, a new server in haproxy.cfg was UP until its first check.
+STARTS_UP = (RELOAD,) if VERSION < (3, 1) else ()
 NO_CHECKS = {"never": ("fail", "hand-drain"), "without": "check", "state_file_in": (FILE,)}
 HTTP_CHECK = {"backend": "option httpchk GET /health/{side}/0,", "verify": "check", "sick_state": "out"}
 NAMED_CHECK = {**HTTP_CHECK, "backend": lines(HTTP_CHECK["backend"], "http-check send hdr host twin.test")}
@@ -193,8 +196,9 @@ SLOWSTART = {"server": "slowstart 3s maxconn 14", "parallel": 28, "script": "rel
 SLOTS_WITH_STATE_FILE = {"only": (SLOTS,), "state_file_in": WAYS,
                          "slot_address": "slot.invalid:1 init-addr last,127.0.0.1"}
 AGENT = "agent-check agent-port {check_port} agent-inter 100ms"
-# These examples return an error page when `nbsrv` is 0, so doctor must report them if a reload can cause that. This is
-# so if the servers are not in haproxy.cfg. With HAProxy 2.6 it is always so, because `nbsrv` is 0 in the old process.
+# These examples return an error page when `nbsrv` is 0, so doctor must report them if a reload can make it 0. That
+# happens in the new process if the servers are not in haproxy.cfg. With HAProxy 2.6, it also happens in the old
+# process.
 SORRY = {"sections": "backend sorry; http-request return status 418", "script": "reload, reload, restart a",
          "cause": "nbsrv", "ways": SHIPPED if VERSION < (2, 7) else (OPTIONS, SLOTS)}
 

@@ -34,7 +34,7 @@ H2_PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 HEADERS_OF_INTEREST = (b"x-server", b"x-haproxy-server-state", b"upgrade")
 ADDED_HEADERS = re.compile(rb"(?im)^(?:x-rule|x-forwarded-for|shoal-\w+):[^\r]*")
 UPGRADED = (b"HTTP/1.1 101 X\r\nconnection: upgrade\r\nupgrade: websocket\r\nx-worker: %s\r\n"
-            b"sec-websocket-accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=\r\n\r\n")  # This value matches RFC 6455's sample key.
+            b"sec-websocket-accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=\r\n\r\n")  # This hash is for RFC 6455's sample key.
 WAIT_SECONDS = 60
 
 
