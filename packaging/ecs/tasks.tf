@@ -1,5 +1,5 @@
-# Registers the ECS task definitions of HAProxy and of each service, from their JSON task files. Every field of a file
-# is either passed on to ECS or reported as an error during the plan. The exception is `family`, which is always set to
+# Registers the ECS task definitions of HAProxy and of each service, from their JSON task files. A field that this file
+# cannot pass on to ECS is reported as an error during the plan. A task file's `family` is ignored. The family is always
 # var.name, a hyphen and the service's name.
 
 locals {
@@ -43,8 +43,9 @@ locals {
       log_group          = aws_cloudwatch_log_group.shoal.name
       seed               = local.seed
       pool               = coalesce(task.pool, name)
-      # This sets the sidecar's backend for tasks that name none. With no worker_command and the default var.pool,
-      # haproxy.cfg need not have that backend. The value is then empty, so that the sidecar does not report it missing.
+      # This sets the sidecar's backend for tasks that name none. If worker_command is empty and var.pool has its
+      # default value, haproxy.cfg need not have that backend. The setting is then empty, so that the sidecar does not
+      # report the backend missing.
       default_pool      = length(var.worker_command) > 0 || var.pool != "shoal" ? var.pool : ""
       route             = ""
       health_path       = try(task.health_check.path, "/")
@@ -105,8 +106,8 @@ locals {
     ]
   }
 
-  # These fields of a task file are passed on to ECS. The fields of a container are listed too, because the AWS provider
-  # would silently drop one that it does not know.
+  # A task file may have these fields. The fields of a container are listed too, because the AWS provider would silently
+  # drop one that it does not know.
   known_fields = {
     "" = [
       "family", "requiresCompatibilities", "networkMode", "cpu", "memory", "runtimePlatform", "executionRoleArn",

@@ -13,8 +13,8 @@ GONE = "wait --tag name=go --gone"
 
 
 class Deployment:
-    """Runs two tasks, `go` and `stay`, each with a request in flight. The request to `stay` keeps the old HAProxy
-    process alive until the test ends."""
+    """Runs two tasks, `go` and `stay`, each with a request in flight. After a reload, the request to `stay` keeps the
+    old HAProxy process alive until the test ends."""
 
     def __init__(self, scene, haproxy, sidecar, of_etcd=None):
         self.scene, self.haproxy, self.sidecar = scene, haproxy, sidecar

@@ -1,5 +1,5 @@
-"""Tests failures of etcd under load. A working server must stay in HAProxy unless it deregisters, and a new server must
-get requests once etcd recovers."""
+"""Tests failures of etcd under load. An outage must not remove a working server from HAProxy, and a new server must get
+requests once etcd recovers."""
 import os
 import socket
 import threading

@@ -1,5 +1,6 @@
 """Tests that a dead task's etcd key does not send requests to another program that reuses its address. Without gossip,
-a server that stopped responding returns to rotation only when its key's lease is renewed.
+a server that stopped responding stays out of rotation until its key's lease is renewed. It may return without a renewal
+if etcd is down.
 
 In the tests with several hosts, host 1 runs etcd, HAProxy and the sidecar. Host 2 has the reused address, and host 3
 runs a task that stays healthy."""

@@ -48,7 +48,8 @@ class Proxy(Written):
                 self.loaded = None  # Retry, because HAProxy's master ignores signals while it is busy.
 
     def ports(self):
-        """Returns the ports of the servers in haproxy.cfg, or None if the running HAProxy has different servers."""
+        """Returns the ports of the servers with a nonzero weight in haproxy.cfg, or None if the running HAProxy has
+        different servers."""
         in_file = set(map(int, re.findall(r"(?m)^ *server shoal-\S+ \S+:(\d+) id \d+ weight [1-9]", self.text())))
         listed = {s.port for s in self.haproxy.servers() or [] if s.in_rotation or self.mode != "runtime"}
         return in_file if in_file == listed else None

@@ -32,8 +32,9 @@ def test_etcd_backends_come_change_move_and_go(scene):
     stage.delete("web-2")
     stage.serves(first)
     stage.says("backend gone from etcd")
-    # The sidecar keeps at least half of a backend's servers in rotation, and that total includes a deleted server that
-    # still accepts connections. Close the deleted server, so that this minimum cannot keep "short" in rotation below.
+    # The sidecar keeps at least half of a backend's servers in rotation, and counts a deleted server among the
+    # backend's servers while it still accepts connections. Close the deleted server, so that this minimum cannot keep
+    # "short" in rotation below.
     third.close()
 
     lease = stage.cluster.grant(2)
@@ -213,7 +214,8 @@ def test_of_a_task_that_gossip_and_etcd_tell_one_server_stands_whoever_is_lost(s
         return stage.haproxy.in_rotation("both") and len(stage.servers()) == 2
 
     mark = stage.proxy.log.mark()
-    # Gossip declares the frozen task failed, but its worker keeps serving and its key stays in etcd.
+    # Freeze the `shoal task` process. Gossip declares it failed, but its child, the worker, keeps serving, and its key
+    # stays in etcd.
     task.signal(signal.SIGSTOP)
     stage.proxy.log.wait_for('"event":"member failed"', 60, mark)
     hold_true(stands, 5, "the server stands")

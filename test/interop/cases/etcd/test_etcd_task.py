@@ -1,5 +1,5 @@
-"""Tests a task's key in etcd. The key must exist only while the worker accepts connections, and must be deleted before
-the worker is stopped."""
+"""Tests the key that `shoal task` registers in etcd for its worker, the user's server. The key must appear only once
+the worker accepts connections, and must be deleted before the worker is stopped."""
 import json
 import os
 import pathlib
@@ -86,8 +86,9 @@ def test_a_stop_ends_soon_although_connections_are_kept_and_not_before_a_long_re
     held = HeldRequest(scene, busy.service)
     busy.signal(signal.SIGTERM)
     idle.signal(signal.SIGTERM)
-    # A task infers from TCP timestamps whether a connection has a request in flight. If they are ambiguous, it assumes
-    # so for up to 6 s (src/task/in_flight.cc). Waiting 7 s shows that `busy` has really detected its request.
+    # A task infers whether a connection has a request in flight from the times of its last packets. If those are
+    # ambiguous, it assumes a request for up to 6 s (src/task/in_flight.cc). Waiting 7 s shows that `busy` has really
+    # detected its request.
     hold_true(lambda: not busy.worker.first("sigterm"), 7, "no stop in the middle of a request")
     check(idle.wait(20) == 0 and not busy.worker.first("sigterm"), "kept connections delayed the stop")
     check(held.release() == 200 and busy.wait(20) == 0, "the long request or its task has failed")
@@ -103,7 +104,7 @@ def upload(port, pause):
 
 
 def talk(port, rounds, pause):
-    """Sends `rounds` WebSocket messages, `pause` seconds apart, and returns all bytes received."""
+    """Sends `rounds` WebSocket messages, `pause` seconds apart, and returns the bytes received."""
     with socket.create_connection(("127.0.0.1", port), 20) as s:
         s.sendall(b"GET / HTTP/1.1\r\nHost: test\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
                   b"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: " + new_key().encode() + b"\r\n\r\n")

@@ -68,7 +68,7 @@ def test_the_walk_through_three_etcds_two_haproxies_and_tasks(scene):
 
     last = task_of(scene, cluster, "web-4")
     wait_all_serve(haproxies, first, last)
-    last.kill()  # The kernel kills the worker together with its task.
+    last.kill()  # The kernel kills the worker together with its parent, `shoal task`.
     # The server leaves rotation because it refuses connections. Its key stays until the lease expires.
     wait_all_serve(haproxies, first, timeout=10)
     watch.wait_for("DELETE", last.key, timeout=30)

@@ -57,7 +57,8 @@ def test_a_peer_that_numbers_nothing_departs_and_comes_back_as_often_as_it_likes
     service = Service()
     peer = Peer("go", free_port())
     peer.join(sidecar.port)
-    # The prototype's announcements have no start_id or seq, and name "<none_backend>" if no backend is configured.
+    # The prototype's announcements lack start_id and seq, by which a sidecar orders a task's messages. They name
+    # "<none_backend>" if no backend is configured.
     word = announce(service.port, "<none_backend>")
     until_accepted(peer, sidecar, word, "the first announce accepted")
     for turn in (1, 2):

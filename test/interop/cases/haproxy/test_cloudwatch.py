@@ -65,8 +65,8 @@ def test_cloudwatch_gets_requests_errors_and_times_of_the_tasks_that_serve(scene
     check(not any("ResponseTime" in line for line in published.lines("empty")), "a 503 of HAProxy's has a time")
     published.check_sums("db", RequestCount=5, RequestCountPerTask=5, ErrorCount=0)
 
-    # Stop the task that has 0% of the traffic. Otherwise the sidecar would put it into rotation when another task stops
-    # below, and TaskCount would not fall to 1.
+    # Stop the task that has 0% of the traffic. Otherwise the sidecar would put it into rotation as a fallback when
+    # another task stops below, and TaskCount would not fall to 1.
     standby.stop()
     held = HeldRequest(scene, haproxy.http_port)
     leaving = next(task for task in tasks if task.name == held.worker)

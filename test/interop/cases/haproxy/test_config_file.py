@@ -145,8 +145,8 @@ class ByCommand(Written):
 
 def check_is_loaded(haproxy, node):
     """Checks that HAProxy was reloaded with `node` in rotation before this call. Just after a reload, a query can still
-    reach the old process. So the query is repeated, but the process that has `node` must not be newer than this
-    call."""
+    reach the old process. So the query is repeated, but the process that has `node` must already have been running
+    before the first query."""
     def process_with_it():
         try:
             text = runtime(haproxy.socket, f"show info;show servers state {POOL}")
@@ -160,11 +160,11 @@ def check_is_loaded(haproxy, node):
 
 
 def hold_without_reload(haproxy):
-    """Checks that HAProxy is not reloaded for 7 s. That exceeds both the first retry delay and the interval at which
-    the sidecar compares HAProxy's servers with the file."""
+    """Checks that HAProxy is not reloaded for 7 s. That exceeds both the sidecar's delay before it first retries a
+    failed reload, and the interval at which it compares HAProxy's servers with the file."""
     wait_until(haproxy.info, 10, "HAProxy")
-    # A reload shows as a pid that does not exist yet. Comparing with a single pid would be unreliable, because the
-    # process from before the last reload may still respond.
+    # A reload shows as a pid that is missing from this snapshot of /proc. Comparing with a single pid would be
+    # unreliable, because the process from before the last reload may still respond.
     running = {None, *os.listdir("/proc")}
     hold_true(lambda: haproxy.info().get("Pid") in running, 7, "no reload without a change", every=0.2)
 
@@ -290,7 +290,7 @@ def test_changes_faster_than_reloads_end_on_the_last_and_each_task_is_drained_fi
 
 @test(seconds=120)
 def test_keys_in_etcd_stand_in_the_file_and_haproxy_is_reloaded_for_them(scene):
-    """In this mode the sidecar works like other etcd controllers: it reads keys, renders a file and reloads HAProxy."""
+    """In reload mode, the sidecar reads the keys, renders haproxy.cfg and reloads HAProxy."""
     cluster = etcd.Cluster(scene)
     written = Reloading(scene)
     haproxy, proxy = written.start(), written.sidecar(**cluster.settings())

@@ -15,8 +15,8 @@ CONFIRMED = '"event":"sidecar confirms the drain"'
 
 
 def check_drain_waits(scene, port, task, frozen_sidecar):
-    """Stops the task during a request, and checks that the drain waits for the request. The frozen sidecar is resumed
-    only after the stop, so it receives the task's drain request before it queries HAProxy again."""
+    """Signals the task to stop during a request, and checks that the drain waits for the request. The frozen sidecar is
+    resumed only after the signal, so it receives the task's drain request before it queries HAProxy again."""
     held = HeldRequest(scene, port)
     task.signal(signal.SIGTERM)
     task.log.wait_for('"event":"stop requested"', 20)

@@ -36,8 +36,8 @@ class QuestionedHAProxy:
 
     def delete_with_an_idle_connection(self):
         """Returns how `del server` handles a server with an idle connection. The server must first enter maintenance,
-        which closes its idle connections. To get one anyway, a request is kept in flight and finishes only during the
-        maintenance. Since 3.3, HAProxy closes that connection too, and the result is "none stays"."""
+        which closes its idle connections. To get an idle connection anyway, a request is kept in flight and finishes
+        only during the maintenance. Since 3.3, HAProxy closes that connection too, and the result is "none stays"."""
         with KeptConnections() as worker, socket.create_connection(("127.0.0.1", self.haproxy.http_port), 5) as client:
             self.add("idle", worker.port, "pool-max-conn 10 pool-purge-delay 60s")
             self.haproxy.tell(f"enable server {POOL}/idle")

@@ -66,9 +66,11 @@ def test_a_request_for_a_full_server_is_queued_and_not_held(scene):
         def column(number):
             return haproxy.tell("show stat web 2 -1").splitlines()[1].split(",")[number]
         send(first, "web", "/slow")
-        wait_until(lambda: column(30) == "1", 5, "the first request at the server")  # Column 30 is lbtot.
+        # Column 30 (lbtot) counts the requests that were assigned to a server.
+        wait_until(lambda: column(30) == "1", 5, "the first request at the server")
         send(second, "web")
-        wait_until(lambda: column(2) == "1", 4, "the second in the queue, before a hold would end")  # Column 2 is qcur.
+        # Column 2 (qcur) is the length of the queue.
+        wait_until(lambda: column(2) == "1", 4, "the second in the queue, before a hold would end")
 
 
 @test(seconds=30)

@@ -1,5 +1,5 @@
-"""Tests HAProxy configurations that keep a task out of rotation. The sidecar's log, `shoal health --ready` and the
-task's log must give the cause and the fix."""
+"""Tests HAProxy configurations that keep a task out of rotation. shoal must give the cause and the fix, in its logs or
+in `shoal health --ready`."""
 import os
 import pathlib
 import re

@@ -1,5 +1,5 @@
-"""Tests that each request to reload HAProxy causes exactly one reload, with the latest template of haproxy.cfg. Also
-covers requests that arrive while the sidecar hangs or HAProxy's master is still starting."""
+"""Tests that a request to reload HAProxy causes one reload with the latest template of haproxy.cfg, or none if the
+template is invalid. Also covers requests that arrive while the sidecar hangs or HAProxy's master is still starting."""
 import os
 import pathlib
 import shutil
@@ -96,8 +96,9 @@ def test_sighup_reloads_despite_a_hung_sidecar_and_the_next_one_renders_the_edit
 
 
 def reload_a_starting_master(scene, inside=()):
-    """Checks that a reload is not lost while HAProxy's master is starting. Up to 3.0, the master re-executes argv[0]
-    after it forks its worker. Here argv[0] is a wrapper that blocks this step until the file `released` exists."""
+    """Checks that a reload is not lost while HAProxy's master is starting. In HAProxy 3.0 and earlier, the master
+    re-executes argv[0] after it forks its worker. Here argv[0] is a wrapper that blocks this step until the file
+    `released` exists."""
     edited = Edited(scene)
     program, released = pathlib.Path(scene.path("slow-master")), pathlib.Path(scene.path("released"))
     program.write_text(f"""#!{PYTHON} -S

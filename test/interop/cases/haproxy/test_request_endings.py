@@ -1,4 +1,4 @@
-"""Tests how the sidecar counts requests, for every way in which a worker or a client can end a request.
+"""Tests how the sidecar counts requests, for the various ways in which a worker or a client can end a request.
 
 The sidecar derives its counts from HAProxy's counters. HAProxy has no counter for successful attempts, and its other
 counters overlap and differ between versions."""
@@ -136,7 +136,7 @@ OPTIONS = {
     "redispatch": ["retries 1", "option redispatch 1"],
 }
 DEFAULTS = "\ndefaults\n balance roundrobin\n retries 0\n timeout connect 1m\n timeout client 1m\n timeout server 1m\n"
-# Maps each of the sidecar's counters to the outcomes that it includes.
+# Maps each of the sidecar's counters to the outcomes that it includes. "not ok" is a sum that this test computes.
 FIELDS = {"requests": {"ok", "4xx", "error", "retry", "abort"}, "errors": {"error"}, "retries": {"retry"},
           "failures": {"error", "retry"}, "aborts": {"abort"}, "status_4xx": {"4xx"},
           "not ok": {"4xx", "error", "retry", "abort"}}

@@ -1,7 +1,8 @@
-"""Tests combinations of shoal's features with events such as a crash or a reload, in each mode of managing HAProxy.
+"""Tests combinations of shoal's features with events such as a crash or a reload, in each mode of managing HAProxy that
+supports those features.
 
-Every feature is tested with every event, and every compatible pair of features with one event. CI runs a sample, and
-test/long runs the rest. A case is written `FEATURE... EVENT`, using the names in rig/pairs/features.py and
+Every feature is tested with every event, and every compatible pair of features with at least one event. CI runs a
+sample, and test/long runs the rest. A case is written `FEATURE... EVENT`, using the names in rig/pairs/features.py and
 events.py."""
 import itertools
 

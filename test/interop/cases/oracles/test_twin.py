@@ -52,7 +52,8 @@ RELEASED_FAULTS = {
     ("no_ssl", OPTIONS): "not on the list",
     ("hash_uri", OPTIONS): "restart a: keys moved",
 }
-# CI runs these cases. Rows that only check that a keyword is accepted are left to test/long.
+# CI runs these cases. The failure "not on the list" only means that the old release rejected a keyword, so those cases,
+# except hash_key, are left to test/long.
 SAMPLE = [*(case for case, fault in RELEASED_FAULTS.items() if fault != "not on the list"), ("hash_key", OPTIONS),
           ("ssl", INHERIT), ("tcp", PLAIN), ("maxconn", FILE), ("no_retries", OPTIONS),
           ("on_marked_down_with_slots", DEFAULT_SERVER),

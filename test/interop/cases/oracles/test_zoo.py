@@ -1,7 +1,7 @@
 """Tests common server programs (rig/zoo/servers.py) behind common HAProxy configurations (rig/zoo/proxies.py).
 
-For each pair, either the task enters rotation and serves every request, or it stays out and shoal gives the reason
-within 10 s. A sample of the pairs runs by default, and the suite long-zoo has the rest."""
+For each compatible pair, either the task enters rotation and serves every request, or it stays out and shoal gives the
+reason within 10 s. A sample of the pairs runs by default, and the suite long-zoo has the rest."""
 import os
 import re
 import shutil
@@ -193,7 +193,8 @@ def pair(server, proxy):
 def sample_of(fit):
     """Returns a subset of the pairs in `fit` that covers every server and every HAProxy configuration."""
     chosen, met = [], Counter()
-    for mine in [*SERVERS, *PROXIES]:  # Pair each uncovered item with its least-used compatible partner.
+    # Give each uncovered item a partner, preferring little-used partners that shoal does not refuse.
+    for mine in [*SERVERS, *PROXIES]:
         if met[mine] == 0:
             best = min((p for p in fit if mine in p),
                        key=lambda p: (0, 0) if p[0].refused and not p[1].refused else (

@@ -1,6 +1,5 @@
-"""Tests the commands in docs/ecs.md and docs/reference/ecs-*.md and the shipped task definitions, as they are written,
-with two services under load. The AWS CLI, HAProxy, shoal and the servers are real. ECS is simulated by
-rig/platforms/ecs_cloud.py."""
+"""Tests the commands in docs/ecs.md and docs/reference/ecs-*.md and the shipped task definitions, with two services
+under load. The AWS CLI, HAProxy, shoal and the servers are real. ECS is simulated by rig/platforms/ecs_cloud.py."""
 import json
 import os
 import pathlib
@@ -156,7 +155,8 @@ def test_ecs_removes_a_retired_route_by_a_command_on_fargate(scene):
         site.start_workers()
         site.commands(lambda: site.follow("on_fargate() {"))
         site.check_answers()
-        for task in site.services["haproxy"].live():  # A proxy refuses to remove a route during its first minute.
+        # A proxy may refuse to remove routes for a minute after it starts.
+        for task in site.services["haproxy"].live():
             hold_true(lambda task=task: not task.stop_reason, 65 - task.containers["proxy"].uptime(), "it runs")
         site.commands(lambda: site.follow("routes --remove"))
         site.wait(lambda: {one.status for one in site.next_answers("admin")} == {404}, "the route to be gone", 30)

@@ -14,8 +14,8 @@ POST_MS = 8000  # Each POST takes longer than Nomad's default kill_timeout of 5 
 
 
 def job_file(scene, name, server, *words):
-    """Writes a copy of the shipped job `name` that runs `server`, and returns its path. The test servers drop their
-    requests when signalled, so a missing drain causes failures."""
+    """Writes a copy of the shipped job `name`, edited to run `server`, and returns its path. The test servers drop
+    their requests when signalled, so a missing drain causes failures."""
     text = (JOBS / name).read_text(encoding="utf-8")
     arguments = ", ".join(f'"{word}"' for word in words)
     for old, new in (('"-m", "http.server", ("[^"]+")', rf'"{INSTALLED}/{server}", \1, {arguments}'),

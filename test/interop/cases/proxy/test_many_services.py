@@ -32,7 +32,7 @@ def test_fifty_services_come_and_go_under_load_with_two_proxies_renewals_and_a_r
             task.signal(signal.SIGTERM)
         check([task.wait(60) for task in tasks] == [0] * len(tasks), "the tasks' exit codes")
 
-    # This task serves "/" on both hosts, so it receives any request that misses its own route.
+    # This task serves "/" on both hosts, so it receives the requests for which a proxy has no more specific route.
     routed_task(scene, proxies, "root", *HOSTS)
     serials = {host: [client.wait_certificate(host, timeout=60) for client in clients][0] for host in HOSTS}
     load, running, gone = RoutedLoad(list(clients), dict.fromkeys(HOSTS, "root")), {}, []

@@ -13,7 +13,7 @@ from rig.proxy.proxy import Proxy, serving_task
 from rig.proxy.restarts import idle_http1, idle_http2, replace, start_beside
 
 APP, SECURE = "app.example.com", "secure.example.com"
-# A stop must end within this many seconds. It would take up to 25 s if the proxy waited for idle clients.
+# A proxy must exit within this many seconds. It would take up to 25 s if it waited for idle clients.
 SOON = 8
 
 
@@ -65,7 +65,8 @@ def test_a_replacement_with_bad_settings_leaves_the_proxy_alone(scene):
     code, _, errors = said("sidecar", "--replace")
     check(code == 64 and "only to shoal proxy" in errors, f"exit code {code}: {errors}")
     other = Proxy(scene, "other", start=False)
-    start_beside(other, "--replace")  # No proxy uses this state directory, so there is nothing to replace.
+    # No proxy is running in the state directory of `other`, so there is nothing to replace.
+    start_beside(other, "--replace")
     other.wait_for_control_socket()
     check(proxy.running(), "the proxy of another directory was replaced")
 

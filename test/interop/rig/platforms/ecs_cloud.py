@@ -127,8 +127,8 @@ class Cloud:
 
     def _instance(self, name):
         """Returns the named EC2 instance, and creates it on first use. An instance named by an id (i-...) gets
-        HAProxy's security group, because the manual's commands name no other instances. All others get the workers'
-        group."""
+        HAProxy's security group, because the manual's commands use ids only for HAProxy's instances. All others get the
+        workers' group."""
         if name not in self._instances:
             self._instances[name] = self._vpc.host("HAProxy" if name.startswith("i-") else "workers")
         return self._instances[name]
@@ -172,8 +172,8 @@ class Cloud:
                     "AssociateAddress": self._associate}[action](request) or {}
 
     def _describe(self, service):
-        """Implements DescribeServices, which only `aws ecs wait` calls. That command polls every 15 s, so the test runs
-        faster if the response is delayed until the service is stable."""
+        """Implements DescribeServices, which only `aws ecs wait` calls here. That command polls every 15 s, so the test
+        runs faster if the response is delayed, by up to 50 s, until the service is stable."""
         deadline = time.monotonic() + 50
         while not (is_stable := service.is_stable()) and time.monotonic() < deadline and not self.fault:
             time.sleep(0.1)

@@ -136,7 +136,7 @@ class Site:
         return self.cloud.entrances(8443 if self._tls else 8080)
 
     def ask(self, service, address=None):
-        # This event keeps runner/verdict.py from rerunning the test if it fails, because a rerun could hide a lost
+        # This audit event keeps runner/verdict.py from rerunning a failed test, because a rerun could hide a lost
         # request.
         sys.audit("shoal.request")
         host = f"{service}.example.com"

@@ -15,7 +15,7 @@ from rig.hosts import inside
 
 HEALTHY, UNHEALTHY, UNKNOWN = "HEALTHY", "UNHEALTHY", "UNKNOWN"
 # Simulated time runs `cloud.speed` times as fast as real time. The durations in these variables are divided by that
-# factor, like ECS's own intervals. Stop timeouts are not shortened.
+# factor, like ECS's own intervals. ECS's timeouts for stops and health checks are not shortened.
 SCALED = ("SHOAL_WORKER_READY_TIMEOUT", "SHOAL_TASK_ATTACH_TIMEOUT", "SHOAL_WORKER_HEALTH_INTERVAL",
           "SHOAL_WORKER_HEALTH_TIMEOUT")
 
@@ -51,7 +51,7 @@ class Container:
         declared = {path: {"sourceVolume": f"{self.name}{number}"} for number, path in enumerate(self.image.volumes)}
         for path, mount in (declared | {one["containerPath"]: one for one in self.spec.get("mountPoints", [])}).items():
             folder = self.task.volume(mount["sourceVolume"])
-            if path in declared:  # A volume belongs to root unless the image declares its path with VOLUME.
+            if path in declared:  # A local volume belongs to root unless the image declares its path with VOLUME.
                 os.chown(folder, *map(int, self.image.user.split(":")))
             mounts[path] = (folder, mount.get("readOnly", False))
         return mounts
