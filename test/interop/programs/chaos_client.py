@@ -63,8 +63,9 @@ class Clients:
             status, headers = await asyncio.wait_for(self._exchange(proxy, text, keeps_alive), TIMEOUT)
         except (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError):
             status, headers = 0, {}
-        # Ignore cookies from an HAProxy process that is stopping after a reload. It may have forwarded the request to
-        # the new process, in which case x-address is not a worker's address.
+        # Ignore cookies from an HAProxy process that is stopping after a reload. Cookies are stored by x-address, the
+        # address to which HAProxy sent the request, and a stopping process may have sent it to the new process instead
+        # of a worker.
         if "set-cookie" in headers and headers.get("x-stopping") == "0":
             self._cookies.setdefault(backend, {})[headers["x-address"]] = headers["set-cookie"].partition(";")[0]
         self._write(event="request", id=number, proxy=proxy, backend=backend, method=method, seconds=seconds, sent=sent,

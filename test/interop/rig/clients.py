@@ -94,7 +94,9 @@ class HeldRequest:
     def __init__(self, scene, port, method="GET"):
         self._file = pathlib.Path(scene.path(f"held-{next(self._numbers)}"))
         self._file.touch()
-        sys.audit("shoal.request")  # Tell the test runner (runner/verdict.py) that this test sends requests.
+        # Tell the test runner that this test sends requests. It then never retries the test, which could hide a lost
+        # request.
+        sys.audit("shoal.request")
         self._socket = socket.create_connection(("127.0.0.1", port), 30)
         self._socket.sendall(f"{method} /held?by={self._file} HTTP/1.1\r\nHost: test\r\nContent-Length: 0\r\n"
                              "Connection: close\r\n\r\n".encode())

@@ -497,7 +497,9 @@ def served_ports(haproxy, pool=POOL):
 
 
 def wait_served(haproxy, *ports, pool=POOL, timeout=15, exactly=True):
-    """Waits until the servers at `ports` are in rotation. A port is a number or an object with a `port` attribute."""
+    """Waits until the servers at `ports` are in rotation, and with `exactly`, no others.
+
+    A port is a number or an object with a `port` attribute."""
     wanted = {getattr(port, "port", port) for port in ports}
     try:
         wait_until(lambda: (found := served_ports(haproxy, pool)) == wanted or (not exactly and found > wanted),

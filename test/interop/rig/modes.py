@@ -73,7 +73,7 @@ class Proxy:
         """Sends requests until the last `streak` results of `ask` include every value in `wanted` and nothing else.
 
         Other results are tolerated for the first `timeout` seconds, and fail the test after that. The test also fails
-        if the streak is still incomplete 30 s later."""
+        if the streak is still incomplete after `timeout` + 30 seconds."""
         answers, end = [], time.monotonic() + timeout
         while len(answers) < streak or set(answers[-streak:]) != set(wanted):
             answers.append(self.ask(**request))

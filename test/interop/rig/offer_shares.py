@@ -59,8 +59,8 @@ def lease_flags(scene, sidecar_program=SHOAL, task_program=SHOAL):
 
     Each flag is given as its lease ID XOR the lease ID of the task's key, a value that is the same in every run."""
     cluster, written = etcd.Cluster(scene, name="flags-etcd"), Written(scene, name="flags-haproxy")
-    # The sidecar sets its flag only while it wants a server out of rotation that HAProxy still has in. Mode `render`
-    # makes that state last, because the sidecar writes haproxy.cfg but never reloads HAProxy.
+    # The sidecar's flag exists only from when it decides to take a server out of rotation until HAProxy has done so.
+    # Mode `render` prolongs that period, because the sidecar writes haproxy.cfg but never reloads HAProxy.
     sidecar = start(scene.sidecar(written.haproxy, "flags-sidecar", start=False, more=merged(
         cluster.settings(), written.settings("render"))), sidecar_program)
     task = start(scene.task([], "flags-task", ["--status-file", write_status(scene, 200)], start=False, more={

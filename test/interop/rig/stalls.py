@@ -1,4 +1,4 @@
-"""Simulates a hung network file system, and checks that shoal reports the hang and can still replace tasks."""
+"""Simulates a hung network file system, and checks that shoal reports the hang and keeps updating HAProxy's servers."""
 import contextlib
 import os
 import signal

@@ -1,4 +1,4 @@
-"""Tests that a backend's clients never reach another service that takes the address and port of a dead task.
+"""Tests that the sidecar keeps a backend's clients away from another service that takes a dead task's address and port.
 
 Host 1 runs HAProxy and the sidecar (`stage.proxy`). Host 2 has the address that is reused. Host 3 runs the tasks that
 stay alive."""

@@ -1,5 +1,7 @@
-"""Tests task.backup. One server at a time gets the requests, and every HAProxy picks the same server, whichever way its
-sidecar manages the server list."""
+"""Tests task.backup, which makes a task's server get requests only when no regular server can take them.
+
+By default, only one backup serves at a time. Every HAProxy must pick the same one, whichever way its sidecar manages
+the server list."""
 import pathlib
 import re
 import signal

@@ -1,4 +1,4 @@
-"""Tests lifelines, the TCP connections that tasks keep open to their sidecar.
+"""Tests lifelines, the TCP connections that each `shoal task` process keeps open to the sidecar beside HAProxy.
 
 A killed task's lifeline closes, so the sidecar learns of the failure long before gossip reports it."""
 import json

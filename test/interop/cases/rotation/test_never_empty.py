@@ -21,7 +21,8 @@ from rig.plain_server import PlainServer
 SITE = {"hold": False, "more": {"haproxy": {"grace": f"{GRACE_SECONDS}s"}}}
 RELEASE, PORT = "50a9a1b", 9000
 PAST_THE_GRACE = GRACE_SECONDS + 2
-# A new sidecar waits 60 s for the tasks of existing servers before it treats them as failed.
+# A restarted sidecar finds servers in HAProxy, and waits 60 s to hear from their tasks before it treats those tasks as
+# failed.
 PAST_THE_WAIT_FOR_TASKS = 60 + PAST_THE_GRACE
 
 
@@ -162,7 +163,8 @@ def test_never_empty_while_this_or_a_released_shoal_is_killed_beside_an_attached
             kill(site, *tasks)
             site.wait_failed("a1", "b1")
             time.sleep(PAST_THE_GRACE)
-        # Only the current build is checked here. The next test covers this restart for the older release.
+        # Restart the tasks after gossip has declared them failed, and check only the current build's backend. The older
+        # release's backend is briefly empty, which the next test covers.
         with always_served(site, {POOL: "current"}, "around a late restart"):
             tasks = start(2, old_program)
         with always_served(site, servers, "around a restart or an upgrade at once"):

@@ -46,7 +46,8 @@ def open_ports(haproxy, backend=POOL):
 
 
 def move_in_each_mode(scene, **options):
-    """The HAProxies neither retry requests nor make them wait for a server, so even a brief outage fails a request."""
+    """The HAProxies neither retry on another server nor make requests wait for one, so that they do not hide an
+    outage."""
     with site_of(scene, 2, bare=True, **options) as site:
         task = site.task(2, "web", install(scene, "v1"), backend=OTHER)
         site.wait_serving("v1", backend=OTHER)

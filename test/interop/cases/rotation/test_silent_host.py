@@ -170,7 +170,7 @@ def sessions_at(cluster):
 
 
 def occupy_all(cluster, clients, path, method="GET"):
-    """Sends requests for `path`, and returns when every server is handling at least one of them."""
+    """Sends two requests for `path` per server, one after another, so that round robin keeps every server busy."""
     for count in range(1, 2 * len(cluster.tasks) + 1):
         clients.send(path, method, kept=False)
         wait_until(lambda: sum(sessions_at(cluster)) + len(clients.answers) >= count, 10, "a request at a server")

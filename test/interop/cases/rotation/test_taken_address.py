@@ -1,7 +1,8 @@
-"""Tests that no request goes to a dead task's address (on host 2) after another program has taken it.
+"""Tests that requests stop going to a dead task's address (on host 2) when another program has taken it.
 
-Each test adds a reason why the server might otherwise stay: an operator has drained it by hand, a saved file lists it,
-the backend would have too few servers without it, or a new sidecar is still waiting to hear from its task."""
+The tests add reasons why the server might otherwise stay, such as these: an operator has drained it by hand, a saved
+file lists it, the backend would have too few servers without it, or a new sidecar is still waiting to hear from its
+task."""
 import os
 import signal
 import time

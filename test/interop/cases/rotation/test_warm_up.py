@@ -1,4 +1,5 @@
-"""Tests `task.warm_up`, which gives a new worker only as many requests as it can keep up with."""
+"""Tests `task.warm_up`, which lowers a new worker's weight in HAProxy until the worker can keep up with its
+requests."""
 import os
 import signal
 

@@ -101,8 +101,9 @@ def test_clients_that_a_rollback_has_moved_do_not_return_to_a_drained_server(sce
             tasks["v2-c"].stop()
         site.set_share(*ROLLED_BACK)
         wait_bound_to("v1-a", *OTHERS)
-        # Restart the sidecars last. A new sidecar may free the `server-template` slot of a server that is both drained
-        # and in maintenance, and that server's clients could then never return to it.
+        # Test the sidecars' restart last, because it can have a lasting effect. Moving clients puts a server in
+        # maintenance. If the server is also drained, a new sidecar may free its `server-template` slot, and its clients
+        # could then never return to it.
         move_clients()
         with no_request_for(site, bad, cookies):
             with site.without_sidecars():

@@ -48,7 +48,8 @@ def test_share_refuses_bad_input_and_names_the_sidecars_that_lack_its_rule(scene
     check(release.look()["version"] == version, "a refused command has changed the rule")
     release.check_served_by("v1")
 
-    # A rule holds at most six percentages. To make room, shoal drops only versions that have 0% and no tasks.
+    # A backend's rule (its split of requests) lists at most six versions. To make room, shoal drops only versions that
+    # have 0% and no tasks.
     release.sidecar.command("share", POOL, "version=v1", "0%")
     for number in range(3, 9):
         release.sidecar.command("share", POOL, f"version=v{number}", "0%")

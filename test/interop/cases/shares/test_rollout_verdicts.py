@@ -48,7 +48,7 @@ def test_rollout_rolls_back_in_the_first_step_a_version_without_successes(scene)
     rollouts = side_by_side(scene, {
         "not-found": bad("status=404", "status_4xx"),
         "stalls": bad("stall=1", "errors", "aborts", "no_answer", patience=2),
-        # The reason "no_answer" occurs with HAProxy 3.3 and later.
+        # With HAProxy 3.3 and later, the rollout may give "no_answer" as its reason for rolling back a slow version.
         "slow": bad("delay=3", "slow", "aborts", "no_answer", patience=2),
         "outage": fails_a_tenth_after_an_outage,
         "closes": bad("close=1", "errors", "aborts", "no_answer"),

@@ -16,7 +16,9 @@ FELL, ROSE, SHARED = "the worker is unhealthy", "the worker is healthy again", "
 
 
 def outage_in_rollout(more, percent=50, stays_bad=False):
-    """Returns a case in which all tasks fail during a rollout. The canary fails first and recovers last, if at all."""
+    """Returns a case in which all tasks fail during a rollout.
+
+    The canary (v2) fails first and recovers last. With `stays_bad`, it never recovers."""
     def case(service):
         old = service.start("v1", 3, more=more)
         new = service.stage("v2", 1, more=more)

@@ -29,7 +29,9 @@ def start(scene, sidecar, name, worker=(), more=None):
 
 def measure(haproxy, part, requests):
     """Sends `requests` requests, and returns the percentage served by workers whose name contains `part`."""
-    sys.audit("shoal.request")  # Tell the test runner (runner/verdict.py) that this test sends requests.
+    # Tell the test runner that this test sends requests. It then never retries the test, which could hide a lost
+    # request.
+    sys.audit("shoal.request")
     count = 0
     with contextlib.closing(http.client.HTTPConnection("127.0.0.1", haproxy.http_port, timeout=10)) as client:
         for _ in range(requests):

@@ -8,8 +8,9 @@ import time
 import offer
 from rig import ROOT, check, documents, offer_cluster, offer_proxy, offer_shares, test
 
-# The first release printed a different default for these settings, but behaved the same. Its task.drain_timeout was
-# "30s", yet it ended every stop 2 s before task.stop_timeout, which is what the current default says.
+# The first release printed a different default for these settings, but behaved the same. It printed "30s" for
+# task.drain_timeout, but cut a drain short 2 s before task.stop_timeout. The current default states that limit
+# directly.
 SAID_OTHERWISE = {"task.drain_timeout"}
 # Maps each setting whose default has changed compatibly to {old default: new default}. For example, a worker that
 # relied on `pass` to get its listening socket from shoal also gets that socket with `auto`.
@@ -74,7 +75,8 @@ def test_each_released_command_has_its_flags_and_ends_with_its_status(scene, com
         check(command in now and not gone, f"shoal {command} is gone, or its flags {sorted(gone)}")
     for end in then["ends"]:
         if "--http" in end["words"]:
-            # The first release rejected --http as reserved for a later version. The current build supports it.
+            # The recorded result is obsolete, because the first release rejected --http and the current build supports
+            # it.
             continue
         wrong = differences(end["answer"], offer.end_of(end["words"], scene.dir))
         check(not wrong, f"shoal {' '.join(end['words'])}: {wrong}")

@@ -103,8 +103,9 @@ def test_no_request_fails_while_the_sidecar_and_then_each_task_is_upgraded_in_it
 @test(seconds=180)
 def test_no_request_fails_while_each_task_is_replaced_by_one_of_today_and_then_the_sidecar_upgraded(scene, commit):
     released = program_of(commit)
-    # With `bare`, HAProxy neither retries requests nor makes them wait for a server, so a worker that stops too early
-    # fails requests. HAProxy gets one thread because the first release's drain overlooks requests on other threads.
+    # With `bare`, HAProxy neither retries on another server nor makes requests wait for one, so a worker that stops too
+    # early fails requests. HAProxy gets one thread because the first release's drain overlooks requests on other
+    # threads.
     haproxy = HAProxy(scene, bare=True).add_global("nbthread 1").start()
     sidecar = released_sidecar(scene, commit, haproxy)
     tasks = [task_of(scene, sidecar, f"t{i}", released) for i in range(TASKS)]

@@ -1,6 +1,6 @@
-"""Tests that a task finds and announces the port on which its worker serves when worker.socket is not set.
+"""Tests that `shoal task` finds the port on which its worker serves, and announces it, when worker.socket is not set.
 
-The task must never announce an auxiliary port, such as that of a debugger or a metrics exporter."""
+The task must not announce a port that it can recognize as auxiliary, such as a debugger's or a metrics exporter's."""
 import contextlib
 import os
 import pathlib

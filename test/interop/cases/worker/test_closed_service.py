@@ -12,7 +12,8 @@ def test_a_closed_service_neither_skips_nor_stalls_the_drain_of_a_second_renewal
     haproxy = scene.haproxy(pools=POOLS)
     proxy = scene.sidecar(haproxy)
     task = task_of(scene, proxy, "t", worker=())
-    # A second task is needed, because replacing a worker (a renewal) does not drain a backend's only server.
+    # Start a second task, because a backend's only task stays in rotation while it replaces its worker (a renewal), and
+    # this test needs a drain.
     task_of(scene, proxy, "other", worker=())
     for count in (1, 2):
         for pool in (POOL, "mobile"):

@@ -34,7 +34,9 @@ class Client(threading.Thread):
         self.connection = http.client.HTTPConnection("127.0.0.1", port, timeout=40)
         self.times, self.query, self.pause = times, query, pause
         self.failures, self.workers, self.stopped = [], [], False
-        sys.audit("shoal.request")  # Tell the test runner (runner/verdict.py) that this test sends requests.
+        # Tell the test runner that this test sends requests. It then never retries the test, which could hide a lost
+        # request.
+        sys.audit("shoal.request")
         self.start()
 
     def run(self):
@@ -213,9 +215,9 @@ def test_a_sidecar_that_returns_during_a_drain_is_asked_for_its_requests(scene):
     for haproxy in haproxies:
         haproxy.wait_in_rotation("go")
     let_leave(lost, go)
-    # Send the 8 s request right after a response. Both then fall in the same tick of the kernel's clock, so the
-    # connection's TCP statistics do not show which came last. Only a sidecar can tell the task that a request is still
-    # in flight.
+    # The task normally detects a request in flight from TCP statistics, which show that the worker received data more
+    # recently than it sent any. Defeat that by sending the 8 s request in the same kernel clock tick as the previous
+    # response. Only a sidecar can then tell the task about the request.
     client = Client(haproxies[1].http_port, [5, 5, 5, 8000])
     wait_until(lambda: requests_at(go, 8000), 10, "the long request at the worker")
     go.signal(signal.SIGTERM)

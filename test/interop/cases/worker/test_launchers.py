@@ -1,6 +1,6 @@
 """Tests workers that are started through a launcher, such as an init program, a shell, npm or supervisord.
 
-The task must find the worker among all its descendants, in whatever process group or session it runs."""
+`shoal task` must find the worker among its descendant processes, even in another process group or session."""
 import json
 import os
 import shutil

@@ -1,7 +1,8 @@
 """Tests readiness for a worker that gets its listening socket from shoal.
 
-The worker is ready only once it accepts connections on that socket, even if it has sent READY=1. If it listens on
-another port instead, the log must name that port and the setting to change."""
+Even after it sends READY=1 (sd_notify), the worker is ready only once it accepts connections on that socket, unless
+shoal cannot observe that. If it listens on another port instead, the log must name that port and the setting to
+change."""
 import os
 import signal
 import subprocess
@@ -13,7 +14,8 @@ APP = """def app(environ, start_response):
     start_response("200 OK", [("Content-Length", "3"), ("Content-Type", "text/plain")])
     return [b"ok\\n"]
 """
-# This script suspends the task, sends READY=1 and exits. When the task reads the message, the sender no longer exists.
+# This script suspends the `shoal task` process, sends it READY=1 and exits. When the task resumes and reads the
+# message, the sender no longer exists.
 SAY_AND_END = """import os, signal, socket
 os.kill({task}, signal.SIGSTOP)
 s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)

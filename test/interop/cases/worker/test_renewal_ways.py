@@ -1,5 +1,7 @@
 """Tests each way in which `shoal renew` can replace a worker: on a new port, on the same socket, or by stopping the old
-worker first. The task is the only one in its backend, and has load and an open WebSocket."""
+worker first.
+
+The backend has only one task. During a renewal, clients send requests to it and keep a WebSocket open."""
 import pathlib
 
 from rig import check, children_of, free_port, test, wait_until

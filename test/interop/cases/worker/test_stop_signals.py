@@ -1,4 +1,4 @@
-"""Tests stopping a task with a signal other than SIGTERM.
+"""Tests stopping `shoal task` with a signal other than SIGTERM.
 
 Container platforms do this when an image inherits a STOPSIGNAL from its base image."""
 import signal

@@ -1,5 +1,5 @@
-"""Tests that a task stops its worker only when every source agrees that the drain is complete: the sidecars have
-confirmed it, the task's key is gone from etcd, and the worker's connections are idle."""
+"""Tests that a task does not stop its worker early. Until a timeout, it must wait for every sign that the drain is
+complete: the sidecars have confirmed it, the task's key is gone from etcd, and the worker's connections are idle."""
 import json
 import os
 import signal

@@ -1,4 +1,4 @@
-"""Tests workers that read from the terminal in which their task was started, as a debugger's prompt does."""
+"""Tests workers that read from the terminal of their parent process, `shoal task`, as a debugger's prompt does."""
 import fcntl
 import os
 import signal

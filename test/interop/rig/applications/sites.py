@@ -1,7 +1,8 @@
 """Runs a real application behind `shoal proxy` in three ways: from a shell, under systemd, or with Compose.
 
-The methods `renew` (replace a task's worker) and `deploy` (start a new task) install a version of the application,
-start the command that activates it, and return that command's process without waiting."""
+The methods `renew` and `deploy` install a version of the application, start the command that activates it, and return
+that command's process without waiting. `renew` replaces the application's process under the running `shoal task`,
+whereas `deploy` starts a new task."""
 import itertools
 import json
 import os

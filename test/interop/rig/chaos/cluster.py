@@ -1,8 +1,8 @@
 """Builds the cluster into which the chaos test injects faults: two proxies, and the tasks of two backends.
 
 Each proxy and task has its own host, which is a network namespace attached to a common bridge. All tasks use the same
-ports and there are few spare IP addresses, so addresses are often reused. The cluster uses shoal's default settings and
-the shipped haproxy.cfg."""
+ports and there are few spare IP addresses, so addresses are often reused. The cluster stays close to shoal's default
+settings and the shipped haproxy.cfg."""
 import base64
 import contextlib
 import itertools

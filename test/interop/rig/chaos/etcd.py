@@ -158,7 +158,8 @@ class StoreFaults:
     def freeze_leader(self):
         """Freezes the leader for longer than a task's etcd timeout (3 s).
 
-        The pause stays below STALE_LEADER (6 s, in limits.py), beyond which the resumed leader might revoke leases."""
+        The pause should stay below 6 s (STALE_LEADER in limits.py). After a longer pause, the resumed leader might
+        revoke leases whose renewals it has missed."""
         leader = yield from self._leader()
         with self._without(leader), self._ledger.fault("leader frozen"):
             leader.freeze()

@@ -289,8 +289,8 @@ class Faults:
     def run(self, seconds, faults=ALL, beside=()):
         """Starts faults for `seconds`, and returns when the last fault has finished.
 
-        Faults start in shuffled rounds, so that each runs once before any repeats. `beside` has extra generators that
-        run concurrently and do not count towards AT_A_TIME."""
+        Faults start in shuffled rounds, each of which runs every entry of `faults` once. `beside` has extra generators
+        that run concurrently and do not count towards AT_A_TIME."""
         end, deck = time.monotonic() + seconds, []
         running = dict.fromkeys(beside, 0)  # Maps each running generator to the time at which it resumes.
         while running or time.monotonic() < end:

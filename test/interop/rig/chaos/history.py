@@ -250,7 +250,10 @@ class Route:
 
         The event happened at `since`, and the sidecar has `seconds` to react. Until that deadline, the result is
         `limit`. If a pause of `kinds` begins before the deadline, the sidecar gets `grace` + `seconds` from the moment
-        it recovers. During that extension, the result is the Limit for the pause, such as NO_SIDECAR."""
+        it recovers. During that extension, the result is the Limit for the pause, such as NO_SIDECAR.
+
+        After a gossip cut in a run without etcd, FULL_SYNC replaces `grace`, because the updates that the sidecar has
+        missed may arrive only with gossip's next full sync."""
         due = self.after(since, seconds)
         if now < due:
             return limit

@@ -65,7 +65,9 @@ class Verdict:
         return [f"excused that {sentence(law)}: {listed(counts)}" for law, counts in self.excused.items()]
 
     def report(self):
-        """Returns a summary line, followed by details of the first request in each burst of breaches."""
+        """Returns a summary line, followed by details of up to four breaches per law.
+
+        If several requests breach a law in quick succession, only the first is described."""
         lines = ["; ".join(f"{len(cases)} times {sentence(law)}" for law, cases in self.breaches.items())]
         for law, cases in self.breaches.items():
             if law == LOST_KEY:

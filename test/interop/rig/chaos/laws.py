@@ -122,7 +122,8 @@ def may_be_open(route, old, new, now):
 
 
 def first_served(route, task):
-    """Returns when this proxy first sent the task a request for its own backend, proving that the sidecar knew it.
+    """Returns when this proxy first sent the task a request for the task's backend, which proves that the sidecar knew
+    the task.
 
     Returns infinity if there was no such request, or if it could have come through an earlier task's server."""
     backend = route.lives[task].backend
@@ -364,7 +365,9 @@ def too_little_evidence(route, fault, since, now):
 # --- Law: No request waits for an unresponsive (silent) host.
 
 def silent_host(route, request):
-    """Blames a silent host for any request that was delayed and then retried, unless a slow worker caused the delay."""
+    """Blames a silent host for a delayed request that was retried, or whose worker's host became unreachable.
+
+    Delays caused by a slow worker or a stalled test machine do not count."""
     if request.wait < CONNECT_TIMEOUT:
         return
     was_silent = any(route.faults(UNREACHABLE, request.sent, at + request.seconds, task) for task, at in request.visits)
