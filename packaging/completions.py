@@ -1,16 +1,16 @@
-"""Completion of shoal's commands, flags and members for bash, zsh and fish, out of the program's tables."""
+"""Generates shoal's completion scripts for bash, zsh and fish from the program's tables of commands and settings."""
 import re
 from typing import Any
 
 Setting = dict[str, Any]
-Command = dict[str, Any]  # An entry of `shoal __commands`; see src/cli/command_list.h.
+Command = dict[str, Any]  # `shoal __commands` prints a list of these (see src/cli/command_list.h).
 
-# Prints the members' names, one a line, and nothing where no shoal runs.
+# This shell command prints one cluster member's name per line, or nothing if no shoal runs on the host.
 NAMES = "shoal members 2>/dev/null | sed '1d; s/ .*//'"
 
 
 def flags_of(settings: list[Setting], role: Command | None) -> list[Setting]:
-    """Returns the settings of a role, or of all roles, that have a flag, in the order of their flags."""
+    """Returns the settings that have a flag, sorted by flag. A role (task, sidecar or proxy) selects only its own."""
     chosen = (s for s in settings if s["flag"] and (role is None or s["key"] in role["settings"]))
     return sorted(chosen, key=lambda s: str(s["flag"]))
 
@@ -20,12 +20,12 @@ def is_role(command: Command) -> bool:
 
 
 def in_case_order(commands: list[Command]) -> list[Command]:
-    """The roles come first, and then the command that takes the name of another."""
+    """Orders the branches of a shell `case`: first task, sidecar and proxy, then `help`, and then all others."""
     return sorted(commands, key=lambda c: (not is_role(c), c["operands"] != "commands"))
 
 
 def choices_of(setting: Setting) -> list[str]:
-    """Where it is one of a few words: these."""
+    """Returns the allowed values of a setting whose syntax is like `auto|text|json`, and otherwise an empty list."""
     words = str(setting["value"]).split("|")
     return words if len(words) > 1 and all(re.fullmatch(r"[a-z-]+", word) for word in words) else []
 
@@ -72,7 +72,7 @@ complete -o default -F _shoal shoal
 
 
 def in_zsh(text: str) -> str:
-    """For the help in a specification of _arguments, inside of single quotation marks."""
+    """Escapes a flag's description for a single-quoted argument of zsh's `_arguments` function."""
     return re.sub(r"([\[\]:\\])", r"\\\1", text).replace("'", "'\\''")
 
 
