@@ -1,6 +1,6 @@
 // Checks, for `shoal renew`, whether HAProxy uses a task's new worker. Every HAProxy that used the old worker must use
 // the new worker before the next task is renewed. A healthy worker counts as used even if its version is set to get 0%
-// of the requests.
+// of the requests. A task is a `shoal task` process, and its worker is the user's server that it runs.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,5 @@
-// Formats the final report of `shoal renew`, the command that replaces tasks' workers with new ones.
+// Formats the final report of `shoal renew`, the command that replaces tasks' workers with new ones. A task is a `shoal
+// task` process, and its worker is the user's server that it runs.
 #pragma once
 
 #include <cstdint>

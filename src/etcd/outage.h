@@ -1,5 +1,5 @@
-// Outage tracks when etcd was unavailable, and decides how long the sidecar keeps a server whose key is missing
-// afterwards.
+// Outage tracks when etcd was unavailable, and decides how long the sidecar keeps a server in HAProxy if its key is
+// missing afterwards. Each server is run by a task (`shoal task`), which registers it by writing that key.
 //
 // An outage can remove the keys of healthy tasks: leases expire while their owners cannot reach etcd, and a store
 // restored from a snapshot lacks newer keys. So a key written before the last outage ended gets a grace period to

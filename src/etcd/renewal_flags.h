@@ -1,6 +1,7 @@
-// Coordinates a renewal between a task and the sidecars through etcd. A renewal is the planned replacement of the
-// task's worker, and may move the service to a new port. Both sides use flags, which are leases without keys that one
-// side creates ("raises") and the other side polls (lease_flags.h). A key is "withdrawn" if it is deleted or draining.
+// Coordinates a renewal through etcd, between a task, which runs the user's server and registers it under an etcd key,
+// and the sidecars, which run beside the HAProxies. A renewal is the planned replacement of the server's process, and
+// may move the service to a new port. Both sides use flags, which are leases without keys that one side creates
+// ("raises") and the other side polls (lease_flags.h). A key is "withdrawn" if it is deleted or draining.
 //
 //   flag               raised by     meaning
 //   kReturning         a task        The key is withdrawn only for a renewal, so requests should wait for the task.

@@ -1,6 +1,7 @@
 // RuleMirror synchronizes a sidecar's RuleBook with etcd in both directions. A rule splits a backend's traffic among
 // its tasks by their tags. Its version is normally the time at which it was set, and the highest version wins. The
-// watch on the rules also delivers questions from shoal's commands (share_keys.h), which go to `on_request`.
+// watch on the rules also delivers questions from shoal's commands (share_keys.h), which go to `on_request`. A sidecar
+// runs beside HAProxy, and a task runs one of the user's servers.
 //
 //   - If etcd has a newer rule, the book adopts it.
 //   - If etcd's rule is older, missing or invalid, the book's rule is written to etcd. This happens after etcd is

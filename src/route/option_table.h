@@ -24,8 +24,8 @@ struct OptionSpec {
   /// written into haproxy.cfg, so they can change without a reload.
   std::string_view haproxy_lines{};
   bool is_boolean = false;  // If true, the TOML settings may give the value as an unquoted boolean.
-  /// If true, a task is rejected when other tasks of its backend serve the same route with a different value. Set this
-  /// for options that change the requests that workers receive.
+  /// If true, a task (an instance of the user's server) is rejected when other tasks of its backend serve the same
+  /// route with a different value. Set this for options that change the requests that the servers receive.
   bool tasks_must_agree = false;
 };
 

@@ -1,5 +1,6 @@
 // AddressTracker decides when a gossip node must change the address that it advertises. A host's address can change at
-// any time, and a node that keeps advertising the old address is unreachable.
+// any time, and a node that keeps advertising the old address is unreachable. A node is either a sidecar, which runs
+// beside HAProxy, or a task, which runs the user's server.
 //
 // The class does no I/O. At each deadline, the caller checks whether the host still has the address, performs the
 // search that lookup() returns, and passes both results to on_check().

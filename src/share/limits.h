@@ -1,5 +1,5 @@
 // Limits says how much worse than the old tasks the new tasks of a rollout may be. An unset limit is disabled, unless
-// noted otherwise.
+// noted otherwise. A task is a `shoal task` process, which runs one of the user's servers.
 #pragma once
 
 #include <cstdint>

@@ -3,7 +3,8 @@
 // than the old side.
 //
 // The caller loops until the phase is kEnded. If must_set_rule() is true, it sets the new side's share to amount().
-// Otherwise it polls the sidecars about once a second. Either way, it passes their response to on_look().
+// Otherwise it polls the sidecars (the shoal processes beside the HAProxies) about once a second. Either way, it passes
+// their response to on_look().
 //
 // Once the new side has over 75%, the old side gets too few requests to be a control group, so a bad version cannot be
 // told from a general outage. If failures appear there, the rollout starts a "trial": it returns to 75% until the new

@@ -32,7 +32,7 @@ struct RolloutPlan {
   bool has_old_tasks = true;
 };
 
-/// Fleet counts the healthy tasks.
+/// Fleet counts the healthy tasks (instances of the user's server).
 struct Fleet {
   std::uint32_t new_tasks = 0;
   std::uint32_t old_tasks = 0;  // Counts only the old tasks that get requests, or would get them after a rollback.

@@ -1,4 +1,5 @@
-// Lists the servers that a sidecar knows, for `shoal servers`, the status page and the metrics.
+// Lists the servers that a sidecar knows, for `shoal servers`, the status page and the metrics. A sidecar runs beside
+// HAProxy, and a task runs one of the user's servers.
 #pragma once
 
 #include <functional>
@@ -48,7 +49,7 @@ struct ListedServer : admin::Server {
   bool is_slow = false;                       // True if the server responds more slowly than its peers.
 };
 
-/// Maps the node name in a task record to the task's etcd key. The function may be null.
+/// Maps a task's name (TaskRecord::node) to the task's etcd key. The function may be null.
 using KeyLookup = std::function<std::string(std::string_view)>;
 
 /// Returns one row per backend for each task that is live or still has a server, plus one row for each shoal-managed

@@ -1,6 +1,7 @@
 // Computes a server's status: its state, the reason for that state, and a severity. `shoal servers`, `shoal doctor` and
 // the status page use `status_of`. The metrics see one HAProxy at a time, and a task sees only the sidecars' responses,
-// so they lack the inputs for `status_of` and use only `state_of`.
+// so they lack the inputs for `status_of` and use only `state_of`. A sidecar runs beside HAProxy, and a task runs one
+// of the user's servers.
 #pragma once
 
 #include <cstdint>

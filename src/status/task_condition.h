@@ -1,4 +1,5 @@
-// TaskCondition holds what a `shoal task` process knows about itself and its worker without querying a sidecar.
+// TaskCondition holds what a `shoal task` process knows about itself and its worker (the user's server) without
+// querying a sidecar (the shoal process beside HAProxy).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,5 @@
-// Diagnoses problems with a running task for `shoal doctor`.
+// Diagnoses problems with a running task for `shoal doctor`. A task is a `shoal task` process, and its worker is the
+// user's server that it runs.
 #pragma once
 
 #include <string>

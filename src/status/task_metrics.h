@@ -1,4 +1,5 @@
-// Exports a task's metrics, which cover its worker, its state in HAProxy and etcd, and its accept queues.
+// Exports a task's metrics, which cover its worker, its state in HAProxy and etcd, and its accept queues. A task is a
+// `shoal task` process, and its worker is the user's server that it runs.
 #pragma once
 
 #include "admin/exposition.h"

@@ -1,6 +1,6 @@
 // LastResort lets a draining task keep serving while its backend has no other server. Without it, one open websocket
 // would prolong the drain to its time limit, and the backend would be empty all that time although the worker is
-// healthy.
+// healthy. A task runs the user's server (the worker), and a sidecar runs beside HAProxy.
 //
 // A task can leave rotation by "withdrawing", which is reversible, or by "departing", which is final. This is how a
 // backend's only task stops, with the default drain time of 20 s:

@@ -1,5 +1,6 @@
-// StopDetector decides whether the worker is stopped, in the sense of suspended by SIGSTOP, the terminal, a debugger or
-// a frozen cgroup. A worker may consist of many processes, and a single stopped process does not always matter:
+// StopDetector decides whether the worker (the user's server, run by `shoal task`) is stopped, in the sense of
+// suspended by SIGSTOP, the terminal, a debugger or a frozen cgroup. A worker may consist of many processes, and a
+// single stopped process does not always matter:
 //
 //   - If all processes are stopped, the worker is stopped.
 //   - A stopped process is ignored if a sibling with the same command line is running, as in a pre-fork server.

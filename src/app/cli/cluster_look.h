@@ -1,5 +1,6 @@
 // Fetches a snapshot of the cluster (a ClusterLook) from one running shoal. The snapshot has the member list and every
-// sidecar's servers, which that shoal collects by gossip or through etcd.
+// sidecar's servers, which that shoal collects by gossip or through etcd. A sidecar is the shoal process beside
+// HAProxy.
 #pragma once
 
 #include <string>

@@ -1,4 +1,5 @@
-// Finds the tasks that `shoal renew` applies to, and the control socket through which each task can be reached.
+// Finds the tasks that `shoal renew` applies to, and the control socket through which each task can be reached. A task
+// is a `shoal task` process, which runs one of the user's servers.
 #pragma once
 
 #include <cstdint>

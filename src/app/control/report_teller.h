@@ -1,7 +1,7 @@
-// ReportTeller runs in a sidecar, and responds to the commands `shoal routes`, `explain` and `doctor` when they are run
-// outside the cluster. It builds a report on the first request, and caches the report while the command fetches it in
-// parts, by gossip or through etcd. Retries are served from the cache, so a request to remove a route is executed only
-// once.
+// ReportTeller runs in a sidecar (the shoal process beside HAProxy), and responds to the commands `shoal routes`,
+// `explain` and `doctor` when they are run outside the cluster. It builds a report on the first request, and caches the
+// report while the command fetches it in parts, by gossip or through etcd. Retries are served from the cache, so a
+// request to remove a route is executed only once.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
 // ServersApi implements the endpoints that list servers. /v1/servers returns the list of one sidecar, and /v1/survey
-// returns the lists of all sidecars.
+// returns the lists of all sidecars. A sidecar is the shoal process beside HAProxy.
 #pragma once
 
 #include <vector>

@@ -1,5 +1,5 @@
-// Routing owns the parts of a sidecar that manage routes. In `shoal proxy` it also owns the parts that manage HAProxy's
-// configuration and certificates.
+// Routing owns the parts of a sidecar (the shoal process beside HAProxy) that manage routes. In `shoal proxy` it also
+// owns the parts that manage HAProxy's configuration and certificates.
 #pragma once
 
 #include <functional>

@@ -1,6 +1,6 @@
-// TaskDrain does the I/O for task::Drain, which decides when `shoal task` may stop its worker. It collects the reports
-// of the sidecars and etcd, and counts requests on the service ports. If an HAProxy cannot be notified of the drain, it
-// blocks new connections so that HAProxy's health check fails.
+// TaskDrain does the I/O for task::Drain, which decides when `shoal task` may stop its worker (the user's server). It
+// collects the reports of etcd and of the sidecars beside the HAProxies, and counts requests on the service ports. If
+// an HAProxy cannot be notified of the drain, it blocks new connections so that HAProxy's health check fails.
 //
 // Each worker has a generation number. The "former" worker is one that has been replaced but is still running.
 #pragma once

@@ -1,5 +1,6 @@
-// Solicits sends the "solicit" query, which asks a task to announce itself again. A task is solicited when it joins,
-// and every `solicit_interval` for as long as is_known_well() is false.
+// Solicits sends the "solicit" query, with which the sidecar beside HAProxy asks a task (the process that runs a user's
+// server) to announce its server's address and state again. A task is solicited when it joins, and every
+// `solicit_interval` for as long as is_known_well() is false.
 //
 // Solicits also guard against forged announcements. The first announcement after a task starts stays unconfirmed (see
 // registry.h) until the member responds to a solicit sent to its gossip address. No work on the server begins before
@@ -42,8 +43,8 @@ class Solicits final {
   /// Sends queued solicits, up to the limit on solicits in flight.
   void start_wanted(Instant now, TaskOutbox& out);
 
-  /// Processes a response. Returns the task's index if the response is the task's own and carries a nonce, and
-  /// Registry::kNone otherwise.
+  /// Processes a response. Returns the task's index if the response comes from the task that was solicited and carries
+  /// a nonce, and Registry::kNone otherwise.
   std::uint32_t on_answer(Instant now, std::uint64_t token, std::string_view from, Bytes payload, TaskOutbox& out);
   void on_deadline(Instant now, TaskOutbox& out);
 

@@ -1,5 +1,6 @@
 // ShareRules stores the traffic-splitting rules that are in force at this sidecar, their request statistics, and the
-// sidecar's zone. All HAProxies of the sidecar use the same object, and decide.h turns its rules into weights.
+// sidecar's zone. All HAProxies of the sidecar use the same object, and decide.h turns its rules into weights. A
+// sidecar runs beside HAProxy, and a task runs one of the user's servers.
 //
 // A rule such as `version=v2 5%` gives a share of a backend's requests to the tasks with that tag. It divides the tasks
 // into "sides": one for each share, and one for all other tasks. A rule's "memory" records which versions were running
@@ -29,8 +30,8 @@ class TagSource {
  public:
   /// Returns the tag's value, an empty string if the task lacks the tag, or nullopt if the task is unknown.
   [[nodiscard]] virtual std::optional<std::string_view> find(const TaskRecord& task, std::string_view name) const = 0;
-  /// Returns true if the node is starting its first worker and will join `backend`. An empty `backend` means the
-  /// default backend.
+  /// Returns true if the tags of the task `node` show that it is starting its server, reports no failure, and will join
+  /// `backend`. An empty `backend` means the default backend.
   [[nodiscard]] virtual bool is_starting_for(const TaskRecord& /*node*/, std::string_view /*backend*/) const {
     return false;
   }

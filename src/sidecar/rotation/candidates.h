@@ -1,6 +1,6 @@
 // Builds a Candidate: the facts from which decide() determines whether one server of one HAProxy should be in rotation.
-// A Candidate combines the state of the server's task (if any), who owns the server's address, and what HAProxy
-// reports. These functions are pure.
+// A Candidate combines the state of the `shoal task` process that runs the server (if any), whether another program may
+// have taken over the server's address, and what HAProxy reports. These functions are pure.
 #pragma once
 
 #include "base/time.h"

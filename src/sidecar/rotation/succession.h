@@ -1,7 +1,9 @@
-// Succession lets idle tasks replace the serving tasks that leave a backend, by applying vacancies.h to one HAProxy.
+// Succession lets idle tasks replace the serving tasks that leave a backend, in one HAProxy. A task is an instance of
+// the user's server. The policy is in vacancies.h.
 //
-// A rule such as `version=v2 100%` divides a backend's tasks into groups, called "sides". This class watches the sides
-// that have lost tasks. If such a side is overloaded, its requests "spill over" to idle tasks, and this is logged.
+// A rule such as `version=v2 100%` divides a backend's tasks into groups, called "sides". Tasks whose side gets 0% of
+// the requests are idle. This class watches the sides that have lost tasks. If such a side is overloaded, its requests
+// "spill over" to idle tasks, and this is logged.
 #pragma once
 
 #include <cstdint>

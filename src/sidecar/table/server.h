@@ -1,5 +1,6 @@
 // Server holds what the sidecar knows about one server in one HAProxy. Its fields are grouped into small classes, each
-// of which is modified only by its own methods or by its friend class.
+// of which is modified only by its own methods or by its friend class. A sidecar runs beside HAProxy, and a task runs
+// one of the user's servers.
 //
 // An "old process" is a HAProxy process that is still finishing its requests after a reload. "HAProxy's table" is the
 // output of `show servers state`. A server's "goal" is the state that the sidecar wants the server to have.

@@ -1,5 +1,6 @@
-// Admission decides which members may join which backend (the setting haproxy.backend.NAME.members). It uses the
-// address and tags that gossip reports for a member, and never trusts the contents of a task's announcement.
+// Admission decides which members of the gossip cluster may join which backend (the setting
+// haproxy.backend.NAME.members). It uses the address and tags that gossip reports for a member, and never trusts what
+// the member claims in its request to join the backend.
 //
 // A member's tags are matched against the rules when gossip delivers them, and only the result is stored (`TagMarks`).
 #pragma once

@@ -1,5 +1,6 @@
 // Connects queues the test connections (probes) that the sidecar makes to a task's address before a server enters
-// rotation (kComing) or leaves it (kLeaving). The callers interpret the results.
+// rotation (kComing) or leaves it (kLeaving). The callers interpret the results. A sidecar runs beside HAProxy, and a
+// task runs one of the user's servers.
 //
 //   1. `ask` queues a probe.
 //   2. `next` dequeues the probe, and `begin` passes it to the I/O layer, which connects.

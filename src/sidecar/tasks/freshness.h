@@ -11,7 +11,7 @@
 
 namespace shoal::sidecar {
 
-/// Classifies a message relative to earlier messages from the same node.
+/// Classifies a message relative to earlier messages from tasks with the same name.
 enum class Freshness : std::uint8_t {
   kNews,
   kRepeat,
@@ -39,7 +39,7 @@ class StartHistory {
 
  private:
   struct Tombstone {
-    std::uint64_t start = 0;  // This is a hash that identifies the node and its start.
+    std::uint64_t start = 0;  // This is a hash that identifies the task and its start.
     std::uint64_t seq = 0;
     bool departed = false;
     Instant until;

@@ -1,5 +1,6 @@
-// Silence tracks whether a task's host has gone silent, meaning that it responds to no packets from the sidecar beside
-// HAProxy. The state is part of the sidecar's record of the task, and SilentHosts (silent_hosts.h) updates it.
+// Silence tracks whether the host of a task (the process that runs a user's server) has gone silent, meaning that it
+// responds to no packets from the sidecar beside HAProxy. The state is part of the sidecar's record of the task, and
+// SilentHosts (silent_hosts.h) updates it.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +25,7 @@ class Silence {
   enum class Lifeline : std::uint8_t {
     kAnswers,
     kQuiet,
-    // The lifeline (the task's idle TCP connection to the sidecar) has stopped responding, but the worker's port still
+    // The lifeline (the task's idle TCP connection to the sidecar) has stopped responding, but the server's port still
     // responds. So the host is up, and only its gossip port is blocked.
     kBlocked,
   };
