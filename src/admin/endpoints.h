@@ -34,7 +34,8 @@ enum class Method : std::uint8_t { kGet, kPost };
 
 [[nodiscard]] constexpr std::string_view to_text(Method method) { return method == Method::kGet ? "GET" : "POST"; }
 
-/// Needs is the precondition that this node must meet before an endpoint's handler is called.
+/// Needs is the precondition that this node (the running shoal process) must meet before an endpoint's handler is
+/// called.
 enum class Needs : std::uint8_t {
   kNothing,
   kStartedNode,  // The node knows its address and has a member list. Without gossip, the list has only this node.

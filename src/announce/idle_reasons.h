@@ -1,6 +1,7 @@
-// Defines the reasons that a sidecar gives when it accepts a task to which no HAProxy sends requests. The task is
-// either on standby (kept in reserve) or ejected (temporarily removed for failing requests). The sidecar still accepts
-// the task so that the task's health check passes. Tasks match these exact strings; older versions ignore them.
+// Defines the reasons that a sidecar (the shoal process beside HAProxy) gives when it accepts a task (a `shoal task`
+// process, which runs the user's server) although no HAProxy sends it requests. The task is either on standby (kept in
+// reserve) or ejected (temporarily removed for failing requests). It is still accepted, because it would otherwise
+// report itself as unhealthy. Tasks match these exact strings; older versions ignore them.
 #pragma once
 
 #include <string_view>

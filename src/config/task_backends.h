@@ -1,5 +1,5 @@
-// Flattens a task's services into a list of the backends that it joins. The task announces and reports each backend
-// separately.
+// Lists the backends that a task (a `shoal task` process) joins. Each of its services is one port of the user's server,
+// and may join several backends. The task announces and reports each backend separately.
 #pragma once
 
 #include <cstddef>

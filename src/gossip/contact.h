@@ -1,5 +1,6 @@
-// Summarizes which gossip members are alive. The summary determines how often this node tries to join its seeds (the
-// addresses in gossip.join).
+// Summarizes which gossip members are alive. A member (or node) is a sidecar, which runs beside HAProxy, or a task,
+// which runs the user's server. The summary determines how often this node tries to join its seeds (the addresses in
+// gossip.join).
 #pragma once
 
 #include <cstddef>

@@ -28,8 +28,9 @@ class Questions {
  public:
   /// If more than this many questions await a response, the oldest is forgotten.
   static constexpr std::size_t kOpenMax = 512;
-  /// A question with Route::kPushPullThenUdp is deferred until a push/pull (a full state exchange) has synchronized our
-  /// query clock with the recipient's. If this many are already deferred, further questions are sent at once.
+  /// A serf node drops queries whose Lamport time is too old. So a question with Route::kPushPullThenUdp is deferred
+  /// until a push/pull (a full state exchange) has synchronized our clock with the recipient's. If this many are
+  /// already deferred, further questions are sent at once.
   static constexpr std::size_t kDeferredMax = 4;
 
   /// The text that `question.query` refers to must outlive this object.

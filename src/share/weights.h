@@ -76,8 +76,8 @@ class WeightPlan {
 
   void divide(const Rule& rule, bool may_use_standby);
   void search_scale();
-  /// Scales the weights so that the largest is `heaviest`. Returns the worst error of any share, where 1000 equals the
-  /// tolerance.
+  /// Scales the weights so that the largest is `heaviest`. Returns the worst rounding error of any side's share, on a
+  /// scale where 1000 is the largest acceptable error.
   std::uint64_t scale(std::uint64_t heaviest, std::uint64_t peak);
   void sum_up(bool is_local);
   void set_idle_weights(const Rule& rule);

@@ -1,5 +1,6 @@
 // SilentHosts detects hosts that have stopped responding, long before gossip does, and aborts the requests that are
-// stuck on them so that HAProxy can retry those elsewhere. A task goes through these stages:
+// stuck on them so that HAProxy can retry those elsewhere. It runs in the sidecar, beside HAProxy. A task (`shoal
+// task`, the parent of the user's server, the worker) goes through these stages:
 //
 //   suspected     The sidecar probes the task with a TCP connect every 100 ms. Any response clears the suspicion.
 //   silent        After kSilentAfter, its server leaves rotation, unless too few servers would remain.

@@ -1,5 +1,6 @@
-// Drain decides when a worker can be stopped without losing requests. The same two conditions apply to a stop, a
-// restart and a renewal (replacing the worker with a new process):
+// Drain decides when `shoal task` can stop its worker (the user's server) without losing requests. It relies on the
+// sidecars, which run beside each HAProxy. The same two conditions apply to a stop, a restart and a renewal (replacing
+// the worker with a new process):
 //
 //   1. No HAProxy sends new requests. Sidecars that use gossip confirm this. Sidecars and other programs that read
 //      etcd are given time to react. If a sidecar is dead or cannot act, the task makes its listening socket drop new

@@ -14,8 +14,9 @@
 
 namespace shoal::app {
 
-/// A sidecar sends this notice to a failing task when most other tasks of the same backend are failing too. The payload
-/// is the service's port in decimal.
+/// A sidecar (the shoal process beside HAProxy) sends this notice when most of a backend's servers are unhealthy or
+/// restarting. It goes to the task (the parent process, `shoal task`) of each such server. The cause is probably
+/// shared, so the task stops increasing its restart delay. The payload is the server's port in decimal.
 inline constexpr std::string_view kOutageNotice = "outage";
 /// A task sends this notice to ask a sidecar to restore the task's servers, which the sidecar took out of rotation
 /// because too many of their requests failed. There is no payload.

@@ -53,8 +53,9 @@ class ClusterJoiner {
 
   /// Returns true if a join has succeeded, or there is nobody to join.
   [[nodiscard]] bool joined() const { return has_joined_; }
-  /// Returns true if this node has found its cluster. A task must know a sidecar. A sidecar must know another member,
-  /// and gate() must be open.
+  /// Returns true if this node has found its cluster. A task (which runs the user's server) must know a sidecar (which
+  /// runs beside HAProxy). A sidecar must know another member, and gate() must have ruled out that the real cluster is
+  /// rejecting it, for example over a wrong key.
   /// REQUIRES: `start` or `start_alone` has been called.
   [[nodiscard]] bool has_contact() const { return seeds_->contact(); }
   [[nodiscard]] const gossip::JoinGate& gate() const { return gate_; }

@@ -1,5 +1,6 @@
-// FailureTrace records the reason for a worker's failure in the task's gossip tags. Other members keep a task's tags
-// after it has left, so `shoal deploy` can report why a new version did not start.
+// FailureTrace records why the worker (the user's server) failed, in the gossip tags of its parent, the `shoal task`
+// process. Other members keep a task's tags after it has left, so `shoal deploy` can report why a new version did not
+// start.
 #pragma once
 
 #include <string>

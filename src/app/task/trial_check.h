@@ -1,6 +1,6 @@
-// TrialCheck runs a service's health check against a replacement worker, and retries until the check passes once. It
-// gives up after the time that it would take to declare a serving worker unhealthy, but not before 1.5 s
-// (task::Renewer::kTrial).
+// TrialCheck runs a service's health check against a replacement worker (a new process of the user's server), and
+// retries until the check passes once. It gives up after the time that it would take to declare a serving worker
+// unhealthy, but not before 1.5 s (task::Renewer::kTrial).
 #pragma once
 
 #include <string>

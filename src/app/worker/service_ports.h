@@ -1,6 +1,6 @@
-// ServicePorts tracks the ports of a task's services for each generation of the worker. Every start of the worker is a
-// new generation. A worker either inherits a listening socket from shoal (a "passed" socket), or binds a port that
-// shoal has reserved for it.
+// ServicePorts tracks the ports of a task's services for each generation of the worker (the user's server, which `shoal
+// task` runs). Every start of the worker is a new generation. A worker either inherits a listening socket from shoal (a
+// "passed" socket), or binds a port that shoal has reserved for it.
 //
 // A new generation normally reuses its predecessor's sockets. But a worker that binds reserved ports gets new ones if
 // its predecessor is still running and the settings do not fix the ports. The old ports stay reserved until release(),

@@ -1,5 +1,5 @@
 // LastTry decides which backends can use kLastTryRule. That haproxy.cfg rule stops retries once a request has reached
-// two workers, so that a request that crashes its worker cannot crash them all.
+// two servers, so that a request that crashes its server cannot crash them all.
 #pragma once
 
 #include <map>

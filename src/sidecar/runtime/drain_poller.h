@@ -31,8 +31,7 @@ class DrainPoller {
   /// Cancels the timing of the server's drain.
   static void on_entered_rotation(Server& server) { server.drain.out_since_ = kNever; }
   static void on_deleted(Server& server) { server.drain.in_flight_ = 0; }
-  /// Copies the drain state when the server in `row` takes over from `previous` a placeholder server created by
-  /// `server-template`.
+  /// Copies the drain state of `previous` to the server in `row`, which is taking over its `server-template` slot.
   void inherit(std::uint32_t row, const Server& previous);
 
   /// Adds a query for each server that this batch takes out of rotation or, with `polls_all`, for every draining

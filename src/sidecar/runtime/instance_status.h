@@ -1,4 +1,5 @@
-// InstanceStatus reports the status of one HAProxy, and of each task's server in it. It never sends commands.
+// InstanceStatus reports the status of one HAProxy, and of the server that each task (a `shoal task` process, which
+// runs the user's application) has in it. It never sends commands.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,6 @@
-// LongHolds extends the time for which HAProxy lets requests wait at an empty backend. It does so while a task is
-// restarting its worker on purpose, or while a new task is starting to replace one that has just stopped.
+// LongHolds extends the time for which HAProxy lets requests wait at an empty backend. It does so while a `shoal task`
+// process is restarting its worker (the user's server) on purpose, or while a new task is starting to replace one that
+// has just stopped.
 //
 // The waiting is done by packaging/hold.lua, which reads a deadline for each backend. The sidecar sets that deadline
 // only a few seconds ahead and keeps advancing it. So the normal timeout returns automatically when the restart is over
@@ -29,7 +30,8 @@ class LongHolds {
   [[nodiscard]] Instant next_deadline() const { return records_.empty() || !variables_.exist() ? kNever : renew_at_; }
 
  private:
-  /// Returns true if any of `nodes` is starting a worker for the task's backend.
+  /// Returns true if a newly started task is starting a worker for the backend of `task`. `nodes` holds the Registry
+  /// indexes of the newly started tasks.
   [[nodiscard]] bool has_successor(const TaskRecord& task, std::span<const std::uint32_t> nodes) const;
 
   const Shared& shared_;

@@ -6,8 +6,8 @@
 // may just have changed it.
 //
 // Until the new process reports the saved state, this class chooses the server's commands ("steps") in place of the
-// reconciler. Nothing that the new process reports in the meantime alters the saved state, so the state also survives a
-// second reload.
+// code that normally does so. Nothing that the new process reports in the meantime alters the saved state, so the state
+// also survives a second reload.
 //
 // `state_to_restore` (target.h) determines the state that each server gets. A server that was down stays down until its
 // health check passes. A slot with nothing to restore is put into maintenance.

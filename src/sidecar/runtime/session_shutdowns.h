@@ -23,8 +23,8 @@ class SessionShutdowns {
   SessionShutdowns(const ServerTable& table, const SlotTable& slots, const Registry& registry)
       : table_(table), slots_(slots), registry_(registry), waiting_(table.capacity()), due_(table.capacity()) {}
 
-  /// Schedules the shutdown for the task's server. Returns false if no process of this HAProxy would retry the
-  /// requests, which only older HAProxy versions do.
+  /// Schedules the shutdown for the task's server. Only older HAProxy versions retry the aborted requests, so this
+  /// returns false if no process of this HAProxy runs such a version.
   bool request(const TaskRecord& task, haproxy::RuntimeSession& session);
   /// Returns when add_commands() next has work to do.
   [[nodiscard]] Instant next_deadline() const;

@@ -1,5 +1,6 @@
 // BackendCatalog knows the backends of one HAProxy: which exist, how they are configured, and why a backend cannot take
-// tasks. It finds most such faults as soon as the sidecar connects to HAProxy, before the first task arrives.
+// tasks (instances of the user's server). It finds most such faults as soon as shoal's sidecar process connects to
+// HAProxy, before the first task arrives.
 #pragma once
 
 #include <cstdint>

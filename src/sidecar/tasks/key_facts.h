@@ -26,7 +26,7 @@
 
 namespace shoal::sidecar {
 
-/// Holds the parsed value of an etcd key.
+/// Holds the parsed value of an etcd key, with which a task (`shoal task`) registers its worker (the user's server).
 struct KeyValue {
   Endpoint place;
   announce::PoolName pool;  // Names the backend. An empty name means the sidecar's default backend.
@@ -64,15 +64,16 @@ struct KeyFact {
   announce::NodeName moved_from{};
 };
 
-/// Describes an event for Core::on_lease. By renewing its key's lease, a task proves that it still owns its address
-/// (see endpoints.h).
+/// Describes an event for Core::on_lease. If another program may have taken a task's address, Core keeps the task's
+/// server out of rotation until the task proves that it is still there by renewing its key's lease (see endpoints.h).
 struct LeaseFact {
   enum class Kind : std::uint8_t {
     kCanAsk,     // etcd responds to queries about leases.
     kCannotAsk,  // No lease can be queried, because etcd is unreachable or refuses the queries.
     kWatchLost,  // No lease can be queried, and deletions of keys go unnoticed until the next kCanAsk.
     kRenewed,    // The lease was renewed, or the key rewritten, since the sidecar began to wait for a proof.
-    // The lease's next renewal may be far off, so Core stops waiting for it if the backend needs the server.
+    // The lease's next renewal may be far off. If the backend has too few usable servers, Core lets this server into
+    // rotation without the proof.
     kLongWait,
     kReturning,  // The task has withdrawn its key only for a planned replacement of its worker.
     kNotReturning,
