@@ -1,6 +1,6 @@
 // Defines the API messages of `shoal share`. A rule, such as "version=v2 5%", gives a share of a backend's requests to
-// the tasks with a certain tag. Shares are in hundredths of a percent. The field names are also the JSON keys, which
-// must not change.
+// the tasks (instances of the user's server) with a certain tag. Sidecars, which run beside HAProxy, apply the rule.
+// Shares are in hundredths of a percent. The field names are also the JSON keys, which must not change.
 //
 //   GET  /v1/shares   returns this node's SidecarShares, for the status page. A task returns no backends.
 //   POST /v1/share    takes a ShareRequest, and returns a ShareAnswer that covers all live sidecars.

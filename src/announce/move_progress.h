@@ -1,4 +1,4 @@
-// MoveProgress reports how far the proxies have got in switching to a task's new port.
+// MoveProgress reports how far the proxies have got in switching to the new port of the user's server.
 #pragma once
 
 #include <string_view>

@@ -1,4 +1,5 @@
-// Runs this process in its configured role: a task, a sidecar, or the parent process of a sidecar and its HAProxy.
+// Runs this process in its configured role: a task (which runs the user's server), a sidecar (which updates HAProxy's
+// servers), or the parent process of a sidecar and its HAProxy.
 #pragma once
 
 #include "app/command_context.h"

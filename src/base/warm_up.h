@@ -1,5 +1,5 @@
-// WarmUp asks the sidecars to raise a new worker's HAProxy weight gradually (task.warm_up). `shoal task` sends it in
-// its gossip announcement or in its etcd key.
+// WarmUp asks the sidecars beside HAProxy to raise a new worker's weight gradually (task.warm_up). A worker is the
+// user's server. Its parent process, `shoal task`, sends the WarmUp in its gossip announcement or in its etcd key.
 #pragma once
 
 #include <cstdint>

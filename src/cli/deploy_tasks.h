@@ -1,5 +1,6 @@
 // Builds the list of tasks that `shoal deploy` works with, by merging the gossip member list and the server lists of
-// all sidecars into one entry per task. A "share rule" splits a backend's requests between versions.
+// all sidecars into one entry per task. A task is the parent process of the user's server, the worker, and a sidecar
+// runs beside HAProxy. A "share rule" splits a backend's requests between versions.
 #pragma once
 
 #include <cstdint>

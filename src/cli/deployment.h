@@ -1,5 +1,6 @@
 // Deployment is the state machine of `shoal deploy`. Its caller repeatedly takes a snapshot of the cluster (a "look"),
-// asks for the next step, and executes that step.
+// asks for the next step, and executes that step. A task is one instance of the user's server, and a sidecar is the
+// shoal process beside an HAProxy.
 //
 // Requests are moved by editing the backend's rule, which is a list of "shares" such as `version=v1 100%`. With v1
 // running, a deployment of v2 takes these steps:

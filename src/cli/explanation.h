@@ -1,4 +1,5 @@
-// Builds the output of `shoal explain` for a task or a server.
+// Builds the output of `shoal explain` for a task or a server. A task is the parent process of the user's server, the
+// worker, and announces it to the sidecars beside HAProxy.
 #pragma once
 
 #include <string>

@@ -1,4 +1,5 @@
-// Interprets and validates task.backup and health.any_of, which determine a task's role in each of its backends.
+// Interprets and validates task.backup and health.any_of, which determine the role of a task (an instance of the user's
+// server) in each of its backends.
 #pragma once
 
 #include <string_view>

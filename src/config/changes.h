@@ -27,9 +27,9 @@ struct Changes {
 };
 
 /// Copies the reloadable settings from `anew` into `in_force`, and leaves the others alone. A change that needs a
-/// restart is therefore reported again on every call. A new haproxy.prefer needs a restart too if it names a tag that
-/// the running node lacks.
-/// REQUIRES: both configurations have the same role and no errors.
+/// restart is therefore reported again on every call. haproxy.prefer names a tag from node.tags, which cannot be
+/// reloaded, so naming a newly added tag needs a restart too. REQUIRES: both configurations have the same role and no
+/// errors.
 [[nodiscard]] Changes take_changes(const Loaded& anew, Loaded& in_force);
 
 }  // namespace shoal::config

@@ -1,5 +1,6 @@
-// Parses task.service, which lists a task's named services. Whether it comes from a flag, a variable or TOML, each
-// service reaches this code as one string (a "word"), such as "name=http,backend=web,mobile,listen=0.0.0.0:8080".
+// Parses task.service, which lists the named services (listening ports) of the user's server. Whether it comes from a
+// flag, a variable or TOML, each service reaches this code as one string (a "word"), such as
+// "name=http,backend=web,mobile,listen=0.0.0.0:8080".
 #pragma once
 
 #include <string>

@@ -1,5 +1,5 @@
 // Checks the worker's settings against worker.socket, which determines whether the worker inherits a listening socket
-// from shoal or binds a port itself.
+// from shoal or binds a port itself. The worker is the user's server, and the task is its parent process.
 #pragma once
 
 #include "config/load.h"

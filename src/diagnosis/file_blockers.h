@@ -1,5 +1,5 @@
-// FileBlockers reports faults that stop the sidecar from writing its servers into haproxy.cfg, or stop HAProxy from
-// loading that file.
+// FileBlockers reports faults that stop the sidecar (the shoal process beside HAProxy) from writing its servers into
+// haproxy.cfg, or stop HAProxy from loading that file.
 //
 // Such a fault fails the sidecar's readiness check only if HAProxy gets its servers from the file (haproxy.mode
 // "reload" or "render") and those servers are out of date. Otherwise one bad template would make all proxies unready at

@@ -1,5 +1,6 @@
-// Responder answers the questions that shoal's CLI commands and tasks send to all sidecars through etcd (survey.h). It
-// also keeps a presence key in etcd, so that the senders know to wait for this sidecar's answer.
+// Responder answers the questions that shoal's CLI commands and `shoal task` processes send to all sidecars (the shoal
+// processes beside HAProxy) through etcd (survey.h). It also keeps a presence key in etcd, so that the senders know to
+// wait for this sidecar's answer.
 #pragma once
 
 #include <cstddef>

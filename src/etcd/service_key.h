@@ -1,5 +1,6 @@
-// ServiceKey maintains the etcd key that registers a task in one backend. The key's content depends on the service's
-// state and on the setting etcd.value:
+// ServiceKey maintains the etcd key that registers one service (listening port) of a task in a backend. A task is the
+// parent process of the user's server, the worker. Sidecars, which run beside HAProxy, read the key. The key's content
+// depends on the service's state and on the setting etcd.value:
 //
 //   the service is           etcd.value = "address"   etcd.value = "json"
 //   ready                    IP:PORT                  address, backend, weight and tags

@@ -1,6 +1,6 @@
-// ShareKeys builds the names of the etcd keys for shares, which are rules that give tagged tasks a percentage of a
-// backend's traffic. The keys lie outside etcd.prefix, because controllers treat every key under that prefix as a
-// server.
+// ShareKeys builds the names of the etcd keys for shares, which are rules that give tagged servers a percentage of a
+// backend's traffic. The sidecars beside HAProxy apply the rules. The keys lie outside etcd.prefix, because controllers
+// treat every key under that prefix as a server.
 //
 //   _shoal:/services/backend/:rule/web                    holds the rule, such as "version=v2 5% @1766868000000"
 //   _shoal:/services/backend/:remembered/web              holds the rule's version, a hash of its text, and its memory

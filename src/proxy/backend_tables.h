@@ -1,6 +1,7 @@
 // BackendTables checks the [haproxy.backend.NAME] tables in shoal's TOML settings, which can add haproxy.cfg lines
-// (such as a password check) to a backend. Tasks choose their own backend names. If a service is redeployed under
-// another name, its table therefore stops matching, and the service could lose its password unnoticed.
+// (such as a password check) to a backend. Each `shoal task` process chooses the backend that its server joins. If a
+// service is redeployed under another name, its table therefore stops matching, and the service could lose its password
+// unnoticed.
 //
 // This class warns about tables that apply to no request, and about routes that bypass a password. It also gives each
 // backend's lines to the router, so that a route does not move to a backend that lacks them.

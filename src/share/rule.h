@@ -1,5 +1,5 @@
-// A Rule splits a backend's requests between groups of tasks, which it selects by tag. A rule has the same text on the
-// command line, in the settings, in etcd and on the wire:
+// A Rule splits a backend's requests between groups of tasks (instances of the user's server), which it selects by tag.
+// A rule has the same text on the command line, in the settings, in etcd and on the wire:
 //
 //   version=v2 5%                   v2 gets 5%, and all other tasks get 95%.
 //   version=v2 100% version=v3 5%   100% means "the rest": v3 gets 5%, v2 gets 95%, and other tasks get nothing.
@@ -43,12 +43,13 @@ inline constexpr Side kUndecided = kOthers + 1;
 inline constexpr std::size_t kSidesMax = kUndecided + 1;
 [[nodiscard]] constexpr std::uint8_t side_bit(Side side) { return static_cast<std::uint8_t>(1U << side); }
 
-/// This tag lists the tags whose values a node is still fetching from Amazon ECS, as in "zone,version".
+/// This tag lists the tags whose values a task is still fetching from Amazon ECS, as in "zone,version".
 inline constexpr std::string_view kPendingTag = "ecs_pending";
 /// Returns true if `name` is listed in `pending`, which is the value of kPendingTag.
 [[nodiscard]] bool is_pending(std::string_view name, std::string_view pending);
 
-/// This tag counts how often a task has restarted its worker after a crash. It is absent before the first restart.
+/// This tag counts how often a task has restarted its server process after a crash. It is absent before the first
+/// restart.
 inline constexpr std::string_view kCrashesTag = "shoal_crashes";
 
 struct Rule {

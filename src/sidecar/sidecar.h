@@ -1,5 +1,6 @@
-// Sidecar combines all of a sidecar's logic, without any I/O. Queries validates the tasks' announcements, Solicits asks
-// the tasks to confirm them, and Core applies them to HAProxy. Each task is then sent the status of its server (a
+// Sidecar combines all logic of the shoal process that runs beside HAProxy, without any I/O. Tasks (the parent
+// processes of the user's servers) announce their servers to it. Queries validates the announcements, Solicits asks the
+// tasks to confirm them, and Core applies them to HAProxy. Each task is then sent the status of its server (a
 // Standing). All three share one table of tasks, the Registry.
 //
 //   members, queries, responses -> Queries, Solicits ---> Registry ---> Core <---> HAProxy

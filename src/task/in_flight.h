@@ -1,5 +1,6 @@
-// Infers from the kernel's TCP statistics whether a connection to the worker has a request in flight. The payload is
-// never read, so this works for any request-response protocol. The functions do no I/O. The rules are:
+// Infers from the kernel's TCP statistics whether a connection to the worker (the user's server) has a request in
+// flight. The payload is never read, so this works for any request-response protocol. The functions do no I/O. The
+// rules are:
 //
 //   - If the worker has unread bytes, or the client has not acknowledged all bytes, a request is in flight.
 //   - If the client sent data last, a request is in flight. The worker is preparing a response or receiving an upload.

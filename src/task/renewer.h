@@ -1,5 +1,6 @@
 // Renewer carries out the renewals that an operator requests, and remembers their outcomes. A renewal replaces the
-// worker with a new process. The Supervisor owns the processes, and Renewer tells it when to take each step:
+// worker (the user's server, a child of this `shoal task` process) with a new process. The Supervisor owns the
+// processes, and Renewer tells it when to take each step:
 //
 //   Starting   The new worker starts alongside the old worker. In a stop-first renewal, it starts after the old
 //              worker has exited.

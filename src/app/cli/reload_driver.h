@@ -10,7 +10,7 @@
 namespace shoal::app {
 
 /// Falls back to sending SIGHUP if the task has no control socket or is too old for `shoal renew`, but refuses if the
-/// task would probably kill its worker by forwarding the signal.
+/// task would forward the signal to the user's server and probably kill it.
 [[nodiscard]] cli::Outcome run_reload(const RenewRun& run, pid_t pid);
 
 }  // namespace shoal::app

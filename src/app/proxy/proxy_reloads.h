@@ -94,8 +94,8 @@ class ProxyReloads {
   Instant write_at_ = Instant::min();
   Instant compare_at_{};
   const Instant started_at_ = loop_.now();
-  // After shoal restarts, its reload of the HAProxy that kept running waits for the previously known tasks to
-  // reconnect. This is the last time at which a task was still missing.
+  // A restarted shoal reloads the running HAProxy once, in case its configuration is outdated, but first waits for the
+  // known `shoal task` processes to reconnect. This is the last time at which one of them was still missing.
   Instant tasks_missed_at_ = started_at_;
   bool has_checked_origin_ = false;
 };

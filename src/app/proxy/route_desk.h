@@ -1,6 +1,6 @@
 // RouteDesk handles routes (a host and path that lead to a backend) in the sidecar beside HAProxy. It passes the routes
-// that tasks request to route::Router, publishes the granted routes to HAProxy, and reports to each task whether its
-// routes work.
+// that `shoal task` processes request to route::Router, publishes the granted routes to HAProxy, and reports to each
+// task whether its routes work.
 #pragma once
 
 #include <functional>

@@ -1,6 +1,6 @@
-// EtcdRules connects a sidecar to the share rules in etcd, which split a backend's requests between groups of tasks. It
-// watches the rules, lists the sidecar in etcd as running, and answers the queries that shoal commands send through
-// etcd. It also stores the rules that are set through this sidecar's control socket.
+// EtcdRules connects the sidecar beside HAProxy to the share rules in etcd, which split a backend's requests between
+// groups of servers. It watches the rules, lists the sidecar in etcd as running, and answers the queries that shoal
+// commands send through etcd. It also stores the rules that are set through this sidecar's control socket.
 #pragma once
 
 #include <cstddef>

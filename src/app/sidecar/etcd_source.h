@@ -1,6 +1,7 @@
-// EtcdSource discovers servers through etcd. It watches the keys under etcd.prefix, each of which describes a server,
-// and reports them to sidecar::Core ("the core"). The core tracks servers by node name, so each key is given such a
-// name (see sidecar/tasks/key_facts.h). While etcd is unreachable, the servers stay as they are.
+// EtcdSource lets the sidecar beside HAProxy discover tasks (instances of the user's server) through etcd. It watches
+// the keys under etcd.prefix, each of which describes a server, and reports them to sidecar::Core ("the core"). The
+// core tracks servers by node name, so each key is given such a name (see sidecar/tasks/key_facts.h). While etcd is
+// unreachable, the servers stay as they are.
 #pragma once
 
 #include <cstdint>

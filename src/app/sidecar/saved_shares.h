@@ -1,5 +1,6 @@
-// Saves the share rules, which split a backend's requests between tasks by tag, in the sidecar's state file, together
-// with the tags of the affected tasks. A restarted sidecar can thus set the same weights before it has rejoined gossip.
+// Saves the share rules and the affected tasks' tags in the state file of the sidecar, the process beside HAProxy. A
+// share rule splits a backend's requests by tag between tasks (instances of the user's server). A restarted sidecar can
+// thus set the same weights before it has rejoined gossip.
 #pragma once
 
 #include "app/control/share_desk.h"

@@ -1,5 +1,6 @@
-// TaskTags looks up the tags of the tasks that a sidecar knows. The tags come from gossip, or from the value of the
-// task's etcd key. Until either source has reported a task, the tags saved in the state file are used.
+// TaskTags looks up the tags of the tasks (instances of the user's server) that the sidecar beside HAProxy knows. The
+// tags come from gossip, or from the value of the task's etcd key. Until either source has reported a task, the tags
+// saved in the state file are used.
 #pragma once
 
 #include <map>

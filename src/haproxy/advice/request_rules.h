@@ -1,5 +1,5 @@
-// Defines haproxy.cfg rules that protect workers from truncated uploads and from repeated retries.
-// packaging/haproxy.cfg and `shoal proxy` use them, and `shoal doctor` adds them to the user's configuration.
+// Defines haproxy.cfg rules that protect workers (the backend servers) from truncated uploads and from repeated
+// retries. packaging/haproxy.cfg and `shoal proxy` use them, and `shoal doctor` adds them to the user's configuration.
 #pragma once
 
 #include <string_view>

@@ -1,4 +1,5 @@
-// Handles the terminal on which shoal was started, for workers that read from it and commands that prompt the user.
+// Handles the terminal on which shoal was started, for workers (the user's servers, which shoal runs) that read from it
+// and commands that prompt the user.
 //
 // A worker in its own process group would be a background job, which the kernel stops (SIGTTIN) when it reads the
 // terminal. Such a worker therefore gets its own session, where job control does not apply. It can read and change

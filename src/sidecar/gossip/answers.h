@@ -1,5 +1,6 @@
 // Builds the sidecar's responses to a task's queries, from the task's record and the status of its server in HAProxy (a
-// Standing). These functions have no side effects.
+// Standing). The sidecar runs beside HAProxy, and a task is the parent process of the user's server. These functions
+// have no side effects.
 //
 //   the task's query                   is accepted when
 //   announce "ready"                   the server is in rotation

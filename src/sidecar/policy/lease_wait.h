@@ -1,4 +1,5 @@
-// LeaseWait decides whether to stop waiting for a task to renew a long etcd lease. It does no I/O.
+// LeaseWait decides whether to stop waiting for a task (the parent process of the user's server) to renew a long etcd
+// lease. It does no I/O.
 //
 // If a task's address may have passed to another program, its server stays out of rotation until the task proves that
 // it is alive by renewing its lease. That can take many minutes, but ending the wait early risks sending requests to

@@ -1,8 +1,9 @@
-// SharedOutage detects when all tasks of a backend may be entering or leaving an outage together. It does no I/O.
+// SharedOutage detects when all tasks (instances of the user's server) of a backend may be entering or leaving an
+// outage together. It does no I/O.
 //
-// Suppose that version v1 gets the requests, v2 is on standby, and their database fails for a minute. Each task notices
-// the failure and the recovery at its own next health check. So at the start and at the end of the outage, v2 can
-// briefly look healthier than v1, although it is not.
+// Suppose that version v1 gets the requests, v2 is on standby (ready, but given no requests), and their database fails
+// for a minute. Each task notices the failure and the recovery at its own next health check. So at the start and at the
+// end of the outage, v2 can briefly look healthier than v1, although it is not.
 #pragma once
 
 #include <span>

@@ -1,5 +1,5 @@
-// Translates the sidecar's decision about a server (decide.h) into the state that the server should have in HAProxy.
-// These functions are pure.
+// Translates the sidecar's decision about a server (decide.h) into the state that the server should have in HAProxy. A
+// server's task is the `shoal task` process that runs it. These functions are pure.
 //
 // All three ways to apply a decision build on `target_of`: commands on the runtime socket (reconciler.h),
 // `state_to_restore` for a new HAProxy process, and `state_to_write` for the haproxy.cfg that shoal writes.
@@ -12,7 +12,8 @@
 //   kNone            unchanged                                     unchanged
 //   kAbsent          no server                                     no server
 //
-// A "mark" is a drain or maintenance that an operator has set on HAProxy's socket. It overrides every goal but kAbsent.
+// kUnverified never enables a server. Decision::may_open permits adding a server or ending its maintenance. A "mark" is
+// a drain or maintenance that an operator has set on HAProxy's socket. It overrides every goal but kAbsent.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,7 @@
 // CheckGaps watches one HAProxy's servers for signs that another program may have taken over a server's address, and
-// reports them to Endpoints. One sign is a "gap": a period in which HAProxy's health check or the sidecar's probes
-// could not connect. The other sign is a task that announces the address of a server which belongs to no task.
+// reports them to Endpoints. One sign is a "gap": a period in which HAProxy's health check or the probes of the sidecar
+// (this process) could not connect. The other sign is a task (the parent process of a user's server) that announces the
+// address of a server which belongs to no task.
 //
 // After a gap, the task must prove that it is still alive, by replying to the sidecar or renewing its etcd lease. If
 // the server is down, its health check is stopped until that proof arrives, because the check would pass for any

@@ -1,5 +1,6 @@
 // RollbackWatch logs a warning when the rollback of a release does not protect the clients of one HAProxy. Either the
-// rolled-back version still serves because nothing else can, or too few other tasks remain to carry the load.
+// rolled-back version still serves because nothing else can, or too few other tasks (instances of the user's server)
+// remain to carry the load.
 #pragma once
 
 #include <cstdint>

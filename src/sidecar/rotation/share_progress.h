@@ -1,6 +1,6 @@
 // ShareProgress tracks how one HAProxy follows the traffic-splitting rules. A rule such as `version=v2 5%` divides a
-// backend's tasks into groups, called "sides", and gives each side a share of the requests. This class tracks whether a
-// changed rule has been applied, logs sides that have no server, and counts each side's requests.
+// backend's servers into groups, called "sides", and gives each side a share of the requests. This class tracks whether
+// a changed rule has been applied, logs sides that have no server, and counts each side's requests.
 #pragma once
 
 #include <cstdint>
@@ -35,7 +35,7 @@ class ShareProgress {
   void on_counters(Instant now, std::span<const std::uint32_t> rows);
 
   /// Returns when to read HAProxy's server table again, or kNever. Polling is needed because a failed health check
-  /// changes the weights of the other servers, and may require standby servers to take over.
+  /// changes the weights of the other servers, and may require servers that get no requests (on standby) to take over.
   [[nodiscard]] Instant next_poll(Instant now) const;
   /// Returns a server of the backend to which the latest rule has not been applied yet, or null if there is none.
   [[nodiscard]] const Server* find_unsettled(std::string_view backend) const;

@@ -1,7 +1,8 @@
-// WarmUps implements task.warm_up for one HAProxy: it gives a newly started worker fewer requests until it is warm.
+// WarmUps implements task.warm_up for one HAProxy: it gives a newly started worker (the user's server, run by a `shoal
+// task` process) fewer requests until it is warm.
 //
-// A warm-up only lowers the task's weight, never to 0, and does so before decide() runs. So traffic splitting and
-// failover work as with any other weight, and no request has to queue in HAProxy.
+// A warm-up only lowers the task's weight, never to 0, and does so before decide() chooses the final weights. So
+// traffic splitting and failover work as with any other weight, and no request has to queue in HAProxy.
 //
 // A server is compared with its peers: the healthy servers in rotation that belong to the same traffic share (such as
 // `version=v2 5%`). The warmest server of that group keeps its full weight, so a warm-up has no effect on a lone task.

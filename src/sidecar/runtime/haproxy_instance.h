@@ -50,8 +50,8 @@ class HaproxyInstance final {
     handle_session_events(now, out);
   }
 
-  /// Call this when a task's record has changed. `left_a_server` is true if the change leaves the task's previous
-  /// server without a task.
+  /// Call this when the record of a task (an instance of the user's server) has changed. `left_a_server` is true if the
+  /// change leaves the task's previous server without a task.
   void on_task_changed(Instant now, const TaskRecord& task, bool wants_server, bool left_a_server);
   /// Schedules a new decision about every server.
   void plan_all() { schedule_.plan_all(); }

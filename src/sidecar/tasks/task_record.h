@@ -1,4 +1,6 @@
-// TaskRecord holds what the sidecar knows about one task in one backend. The Registry (registry.h) owns the records.
+// TaskRecord holds what the sidecar beside HAProxy knows about one task in one backend. A task is the parent process of
+// the user's server, the worker. Its "node" is its identity in the cluster: a gossip member or an etcd key. The
+// Registry (registry.h) owns the records.
 //
 // A "start" is one run of a task. A "solicit" is a query in which the sidecar asks a task to announce itself again. The
 // "state file" lists the servers that the sidecar knew before it restarted.
