@@ -1,5 +1,5 @@
-// Defines the questions that `shoal routes` and `shoal doctor` send to each sidecar when they run outside the cluster,
-// and the reports that the sidecars return.
+// Defines the questions that `shoal routes` and `shoal doctor` send from outside the cluster to each sidecar (the shoal
+// process beside HAProxy), and the reports that the sidecars return.
 #pragma once
 
 #include <cstddef>
@@ -40,7 +40,7 @@ struct SidecarReport {
   bool keeps_routes = false;
   std::vector<RouteRow> routes{};
   std::string refusal{};  // This explains why the sidecar refuses to remove the route.
-  // True if the settings or a task still declare the route, so that no proxy should remove it.
+  // True if the settings or a task (an application instance) still declare the route, so no proxy should remove it.
   bool needs_route = false;
   std::vector<Finding> findings{};
   /// `failed_sidecars` lists the sidecars that gossip has declared failed, and is sent in response to kAskFindings. A

@@ -1,7 +1,7 @@
-// SidecarHistory tells a draining task when its count of requests in flight may be incomplete. The count comes from the
-// sidecar beside each HAProxy, and there are two such cases.
+// SidecarHistory tells a draining task (an application instance) when its count of requests in flight may be
+// incomplete. The count comes from the sidecar beside each HAProxy, and there are two such cases.
 //
-// A sidecar is "lost" if it has disappeared after the task sent it an announcement. Its HAProxy may keep sending
+// A sidecar is "lost" if it has disappeared after the task announced its server to it. Its HAProxy may keep sending
 // requests indefinitely, so the sidecar is remembered until it is replaced, even after gossip forgets it. The
 // replacement must have the same gossip address, or monitor the same HAProxy process on the same host.
 //

@@ -1,4 +1,4 @@
-// Defines the options of `shoal deploy`.
+// Defines the options of `shoal deploy`, which replaces a backend's tasks (application instances) with new ones.
 #pragma once
 
 #include <cstdint>

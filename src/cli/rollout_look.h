@@ -1,5 +1,5 @@
-// Converts the options of `shoal rollout` and the sidecars' responses into the inputs of the rollout logic
-// (share/rollout_plan.h and share/rollout.h).
+// Converts the options of `shoal rollout` and the responses of the sidecar beside each HAProxy into the inputs of the
+// rollout logic (share/rollout_plan.h and share/rollout.h).
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // Computes the rule that `shoal share` sets, and the messages that it prints afterwards. A rule is a list of shares,
-// each of which sends a percentage of a backend's requests to the tasks with a given tag.
+// each of which sends a percentage of a backend's requests to the tasks (application instances) with a given tag.
 #pragma once
 
 #include <string>
@@ -20,8 +20,8 @@ struct ShareOptions {
   share::Rule rule;
   bool clear = false;
   bool moves_clients = false;
-  // We wait this long for all sidecars to apply the rule. The margin is wide: in a benchmark, switching 100 servers
-  // under load took a median of 34 to 38 ms.
+  // We wait this long for the sidecar beside each HAProxy to apply the rule. The margin is wide: in a benchmark,
+  // switching 100 servers under load took a median of 34 to 38 ms.
   Duration timeout = 10s;
   std::vector<std::string> notes;  // These notes warn the user of arguments that look like mistakes.
 };

@@ -1,5 +1,5 @@
-// Decides from one poll of all sidecars whether the condition of `shoal wait` or `--wait` is met, and lists what is
-// still missing.
+// Decides whether the condition of `shoal wait` or `--wait` is met, and lists what is still missing. The input is one
+// poll of the sidecar beside each HAProxy, which reports on the tasks (application instances).
 #pragma once
 
 #include <cstdint>

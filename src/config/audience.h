@@ -1,10 +1,12 @@
 // Audience rewrites a message to suit the way in which the user runs shoal. In the source, messages name each setting
-// by its TOML key and assume that the user runs a sidecar. For example, `set worker.restart = "always"` becomes:
+// by its TOML key and assume that shoal runs as a sidecar beside the user's own HAProxy. For example, `set
+// worker.restart = "always"` becomes:
 //
 //   set --restart always        for a user who passes flags
 //   set SHOAL_RESTART=always    for a user who sets environment variables
 //
-// For a user of `shoal proxy`, "this sidecar" also becomes "this proxy", and references to haproxy.cfg are replaced.
+// For a user of `shoal proxy`, which configures and runs HAProxy itself, "this sidecar" also becomes "this proxy", and
+// references to haproxy.cfg are replaced.
 #pragma once
 
 #include <cstdint>

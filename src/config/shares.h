@@ -1,5 +1,6 @@
-// Parses the settings that split a backend's requests between tasks by tag. A rule such as "version=v2 5%" goes either
-// in haproxy.backend.NAME.share, which only a file can set, or in haproxy.shares, which a flag or variable can set too.
+// Parses the settings that split a backend's requests between tasks (application instances) by tag. A rule such as
+// "version=v2 5%" goes either in haproxy.backend.NAME.share, which only a file can set, or in haproxy.shares, which a
+// flag or variable can set too.
 #pragma once
 
 #include <string>
@@ -20,8 +21,8 @@ inline constexpr std::string_view kBackendAndRule = "BACKEND TAG=VALUE PERCENT";
 /// Parses a rule such as "version=v2 5%" and appends it to `out`. An empty rule is ignored.
 [[nodiscard]] std::string add_backend_share(std::string_view backend, std::string_view rule,
                                             std::vector<BackendShare>& out);
-/// Checks that the node has the tag that haproxy.prefer names, such as "zone". The sidecar prefers the tasks that share
-/// its own value for that tag. An empty `name` is valid, and means no preference.
+/// Checks that this process's own tags, in `node`, include the tag that haproxy.prefer names, such as "zone". Tasks
+/// with the same value for that tag are preferred. An empty `name` is valid, and means no preference.
 [[nodiscard]] std::string check_preferred_tag(std::string_view name, const Node& node);
 
 // These are callbacks for the settings table. set_preferred_tag() only stores its value, which load() validates later.

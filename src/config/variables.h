@@ -1,4 +1,4 @@
-// Parses worker.env, the environment variables that the user sets for the worker. Their values may be secrets, so they
+// Parses worker.env, the environment variables for the user's server (the worker). Their values may be secrets, so they
 // never appear in messages.
 #pragma once
 

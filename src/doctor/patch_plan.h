@@ -38,7 +38,8 @@ struct PatchTarget {
   // This is true if the files belong to a user whom we trust. Only then may we check them with `haproxy -c`, because
   // that runs their Lua scripts as our user.
   bool is_trusted = true;
-  std::vector<admin::BackendSetup> in_use;  // These are the backends and task counts that a running sidecar reports.
+  // The sidecar beside HAProxy reports these backends, each with its number of tasks (application instances).
+  std::vector<admin::BackendSetup> in_use;
   // In these backends, tasks are going to replace the static `server` lines. The names are sorted.
   std::vector<std::string> to_fill;
   // If the configuration has just one backend for tasks to join, this is its name. Otherwise it is empty.

@@ -1,12 +1,13 @@
 // RuleMemory records which versions of a service existed when a traffic-splitting rule was set. It is kept apart from
 // the rule's text, which older shoal members must still be able to parse.
 //
-// For example, v1 and v2 are running, and the operator sets `version=v2 100%`. If v2's tasks stop, shoal must tell a
-// leftover version from a new release that replaces v2. The memory lists v1, so v1 counts as a leftover even if its
-// tasks have restarted since. A v3 that is deployed later is not listed, so it counts as a new release and may take
-// over.
+// For example, v1 and v2 are running, and the operator sets `version=v2 100%`. If v2's tasks (instances) stop, shoal
+// must tell a leftover version from a new release that replaces v2. The memory lists v1, so v1 counts as a leftover
+// even if its tasks have restarted since. A v3 that is deployed later is not listed, so it counts as a new release and
+// may take over.
 //
-// The first sidecars to receive a rule create its memory. From then on, the memory is sent along with the rule.
+// The first sidecars (shoal processes beside HAProxy) to receive a rule create its memory. From then on, the memory is
+// sent along with the rule.
 #pragma once
 
 #include <cstddef>

@@ -132,9 +132,10 @@ void Renewer::judge_move(Instant now, Check move, SupervisorOutbox& out) {
 }
 
 void Renewer::judge_change(Instant now, bool holds_requests, SupervisorOutbox& out) {
-  // A backend's only task normally stays in rotation during the switch, and HAProxy can then lose a request by sending
-  // it on a connection that the old worker is closing. If HAProxy can make requests wait for a server, leaving rotation
-  // is safer. Reporting kAside makes the Supervisor take the task out even if the backend becomes empty.
+  // The old and the new worker share a port here. A backend's only task normally stays in rotation while its worker is
+  // replaced, and HAProxy can then lose a request by sending it on a connection that the old worker is closing. If
+  // HAProxy can make requests wait for a server, leaving rotation is safer. Reporting kAside makes the Supervisor take
+  // the task out even if the backend becomes empty.
   if (holds_requests && supervisor_.drain_phase() == Drain::Phase::kStepAside)
     return supervisor_.on_verdict(now, Drain::Outcome::kAside, out);
   if (generation_ != supervisor_.generation()) return;

@@ -27,8 +27,8 @@ constexpr Duration kLookEvery = 1s;  // This matches the interval at which a sid
 constexpr Duration kQuickLookFirst = 10ms;
 // Progress is printed at least this often, so that a long step does not look like a hang.
 constexpr Duration kProgressEveryMost = 10s;
-/// The rollout gives up if the queried member is unreachable for this long. The time allows for a quick restart, but is
-/// short because nobody monitors the new tasks meanwhile.
+/// The rollout gives up if the cluster member that relays our requests to the sidecars is unreachable for this long.
+/// The time allows for a quick restart, but is short because nobody monitors the new tasks meanwhile.
 constexpr Duration kMemberLostAfter = 5s;
 // Sidecars get this long to catch up before a rollout is refused, because they lag briefly whenever a task starts or
 // stops. Without the wait, a rollout that directly followed a task's start was refused one time in twelve.

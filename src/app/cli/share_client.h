@@ -1,5 +1,5 @@
-// ShareClient reads and sets the rule that splits a backend's requests between tagged tasks, such as "version=v2 5%".
-// It talks to one member, which relays each request to all sidecars.
+// ShareClient reads and sets the rule that splits a backend's requests between tagged tasks (application instances),
+// such as "version=v2 5%". It talks to one shoal process, which relays each request to the sidecar beside each HAProxy.
 #pragma once
 
 #include <optional>

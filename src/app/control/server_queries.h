@@ -1,5 +1,6 @@
-// Lets any member fetch a sidecar's list of HAProxy servers, so that an operator can see them from hosts without a
-// sidecar too. The gossip query `servers` is sent directly to a sidecar, which returns its list in pages.
+// Lets any cluster member fetch the server list of a sidecar (the shoal process beside HAProxy), so that an operator
+// can see the servers from other hosts too. The gossip query `servers` is sent directly to a sidecar, which returns its
+// list in pages.
 #pragma once
 
 #include <cstdint>

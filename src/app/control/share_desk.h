@@ -1,5 +1,6 @@
-// ShareDesk stores a member's share rules, which split a backend's traffic between groups of tasks. It also serves the
-// commands that set a rule or show how the sidecars apply it. Both tasks and sidecars have a ShareDesk.
+// ShareDesk stores share rules, which split a backend's traffic between groups of tasks (application instances). It
+// also serves the commands that set a rule or show how the sidecar beside each HAProxy applies it. Both tasks and
+// sidecars are members of the cluster, and each has a ShareDesk.
 #pragma once
 
 #include <array>

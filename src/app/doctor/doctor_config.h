@@ -1,5 +1,6 @@
-// Lets `shoal doctor` check HAProxy's configuration files directly. Normally the sidecar checks them, but it may not be
-// running, may lack permission to read them, or may be too old to have this feature.
+// Lets `shoal doctor` check HAProxy's configuration files directly. Normally the sidecar (the shoal process beside
+// HAProxy) checks them, but it may not be running, may lack permission to read them, or may be too old to have this
+// feature.
 #pragma once
 
 #include <string>

@@ -28,7 +28,7 @@ class FileCheck {
   void start(const std::string& staged, reactor::Subprocess::Done done);
   void stop() { command_.stop(); }
 
-  /// Returns why the check of `staged` failed, with line numbers translated to those of the template.
+  /// Returns why the check of `staged` failed. Line numbers refer to the template from which that file was generated.
   [[nodiscard]] std::string reason_of(const reactor::ProcessResult& answer, const std::string& staged,
                                       const haproxy::RenderedConfig& rendered) const;
   /// Parses all of HAProxy's configuration files, using `text` as the content of haproxy.config_file.

@@ -1,4 +1,4 @@
-// Builds the tag from which shoal's commands learn which backends a task serves.
+// Builds the gossip tag from which shoal's commands learn which backends a task (an application instance) serves.
 #pragma once
 
 #include <string>

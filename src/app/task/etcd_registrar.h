@@ -1,5 +1,5 @@
-// EtcdRegistrar keeps one of a task's keys registered in etcd. It runs an etcd::ServiceKey on the event loop, and logs
-// changes in the key's state.
+// EtcdRegistrar maintains one etcd key through which `shoal task` advertises the user's server. It runs an
+// etcd::ServiceKey on the event loop, and logs changes in the key's state.
 #pragma once
 
 #include <string>

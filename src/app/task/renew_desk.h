@@ -1,6 +1,6 @@
-// RenewDesk is the task's side of `shoal renew`, which replaces the worker with a new one. It starts one renewal per
-// request, even if the request is retransmitted, and keeps the latest results for the command to fetch. Successive
-// workers are identified by generation numbers.
+// RenewDesk handles `shoal renew` inside `shoal task`, the parent process of the user's server (the worker). A renewal
+// replaces the worker with a new one. RenewDesk starts one renewal per request, even if the request is retransmitted,
+// and keeps the latest results for the command to fetch. Successive workers are identified by generation numbers.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// TaskServices owns the socket and the health monitoring of each service that a task offers. Successive workers of the
-// task are identified by generation numbers.
+// TaskServices owns the socket and the health monitoring of each service that a task offers. A task (`shoal task`) is
+// the parent process of the user's server, the worker. Successive workers are identified by generation numbers.
 #pragma once
 
 #include <cstdint>

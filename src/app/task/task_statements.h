@@ -1,4 +1,5 @@
-// TaskStatements announces each of the task's services as ready or unready, both by gossip and in etcd.
+// TaskStatements runs in `shoal task`, the parent process of the user's server (the worker). It announces each of the
+// task's services as ready or unready to the sidecar beside each HAProxy, both by gossip and in etcd.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,6 @@
-// WorkerNotify receives the sd_notify messages that workers send to NOTIFY_SOCKET. Each worker gets its own socket, so
-// a message can be attributed to the right worker even if its sender (such as `systemd-notify --ready`) has exited.
+// WorkerNotify receives the sd_notify messages that workers (successive runs of the user's server) send to
+// NOTIFY_SOCKET. Each worker gets its own socket, so a message can be attributed to the right worker even if its sender
+// (such as `systemd-notify --ready`) has exited.
 //
 // Any process in the network namespace can send to these sockets, so the sender is checked. A sender that is still
 // running must be one of the worker's processes. A sender that has exited must have run as root, as shoal's user, or as

@@ -83,8 +83,8 @@ struct Options {
   // HAProxy's whole server table is re-read this often. For 1,000 servers, that costs the sidecar 2.7 ms of CPU and
   // HAProxy 1.1 ms (docs/benchmarks.md).
   Duration reconcile_interval = 5s;
-  // A newly started sidecar allows this long to discover the tasks of the servers that are already in HAProxy. With too
-  // short a time, it would delete the servers of live tasks.
+  // A newly started sidecar allows this long to discover the tasks (application instances) behind the servers that are
+  // already in HAProxy. With too short a time, it would delete the servers of live tasks.
   Duration adoption_hold = 60s;
   // This is the minimum pause between two batches of commands to HAProxy. It lets a burst of changes share a batch, but
   // can delay a change by as much.

@@ -1,4 +1,4 @@
-// Decides which idle tasks replace the serving tasks that leave a backend. This code does no I/O.
+// Decides which idle tasks (application instances) replace the serving tasks that leave a backend, without I/O.
 //
 // A rule such as `version=v2 100%` divides a backend's tasks into groups, called "sides", and gives each side a share
 // of the requests. An orchestrator does not know the rule. It stops serving tasks as soon as new tasks are healthy,
@@ -32,7 +32,8 @@ struct TaskOrigin {
 
 /// Holds the history of one side. The history survives changes of the rule as long as the side's share is above 0%.
 struct SideHistory {
-  // True if this sidecar has run since the side got its share, and so has seen every task leave.
+  // True if this sidecar (the shoal process beside HAProxy) has run since the side got its share, and so has seen every
+  // task leave.
   bool knows_size = false;
   std::uint32_t places = 0;  // This is the highest number of tasks that the side has had.
   std::uint32_t vacant = 0;

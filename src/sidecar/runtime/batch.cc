@@ -35,7 +35,7 @@ bool Batch::can_query_rows() const {
   return std::none_of(steps_.begin(), steps_.end(), [this](const PlannedStep& planned) {
     const Server& server = table_[planned.row];
     // These cases need the whole server table. For example, which task a `server-template` slot belongs to depends on
-    // the other rows, and a new server may have the address of an existing server that haproxy.adopt should remove.
+    // the other rows. And with haproxy.adopt, a new server may replace one that an operator added at the same address.
     return server.slot.exists() || server.adoption.is_foreign() || planned.step == Step::kDrain ||
            server.saved.exists() || server.observed().is_operators() ||
            (planned.step == Step::kAdd && !options_.adopt.empty()) ||

@@ -32,10 +32,10 @@ class HealthChecks {
   /// checks.
   void on_table();
   /// Returns true if the server must pass its check before it gets requests. That applies with `verify = "check"`, or
-  /// if the check tests more than the sidecar's own TCP connect does.
+  /// if the check tests more than shoal's own probe, a TCP connect, does.
   [[nodiscard]] bool checks_first(const Server& server) const;
-  /// Returns true if HAProxy's check is a plain, frequent TCP connect to the server's own port. The worker then
-  /// evidently tolerates connections without a request, so the sidecar may probe it too.
+  /// Returns true if HAProxy's check is a plain, frequent TCP connect to the server's own port. The server then
+  /// evidently tolerates connections without a request, so shoal may probe it too.
   [[nodiscard]] bool only_connects(const Server& server) const;
   /// Returns true if the check may start as soon as the server is enabled.
   [[nodiscard]] bool may_start(const Server& server) const;

@@ -64,8 +64,8 @@ bool QueueDrains::delays(Instant now, const Server& server, Step step) {
   const std::uint32_t backend = server.backend_number;
   const auto* const found = find_drain(drains_, backend);
   if (found != drains_.end()) return found->poll_at != kNever;
-  // Poll the queue even if our settings have no `maxconn`. The server may have got that limit from a file, from earlier
-  // settings or from an operator.
+  // Requests queue when a server reaches its `maxconn`. Poll the queue even if our settings have no such limit, because
+  // the server may have got one from a file, from earlier settings or from an operator.
   const bool has_id = backend < ServerTable::kBackendsMax && backends_.id_of(server.backend.view()) != 0;
   const bool is_last = has_id && !has_staying_server(backend);
   drains_.push_back({.backend = backend, .poll_at = is_last ? now : kNever, .ends_at = now + kQueueDrainMax});

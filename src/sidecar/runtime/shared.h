@@ -1,5 +1,5 @@
-// Shared holds the state that the sidecar's Core shares with every HaproxyInstance. An instance passes each of its
-// components only the fields that the component needs.
+// Shared holds the state that Core, the main class of the sidecar beside HAProxy, shares with every HaproxyInstance. An
+// instance passes each of its components only the fields that the component needs.
 #pragma once
 
 #include "base/rng.h"

@@ -1,5 +1,5 @@
-// Reporter collects log events and change notifications from the classes that manage one HAProxy. The sidecar's Core
-// acts on the notifications. Commands for HAProxy do not pass through here.
+// Reporter collects log events and change notifications from the classes that manage one HAProxy. Core, the main class
+// of the sidecar beside HAProxy, acts on the notifications. Commands for HAProxy do not pass through here.
 #pragma once
 
 #include <cstdint>

@@ -12,7 +12,8 @@ bool same_content(const announce::Announcement& a, const announce::Announcement&
   return a.port == b.port && a.pool == b.pool && a.state == b.state && a.weight == b.weight && a.role == b.role;
 }
 
-/// Returns the tombstone key for one run of a task. Each secondary backend of the task gets a separate key.
+/// Returns the key of a tombstone, which remembers a past run of a task so that a delayed message cannot revive that
+/// run. Each secondary backend of the task gets a separate key.
 std::uint64_t start_key(const TaskRecord& record, std::uint64_t start_id) {
   const std::uint64_t key = hash64(as_bytes(record.node), start_id);
   return record.is_further() ? hash64(as_bytes(record.announcement->pool), key) : key;
