@@ -32,7 +32,7 @@ struct RouteRemoval {
   std::string route;
 };
 
-/// A RouteClaim is a route that a running task has requested for its backend, but has not been granted.
+/// A RouteClaim is a route that a running `shoal task` process has requested for its backend, but has not been granted.
 struct RouteClaim {
   std::string route;
   std::string backend;

@@ -1,5 +1,7 @@
 // Defines the data that `shoal servers` prints, with one row for each server that a running shoal knows. The field
 // names are also the JSON keys, which must not change.
+//
+// A task (`shoal task`) is the parent process of the user's server, the worker. A sidecar runs beside each HAProxy.
 #pragma once
 
 #include <cstdint>

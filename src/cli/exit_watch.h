@@ -1,9 +1,9 @@
 // ExitWatch decides when `shoal task` processes that were told to stop have exited.
 //
-// Leaving the cluster does not mean that a task has exited: it leaves while its worker is still stopping, and answers
-// gossip pings for another second. For a task on this host, the watch therefore waits for the process to end. A task on
-// another host is assumed to exit kExitAfterLeave after leaving. A task also counts as exited if a service manager has
-// restarted it under the same name.
+// Leaving the cluster does not mean that a task has exited: it leaves while its worker (the user's server process) is
+// still stopping, and answers gossip pings for another second. For a task on this host, the watch therefore waits for
+// the process to end. A task on another host is assumed to exit kExitAfterLeave after leaving. A task also counts as
+// exited if a service manager has restarted it under the same name.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,6 @@
-// Interprets the sidecars' responses about a backend's rule, which splits its requests between versions. The functions
-// work out whether a rule can be set, and which sidecars have not applied it yet.
+// Interprets the responses of the sidecars (the shoal processes beside HAProxy) about a backend's rule, which splits
+// its requests between versions. The functions work out whether a rule can be set, and which sidecars have not applied
+// it yet.
 #pragma once
 
 #include <cstdint>

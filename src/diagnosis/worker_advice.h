@@ -1,5 +1,5 @@
-// Explains to the operator why a worker is not serving, for example because it listens on the wrong port, and suggests
-// a fix.
+// Explains to the operator why a worker (the user's server process) is not serving, for example because it listens on
+// the wrong port, and suggests a fix.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,6 @@
-// Lets `shoal task` processes and the sidecars beside HAProxy notify each other of worker failures through etcd. They
-// use flags, which are leases without keys that one side creates ("raises") and the other side polls (lease_flags.h).
+// Lets `shoal task` processes and the sidecars beside HAProxy notify each other through etcd when a worker (the user's
+// server process) fails. They use flags, which are leases without keys that one side creates ("raises") and the other
+// side polls (lease_flags.h).
 //
 //   flag             raised by     meaning
 //   kFailing         a task        The task's key is deleted or draining because the worker is unhealthy or restarting.

@@ -1,6 +1,7 @@
 // Marks backup servers with a suffix in their name, because `show servers state` does not show the `backup` flag. No
-// runtime command changes that flag, so the name stays accurate. A sidecar that finds the server in HAProxy or in a
-// generated haproxy.cfg can thus restore it as a backup without asking its task.
+// runtime command changes that flag, so the name stays accurate. A sidecar (the shoal process beside HAProxy) that
+// finds the server in HAProxy or in a generated haproxy.cfg can thus restore it as a backup without asking the `shoal
+// task` process that owns it.
 #pragma once
 
 #include <string_view>

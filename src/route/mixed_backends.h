@@ -1,6 +1,6 @@
-// Finds "mixed" backends, which appear to contain tasks of different services. This is a problem because HAProxy
-// spreads a route's requests over all tasks of the backend, not only those that declared the route. For two tasks in
-// one backend:
+// Finds "mixed" backends, which appear to contain tasks (running instances) of different services. This is a problem
+// because HAProxy spreads a route's requests over all tasks of the backend, not only those that declared the route. For
+// two tasks in one backend:
 //
 //   routes of A   routes of B   result
 //   shop          admin         mixed: half of the shop's requests reach the admin service

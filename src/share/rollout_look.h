@@ -10,7 +10,7 @@
 
 namespace shoal::share {
 
-/// SideLook is one sidecar's view of the tasks of either the new or the old version.
+/// SideLook is one sidecar's view of the tasks (instances of the user's service) of either the new or the old version.
 struct SideLook {
   Counts counts;  // These counters restart whenever SidecarLook::counting_id changes.
   std::uint32_t tasks = 0;

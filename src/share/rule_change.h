@@ -1,4 +1,5 @@
-// Applies a command's change to a backend's traffic-splitting rule, using what the sidecars know about the tasks.
+// Applies a command's change to a backend's traffic-splitting rule, using what the sidecars beside HAProxy know about
+// the backend's tasks (service instances).
 #pragma once
 
 #include <optional>

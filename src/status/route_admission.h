@@ -1,5 +1,5 @@
-// RouteAdmission passes the routes that a task declares to route::Router, and uses the router's verdict to decide
-// whether the task may join its backend.
+// RouteAdmission passes the routes that a task (an instance of the user's service) declares to route::Router, and uses
+// the router's verdict to decide whether the task may join its backend.
 #pragma once
 
 #include <cstdint>

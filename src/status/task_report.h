@@ -27,8 +27,8 @@ struct TaskReport {
   [[nodiscard]] admin::Blockers blockers() const;
   [[nodiscard]] admin::Health health() const;
   [[nodiscard]] admin::Health ready(Instant since) const;
-  /// Completes `task`, in which the caller has described the worker and the services, and stores it in `out` together
-  /// with the task's health.
+  /// Completes `task`, in which the caller has described the worker (the user's server process) and the services, and
+  /// stores it in `out` together with the task's health.
   void fill(Instant now, Instant since, admin::TaskStatus task, admin::Status& out) const;
   /// Returns one row for each backend and sidecar.
   [[nodiscard]] std::vector<admin::Server> servers(const admin::TaskStatus& task) const;

@@ -1,6 +1,6 @@
-// PortChoice decides which of a worker's ports the task announces, if worker.socket is "auto". shoal gives the worker
-// both a listening socket (the "passed" socket) and a free port number in $PORT (the "offered" port). This class
-// handles workers that do not accept connections on the passed socket.
+// PortChoice decides which port of the worker (the user's server process) gets HAProxy's requests, if worker.socket is
+// "auto". shoal gives the worker both a listening socket (the "passed" socket) and a free port number in $PORT (the
+// "offered" port). This class handles workers that do not accept connections on the passed socket.
 //
 // For example, `node --inspect server.js` listens on 9229 at once, may open 9464 for metrics, and opens $PORT only
 // seconds later. User requests must never reach the first two ports. So $PORT, or a port that the previous worker chose

@@ -1,5 +1,5 @@
-// RenewalProgress reports the state of a renewal, in which `shoal task` replaces its worker with a new process, to the
-// client that requested the renewal.
+// RenewalProgress reports the state of a renewal, in which `shoal task` replaces its worker (the user's server) with a
+// new process, to the client that requested the renewal.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,7 @@
-// EtcdRuleStore lets commands store traffic share rules and query the sidecars through etcd. For each request it runs
-// an etcd::Survey, which publishes a question and collects the sidecars' answers, and it turns failures into readable
-// messages. It needs only an etcd connection, so it works in tasks, sidecars and standalone commands.
+// EtcdRuleStore lets commands store traffic share rules and query the sidecars (the shoal processes beside HAProxy)
+// through etcd. For each request it runs an etcd::Survey, which publishes a question and collects the sidecars'
+// answers, and it turns failures into readable messages. It needs only an etcd connection, so it works in tasks,
+// sidecars and standalone commands.
 #pragma once
 
 #include <cstddef>

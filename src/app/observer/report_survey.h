@@ -1,6 +1,6 @@
-// ReportSurvey collects a report from every sidecar in the cluster, for `shoal routes` or `shoal doctor`. It fetches
-// each report in parts, by gossip or through etcd. The sidecar's side of the protocol is in
-// app/control/report_teller.h.
+// ReportSurvey collects a report from every sidecar (the shoal process beside HAProxy) in the cluster, for `shoal
+// routes` or `shoal doctor`. It fetches each report in parts, by gossip or through etcd. The sidecar's side of the
+// protocol is in app/control/report_teller.h.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
-// RoutePeers copies routes between sidecars by running route::PeerSync on the event loop. It tracks which members are
-// sidecars, and sends and answers the gossip query `routes`.
+// RoutePeers copies routes between sidecars (the shoal processes beside HAProxy) by running route::PeerSync on the
+// event loop. It tracks which members are sidecars, and sends and answers the gossip query `routes`.
 #pragma once
 
 #include <string_view>

@@ -1,9 +1,10 @@
 // FailureDesk exchanges messages about failures between the sidecar beside HAProxy and the `shoal task` processes, by
 // gossip (notice_sender.h) or through etcd (etcd/notices.h).
 //
-// When most workers of a backend are failing (a "shared failure"), it notifies their tasks, which then stop increasing
-// their restart delays. It also receives a task's request, after `shoal ready`, to restore a server that the sidecar
-// has "ejected", that is, taken out of rotation for failed or slow responses.
+// When most workers (the user's server processes) of a backend are failing (a "shared failure"), it notifies their
+// tasks, which then stop increasing the delay between worker restarts, because the cause probably lies elsewhere. It
+// also receives a task's request, after `shoal ready`, to restore a server that the sidecar has "ejected", that is,
+// taken out of rotation for failed or slow responses.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,6 @@
-// SidecarShares selects each backend's share rule, which gives percentages of the requests to tasks with certain tags.
-// A rule set by a shoal command overrides a rule in the settings. The selected rules and the sidecar's preferred zone
-// are passed to sidecar::Core ("the core").
+// SidecarShares selects each backend's share rule, which gives percentages of the requests to tasks (instances of the
+// user's service) with certain tags. A rule set by a shoal command overrides a rule in the settings. The selected rules
+// and the sidecar's preferred zone are passed to sidecar::Core ("the core"), which manages HAProxy's servers.
 #pragma once
 
 #include <functional>

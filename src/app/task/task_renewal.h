@@ -1,6 +1,6 @@
-// TaskRenewal replaces a task's worker with a new one (a "renewal") by running task::Renewer on the event loop. It
-// collects the renewer's inputs, checks the new worker's health, and explains failures. Successive workers are
-// identified by generation numbers.
+// TaskRenewal replaces the worker (the user's server, a child process of `shoal task`) with a new one (a "renewal") by
+// running task::Renewer on the event loop. It collects the renewer's inputs, checks the new worker's health, and
+// explains failures. Successive workers are identified by generation numbers.
 #pragma once
 
 #include <cstdint>
@@ -43,7 +43,7 @@ class TaskRenewal {
  private:
   [[nodiscard]] task::RenewalWay way() const;
   /// Returns true if a renewal is about to start the new worker on a different port, and must first ask the sidecars
-  /// that use etcd whether they support that.
+  /// (the shoal processes beside HAProxy) that use etcd whether they support that.
   [[nodiscard]] bool needs_roll_call() const;
   /// Returns true if the task knows sidecars by gossip, and none through etcd.
   [[nodiscard]] bool has_only_gossip_sidecars() const;

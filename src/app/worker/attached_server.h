@@ -19,7 +19,8 @@ namespace shoal::app {
 
 class AttachedServer final : public Worker {
  public:
-  /// Construct this before the process starts any child process.
+  /// Construct this before the process starts any child process, because the constructor sets up the handling of
+  /// SIGCHLD.
   AttachedServer(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng, WorkerHandler& handler);
 
   [[nodiscard]] Result<void> open() override;

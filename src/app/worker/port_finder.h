@@ -1,5 +1,5 @@
-// PortFinder finds the port on which a starting worker listens, so that its owner knows where to probe for readiness.
-// It does the I/O for task::PortChoice. The candidates are, in order of preference:
+// PortFinder finds the port on which a starting worker (the user's server process) listens, so that its owner knows
+// where to probe for readiness. It does the I/O for task::PortChoice. The candidates are, in order of preference:
 //   1. the "passed" socket, which the worker inherits from shoal, once the worker accepts a connection on it;
 //   2. the "offered" port, which shoal puts in the environment variable PORT;
 //   3. a port that the worker chose itself.

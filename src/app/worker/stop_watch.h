@@ -1,5 +1,5 @@
-// StopWatch detects that the worker has been suspended ("stopped") by a signal, a debugger or a frozen cgroup. It does
-// the I/O for task::StopDetector, and watches one worker at a time.
+// StopWatch detects that the worker (the user's server process) has been suspended ("stopped") by a signal, a debugger
+// or a frozen cgroup. It does the I/O for task::StopDetector, and watches one worker at a time.
 //
 // SIGCHLD reports when a direct child stops, so a single-process worker needs no polling. There is no such signal for
 // deeper descendants or for a frozen cgroup. For these cases, a sample of the worker's processes is polled in /proc, at
@@ -36,7 +36,8 @@ class StopWatch {
   void resume() const;
 
   [[nodiscard]] pid_t leader() const { return family_.leader; }
-  /// Returns a mask in which bit i is set if service i is stopped. Bit 0 means that the whole worker is stopped.
+  /// Returns a mask in which bit i is set if service i is stopped. If service 0, the main service, is stopped, the
+  /// whole worker counts as stopped.
   [[nodiscard]] std::uint32_t stopped_services() const { return detector_.stopped_services(); }
 
  private:

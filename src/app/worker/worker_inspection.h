@@ -1,5 +1,5 @@
-// Inspects a worker's sockets and program files to find out where and how it listens. diagnosis/worker_advice turns the
-// results into messages.
+// Inspects the sockets and program files of a worker (the user's server process) to find out where and how it listens.
+// diagnosis/worker_advice turns the results into messages.
 #pragma once
 
 #include <cstdint>

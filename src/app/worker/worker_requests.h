@@ -1,5 +1,5 @@
-// WorkerRequests estimates the requests in flight on one service port from the kernel's TCP statistics for each
-// connection (see task/in_flight.h).
+// WorkerRequests estimates the requests in flight on one port of the worker (the user's server process) from the
+// kernel's TCP statistics for each connection (see task/in_flight.h).
 #pragma once
 
 #include <cstdint>

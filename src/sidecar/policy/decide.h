@@ -1,6 +1,9 @@
-// decide() chooses the state and weight of every server in one backend. For example, take seven servers whose tasks all
-// announce weight 100. The backend's rule, which splits the requests between versions, is `version=v2 100%`. That puts
-// v1 on "standby" with weight 0. Four v2 workers have just become unready, but still accept connections.
+// decide() chooses the state and weight of every server in one backend. It runs in the sidecar beside HAProxy. A task
+// (`shoal task`) is the parent process of the user's server, the worker.
+//
+// For example, take seven servers whose tasks all announce weight 100. The backend's rule, which splits the requests
+// between versions, is `version=v2 100%`. That puts v1 on "standby" with weight 0. Four v2 workers have just become
+// unready, but still accept connections.
 //
 //   server  version  condition      weight before  after call 1           after call 2
 //   a       v2       healthy        100            100                    100

@@ -1,6 +1,8 @@
 // Tiers determines the order in which a backend falls back on the versions of its service, and whether a rolled-back
 // version may get requests at all. The order follows from the backend's rule, such as `version=v2 5%`, which gives each
 // version a share of the requests. This is step 3 of decide.h.
+//
+// A task (`shoal task`) is the parent process of the user's server, the worker.
 #pragma once
 
 #include <array>
@@ -23,8 +25,8 @@ enum class Tier : std::uint8_t {
 inline constexpr std::array kTiersInOrder{Tier::kChosen, Tier::kUnnamed, Tier::kUndecided, Tier::kStaged,
                                           Tier::kRolledBack};
 
-/// Returns true if there is no sign that a server of this rank is failing. Lost contact with its task is not such a
-/// sign, because the worker may still be serving.
+/// Returns true if there is no sign that a server of this rank (its grade of health) is failing. Lost contact with its
+/// task is not such a sign, because the worker may still be serving.
 [[nodiscard]] constexpr bool seems_to_work(Rank rank) { return rank <= Rank::kLost || rank == Rank::kUnprobed; }
 
 class Tiers {
@@ -45,13 +47,15 @@ class Tiers {
   /// Notes which versions have a working server. Call this before `is_barred`, `has_alternative` and `is_recalled`.
   void survey(std::span<const Candidate> servers, std::span<const Decision> ranked);
   /// Returns true if the server must get no requests because its version is rolled back. This applies while another
-  /// version works. At startup, when not all tasks are known yet, it also applies to a server that is currently idle.
+  /// version works. At startup, a working version may still be undiscovered, so it also applies to a server that
+  /// currently gets no new clients.
   [[nodiscard]] bool is_barred(const Candidate& server) const {
     if (policy_.rolled_back == 0 || of(server) != Tier::kRolledBack) return false;
     return has_alternative_ || (!policy_.knows_all_sides && server.present_weight == 0);
   }
   /// Returns true if a version that is not rolled back has a working server. While a backend-wide outage may be
-  /// starting or ending, a server with an unready worker counts too.
+  /// starting or ending, a server with an unready worker counts too, because the rolled-back version may look healthier
+  /// only through lucky timing.
   [[nodiscard]] bool has_alternative() const { return has_alternative_; }
   /// Returns true if this server may return to rotation although its worker is unready. That is allowed when the
   /// servers that replaced it (a later tier, or a canary) are failing too. For example, v1 fails, the standby v2 takes

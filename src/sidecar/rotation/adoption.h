@@ -1,11 +1,11 @@
-// Adoption handles "foreign" servers: servers that lack shoal's name prefix, but have the address of an announced task.
-// An operator or shoal's Go prototype may have added them. They send requests to the same worker as shoal's own server,
-// and keep doing so after the worker has exited.
+// Adoption handles "foreign" servers: servers that lack shoal's name prefix, but have the address of a `shoal task`
+// process. An operator or shoal's Go prototype may have added them. They send requests to the same worker (the user's
+// server process) as shoal's own server, and keep doing so after the worker has exited.
 //
 // A foreign server whose name does not match the setting haproxy.adopt is left alone, and logged once if it is enabled.
 // A matching server is "adopted": it is drained and deleted as soon as shoal's own server for the task is in rotation
-// or on standby, or the task leaves. If HAProxy cannot delete it because the configuration refers to it, it stays in
-// maintenance, which is logged once.
+// or deliberately kept in reserve, or the task leaves. If HAProxy cannot delete it because the configuration refers to
+// it, it stays in maintenance, which is logged once.
 //
 // A reload brings back the servers of haproxy.cfg, and they are adopted again in the same way.
 #pragma once

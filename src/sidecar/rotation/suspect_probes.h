@@ -1,5 +1,6 @@
-// SuspectProbes repeatedly connects to one HAProxy's suspect servers, which are servers whose task is unready or may
-// have died. It stops probing a server when the connection is refused or the task recovers.
+// SuspectProbes repeatedly connects to one HAProxy's suspect servers, which are servers whose task (an instance of the
+// user's service) is unready or may have died. It stops probing a server when the connection is refused or the task
+// recovers.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// RouteJudge lets a sidecar that manages routes reject a task because of its routes, and add the state of those routes
-// to the task's status.
+// RouteJudge lets a sidecar (the shoal process beside HAProxy) that manages routes reject a task (an instance of the
+// user's service) because of its routes, and add the state of those routes to the task's status.
 #pragma once
 
 #include "announce/messages.h"

@@ -1,4 +1,5 @@
-// Builds the messages that explain why a task's server is not in the desired state, and what the user should change.
+// Builds the messages that explain why the HAProxy server of a `shoal task` process is not in the desired state, and
+// what the user should change.
 #pragma once
 
 #include <string_view>

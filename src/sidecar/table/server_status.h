@@ -12,7 +12,7 @@
 
 namespace shoal::sidecar {
 
-/// Describes how much the sidecar can currently see of a HAProxy.
+/// Describes how much the sidecar (the shoal process beside HAProxy) can currently see of a HAProxy.
 enum class Visibility : std::uint8_t {
   kGone,       // Nothing listens on the runtime socket, so no HAProxy process is sending requests.
   kSilent,     // The sidecar is not connected, but HAProxy may still be sending requests to its servers.

@@ -1,4 +1,5 @@
-// Endpoints decides which task owns an endpoint (an IP address and port). For example:
+// Endpoints decides which task owns an endpoint (an IP address and port). A task (`shoal task`) is the parent process
+// of the user's server, the worker. A sidecar runs beside each HAProxy. For example:
 //
 //   1. Task A announces 10.0.3.7:8080 for the backend `web`. A has a "claim" to that endpoint, and the verdict on
 //      the claim is kOwned, so A's server may enter rotation.
@@ -85,8 +86,8 @@ struct Claim {
 /// Holds evidence that was seen in a single HAProxy. It does not affect the task's servers in other HAProxies.
 struct LocalEvidence {
   Instant doubted_at = kNever;
-  // From this time on, the verdict is kTaken, because another task has the server's endpoint. The field is used only
-  // for a server that no task claims.
+  // This field is used only for a server that belongs to no known task. If some task announces that server's endpoint,
+  // the server's verdict is kTaken from this time on.
   Instant taken_at = kNever;
   bool is_overdue = false;  // If true, the doubt takes effect at once instead of after kConfirmWithin.
 
