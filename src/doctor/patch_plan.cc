@@ -188,9 +188,9 @@ haproxy::IsAdded added_lines_of(const PatchInputs& inputs, const PatchTarget& ta
   };
 }
 
-/// Returns true if the target's backends may inherit lines from a named `defaults` section with `from`. Every HAProxy
-/// that shares a file with the target must load exactly the same files, so that it finds the section. It must also be
-/// version 2.6 or later, to support rules in `defaults`.
+/// Returns true if the backends of `target`, the HAProxy being patched, may inherit lines from a named `defaults`
+/// section with `from`. Every HAProxy that shares a file with the target must load exactly the same files, so that it
+/// finds the section. It must also be version 2.6 or later, to support rules in `defaults`.
 bool can_share_defaults(const PatchInputs& inputs, const PatchTarget& target) {
   return std::all_of(inputs.targets.begin(), inputs.targets.end(), [&target](const PatchTarget& other) {
     const bool is_apart = std::find_first_of(other.files.begin(), other.files.end(), target.files.begin(),

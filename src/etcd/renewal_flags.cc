@@ -11,11 +11,12 @@ constexpr Flag kMoveFlags[] = {Flag::kPortUnreachable, Flag::kOldPortOpen, Flag:
 // is generous, because a port change that reaches it is declared done even if the old port still has requests.
 constexpr Duration kRenewalFollowedFor = 10min;
 constexpr Duration kWithdrawalFollowedFor = 1min;
-// A sidecar updates its flags at this interval, which must be well below kObjectionWithin. The interval grows with the
-// number of keys, so that at most 1,000 keys are checked per second.
+// A sidecar signals to tasks with flags, which are etcd leases that it creates ("raises") and the tasks poll. It
+// updates its flags at this interval, which must be well below kObjectionWithin. The interval grows with the number of
+// keys, so that at most 1,000 keys are checked per second.
 constexpr Duration kRenewalLookGap = 100ms;
 constexpr Duration kRenewalLookGapPerKey = 1ms;
-// A sidecar that still uses a task's old port is expected to raise a flag (see renewal_flags.h) within this time, which
+// A sidecar that still uses a task's old port is expected to raise kOldPortOpen or kOldPortBusy within this time, which
 // allows for several polls. Every port change takes at least this long.
 constexpr Duration kObjectionWithin = 2s;
 // A port change that no sidecar confirms takes at least this long. This gives time to a sidecar that is restarting, for

@@ -9,7 +9,9 @@ struct Stop::Table {
   static constexpr Cell kLeaves{State::kLeaving, Act::kLeave};
   static constexpr Cell kEnds{State::kEnded, Act::kEnd};
   static constexpr Cell kStays{State::kCount, Act::kNothing};
-  // The table has a row for each State and a column for each Event, in the order of the enums.
+  // The table has a row for each State and a column for each Event, in the order of the enums. The events are a request
+  // to stop the sidecar, a request to stop it at once, the exit of the last HAProxy ("alone"), the shutdown timeout,
+  // and the sidecar having left the gossip cluster.
   // clang-format off
   static constexpr std::array<Row, static_cast<std::size_t>(State::kCount)> kCells = {{
     //           asked                               at once  alone    time is up  left

@@ -10,8 +10,8 @@
 namespace shoal::app {
 namespace {
 
-// A sidecar that vanished without applying a traffic share rule is reported for this long after the rule was set.
-// ShareDesk reports sidecars that failed in gossip for the same time.
+// A sidecar that vanished without applying a traffic-splitting rule is reported for this long after the rule was set. A
+// sidecar that gossip declares failed is reported for equally long.
 constexpr Duration kAwaitedFor = 10min;
 constexpr std::size_t kAwaitedMax = 1024;
 constexpr const char* kNotAskedThroughEtcd = "the sidecars cannot be asked through etcd: ";

@@ -24,8 +24,8 @@ OutageSigns outage_signs(const BackendPolicy& policy, std::span<const Candidate>
     const bool is_good = server.suspicion <= Suspicion::kSlight;
     if (tier != Tier::kRolledBack && server.suspicion != Suspicion::kUnready && passes_limits(server))
       signs.has_ready_server |= server.can_serve();
-    // Count a backup server as standby even if it runs the version that gets the requests. A healthy backup shows that
-    // the outage does not affect all tasks.
+    // A server is on "standby" if its version is not meant to get requests. Count a backup server as standby whatever
+    // its version, because a healthy backup also shows that the outage does not affect all tasks.
     const bool is_backup = i + policy.backups.count >= servers.size();
     if (tier == Tier::kChosen && !is_backup) {
       signs.has_troubled_chosen |= !is_good;

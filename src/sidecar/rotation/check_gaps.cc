@@ -77,8 +77,8 @@ bool CheckGaps::shows_gap(Instant now, Instant asked_at, Server& server, const T
   state.is_check_stopped_ = was_stopped && observed.is_check_disabled;
   if (observed.in_maintenance()) {
     state.is_unreachable_ = false;
-    // If a task is known only from the state file and its server is disabled, the previous sidecar took the server out
-    // after it wrote the file. The task may have died, so count this as a gap.
+    // If a task is known only from the file that the previous sidecar saved, and its server is disabled, that sidecar
+    // took the server out after it wrote the file. The task may have died, so count this as a gap.
     return is_first && task != nullptr && task->is_remembered() && observed.is_taken_out() && !server.slot.exists();
   }
   if (observed.check_reach == haproxy::CheckReach::kUnknown) return false;

@@ -224,8 +224,8 @@ bool SlotAllocator::may_be_in_unclaimed_slot(const TaskRecord& task, bool is_run
     // A row is named after its slot until a task is matched to it. Skip other names, because their task is known.
     if (!slot_number(server.name.view(), registry_.server_prefix())) continue;
     if (server.old.may_exist() && server.old.address().port == port) return true;
-    // Ignore a slot that an operator has drained or disabled. It gets no new requests, and would delay the drains of
-    // tasks until the sidecar forgets it.
+    // Ignore a slot that an operator has drained or disabled, because it gets no new requests. Counting it would keep
+    // the backend's tasks with the same port from being reported as drained until the sidecar forgets the slot.
     const Observed& observed = server.last_known();
     const bool is_in_use = is_running && observed.present && !observed.drained && !observed.is_operators();
     if (is_in_use && observed.address.port == port) return true;
