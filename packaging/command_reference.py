@@ -18,7 +18,7 @@ def fenced(paragraphs: list[str]) -> str:
 
 
 def lists_settings(paragraph: str) -> bool:
-    """Returns true for a group of settings, in which defaults stand on lines of their own."""
+    """Returns true if this paragraph of a command's help lists settings, as its indented "Default:" lines show."""
     return re.search(r"(?m)^ {40}Default: ", paragraph) is not None
 
 

@@ -8,6 +8,8 @@ variable "join" {
   description = "The hosts with HAProxy: names or addresses, with commas between them."
 }
 
+# shoal can send a chosen percentage of the requests (a "share") to the tasks of one version. Set it with `shoal share`,
+# or let `shoal rollout` raise it in steps for a canary release.
 variable "version" {
   type        = string
   default     = "v1"

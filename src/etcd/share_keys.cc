@@ -11,8 +11,9 @@
 namespace shoal::etcd {
 namespace {
 
-/// Returns a string that identifies a rule, so that a stored RuleMemory can be matched with its rule. The string
-/// includes a hash of the text, because an operator may edit the text without changing the version.
+/// Returns an id for a traffic-splitting rule. The id is stored with the rule's RuleMemory (the releases that were
+/// running when the rule was set), to show which rule that list belongs to. It includes a hash of the rule's text,
+/// because an operator may edit the text without changing the rule's version number.
 std::string memory_owner(const share::VersionedRule& rule) {
   return std::to_string(rule.version).append("/").append(std::to_string(hash64(rule.text.bytes())));
 }
@@ -28,8 +29,9 @@ ShareKeys::ShareKeys(std::string_view prefix) : base_("_shoal:") {
     }
   }
   base_ += ':';
-  // Controllers treat every key that begins with `prefix` as a server, and may omit the prefix's trailing slash. With
-  // the prefix "_shoal/" they would thus match our "_shoal:..." keys, so in such a case we use "shoal:..." instead.
+  // Programs that read servers from etcd treat every key that begins with `prefix` as a server, and may omit the
+  // prefix's trailing slash. With the prefix "_shoal/" they would thus match our "_shoal:..." keys, so in such a case
+  // we use "shoal:..." instead.
   const std::string_view bare = prefix.substr(0, prefix.find_last_not_of('/') + 1);
   if (!bare.empty() && base_.starts_with(bare)) base_.erase(0, 1);
 }

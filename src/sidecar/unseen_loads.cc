@@ -36,7 +36,9 @@ bool UnseenLoads::follow(Instant now, const FileState& file, std::span<const Hap
   if (now < check_at_) return has_reloaded;
   check_at_ = now + kUnseenCheckGap;
 
-  // Ignore a HAProxy whose server table has not been read. Other code already refuses to confirm drains for it.
+  // A server in haproxy.cfg stays in `unseen_`, and is not reported as drained, until every HAProxy shows it or its
+  // entry expires. An HAProxy whose server table has not been read can be ignored, because it blocks that report
+  // anyway.
   const auto is_read = [](const HaproxyInstance& proxy) { return proxy.has_read(); };
   const bool has_table = std::any_of(proxies.begin(), proxies.end(), is_read);
   const auto is_over = [&](const Line& line) {

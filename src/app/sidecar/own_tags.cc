@@ -13,9 +13,9 @@ Tags OwnTags::all() {
   is_joining_ = !gossip_.gate().is_open();
   Tags tags = tags_of(gossip_.operator_tags(), "sidecar", is_joining_ ? gossip::kStateJoining : "ready");
   digest_ = desk_.digest_tag();
-  // Gossip limits the total size of the tags. The digest always fits, because check_tags() has verified that there is
-  // room for the state "starting" and for a tag that only tasks use. The digest takes the place of that tag, plus the
-  // bytes by which "ready" is shorter.
+  // The digest is a hash of this sidecar's traffic-splitting rules. It always fits within gossip's size limit for tags,
+  // because check_tags() reserves room for a tag that only tasks use, and for the state "starting", which is longer
+  // than "ready".
   if (!digest_.empty() && !is_joining_) tags.emplace_back(share::kDigestTag, digest_.view());
   return tags;
 }

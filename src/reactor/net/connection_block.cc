@@ -43,8 +43,9 @@ void set_int_option(const OwnedFd& fd, int level, int option, int value) {
   ::setsockopt(fd.get(), level, option, &value, sizeof value);
 }
 
-/// Makes `sink`, a dummy listener that exists only to drop SYNs, require a TCP MD5 signature from all peers with the IP
-/// version of `any`. The key need not be secret, because we never accept connections on a sink.
+/// Makes `sink`, a dummy listener, require a TCP MD5 signature from all peers with the IP version of `any`. Clients do
+/// not sign their SYNs, so the kernel silently drops them. The key need not be secret, because we never accept
+/// connections on a sink.
 bool require_md5_signature(const OwnedFd& sink, const sockaddr_storage& any) {
   tcp_md5sig key{};
   key.tcpm_addr = any;

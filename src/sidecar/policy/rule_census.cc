@@ -11,8 +11,9 @@ namespace {
 // Otherwise the version would be mistaken for a new release when the task returns.
 constexpr Duration kFailedVersionExists = 1min;
 
-/// Returns the bit of the share that the rule itself shows to be rolled back, or 0. The most recently set share is the
-/// last in the rule, and only a rollback sets a share to 0% together with `move-clients`.
+/// A rule lists "shares", each of which gives one version a percentage of the requests. Returns the mask bit of the
+/// last (most recently set) share if it is a rollback, and otherwise 0. Only a rollback sets 0% together with
+/// `move-clients`, the option that moves sticky clients off such a version.
 std::uint8_t rollback_in_text(const share::Rule& rule) {
   const auto last = static_cast<share::Side>(rule.shares.size() - 1);
   return rule.moves_clients && rule.shares[last].amount == 0 ? share::side_bit(last) : std::uint8_t{0};

@@ -16,8 +16,9 @@ bool keeps_disabled_line(Cause cause) {
 /// is more current, and HAProxy's state must not bring back a weight that the file has set to 0.
 bool starts_from_table(const LineInputs& inputs) {
   if (inputs.uses_socket) return inputs.shown.exists;
-  // A "mark" is a drain or maintenance set by an operator. Only maintenance is written to the file, because a line
-  // cannot express a drain, and nothing would restore the drain after a reload.
+  // A "mark" is a drain or maintenance set by an operator. Only maintenance is written to the file. A drain could only
+  // be written as weight 0, and without the socket shoal could not turn that back into a drain after a reload. The
+  // operator's `set server ... state ready` would then not undo it.
   if (inputs.shown.has_mark()) return inputs.mark == Mark::kMaintenance;
   const bool has_lost_weight = inputs.written.exists && inputs.written.weight == 0;
   return inputs.shown.takes_new_clients() && !inputs.is_down && !has_lost_weight;

@@ -184,8 +184,9 @@ class CandidateBuilder {
 
   void add_probe() {
     const Decision& before = server_.decision();
-    // Detect a server that was enabled before HAProxy was reloaded or restarted, or that the new process has just
-    // enabled.
+    // A suspected server is not put back into rotation once it counts as closed, so a reload or restart of HAProxy must
+    // not make it look closed. Count it as open if the current process has it enabled (`last_` may still describe the
+    // previous process), or if it is missing but was enabled when last seen.
     const bool was_open = !is_atomic_ && before.hold == Hold::kNone &&
                           (server_.observed().is_enabled() || (!last_.present && server_.was_enabled()));
     if (out_.position == Position::kClosed && (before.is_kept() || before.hold == Hold::kSuspended || was_open)) {

@@ -162,7 +162,8 @@ void Ejector::on_counters(Instant now, std::span<const std::uint32_t> rows, cons
     const Health before = server.outlier().health(now);
     const Outlier verdict = server.stats->outlier.judge(now, server.traffic(), backend, server.ejection.level(now) > 0);
     if (server.outlier().health(now) != before) schedule_.plan(row);
-    // Eject only a server whose goal is to be in rotation. With any other goal, it would not return after the ejection.
+    // Eject only a server that the sidecar has decided to enable (Goal::kInRotation). Any other server would not be
+    // enabled again after the ejection.
     if (verdict == Outlier::kNo || !may_propose || server.decision().goal != Goal::kInRotation) continue;
     if (!is_on_for(verdict, server.backend.view()) || (verdict == Outlier::kFails && excuse(now, server, rows)))
       continue;

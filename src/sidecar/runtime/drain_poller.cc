@@ -46,8 +46,8 @@ bool DrainPoller::add_polls(Instant now, bool polls_all, Batch& batch) {
     const std::size_t at = (cursor_ + n) % draining_.size();
     const Server& server = table_[draining_[at]];
     if (server.id() == 0 || server.retry.expects_row()) continue;
-    // Skip a server that has no task and is being restored after a reload. If it were found idle, its `server-template`
-    // slot would be freed before the restore.
+    // Skip a server whose task is unknown while the sidecar is restoring the state that the server had before a reload.
+    // If the server were found idle, its `server-template` slot would be freed before the restore.
     if (server.saved.exists() && !server.task.has_record()) continue;
     if (!server.retry.is_taken_out_by(batch.number()) && !(polls_all && stays_out(server))) continue;
     if (polls == Batch::kDrainPollsMax || !batch.query_counted_row(draining_[at], server.id())) {

@@ -342,7 +342,8 @@ void HaproxyInstance::send_batch(Instant now, Outbox& out, Reporter& report) {
   if (reads_table) backends_.query_names();
   if (!has_read()) backends_.query_configuration();
   if (!has_read() && !options_.dry_run) variables_.query();
-  // Read back only the changed rows if possible, but always read the whole table after a crash of HAProxy.
+  // To verify the changes, read back only the changed rows if possible. While servers are being restored after a crash
+  // of HAProxy (is_careful()), read the whole table instead.
   if (has_steps && !reads_table && !crashes_.is_careful() && batch_.can_query_rows()) {
     batch_.query_rows();
   } else if (reads_table || has_steps) {
