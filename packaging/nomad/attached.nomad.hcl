@@ -8,6 +8,7 @@ variable "join" {
   description = "The hosts with HAProxy: names or addresses, with commas between them."
 }
 
+# `shoal share` and `shoal rollout` use this tag to give each release a percentage of the requests.
 variable "version" {
   type        = string
   default     = "v1"

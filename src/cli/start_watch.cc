@@ -109,8 +109,8 @@ bool StartWatch::is_outlived(Instant now, const DeployTasks& tasks, bool command
     // A task has failed, but it may be left over from an earlier deployment, so we decide by counting the new tasks
     // that survive. We postpone that count while the user's start command runs, because its tasks may not exist yet.
     //
-    // One sign shows that they do exist: a newly joined task that has restarted its own crashed worker. A leftover task
-    // that restarts its worker would never have exited, so it would not be newly joined.
+    // Stop postponing once a newly joined task has restarted its crashed worker, because that task must come from the
+    // command. A leftover task joins anew only after exiting, and a task that restarts its worker does not exit.
     bool may_start_more = command_runs;
     for (const DeployTask& task : tasks) {
       if (task.is_new() && !task.crashes.empty() && is_newcomer(task)) may_start_more = false;

@@ -3,8 +3,9 @@
 namespace shoal::etcd {
 namespace {
 
-// This is the pause before the sidecars are asked again whether they support port changes. Each round makes every
-// sidecar write to etcd, but a longer pause would delay the task's move to its new port.
+// Before a task moves to a new port, it asks the sidecars whether they support that. Afterwards it asks again, with
+// this pause between rounds, to check that they are still alive. Each round makes every sidecar write to etcd, but a
+// longer pause would delay the end of the move.
 constexpr Duration kRollCallGap = 1s;
 
 }  // namespace

@@ -6,8 +6,9 @@
 namespace shoal::share {
 namespace {
 
-// Above this log-likelihood ratio, the peers are doing worse than usual, so their history is not used as the baseline.
-// Chance reaches it about once in 7 tries (e^2).
+// The servers under test (`own`) are compared with other servers (`peers`). Above this log-likelihood ratio, the peers
+// are doing worse than usual, so their history is not used as the baseline. Chance reaches it about once in 7 tries
+// (e^2).
 constexpr double kEvidenceOfChange = 2;
 // Above this log-likelihood ratio, an improvement in the latest requests counts as a recovery. Chance reaches it about
 // once in 400 tries (e^6).

@@ -12,8 +12,8 @@ namespace {
 constexpr std::uint8_t kNoticeLane = 4;
 constexpr std::size_t kNoticesPendingMax = 16;
 constexpr std::size_t kNoticesQueuedMax = 10'000;
-/// These are the timeouts of a notice's three attempts. Longer timeouts would let unresponsive members delay the queued
-/// notices, because only kNoticesPendingMax can be in flight.
+/// A notice (a one-way message to another member) is tried up to three times, with these timeouts. Longer timeouts
+/// would let unresponsive members delay the queued notices, because only kNoticesPendingMax can be in flight.
 constexpr std::array<Duration, 3> kNoticeWaits = {500ms, 500ms, 2s};
 
 }  // namespace

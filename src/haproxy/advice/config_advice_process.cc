@@ -53,8 +53,8 @@ std::string admin_socket_name(const Configuration& config) {
 }
 
 /// Checks that the sidecar has a usable runtime socket, and reports a finding if not. Returns false only if the
-/// finding's fix adds a new socket. To be upgraded to `level admin` instead, an existing socket must have a `mode` that
-/// shuts out other users.
+/// finding's fix adds a new socket. The fix raises an existing socket to `level admin` only if its `mode` shuts out
+/// other users, who would otherwise gain that level too.
 bool review_admin_socket(ConfigReview& review, const ConfigSection& global) {
   const SidecarUse& sidecar = review.sidecar;
   if (sidecar.socket.empty() || sidecar.socket.starts_with("master@")) return true;

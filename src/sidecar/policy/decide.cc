@@ -24,8 +24,9 @@ namespace {
 unsigned bit_of(Rank rank) { return 1U << static_cast<unsigned>(rank); }
 bool is_confirmed(const Candidate& server) { return !server.is_suspect() || server.probe == Probe::kAccepts; }
 
-/// Returns true if the server gets only sticky clients, and should keep them because the suspicion is slight. Any
-/// stronger suspicion takes such a server out, regardless of the floor.
+/// Returns true if the server gets only sticky clients, and should keep them because there is only a weak sign of
+/// failure, such as its task's connection to the sidecar closing. Any stronger suspicion takes such a server out,
+/// regardless of the floor.
 bool stays_for_bound_clients(const Candidate& server) {
   return server.takes_bound_clients && server.position == Position::kClosed && server.suspicion == Suspicion::kSlight;
 }

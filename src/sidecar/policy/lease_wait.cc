@@ -17,8 +17,9 @@ void LeaseWait::add(Preference preference, bool is_usable) {
 }
 
 bool LeaseWait::ends_for(Preference preference, std::uint32_t floor_percent) const {
-  // Requests go to the most preferred kind of task that has a usable server. So only that kind counts toward the
-  // backend's minimum number of servers (the floor).
+  // Requests go to the versions that have a traffic share (kChosen), or, if those have no usable server, to the
+  // versions with 0% (kStandby). Only the group that gets the requests counts toward the backend's minimum number of
+  // servers (the floor).
   for (const Preference serving : {Preference::kChosen, Preference::kStandby}) {
     if (of(serving).usable == 0) continue;
     const std::uint32_t least = floor_of(of(preference).all, std::min(floor_percent, kFloorPercentMax));

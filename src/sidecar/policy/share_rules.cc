@@ -53,8 +53,8 @@ void inherit(BackendRule& next, const BackendRule& last) {
   }
   carry(share::kOthers, share::kOthers);
   // A share expires some time after its tasks are gone, and waits longer if another version has recently disappeared,
-  // which suggests that the whole service is restarting (share_lapse.h). When a share rises to 100%, forget such
-  // earlier disappearances.
+  // which suggests that the whole service is restarting. Reset that state when a share rises to 100%, so that versions
+  // which came and went during its time as a canary do not delay its expiry.
   if (!keeps_whole && next.rule.whole() != nullptr)
     next.history.sides[next.rule.position_of(*next.rule.whole())].lapse = {};
   pass_places_to_successors(next, last);

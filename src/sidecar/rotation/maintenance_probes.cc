@@ -18,8 +18,9 @@ void MaintenanceProbes::probe_if_due(Instant now, std::uint32_t row, std::uint8_
   const TaskRecord* const task = task_of(server, inputs_.registry);
   // Do not probe if haproxy.verify is off, because the sidecar may have no network route to the tasks.
   if (server.decision().goal != Goal::kOut || !inputs_.options.policy.verify) return;
-  // The only effect of a failed probe is that the server stays disabled until its task renews its etcd lease. So a
-  // probe is pointless if the task has no lease (`owner` is 0), or if a renewal is already awaited.
+  // After failed probes, another program may have the address, so the server stays disabled until its task proves that
+  // it is alive by renewing its etcd lease. Probes have no other effect, so skip them if the task has no lease (`owner`
+  // is 0), or if a renewal is already awaited.
   if (task == nullptr || task->owner == 0 || !task->is_present() || endpoints_[task->index].needs_proof(now)) return;
 
   // Each server is probed once every `turns` seconds. All probes start at whole seconds, because every distinct
