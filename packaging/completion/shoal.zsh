@@ -82,10 +82,10 @@ _shoal() {
         '--gossip-timing-tcp-timeout[Timeout of a full state sync.]:value:_files' \
         '--gossip-udp-port[UDP port, where a port mapping cannot have one container port for TCP and UDP.]:value:_files' \
         '--health[Health check; an unhealthy worker leaves rotation until it recovers.]:value:_files' \
-        '--health-any-of[Backends of which only one has to pass HAProxy'\''s check.]:value:_files' \
+        '--health-any-of[The task needs to pass HAProxy'\''s check in only one of these backends.]:value:_files' \
         '--health-min-proxies[HAProxies that must have the task in rotation before shoal health first passes; 0\: readiness suffices.]:value:_files' \
         '--http[Read-only HTTP server for metrics, health and status; a bare port binds loopback.]:value:_files' \
-        '*--join[Seeds\: members to join the cluster through.]:value:_files' \
+        '*--join[Addresses of members (seeds) through which to join the cluster.]:value:_files' \
         '--listen[The service'\''s port, with or without an address; port 0 picks a free port.]:value:_files' \
         '--local[For one machine\: gossip and a task'\''s listener stay on loopback, and a task needs no --join.]:value:(false true)' \
         '--log-format[Log format; auto is text on a terminal, otherwise JSON.]:value:(auto text json)' \
@@ -101,7 +101,7 @@ _shoal() {
         '*--service[A listener with its own backends, instead of task.listen; only name is required.]:value:_files' \
         '--snapshot-dir[Directory for <role>.snapshot, serf'\''s file for rejoining after a restart.]:value:_files' \
         '--stop-timeout[The platform'\''s time between SIGTERM and SIGKILL; shoal uses all but 2 s.]:value:_files' \
-        '--strip-prefix[Remove the route'\''s path from the request'\''s.]:value:(false true)' \
+        '--strip-prefix[Remove the route'\''s path from the start of each request'\''s path.]:value:(false true)' \
         '*--tag[Additional serf tags; role, state, shoal and wish are reserved.]:value:_files' \
         '--task-adaptive-weight[Lower the weight while connections wait to be accepted.]:value:(false true)' \
         '--task-advertise-port[Port for HAProxy to use, behind a port mapping.]:value:_files' \
@@ -139,11 +139,11 @@ _shoal() {
         '-c[Settings file]:file:_files' --help '*::worker:_normal' ;;
     proxy)
       _arguments \
-        '--acme-accept-terms[Accept the authority'\''s terms of service.]:value:(false true)' \
+        '--acme-accept-terms[Accept the certificate authority'\''s terms of service.]:value:(false true)' \
         '--acme-ca-file[CA certificates for verifying acme.server.]:value:_files' \
         '--acme-dir[Directory for the account and its certificates; several proxies share one.]:value:_files' \
         '--acme-email[Order certificates with lego, for this account.]:value:_files' \
-        '--acme-server[The authority'\''s directory.]:value:_files' \
+        '--acme-server[The certificate authority'\''s ACME directory.]:value:_files' \
         '--advertise[Address advertised to other members; auto follows the route to a seed.]:value:_files' \
         '*--allow[Networks that members may join from.]:value:_files' \
         '--bind[Gossip listen address, UDP and TCP; \[\:\:\] is dual-stack, and the default on IPv6-only hosts.]:value:_files' \
@@ -178,20 +178,20 @@ _shoal() {
         '--haproxy-adopt[Unmanaged servers that shoal may replace and delete if they have a task'\''s address.]:value:_files' \
         '--haproxy-backend[Backend for tasks that name none.]:value:_files' \
         '--haproxy-backends[Backends that tasks may join.]:value:_files' \
-        '--haproxy-eject[Temporarily eject servers that hang, or fail far more requests than their peers.]:value:(false true)' \
+        '--haproxy-eject[Temporarily eject servers that hang, or fail far more requests than their peers. shoal proxy does so by default.]:value:(false true)' \
         '--haproxy-eject-slow[Temporarily eject servers slower than this and ten times slower than their peers; 0s\: never.]:value:_files' \
         '--haproxy-grace[How long a failed task'\''s server stays in maintenance before deletion.]:value:_files' \
         '--haproxy-inherit-default-server[Apply the backend'\''s default-server options to added servers.]:value:(false true)' \
         '--haproxy-prefer[Prefer tasks whose value for this tag matches the sidecar'\''s.]:value:_files' \
         '--haproxy-reconcile-interval[Interval between full reconciliations with HAProxy.]:value:_files' \
-        '--haproxy-removal-floor[Share of a backend kept in rotation when tasks fail, unless they refuse connections.]:value:_files' \
+        '--haproxy-removal-floor[Part of a backend'\''s servers that stays in rotation when tasks fail, unless they refuse connections.]:value:_files' \
         '--haproxy-server-options[Options appended to add server.]:value:_files' \
         '--haproxy-server-prefix[Name prefix of the servers that shoal manages; see also haproxy.adopt.]:value:_files' \
-        '--haproxy-shares[Share rules, used unless a command has set one.]:value:_files' \
+        '--haproxy-shares[Rules that give tagged tasks a share of the requests. shoal share overrides them.]:value:_files' \
         '--haproxy-state-file[Saves the servers, to restore them after a restart.]:value:_files' \
         '--haproxy-verify[Test before enabling a server\: one connection, HAProxy'\''s health check, or none.]:value:(connect check none)' \
         '--http[Read-only HTTP server for metrics, health and status; a bare port binds loopback.]:value:_files' \
-        '*--join[Seeds\: members to join the cluster through.]:value:_files' \
+        '*--join[Addresses of members (seeds) through which to join the cluster.]:value:_files' \
         '--local[For one machine\: gossip and a task'\''s listener stay on loopback, and a task needs no --join.]:value:(false true)' \
         '--log-format[Log format; auto is text on a terminal, otherwise JSON.]:value:(auto text json)' \
         '--log-level[Minimum level to log.]:value:(debug info warn error)' \
@@ -203,14 +203,14 @@ _shoal() {
         '--proxy-access-log[Log each request to stdout.]:value:(false true)' \
         '--proxy-certificates[Directory of PEM files; changes are loaded without a reload.]:value:_files' \
         '--proxy-dir[Directory for all state; one for each proxy.]:value:_files' \
-        '*--proxy-domains[Tasks may claim these hosts, and those below them.]:value:_files' \
+        '*--proxy-domains[Tasks may claim these hosts and their subdomains.]:value:_files' \
         '--proxy-http[Where HTTP is served.]:value:_files' \
         '--proxy-https[Where HTTPS is served.]:value:_files' \
         '--proxy-lines-backend[Lines for every backend.]:value:_files' \
-        '--proxy-lines-defaults[Lines for its defaults.]:value:_files' \
+        '--proxy-lines-defaults[Lines for HAProxy'\''s defaults section.]:value:_files' \
         '--proxy-lines-frontend[Lines for the frontend.]:value:_files' \
         '--proxy-lines-global[Lines for HAProxy'\''s global section.]:value:_files' \
-        '--proxy-lines-sections[Whole sections.]:value:_files' \
+        '--proxy-lines-sections[Whole sections to add to HAProxy'\''s configuration.]:value:_files' \
         '*--proxy-routes[Routes that win over those of tasks.]:value:_files' \
         '*--proxy-trusted[Load balancers whose X-Forwarded headers are kept.]:value:_files' \
         '--rpc-bind[serf RPC address; requires rpc.auth_key unless on loopback.]:value:_files' \
@@ -258,7 +258,7 @@ _shoal() {
         '--haproxy-config-file[File rendered from haproxy.template.]:value:_files' \
         '--haproxy-config-paths[HAProxy'\''s -f files and directories, in order, as the sidecar sees them.]:value:_files' \
         '--haproxy-dry-run[Log changes instead of sending them to HAProxy.]:value:(false true)' \
-        '--haproxy-eject[Temporarily eject servers that hang, or fail far more requests than their peers.]:value:(false true)' \
+        '--haproxy-eject[Temporarily eject servers that hang, or fail far more requests than their peers. shoal proxy does so by default.]:value:(false true)' \
         '--haproxy-eject-slow[Temporarily eject servers slower than this and ten times slower than their peers; 0s\: never.]:value:_files' \
         '--haproxy-grace[How long a failed task'\''s server stays in maintenance before deletion.]:value:_files' \
         '--haproxy-inherit-default-server[Apply the backend'\''s default-server options to added servers.]:value:(false true)' \
@@ -266,17 +266,17 @@ _shoal() {
         '--haproxy-mode[Update servers through the socket, by file and reload, or by file only.]:value:(runtime reload render)' \
         '--haproxy-prefer[Prefer tasks whose value for this tag matches the sidecar'\''s.]:value:_files' \
         '--haproxy-reconcile-interval[Interval between full reconciliations with HAProxy.]:value:_files' \
-        '--haproxy-removal-floor[Share of a backend kept in rotation when tasks fail, unless they refuse connections.]:value:_files' \
-        '--haproxy-route-map[Map to keep the tasks'\'' routes in, named as in haproxy.cfg.]:value:_files' \
+        '--haproxy-removal-floor[Part of a backend'\''s servers that stays in rotation when tasks fail, unless they refuse connections.]:value:_files' \
+        '--haproxy-route-map[Map file for the tasks'\'' routes. Write its path as haproxy.cfg does.]:value:_files' \
         '--haproxy-server-options[Options appended to add server.]:value:_files' \
         '--haproxy-server-prefix[Name prefix of the servers that shoal manages; see also haproxy.adopt.]:value:_files' \
-        '--haproxy-shares[Share rules, used unless a command has set one.]:value:_files' \
+        '--haproxy-shares[Rules that give tagged tasks a share of the requests. shoal share overrides them.]:value:_files' \
         '*--haproxy-socket[HAProxy runtime socket, level admin; one per HAProxy, up to 8.]:value:_files' \
         '--haproxy-state-file[Saves the servers, to restore them after a restart.]:value:_files' \
         '--haproxy-template[haproxy.cfg with a marker where the servers belong.]:value:_files' \
         '--haproxy-verify[Test before enabling a server\: one connection, HAProxy'\''s health check, or none.]:value:(connect check none)' \
         '--http[Read-only HTTP server for metrics, health and status; a bare port binds loopback.]:value:_files' \
-        '*--join[Seeds\: members to join the cluster through.]:value:_files' \
+        '*--join[Addresses of members (seeds) through which to join the cluster.]:value:_files' \
         '--local[For one machine\: gossip and a task'\''s listener stay on loopback, and a task needs no --join.]:value:(false true)' \
         '--log-format[Log format; auto is text on a terminal, otherwise JSON.]:value:(auto text json)' \
         '--log-level[Minimum level to log.]:value:(debug info warn error)' \
@@ -285,7 +285,7 @@ _shoal() {
         '--node[Node name in the cluster; must be unique.]:value:_files' \
         '--node-ecs-tags[Take the default zone and version tags from ECS task metadata.]:value:(false true)' \
         '--profile[Timing profile; use the same on all members.]:value:(lan wan local)' \
-        '*--proxy-domains[Tasks may claim these hosts, and those below them.]:value:_files' \
+        '*--proxy-domains[Tasks may claim these hosts and their subdomains.]:value:_files' \
         '*--proxy-routes[Routes that win over those of tasks.]:value:_files' \
         '--rpc-bind[serf RPC address; requires rpc.auth_key unless on loopback.]:value:_files' \
         '--snapshot-dir[Directory for <role>.snapshot, serf'\''s file for rejoining after a restart.]:value:_files' \
