@@ -7,10 +7,10 @@ namespace {
 
 // A flag is an etcd lease without keys, which one process creates ("raises") and others poll. A task raises kReadmit to
 // ask sidecars to put its server back into rotation. That flag stays raised long enough for each sidecar to poll it at
-// least twice. A sidecar normally polls every 250 to 600 ms.
+// least twice. A sidecar's polls are normally at most 750 ms apart.
 constexpr Duration kReadmitRaisedFor = 2s;
 // A sidecar stops tracking a flag this long after the caller last asked for the flag or, for kFailing, after the flag
-// was last seen raised. This must exceed the 3 s that a task may take to raise an expired flag again.
+// was last seen raised. This must exceed the 3.75 s that a task may take to raise an expired flag again.
 constexpr Duration kInterestLasts = 5s;
 constexpr std::size_t kInterestsPerNode = 3;
 

@@ -4,7 +4,7 @@
 //
 //   flag             raised by     meaning
 //   kFailing         a task        The task's key is deleted or draining because the worker is unhealthy or restarting.
-//   kSharedFailure   any sidecar   Most other tasks in the failing task's backend are failing too.
+//   kSharedFailure   any sidecar   Most tasks in the failing task's backend are failing.
 //   kReadmit         a task        An operator has just run `shoal ready`, which ends an ejection.
 //
 // A sidecar "ejects" a server, that is, takes it out of rotation, if its requests fail. Polling starts only when a key
@@ -58,7 +58,7 @@ class SidecarNotices {
   enum class News : std::uint8_t { kFailing, kNotFailing, kReadmit };
   using OnNews = std::function<void(std::string_view node, News)>;
 
-  /// `calls` must outlive this object. `nodes_max` limits the number of keys that are tracked.
+  /// `calls` must outlive this object. The object tracks at most three times `nodes_max` flags.
   SidecarNotices(Calls& calls, std::size_t nodes_max, Rng rng) : flags_(calls, kCallsMax, rng), nodes_max_(nodes_max) {}
 
   /// Starts to poll kFailing for a deleted or draining key. `node` names the key's task, and `lease` is its last lease.

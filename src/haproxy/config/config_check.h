@@ -20,8 +20,8 @@ struct ConfigCheck {
   [[nodiscard]] std::vector<std::string> argv() const;
 };
 
-/// Returns the environment variables that `files` refer to and that are safe to pass to `haproxy -c`. `all` is the
-/// environment of the running HAProxy.
+/// Returns the environment variables that `files` refer to, for `haproxy -c`. `all` is the environment of the running
+/// HAProxy. Variables that can load code (such as LD_PRELOAD) or that hold a HAProxy master's state are left out.
 [[nodiscard]] std::vector<std::string> variables_for_check(std::span<const ConfigFile> files,
                                                            std::span<const std::string> all);
 

@@ -82,13 +82,15 @@ class Configuration {
   [[nodiscard]] const ConfigLine* find(const ConfigSection& section, std::string_view keyword) const;
   /// Returns all lines that start with `keyword`: first the inherited lines, then the section's own.
   [[nodiscard]] std::vector<const ConfigLine*> find_all(const ConfigSection& section, std::string_view keyword) const;
-  /// Returns the last line in any `global` section that starts with `keyword`, or null.
+  /// Returns the last line in any `global` section that starts with `keyword`. Returns null if there is none, or if a
+  /// later `no KEYWORD` cancels it.
   [[nodiscard]] const ConfigLine* find_global(std::string_view keyword) const;
   [[nodiscard]] std::vector<const ConfigSection*> globals() const;
   /// Returns the line's position as "FILE:LINE".
   [[nodiscard]] std::string location(const ConfigLine& line) const;
-  /// Returns "FILE:LINE" for the first few lines that have an unresolved condition or variable, or exceed a parser
-  /// limit.
+  /// Returns "FILE:LINE" for the first few lines whose meaning shoal cannot determine. Such a line has an unresolved
+  /// condition or variable, or exceeds shoal's limits on the number of lines, on nesting or on the expansion of
+  /// variables.
   [[nodiscard]] const std::vector<std::string>& unresolved() const { return unresolved_; }
 
  private:

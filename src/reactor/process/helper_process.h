@@ -33,7 +33,8 @@ class HelperProcess {
   [[nodiscard]] std::optional<std::string> receive(Duration wait);
 
  private:
-  /// A much shorter wait could interrupt the helper's cleanup, and a longer one delays our exit if the helper hangs.
+  /// The helper may stay silent for this long while it ends. A much shorter wait could interrupt its cleanup, and a
+  /// longer one delays our exit if it hangs.
   static constexpr Duration kEndWait = 5s;
 
   pid_t pid_ = 0;

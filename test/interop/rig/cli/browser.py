@@ -100,6 +100,7 @@ class Browser:
             f.write(base64.b64decode(data))
 
     def errors(self):
-        """Returns the page's script exceptions and log entries, such as Content Security Policy and network errors."""
+        """Returns the page's script exceptions. If the caller has sent `Log.enable`, the result also has the browser's
+        log entries, such as Content Security Policy and network errors."""
         self.look("0")  # This round trip collects the pending events.
         return [e for e in self.events if e.get("method") in ("Runtime.exceptionThrown", "Log.entryAdded")]

@@ -242,8 +242,9 @@ class Farm:
 
     @contextlib.contextmanager
     def without(self, names):
-        """Makes the named workers refuse connections during the `with` block. Normally even a stopped task's worker
-        keeps responding, so that a retry cannot hide a request that was wrongly sent to it."""
+        """Makes the named workers refuse connections during the `with` block. Otherwise a worker keeps responding even
+        after the `shoal task` that announced it has stopped, so that a retry cannot hide a request that was wrongly
+        sent to it."""
         for name in names:
             self.workers[name].refuse_connections()
         yield
