@@ -84,6 +84,13 @@ def to_run(text):
     return [b for b in read(text)[0] if b.language == RUN and b.reason is None]
 
 
+def steps_of(page):
+    """Returns each `sh` block of the page, with the block that shows its output, or None."""
+    blocks = read(text_of(page))[0]
+    outputs = {block.follows: block for block in blocks if block.language in OUTPUT}
+    return [(block, outputs.get(block)) for block in blocks if block.language == RUN]
+
+
 def expected_in(output, block):
     """The first line of the block that the output has not, after those before it; … is anything, spaces are one."""
     lines = [" ".join(line.split()) for line in output.splitlines()]

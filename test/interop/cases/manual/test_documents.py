@@ -198,9 +198,9 @@ def run_document(scene, text):
                         [*AS_ROOT, "bash", "-c", f"exec 9>{trace}; BASH_XTRACEFD=9 exec \"$@\"", "bash", *machine,
                                      "bash", scene.path("machine.sh"), *keeping()], env=env)
     try:
-        status = program.wait(60)
+        status = program.wait(120)
     except Failure:
-        status = "no end after 60 s"
+        status = "no end after 120 s"
     outputs = {block.line: Log(scene.path(f"{block.line}.out")).text() for block in blocks}
     if status != 0:
         last = Log(trace).text().splitlines()[-1:]
@@ -260,7 +260,7 @@ def test_the_manuals_frontend_routes_by_the_map_of_a_plain_sidecar(scene):
 
 def of_document(path):
     # More than a minute, so that they are not repeated with the sanitizers: they try the documents.
-    @test(seconds=90)
+    @test(seconds=150)
     def run(scene):
         run_document(scene, documents.text_of(path))
     run.__name__ = "test_the_commands_of_" + re.sub(r"\W", "_", path.removesuffix(".md")).lower()

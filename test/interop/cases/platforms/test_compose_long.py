@@ -6,7 +6,7 @@ import re
 
 from rig import AS_ROOT, KEY_TEXT, PROGRAMS, HAProxy, Say, accepts_tcp, check, http_get, test, wait_until
 from rig.clients import Load
-from rig.documents import read, text_of
+from rig.documents import expected_in, steps_of
 from rig.platforms.container import compiled_worker
 from rig.platforms.engine import Engine, HalfARequest, check_no_failure, wait_all_busy, wait_requests, wait_serving
 
@@ -194,20 +194,18 @@ def test_image_runs_both_roles_as_pid_1_with_a_read_only_root_and_no_capability(
 
 
 def engine_blocks(document):
-    """Returns (commands, expected output lines) for each code block that `document` marks as run by these tests."""
-    blocks = read(text_of(document))[0]
-    outputs = {block.follows: block.lines for block in blocks if block.language == "text"}
-    found = [(block.text, outputs.get(block, [])) for block in blocks if block.reason == "test/long platforms runs it"]
+    """Returns (commands, expected output) for each code block that `document` marks as run by these tests."""
+    found = [(block.text, output) for block, output in steps_of(document)
+             if block.reason == "test/long platforms runs it"]
     check(found, f"{document} has no such block")
     return found
 
 
-def run_block(engine, commands, expected=(), folder="."):
+def run_block(engine, commands, expected=None, folder="."):
     engine.scene.say(commands.splitlines()[0])
-    done = engine.run("env", "--chdir", folder, "bash", "-euo", "pipefail", "-c", commands, timeout=600)
-    printed = done.stdout + done.stderr
-    for line in expected:
-        check(line.strip("…") in printed, f"{line} is not in what was printed:\n{printed[-3000:]}")
+    done = engine.run("env", "--chdir", folder, "bash", "-euo", "pipefail", "-c", f"exec 2>&1\n{commands}", timeout=600)
+    missing = expected and expected_in(done.stdout, expected)
+    check(not missing, f"{missing} is not in what was printed:\n{done.stdout[-3000:]}")
 
 
 @test(seconds=900)

@@ -23,13 +23,6 @@ def fresh_machine(tree, package, folder, name):
         machine.end()
 
 
-def steps_of(page):
-    """Returns each `sh` block of the page, with the block that shows its output, or None."""
-    blocks = documents.read(documents.text_of(page))[0]
-    outputs = {block.follows: block for block in blocks if block.language in documents.OUTPUT}
-    return [(block, outputs.get(block)) for block in blocks if block.language == documents.RUN]
-
-
 def run_step(machine, commands, expected):
     """Runs the commands, checks that they print the expected lines in order, and returns their output."""
     # The machines reach no mirror. Their tree already has the Debian packages that the guides install.
@@ -42,7 +35,7 @@ def run_step(machine, commands, expected):
 
 def follow_one_server(machine):
     """Follows docs/proxy.md. The caller must have made a local authority stand in for Let's Encrypt."""
-    for block, expected in steps_of("docs/proxy.md"):
+    for block, expected in documents.steps_of("docs/proxy.md"):
         run_step(machine, block.text, expected)
     machine.run("shoal doctor")
 
@@ -69,7 +62,7 @@ def follow_several_machines(proxy, first, second):
               "test/deb runs it on each application machine": [first, second],
               "test/deb runs it on the first application machine": [first]}
     key = ""
-    for block, expected in steps_of("docs/several-machines.md"):
+    for block, expected in documents.steps_of("docs/several-machines.md"):
         check(block.reason in places, f"docs/several-machines.md:{block.line} does not say where the block runs")
         for machine in places[block.reason]:
             output = run_step(machine, block.text.replace("YOUR-KEY", key), expected)
