@@ -127,8 +127,8 @@ class Limit(enum.Enum):
 
 
 def is_stated(section, words):
-    """Returns true if the manual has these words in the section, which is written as PAGE or PAGE#HEADING."""
+    """Returns true if the manual has these words in the section, which is written as PAGE#HEADING."""
     page, _, place = section.partition("#")
     parts = re.split(r"(?m)^#+ (.+)$", text_of(f"docs/{page}"))
-    return any(place in ("", anchor(heading)) and words in " ".join(text.split())
+    return any(anchor(heading) == place and words in " ".join(text.split())
                for heading, text in zip(parts[1::2], parts[2::2]))
