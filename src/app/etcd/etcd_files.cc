@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "app/common/system_roots.h"
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "base/saved_text.h"
@@ -16,17 +17,6 @@ namespace shoal::app {
 namespace {
 
 constexpr std::size_t kPasswordFileBytesMax = 4096;
-constexpr std::size_t kPemFileBytesMax = std::size_t{4} << 20;  // A system CA bundle is about 220 KB.
-
-/// These are the locations of the system's CA bundle. The first is used by Debian, Alpine, Arch and distroless images,
-/// the second by Fedora and Red Hat, and the third by SUSE. The rest are fallbacks.
-constexpr const char* kSystemLists[] = {
-    "/etc/ssl/certs/ca-certificates.crt",
-    "/etc/pki/tls/certs/ca-bundle.crt",
-    "/etc/ssl/ca-bundle.pem",
-    "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
-    "/etc/ssl/cert.pem",
-};
 
 Error about(const std::string& setting, int code, std::string_view what) {
   return {code, setting + " " + std::string(what)};
@@ -59,15 +49,12 @@ Result<tls::File> read_pem(std::string_view setting, const std::string& path) {
 }
 
 Result<tls::File> read_system_list() {
-  for (const char* path : kSystemLists) {
-    auto content = reactor::read_file(path, kPemFileBytesMax);
-    if (!content.ok() || content.value().empty()) continue;
-    const std::string name =
-        "the system's CA bundle, " + std::string(path) + "; name the cluster's own CA in etcd.ca_file";
-    return tls::File{name, std::move(content.value())};
+  if (std::optional<SystemRoots> roots = read_system_roots()) {
+    return tls::File{"the system's CA bundle, " + roots->path + "; name the cluster's own CA in etcd.ca_file",
+                     std::move(roots->pem)};
   }
   return Error{ENOENT, "etcd.ca_file is not set, and this system has no CA bundle (such as " +
-                           std::string(kSystemLists[0]) + "); set it to the CA that signed etcd's certificate"};
+                           std::string(kUsualSystemRoots) + "); set it to the CA that signed etcd's certificate"};
 }
 
 }  // namespace
