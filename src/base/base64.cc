@@ -33,6 +33,15 @@ void base64_encode(ByteWriter& out, Bytes bytes) {
   }
 }
 
+std::string base64url_text(Bytes bytes) {
+  std::string text(base64_size(bytes.size()), '\0');
+  ByteWriter writer({reinterpret_cast<std::uint8_t*>(text.data()), text.size()});
+  base64_encode(writer, bytes);
+  std::erase(text, '=');
+  for (char& c : text) c = c == '+' ? '-' : c == '/' ? '_' : c;
+  return text;
+}
+
 std::optional<std::size_t> base64_decode(std::string_view text, MutableBytes out) {
   base64_decode_ctx decoder;
   ::base64_decode_init(&decoder);

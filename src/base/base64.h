@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "base/bytes.h"
@@ -13,6 +14,9 @@ namespace shoal {
 [[nodiscard]] constexpr std::size_t base64_size(std::size_t bytes) { return (bytes + 2) / 3 * 4; }
 
 void base64_encode(ByteWriter& out, Bytes bytes);
+
+/// Returns the encoding for URLs (RFC 4648 section 5), without padding.
+[[nodiscard]] std::string base64url_text(Bytes bytes);
 
 /// How many bytes were written to `out`; nothing when `text` is not base64 or does not fit: then `out` may hold a part.
 [[nodiscard]] std::optional<std::size_t> base64_decode(std::string_view text, MutableBytes out);

@@ -63,7 +63,7 @@ constexpr std::array kSubjects = {
     Subject{"Readiness", "worker.ready"},
     Subject{"Health", "worker.health health."},
     Subject{"Serving requests", "proxy."},
-    Subject{"HTTPS", "proxy.https proxy.certificates acme."},
+    Subject{"HTTPS", "proxy.https proxy.certificates proxy.ca proxy.default_certificate proxy.roots_file acme."},
     Subject{"HAProxy and its servers", "haproxy. proxy.lines."},
     Subject{"Sharing out requests",
             "haproxy.eject haproxy.shares haproxy.accept_shares haproxy.prefer haproxy.removal_floor"},

@@ -276,6 +276,8 @@ template <typename Value>
   return own != nullptr ? *own : haproxy.method;
 }
 
+enum class Ca : std::uint8_t { kOff, kLocal };
+
 struct Proxy {
   bool is_on = false;  // The role is proxy. `domains` and `routes` are for a sidecar with haproxy.route_map too.
   // Not set: off. Without an address: all of the host's.
@@ -285,6 +287,9 @@ struct Proxy {
   std::vector<std::string> domains;  // Empty: any.
   route::Routes routes;
   std::string certificates;  // A directory; empty: none.
+  Ca ca = Ca::kOff;
+  std::string default_certificate;  // This is one of the certificate's names, or empty.
+  std::string roots_file;
   std::vector<Cidr> trusted;
   bool access_log = true;
   /// By the rest of the key behind "proxy.lines.", or "backend.NAME" for one backend.
@@ -301,6 +306,12 @@ struct Acme {
   std::string server;
   std::string ca_file;  // Empty: the system's.
   std::string dir;
+  std::string dns;  // This is lego's code for a DNS provider. If it is empty, the challenges use HTTP.
+  std::vector<std::string> dns_resolvers;
+  Duration dns_wait{};  // If this is zero, lego checks by itself when the DNS record is visible.
+  std::vector<std::string> wildcards;
+  std::string eab_kid;
+  std::string eab_hmac;  // This is in Base64 for URLs, without padding.
 };
 
 struct Sidecar {

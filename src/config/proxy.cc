@@ -7,6 +7,7 @@
 #include "base/ascii.h"
 #include "base/check.h"
 #include "base/words.h"
+#include "config/https.h"
 #include "config/limits.h"
 #include "config/text.h"
 #include "config/values.h"
@@ -18,12 +19,6 @@ namespace {
 constexpr std::string_view kLinesKeyPrefix = "proxy.lines.";
 constexpr std::uint16_t kHttpsPort = 443;
 constexpr const char* kIsNoFixedRoute = "is not a route and a backend; write it as \"app.example.com/api api\"";
-
-bool is_plain_text(std::string_view text, std::string_view punctuation) {
-  return std::all_of(text.begin(), text.end(), [punctuation](char c) {
-    return is_ascii_letter(c) || is_ascii_digit(c) || punctuation.find(c) != std::string_view::npos;
-  });
-}
 
 std::string read_lines(std::string_view text, bool has_sections, std::string& out) {
   out.clear();
@@ -75,29 +70,12 @@ std::string default_proxy_dir(const Sources& sources) {
   return (state.empty() ? std::string(home) + "/.local/state" : std::string(state)) + "/shoal/proxy";
 }
 
-void check_acme(Loaded& loaded) {
-  const Config& config = loaded.config;
-  if (config.acme.email.empty()) {
-    for (const char* key : {"acme.ca_file", "acme.dir"}) loaded.warn(key, "has no effect: acme.email is not set");
-    if (config.acme.accept_terms) loaded.warn("acme.accept_terms", "has no effect: acme.email is not set");
-    return;
-  }
-  if (!config.acme.accept_terms) {
-    loaded.refuse("acme.email", "needs your consent to the authority's terms; read them, and add --acme-accept-terms");
-  }
-  if (config.proxy.domains.empty()) {
-    loaded.refuse("acme.email", "needs proxy.domains, or any task could have certificates ordered for any name");
-  }
-  if (!config.proxy.http || !config.proxy.https) loaded.refuse("acme.email", "needs both proxy.http and proxy.https");
-}
-
 void fill_proxy_defaults(const Sources& sources, Loaded& loaded) {
   Config& config = loaded.config;
   Proxy& proxy = config.proxy;
   if (proxy.dir.empty()) proxy.dir = default_proxy_dir(sources);
-  const bool has_certificates = !proxy.certificates.empty() || !config.acme.email.empty();
+  const bool has_certificates = !proxy.certificates.empty() || !config.acme.email.empty() || proxy.ca == Ca::kLocal;
   if (!loaded.is_given("proxy.https") && has_certificates) proxy.https = Endpoint{{}, kHttpsPort};
-  if (!proxy.https) loaded.warn("proxy.certificates", "has no effect: proxy.https is off");
   // After an earlier error, an address may be unset merely because it failed to parse.
   if (!proxy.http && !proxy.https && loaded.errors.empty()) {
     loaded.refuse("proxy.http", "leaves nothing to listen on; set proxy.https");
@@ -123,6 +101,12 @@ void fill_proxy_defaults(const Sources& sources, Loaded& loaded) {
 }
 
 }  // namespace
+
+bool is_plain_text(std::string_view text, std::string_view punctuation) {
+  return std::all_of(text.begin(), text.end(), [punctuation](char c) {
+    return is_ascii_letter(c) || is_ascii_digit(c) || punctuation.find(c) != std::string_view::npos;
+  });
+}
 
 bool is_set_by_proxy(std::string_view key) {
   constexpr std::array<std::string_view, 10> kKeys = {
@@ -172,24 +156,6 @@ std::string read_route_option(std::string_view name, std::string_view text, Serv
 std::string check_map_path(std::string_view text) {
   if (!text.empty() && is_plain_text(text, "/._-+@~=")) return check_file_path(text);
   return "has a character that HAProxy would misread; use only A-Z a-z 0-9 / . _ - + @ ~ =";
-}
-
-std::string check_email(std::string_view text) {
-  // The ACME client lego uses the address as a directory name, so it must stay below Linux's limit of 255 bytes.
-  constexpr std::size_t kSizeMax = 200;
-  const std::size_t at = text.find('@');
-  std::string domain;
-  const bool is_valid = at != 0 && at != std::string_view::npos && text.size() <= kSizeMax &&
-                        is_plain_text(text.substr(0, at), "._-+=") && text.find('*') == std::string_view::npos &&
-                        route::parse_host(text.substr(at + 1), domain).empty();
-  return is_valid ? "" : "is not an email address; write it as ops@example.com";
-}
-
-std::string check_acme_server(std::string_view text) {
-  constexpr std::string_view kScheme = "https://";
-  const bool is_url = text.starts_with(kScheme) && text.size() > kScheme.size() && !has_control_bytes(text) &&
-                      text.find(' ') == std::string_view::npos;
-  return is_url ? "" : "is not the URL of an ACME directory; write it as https://ca.internal/acme/directory";
 }
 
 std::string set_routes(const Setting& /*setting*/, const Words& words, const Destination& to) {
@@ -245,7 +211,7 @@ void settle_proxy(const Sources& sources, Loaded& loaded) {
   config.role = Role::kSidecar;
   config.proxy.is_on = true;
   fill_proxy_defaults(sources, loaded);
-  check_acme(loaded);
+  check_https(loaded);
 }
 
 void check_routed_services(Loaded& loaded) {

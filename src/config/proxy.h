@@ -15,6 +15,8 @@ inline constexpr std::string_view kBackendLinesKey = "haproxy.backend.NAME.lines
 inline constexpr std::string_view kLinesUnit = "LINES";
 inline constexpr std::string_view kFixedRouteUnit = "ROUTE BACKEND [strip]";
 
+/// Returns true if `text` has only ASCII letters, digits and the characters in `punctuation`.
+[[nodiscard]] bool is_plain_text(std::string_view text, std::string_view punctuation);
 /// Returns true if `key` is a sidecar setting whose value `shoal proxy` chooses itself.
 [[nodiscard]] bool is_set_by_proxy(std::string_view key);
 
@@ -27,8 +29,6 @@ inline constexpr std::string_view kFixedRouteUnit = "ROUTE BACKEND [strip]";
 /// Validates the path of the HAProxy map file that holds the routes. The path must be safe to use unquoted in
 /// haproxy.cfg and in runtime commands.
 [[nodiscard]] std::string check_map_path(std::string_view text);
-[[nodiscard]] std::string check_email(std::string_view text);
-[[nodiscard]] std::string check_acme_server(std::string_view text);
 
 // The set_ functions below are the settings table's callbacks (Setting::apply). Each parses `words` into `to`.
 [[nodiscard]] std::string set_routes(const Setting& setting, const Words& words, const Destination& to);

@@ -8,6 +8,7 @@
 #include "config/cloudwatch.h"
 #include "config/limits.h"
 #include "config/member_rules.h"
+#include "config/https.h"
 #include "config/proxy.h"
 #include "config/runtime_socket.h"
 #include "config/server_options.h"
@@ -441,7 +442,7 @@ constexpr Setting kWrittenRows[] = {
      .example = "\":8080\"", .help = "Where HTTP is served.",
      .apply = &set_read<&read_proxy_address, &Config::proxy, &Proxy::http>},
     {.key = "proxy.https", .concerns = Concerns::kProxy, .unit = "PORT|ADDRESS:PORT|off",
-     .otherwise = ":443 with certificates or ACME, else off", .example = "\":8443\"", .help = "Where HTTPS is served.",
+     .otherwise = ":443 with certificates, proxy.ca or ACME, else off", .example = "\":8443\"", .help = "Where HTTPS is served.",
      .apply = &set_read<&read_proxy_address, &Config::proxy, &Proxy::https>},
     {.key = "proxy.dir", .concerns = Concerns::kProxy, .unit = "PATH",
      .otherwise = "root /var/lib/shoal/proxy; others ~/.local/state/shoal/proxy", .example = "\"/var/lib/shoal/proxy\"",
@@ -458,6 +459,16 @@ constexpr Setting kWrittenRows[] = {
      .otherwise = "certificates in proxy.dir", .example = "\"/etc/letsencrypt/live\"",
      .help = "Directory of PEM files; changes are loaded without a reload.",
      .apply = &set_text<&check_file_path, &Config::proxy, &Proxy::certificates>},
+    {.key = "proxy.ca", .type = Type::kChoice, .concerns = Concerns::kProxy, .unit = "off|local", .fallback = "off",
+     .example = "\"local\"", .help = "Issue certificates from an authority of the proxy's own.",
+     .apply = &set_choice<&Config::proxy, &Proxy::ca>},
+    {.key = "proxy.default_certificate", .concerns = Concerns::kProxy, .unit = "HOST",
+     .otherwise = "one for an IP address, if any", .example = "\"app.example.com\"",
+     .help = "Clients that send no host name (SNI) get this host's certificate.",
+     .apply = &set_read<&read_certificate_name, &Config::proxy, &Proxy::default_certificate>},
+    {.key = "proxy.roots_file", .concerns = Concerns::kProxy, .unit = "FILE", .otherwise = "none",
+     .example = "\"/etc/shoal/company-root.pem\"", .help = "Private CAs that clients trust, for shoal's own checks.",
+     .apply = &set_text<&check_file_path, &Config::proxy, &Proxy::roots_file>},
     {.key = "proxy.trusted", .type = Type::kList, .concerns = Concerns::kProxy, .unit = "CIDR", .otherwise = "none",
      .example = "[\"10.0.0.0/16\"]", .help = "Load balancers whose X-Forwarded headers are kept.", .most = 64,
      .apply = &set_list<&read_cidr, &Config::proxy, &Proxy::trusted>},
@@ -497,6 +508,27 @@ constexpr Setting kWrittenRows[] = {
      .example = "\"/mnt/shared/acme\"",
      .help = "Directory for the account and its certificates; several proxies share one.",
      .apply = &set_text<&check_file_path, &Config::acme, &Acme::dir>},
+    {.key = "acme.dns", .concerns = Concerns::kProxy, .unit = "PROVIDER", .otherwise = "challenges by HTTP",
+     .example = "\"route53\"", .help = "Prove control of a host through this DNS provider of lego's.",
+     .apply = &set_read<&read_dns_provider, &Config::acme, &Acme::dns>},
+    {.key = "acme.dns_resolvers", .type = Type::kList, .concerns = Concerns::kProxy, .unit = "HOST[:PORT]",
+     .otherwise = "the system's", .example = "[\"10.0.0.2\"]", .help = "DNS servers that show lego the public zone.",
+     .most = 16, .apply = &set_list<&read_dns_resolver, &Config::acme, &Acme::dns_resolvers>},
+    {.key = "acme.dns_wait", .type = Type::kDuration, .concerns = Concerns::kProxy, .unit = kTime,
+     .otherwise = "until lego sees the record", .example = "\"60s\"",
+     .help = "Wait this long for a new DNS record, instead of looking for it.", .least = kSecond, .most = kHour,
+     .apply = &set_duration<&Config::acme, &Acme::dns_wait>},
+    {.key = "acme.wildcards", .type = Type::kList, .concerns = Concerns::kProxy, .unit = "*.DOMAIN",
+     .otherwise = "those of wildcard routes", .example = "[\"*.example.com\"]",
+     .help = "Wildcards to order in place of the hosts that they cover.", .most = 1000,
+     .apply = &set_list<&read_wildcard, &Config::acme, &Acme::wildcards>},
+    {.key = "acme.eab_kid", .concerns = Concerns::kProxy, .unit = "ID", .otherwise = "none", .example = "\"kid-1\"",
+     .help = "Key ID of an external account binding.",
+     .apply = &set_read<&read_binding_key_id, &Config::acme, &Acme::eab_kid>},
+    {.key = "acme.eab_hmac", .flag = "-", .concerns = Concerns::kProxy, .secret = true, .unit = "BASE64",
+     .otherwise = "none", .example = "\"bm90IGEgcmVhbCBrZXksIG9ubHkgYW4gZXhhbXBsZQ\"",
+     .help = "HMAC key of an external account binding.",
+     .apply = &set_read<&read_binding_hmac, &Config::acme, &Acme::eab_hmac>},
 
     {.key = "sidecar.solicit_interval", .flag = "--solicit-interval", .type = Type::kDuration,
      .concerns = Concerns::kSidecar, .unit = kTime, .fallback = "30s", .example = "\"30s\"",

@@ -120,7 +120,9 @@ std::string read_integer(std::string_view text, std::int64_t least, std::int64_t
   return "must be a whole number from " + std::to_string(least) + " to " + std::to_string(most);
 }
 
-std::string read_seed(std::string_view text, Seed& out) {
+std::string read_seed(std::string_view text, Seed& out) { return read_host_and_port(text, out, kGossipPort); }
+
+std::string read_host_and_port(std::string_view text, Seed& out, std::uint16_t default_port) {
   constexpr std::string_view kForms = "write HOST, HOST:PORT, [IPV6]:PORT or srv:NAME";
   out = {};
   out.text = text;
@@ -135,7 +137,7 @@ std::string read_seed(std::string_view text, Seed& out) {
   const auto parts = split_host(text);
   if (!parts || parts->host.empty()) return "is not a seed; " + std::string(kForms);
   if (parts->port == std::uint16_t{0}) return "has port 0, which is not valid here; " + std::string(kForms);
-  out.port = parts->port.value_or(kGossipPort);
+  out.port = parts->port.value_or(default_port);
   if (const auto addr = IpAddress::parse(parts->host)) {
     if (addr->is_unspecified() || addr->is_multicast())
       return "is not an address of one host; name a member of the cluster";

@@ -17,6 +17,7 @@ namespace shoal::config {
 
 [[nodiscard]] std::string read_integer(std::string_view text, std::int64_t least, std::int64_t most, std::int64_t& out);
 [[nodiscard]] std::string read_seed(std::string_view text, Seed& out);
+[[nodiscard]] std::string read_host_and_port(std::string_view text, Seed& out, std::uint16_t default_port);
 /// "http://etcd1:2379", "https://etcd1", "etcd1:2379".
 [[nodiscard]] std::string read_etcd_endpoint(std::string_view text, EtcdEndpoint& out);
 [[nodiscard]] std::string check_etcd_prefix(std::string_view text);

@@ -57,6 +57,7 @@ inline constexpr std::string_view kProxyHelp =
     "  --proxy-domains DOMAIN    Tasks may claim only this host, and those below it. Repeatable.\n"
     "  --acme-email ADDRESS      Order certificates from Let's Encrypt, for this account.\n"
     "  --acme-accept-terms       Accept the terms of service of Let's Encrypt.\n"
+    "  --proxy-ca local          Issue certificates without a network, as for https://app.localhost.\n"
     "  --proxy-certificates DIR  Use the PEM files in this directory.\n"
     "  --join HOST[:PORT]        Join the cluster of another proxy.\n"
     "  --http PORT               Serve the status page and metrics on this port of loopback.\n"
