@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "base/base64.h"
+#include "base/endpoint.h"
 #include "base/saved_text.h"
 #include "base/time.h"
 #include "base/words.h"
@@ -100,14 +101,17 @@ Bytes find_by_oid(Bytes list, std::string_view oid, bool is_in_sets) {
 }
 
 std::vector<std::string> read_names(const tls::Outline& outline) {
-  constexpr std::uint8_t kDnsName = 0x82;
+  constexpr std::uint8_t kDnsName = 0x82, kIpAddress = 0x87;
   std::vector<std::string> names;
   const auto add = [&names](Bytes text) {
     if (!route::parse_host(as_text(text), names.emplace_back()).empty()) names.pop_back();
   };
   const Bytes alternatives = find_by_oid(outline.extensions, "\x55\x1d\x11", false);
   for (ByteReader in(tls::inside(alternatives)); in.ok() && in.left() > 0;) {
-    if (const tls::Element name = tls::next_element(in); name.tag == kDnsName) add(name.content);
+    const tls::Element name = tls::next_element(in);
+    if (name.tag == kDnsName) add(name.content);
+    const std::optional<IpAddress> address = name.tag == kIpAddress ? IpAddress::from_raw(name.content) : std::nullopt;
+    if (address) names.emplace_back(to_text(*address).view());
   }
   if (alternatives.empty()) add(find_by_oid(outline.subject, "\x55\x04\x03", true));
   return names;
@@ -118,6 +122,12 @@ bool is_of_authority(const tls::Outline& outline) {
 }
 
 }  // namespace
+
+std::int64_t Certificate::renew_at_ms() const {
+  constexpr std::int64_t kShortLifeMs = to_ms(10 * 24h);
+  const std::int64_t life_ms = not_after_ms - not_before_ms;
+  return not_after_ms - life_ms / (life_ms <= kShortLifeMs ? 2 : 3);
+}
 
 std::int64_t Certificate::warn_at_ms() const {
   constexpr std::int64_t kFortnightMs = to_ms(14 * 24h);

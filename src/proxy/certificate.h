@@ -12,18 +12,19 @@
 namespace shoal::proxy {
 
 struct Certificate {
-  // These are the certificate's host names (at least one), omitting any that are not valid in a route.
+  // These are the certificate's host names and IP addresses (at least one), omitting names that are not valid in a
+  // route.
   std::vector<std::string> names;
   std::int64_t not_before_ms = 0;  // Times are in milliseconds since the Unix epoch.
   std::int64_t not_after_ms = 0;
   bool is_rsa = false;
 
   [[nodiscard]] bool is_valid_at(std::int64_t now_ms) const { return not_before_ms <= now_ms && now_ms < not_after_ms; }
-  /// Returns when renewal is due, which is when a third of the certificate's lifetime remains. This follows Let's
-  /// Encrypt's advice for lifetimes of 45 to 90 days.
-  [[nodiscard]] std::int64_t renew_at_ms() const { return not_after_ms - (not_after_ms - not_before_ms) / 3; }
-  /// Returns when to warn of an overdue renewal, which is halfway between renew_at_ms() and expiry, but no earlier than
-  /// 14 days before expiry.
+  /// Returns when renewal is due, which is when a third of the certificate's lifetime remains, or half of it if the
+  /// lifetime is at most ten days. This follows Let's Encrypt's advice.
+  [[nodiscard]] std::int64_t renew_at_ms() const;
+  /// Returns when to warn of an overdue renewal, which is when a sixth of the lifetime remains, but no earlier than 14
+  /// days before expiry.
   [[nodiscard]] std::int64_t warn_at_ms() const;
   friend bool operator==(const Certificate&, const Certificate&) = default;
 };

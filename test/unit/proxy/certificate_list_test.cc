@@ -96,7 +96,7 @@ TEST_CASE("A name gets the valid certificate that expires last, and a future one
   CHECK(list.file_text() == "/new a.com\n/old b.com\n");
   CHECK(CertificateList::files_in("# note\n\n" + list.file_text()) == Texts{"/new", "/old"});
   CHECK(list.hosts() == route::MapEntries{{"a.com", "https"}, {"b.com", "https"}});
-  CHECK(list.renew_at_ms("a.com") == 400);
+  CHECK(list.renew_at_ms("a.com") == 300);
   CHECK(list.renew_at_ms("c.com") == 0);
   CHECK_FALSE(list.has_file("/next"));
   CHECK(list.changes_at_ms() == 200);
@@ -114,10 +114,10 @@ TEST_CASE("An RSA and an EC certificate are served side by side, until one expir
 TEST_CASE("A wildcard covers one label, and stands in for a host's own expired certificate") {
   const CertificateList::ByFile bundles = {{"/own", bundle({"b.a.com", "a.com"}, 0, 300)},
                                            {"/wild", bundle({"*.a.com"}, 0, 900)}};
-  CHECK(CertificateList(bundles, 100).renew_at_ms("b.a.com") == 200);
+  CHECK(CertificateList(bundles, 100).renew_at_ms("b.a.com") == 150);
   const CertificateList later(bundles, 300);
   CHECK(later.file_text() == "/own a.com\n/wild *.a.com\n");
-  CHECK(later.renew_at_ms("b.a.com") == 600);
+  CHECK(later.renew_at_ms("b.a.com") == 450);
   CHECK(later.find("x.b.a.com") == nullptr);
 }
 

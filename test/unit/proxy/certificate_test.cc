@@ -149,13 +149,13 @@ TEST_CASE("A certificate's dates are read in both forms") {
   }
 }
 
-TEST_CASE("A certificate is renewed with a third of its life left, and warned of later") {
+TEST_CASE("A certificate is renewed with a third of its life left, or half of a short life, and warned of later") {
   const Certificate usual{{}, kDayMs, 91 * kDayMs};
   CHECK(usual.renew_at_ms() == 61 * kDayMs);
   CHECK(usual.warn_at_ms() == 77 * kDayMs);
   CHECK((usual.is_valid_at(kDayMs) && !usual.is_valid_at(kDayMs - 1) && !usual.is_valid_at(91 * kDayMs)));
   const Certificate brief{{}, 0, 6 * kDayMs};
-  CHECK(brief.renew_at_ms() == 4 * kDayMs);
+  CHECK(brief.renew_at_ms() == 3 * kDayMs);
   CHECK(brief.warn_at_ms() == 5 * kDayMs);
 }
 
