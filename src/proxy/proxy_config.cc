@@ -372,6 +372,8 @@ Files::Files(const std::string& directory)
       https_map(directory + "/https.map"),
       crt_list(directory + "/crt.list"),
       copies(directory + "/loaded"),
+      local_ca(directory + "/ca"),
+      local_certificates(local_ca + "/certificates"),
       admin_socket(directory + "/admin.sock"),
       hand_over_socket(directory + "/handover.sock"),
       reroute_socket(directory + "/reroute.sock"),

@@ -27,6 +27,8 @@ struct Files {
   std::string https_map;  // This map file lists the hosts that have a certificate.
   std::string crt_list;
   std::string copies;  // This directory holds copies of the validated certificates and their keys.
+  std::string local_ca;  // This directory holds the root of the local authority (proxy.ca), and its key.
+  std::string local_certificates;  // This directory holds what the local authority has issued.
   std::string admin_socket;
   std::string hand_over_socket;
   std::string reroute_socket;

@@ -65,6 +65,7 @@ void CertificateStore::start(bool checks_copies) {
   }
   add_scan({config_.proxy.certificates, files_.copies, 2});
   if (!config_.acme.email.empty()) add_scan({config_.acme.dir + "/certificates", "", 0});
+  if (config_.proxy.ca == config::Ca::kLocal) add_scan({files_.local_certificates, "", 0});
   first_list_at_ = loop_.now() + kFirstScanMost;
   check_candidates();
 }
@@ -253,6 +254,11 @@ void CertificateStore::sweep_copies() {
 bool CertificateStore::has_refused(const std::string& file) const {
   const auto source = sources_.find(hash_text(file));
   return source != sources_.end() && !source->second.fault.empty();
+}
+
+const proxy::Bundle* CertificateStore::accepted(const Source& source) const {
+  const auto found = accepted_.find(source.copy);
+  return found == accepted_.end() ? nullptr : &found->second;
 }
 
 const proxy::Certificate* CertificateStore::served(const Source& source) const {

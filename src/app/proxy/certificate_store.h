@@ -54,6 +54,8 @@ class CertificateStore {
   [[nodiscard]] bool is_checking() const { return !candidates_.empty(); }
   [[nodiscard]] const std::map<std::string, Source>& sources() const { return sources_; }
   [[nodiscard]] bool has_refused(const std::string& file) const;
+  /// Returns the source's last valid version, or null.
+  [[nodiscard]] const proxy::Bundle* accepted(const Source& source) const;
   /// Returns the source's certificate, or null if HAProxy does not use it for any host name.
   [[nodiscard]] const proxy::Certificate* served(const Source& source) const;
   [[nodiscard]] const std::map<std::string, std::string>& unreadable_directories() const { return unreadable_; }

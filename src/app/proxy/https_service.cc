@@ -15,44 +15,17 @@ constexpr std::size_t kCertificateFindingsMax = 32;
 
 }  // namespace
 
-class HttpsService::Snapshot final : public Publication {
- public:
-  Snapshot(const proxy::Files& files, std::shared_ptr<const proxy::CertificateList> certificates)
-      : list(std::move(certificates)), files_(files) {}
-
-  [[nodiscard]] Result<void> save() const override { return save_certificate_list(files_, *list); }
-  [[nodiscard]] std::vector<std::string> queries() const override {
-    return {"show ssl cert", "show ssl crt-list -n " + files_.crt_list, "show map " + files_.https_map};
-  }
-  [[nodiscard]] Result<std::vector<std::string>> commands(std::span<const std::string> replies) const override {
-    Result<std::vector<std::string>> out = list->commands(files_.crt_list, replies[0], replies[1]);
-    // Ignore errors about the map of HTTP-to-HTTPS redirects, because HAProxy has that map only if proxy.http is set.
-    const auto redirects = route::map_commands(files_.https_map, replies[2], list->hosts());
-    if (out.ok() && redirects.ok()) out->insert(out->end(), redirects.value().begin(), redirects.value().end());
-    return out;
-  }
-
-  const std::shared_ptr<const proxy::CertificateList> list;
-
- private:
-  const proxy::Files& files_;
-};
-
 HttpsService::HttpsService(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
                            ProxyReloads& reloads, ServedHosts served_hosts)
     : config_(config),
       core_(core),
-      reloads_(reloads),
       served_hosts_(std::move(served_hosts)),
-      files_(config.proxy.dir),
       store_(loop, config, &log,
              [this] {
                publisher_.invalidate();
                on_hosts_changed();
              }),
-      publisher_(loop, config.haproxy, files_.crt_list,
-                 {[this] { return std::make_shared<const Snapshot>(files_, store_.list()); }, [] {},
-                  [this] { reloads_.request_reload(); }}) {
+      publisher_(loop, config, core, reloads, store_, [] {}) {
   store_.start(false);
   if (config.acme.email.empty()) return;
   const Result<void> listens =
@@ -61,7 +34,7 @@ HttpsService::HttpsService(reactor::Loop& loop, const config::Config& config, Lo
   orders_.emplace(loop, config.acme, log, store_, [this] { return orderable_hosts(); });
 }
 
-void HttpsService::poll() { publisher_.poll(core_, !reloads_.is_loading()); }
+void HttpsService::poll() { publisher_.poll(); }
 
 void HttpsService::on_hosts_changed() {
   if (orders_) orders_->wake();
@@ -90,8 +63,7 @@ std::vector<std::string> HttpsService::orderable_hosts() const {
 }
 
 const proxy::Certificate* HttpsService::served_for(std::string_view host) const {
-  const auto* const published = static_cast<const Snapshot*>(publisher_.published());
-  return published == nullptr ? nullptr : published->list->find(host);
+  return publisher_.published() == nullptr ? nullptr : publisher_.published()->find(host);
 }
 
 std::optional<std::int64_t> HttpsService::expiry_ms(std::string_view host) const {
@@ -120,9 +92,7 @@ void HttpsService::describe_certificate(const std::string& host, admin::RouteLoo
   }
 }
 
-void HttpsService::add_blockers(admin::Blockers& out) const {
-  publisher_.add_blocker(out, "certificates are neither added nor renewed");
-}
+void HttpsService::add_blockers(admin::Blockers& out) const { publisher_.add_blockers(out); }
 
 void HttpsService::find_trouble(std::vector<admin::Finding>& out) const {
   const std::int64_t now_ms = reactor::wall_clock_ms();

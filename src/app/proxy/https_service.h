@@ -13,10 +13,9 @@
 #include "admin/findings.h"
 #include "admin/route_list.h"
 #include "app/proxy/acme_orders.h"
+#include "app/proxy/certificate_publisher.h"
 #include "app/proxy/certificate_store.h"
 #include "app/proxy/challenge_server.h"
-#include "app/proxy/proxy_reloads.h"
-#include "app/proxy/publisher.h"
 
 namespace shoal::app {
 
@@ -46,8 +45,6 @@ class HttpsService {
   void measure(admin::Exposition& out) const;
 
  private:
-  class Snapshot;
-
   [[nodiscard]] const proxy::Certificate* served_for(std::string_view host) const;
   [[nodiscard]] std::vector<std::string> orderable_hosts() const;
   /// Returns true if the certificate was ordered through ACME for a host that the proxy has stopped serving. Such a
@@ -57,11 +54,9 @@ class HttpsService {
 
   const config::Config& config_;
   const sidecar::Core& core_;
-  ProxyReloads& reloads_;
   ServedHosts served_hosts_;
-  const proxy::Files files_;
   CertificateStore store_;
-  Publisher publisher_;
+  CertificatePublisher publisher_;
   std::optional<ChallengeServer> challenges_;  // `challenges_` and `orders_` are set only if ACME is enabled.
   std::optional<AcmeOrders> orders_;
 };

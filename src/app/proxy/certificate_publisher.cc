@@ -1,0 +1,49 @@
+#include "app/proxy/certificate_publisher.h"
+
+#include <utility>
+
+namespace shoal::app {
+
+class CertificatePublisher::Snapshot final : public Publication {
+ public:
+  Snapshot(const proxy::Files& files, std::shared_ptr<const proxy::CertificateList> certificates)
+      : list(std::move(certificates)), files_(files) {}
+
+  [[nodiscard]] Result<void> save() const override { return save_certificate_list(files_, *list); }
+  [[nodiscard]] std::vector<std::string> queries() const override {
+    return {"show ssl cert", "show ssl crt-list -n " + files_.crt_list, "show map " + files_.https_map};
+  }
+  [[nodiscard]] Result<std::vector<std::string>> commands(std::span<const std::string> replies) const override {
+    Result<std::vector<std::string>> out = list->commands(files_.crt_list, replies[0], replies[1]);
+    // Ignore errors about the map of HTTP-to-HTTPS redirects, because HAProxy has that map only if proxy.http is set.
+    const auto redirects = route::map_commands(files_.https_map, replies[2], list->hosts());
+    if (out.ok() && redirects.ok()) out->insert(out->end(), redirects.value().begin(), redirects.value().end());
+    return out;
+  }
+
+  const std::shared_ptr<const proxy::CertificateList> list;
+
+ private:
+  const proxy::Files& files_;
+};
+
+CertificatePublisher::CertificatePublisher(reactor::Loop& loop, const config::Config& config, const sidecar::Core& core,
+                                           ProxyReloads& reloads, const CertificateStore& store,
+                                           std::function<void()> on_published)
+    : core_(core),
+      reloads_(reloads),
+      files_(config.proxy.dir),
+      publisher_(loop, config.haproxy, files_.crt_list,
+                 {[this, &store] { return std::make_shared<const Snapshot>(files_, store.list()); },
+                  std::move(on_published), [this] { reloads_.request_reload(); }}) {}
+
+const proxy::CertificateList* CertificatePublisher::published() const {
+  const auto* const snapshot = static_cast<const Snapshot*>(publisher_.published());
+  return snapshot == nullptr ? nullptr : snapshot->list.get();
+}
+
+void CertificatePublisher::add_blockers(admin::Blockers& out) const {
+  publisher_.add_blocker(out, "certificates are neither added nor renewed");
+}
+
+}  // namespace shoal::app
