@@ -16,6 +16,10 @@ reactor::SpawnOptions tool_command(std::vector<std::string> argv, std::span<cons
   return command;
 }
 
+reactor::SpawnOptions lego_command(std::vector<std::string> argv, std::span<const std::string> variables) {
+  return tool_command(std::move(argv), variables);
+}
+
 void start_config_check(reactor::Subprocess& process, const haproxy::ConfigCheck& check,
                         reactor::Subprocess::Done done) {
   process.start(tool_command(check.argv(), check.variables), kToolTimeout, std::move(done));

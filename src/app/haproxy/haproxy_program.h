@@ -32,6 +32,10 @@ inline constexpr Duration kToolTimeout = 30s;
 [[nodiscard]] reactor::SpawnOptions tool_command(std::vector<std::string> argv,
                                                  std::span<const std::string> variables = {});
 
+/// Returns the options for spawning the ACME client lego. Unlike HAProxy, it inherits the credentials of DNS providers.
+[[nodiscard]] reactor::SpawnOptions lego_command(std::vector<std::string> argv,
+                                                 std::span<const std::string> variables = {});
+
 /// Starts `haproxy -c` in `process`.
 void start_config_check(reactor::Subprocess& process, const haproxy::ConfigCheck& check,
                         reactor::Subprocess::Done done);
