@@ -1,0 +1,44 @@
+// LocalAuthority is the certificate authority of `shoal proxy --proxy-ca local`. It keeps a root certificate and a
+// certificate for each routed host in proxy.dir, where CertificateStore finds them. All file access and all signing
+// happen in a background job.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "base/log.h"
+#include "config/config.h"
+#include "reactor/loop.h"
+
+namespace shoal::app {
+
+class LocalAuthority {
+ public:
+  /// `hosts` returns the routed hosts (names, wildcards and IPv4 addresses), including those that the authority may not
+  /// cover. `on_issued` is called after certificate files have changed. Neither is called from within a method of this
+  /// class. All references must outlive this object.
+  LocalAuthority(reactor::Loop& loop, const config::Config& config, Log& log,
+                 std::function<std::set<std::string>()> hosts, std::function<void()> on_issued);
+  ~LocalAuthority();
+
+  /// Call this when the hosts or proxy.domains may have changed, and on SIGHUP.
+  void wake();
+  /// Returns true if `host` is within the root's name constraints.
+  [[nodiscard]] bool covers(std::string_view host) const;
+  /// Issues a new certificate for `host` now, even if its present one is not due for renewal.
+  void renew(const std::string& host);
+  /// Returns true from renew() until the new certificate has been written, or the attempt has failed.
+  [[nodiscard]] bool is_renewing(std::string_view host) const;
+  /// Returns why no certificate can be issued, or an empty string.
+  [[nodiscard]] const std::string& fault() const;
+  void close();
+
+ private:
+  struct Impl;
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace shoal::app
