@@ -13,6 +13,7 @@ reactor_sources = files(
   'process/process_info.cc', 'process/reaper.cc', 'process/run_state.cc', 'process/terminal.cc',
   'process/detached_process.cc', 'process/subprocess.cc', 'process/worker_sockets.cc',
 )
+reactor_sources += files('net/blocking_stream.cc')
 # Outside the unity build: it needs the kernel's <linux/tcp.h>, which clashes with the C library's header.
 tcp_table = static_library('tcp-table', 'net/tcp_table.cc', implicit_include_directories: false, cpp_args: reactor_root,
   dependencies: base_dep)

@@ -5,6 +5,8 @@ if has_tls
 else
   tls_sources = files('without.cc')
 endif
+tls_sources += files('chain_audit.cc', 'x509_fields.cc')
+tls_sources += has_tls ? files('inspector.cc', 'signature.cc') : files('name_constraints.cc', 'without_inspector.cc')
 tls_lib = static_library('tls', tls_sources, implicit_include_directories: false, cpp_args: tls_root,
   dependencies: [base_dep] + (has_tls ? mbedtls : []))
 tls_dep = declare_dependency(link_with: tls_lib, compile_args: tls_root, dependencies: [base_dep])
