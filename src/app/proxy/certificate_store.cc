@@ -212,13 +212,17 @@ void CertificateStore::on_checked(const reactor::ProcessResult& answer) {
 }
 
 void CertificateStore::refuse(Source& source, const std::string& fault) {
+  source.is_file_to_blame = true;
   if (!fault.empty()) retry_at_ = earlier(retry_at_, loop_.now() + kRefusedRetry);
   if (std::exchange(source.fault, fault) == fault || fault.empty() || log_ == nullptr) return;
   log_->error("a certificate is refused; nothing changes", {{"file", source.file}, {"reason", fault}});
 }
 
 void CertificateStore::give_up_round(const std::string& fault) {
-  for (const auto& [copy, candidate] : std::exchange(candidates_, {})) refuse(sources_[candidate.source], fault);
+  for (const auto& [copy, candidate] : std::exchange(candidates_, {})) {
+    refuse(sources_[candidate.source], fault);
+    sources_[candidate.source].is_file_to_blame = false;
+  }
   settle();
 }
 

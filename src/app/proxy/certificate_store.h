@@ -35,6 +35,9 @@ class CertificateStore {
     CertificateScan::Marks read{};
     const CertificateScan* found_by = nullptr;
     bool is_missing = false;
+    bool is_file_to_blame = false;  // False if `fault` is the proxy's own, such as a full disk.
+
+    [[nodiscard]] bool is_damaged() const { return !fault.empty() && is_file_to_blame; }
   };
 
   /// `log` may be null. `on_settled` is called whenever list() changes. The first call comes once all directories have
