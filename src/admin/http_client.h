@@ -1,12 +1,15 @@
-// The client's half of HTTP/1.1 for the control socket: a request as text, and a parser for the answer. Sans-I/O.
+// The client's half of HTTP/1.1, without I/O. It has a request and a parser for the control socket, and a reader for
+// the short responses of other servers.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "admin/endpoints.h"
 #include "base/bytes.h"
+#include "base/result.h"
 
 namespace shoal::admin {
 
@@ -41,5 +44,27 @@ class HttpResponseParser {
   std::size_t body_wanted_ = 0;
   int status_ = 0;
 };
+
+struct HttpResponse {
+  int status = 0;
+  std::string head;  // Holds the status line and the headers.
+  std::string body;  // A chunked body is already decoded.
+
+  /// Returns the value of the first header with this name, or an empty string if there is none.
+  [[nodiscard]] std::string_view field(std::string_view lower_case) const;
+  bool operator==(const HttpResponse&) const = default;
+};
+
+/// Limits a response of read_http_response, including its head and the framing of its chunks.
+inline constexpr std::size_t kHttpResponseBytesMax = std::size_t{32} * 1024;
+
+struct HttpReading {
+  bool is_for_head = false;  // The request's method was HEAD, so the response has no body.
+  bool has_ended = false;    // The connection has ended, so no more bytes will arrive.
+};
+
+/// Reads a short response of any server from `received`, which holds all bytes so far. Returns nullopt if more bytes
+/// are needed, which is never the case once the connection has ended. Interim (1xx) responses are skipped.
+[[nodiscard]] Result<std::optional<HttpResponse>> read_http_response(std::string_view received, HttpReading reading);
 
 }  // namespace shoal::admin

@@ -124,7 +124,9 @@ int Client::Impl::set_up() {
   mbedtls_ssl_conf_authmode(&config, MBEDTLS_SSL_VERIFY_REQUIRED);
   mbedtls_ssl_conf_ca_chain(&config, &credentials.ca.first(), nullptr);
   mbedtls_ssl_conf_verify(&config, &ChainVerifier::on_certificate, verifier.get());
-  if (const int code = mbedtls_ssl_conf_alpn_protocols(&config, protocols); code != 0) return code;
+  if (!options.speaks_http1) {
+    if (const int code = mbedtls_ssl_conf_alpn_protocols(&config, protocols); code != 0) return code;
+  }
   if (!credentials.own.empty()) {
     const int code = mbedtls_ssl_conf_own_cert(&config, &credentials.own.first(), &credentials.key.get());
     if (code != 0) return code;
@@ -141,7 +143,7 @@ void Client::Impl::shake_hands() {
   const int code = mbedtls_ssl_handshake(&ssl);
   if (code == MBEDTLS_ERR_SSL_WANT_READ || code == MBEDTLS_ERR_SSL_WANT_WRITE) return;
   if (code != 0) return fail(code);
-  if (mbedtls_ssl_get_alpn_protocol(&ssl) == nullptr) {
+  if (!options.speaks_http1 && mbedtls_ssl_get_alpn_protocol(&ssl) == nullptr) {
     return finish("the server speaks TLS but no HTTP/2: check that this is etcd's client port");
   }
   state = State::kOpen;
@@ -152,6 +154,7 @@ void Client::Impl::shake_hands() {
 void Client::Impl::fail(int code) {
   Failure failure;
   failure.code = code;
+  failure.speaks_http1 = options.speaks_http1;
   if (code == MBEDTLS_ERR_SSL_FATAL_ALERT_MESSAGE) failure.alert = ssl.MBEDTLS_PRIVATE(in_msg)[1];
   if (state == State::kHandshake) {
     failure.flags = mbedtls_ssl_get_verify_result(&ssl);

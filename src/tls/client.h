@@ -1,6 +1,6 @@
 // Client is a TLS client that does no I/O. The caller passes in the bytes received from the server, sends the bytes
-// that the client outputs, and exchanges plaintext through `read` and `write`. Only HTTP/2 servers are supported, so
-// the handshake fails unless ALPN negotiates `h2`.
+// that the client outputs, and exchanges plaintext through `read` and `write`. By default the client expects
+// HTTP/2, so the handshake fails unless ALPN negotiates `h2`.
 #pragma once
 
 #include <cstdint>
@@ -52,6 +52,9 @@ class Client {
     // Must supply secure random bytes from the kernel, because keys are derived from them.
     void (*fill_random)(MutableBytes) = nullptr;
     Memory* memory = nullptr;  // If not null, the Memory must outlive the client.
+    // If true, the client does not use ALPN, which makes a web server speak HTTP/1.1. Its messages then do not assume
+    // that the server is etcd.
+    bool speaks_http1 = false;
   };
 
   Client();

@@ -2,6 +2,7 @@
 if has_tls
   tls_sources = files('certificate.cc', 'client.cc', 'credentials.cc', 'name_constraints.cc', 'test_certificates.cc',
     'verdict.cc', 'words.cc')
+  tls_sources += files('account_key.cc')
 else
   tls_sources = files('without.cc')
 endif

@@ -1,5 +1,6 @@
-// Provides stubs that replace client.cc when shoal is built without a TLS library.
+// Provides stubs that replace client.cc and account_key.cc when shoal is built without a TLS library.
 #include "base/check.h"
+#include "tls/account_key.h"
 #include "tls/client.h"
 
 namespace shoal::tls {
@@ -17,6 +18,10 @@ bool is_built_in() { return false; }
 std::string description() { return "none; built with -Dtls=disabled"; }
 std::vector<std::string> warnings(const Files&, void (*)(MutableBytes)) { return {}; }
 Result<void> check(const Files&, void (*)(MutableBytes)) { return no_tls(); }
+
+Result<AccountKey> make_account_key(void (*)(MutableBytes)) { return no_tls(); }
+Result<std::string> sign_es256(const AccountKey&, std::string_view, void (*)(MutableBytes)) { return no_tls(); }
+Result<std::string> sign_hs256(Bytes, std::string_view) { return no_tls(); }
 
 Client::Client() : impl_(std::make_unique<Impl>()) {}
 Client::~Client() = default;

@@ -34,6 +34,7 @@ bool is_about_our_certificate(const Failure& failure) {
 std::string refused_certificate(const Files& names, Credentials& credentials, std::int64_t wall_seconds) {
   Certificates& own = credentials.own;
   if (own.empty()) {
+    if (names.certificate.name.empty()) return "the server requires a client certificate";
     return "the server requires a client certificate: set " + names.certificate.name + " and " + names.key.name;
   }
   const std::string who = "the server refuses our client certificate, " + names.certificate.name;
@@ -42,8 +43,8 @@ std::string refused_certificate(const Files& names, Credentials& credentials, st
   return who + ": check that it is signed by the server's client CA, and allows clientAuth";
 }
 
-std::string words_for_alert(int alert) {
-  switch (alert) {
+std::string words_for_alert(const Failure& failure) {
+  switch (failure.alert) {
     case MBEDTLS_SSL_ALERT_MSG_HANDSHAKE_FAILURE:
     case MBEDTLS_SSL_ALERT_MSG_INSUFFICIENT_SECURITY:
       return "the server's key is of a kind that Mbed TLS cannot use, such as Ed25519, or it has no cipher in common "
@@ -59,9 +60,10 @@ std::string words_for_alert(int alert) {
              "1.2";
 #endif
     case MBEDTLS_SSL_ALERT_MSG_NO_APPLICATION_PROTOCOL:
+      if (failure.speaks_http1) return "the server speaks TLS but no HTTP/1.1";
       return "the server speaks TLS but no HTTP/2: check that this is etcd's client port";
     case MBEDTLS_SSL_ALERT_MSG_UNRECOGNIZED_NAME: return "the server does not recognize the requested host name (SNI)";
-    default: return "the server ended the connection with TLS alert " + std::to_string(alert);
+    default: return "the server ended the connection with TLS alert " + std::to_string(failure.alert);
   }
 }
 
@@ -127,8 +129,10 @@ std::string words_for(const Failure& failure, const Files& names, Credentials& c
   switch (failure.code) {
     case MBEDTLS_ERR_SSL_FATAL_ALERT_MESSAGE:
       return is_about_our_certificate(failure) ? refused_certificate(names, credentials, wall_seconds)
-                                               : words_for_alert(failure.alert);
-    case MBEDTLS_ERR_SSL_INVALID_RECORD: return "the server does not speak TLS; write http:// if that is intended";
+                                               : words_for_alert(failure);
+    case MBEDTLS_ERR_SSL_INVALID_RECORD:
+      if (failure.speaks_http1) return "the server does not speak TLS";
+      return "the server does not speak TLS; write http:// if that is intended";
 #if MBEDTLS_VERSION_MAJOR >= 3
     case MBEDTLS_ERR_SSL_BAD_PROTOCOL_VERSION:
 #else

@@ -17,6 +17,7 @@ struct Failure {
   std::string refusal;      // This is ChainVerifier's explanation of why it rejected the server's certificate.
   bool has_seen_certificate = false;
   bool is_tls13 = false;
+  bool speaks_http1 = false;
   int message_type = 0;          // This is the type of the handshake message that Mbed TLS was reading, or 0.
   std::size_t message_size = 0;  // This is the handshake message's size according to its header.
   Bytes message;                 // Holds the part of the handshake message's body that has arrived.

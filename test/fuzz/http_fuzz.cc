@@ -1,6 +1,6 @@
 // The control socket: a request is read the same however it is cut, ends in an endpoint with a body or in an answer of
 // 4xx or 5xx, and what a body says is taken or refused in words. Then the clients' side, which reads answers: the
-// control socket's, the probe of a worker, and ECS's task metadata.
+// control socket's, the probe of a worker, ECS's task metadata, and an ACME authority's.
 #include <algorithm>
 #include <string>
 
@@ -99,6 +99,20 @@ void answers(Bytes all) {
   SHOAL_ASSERT(pieces.status() == whole.status() && pieces.body() == whole.body());
 }
 
+/// Further bytes do not change a complete response or mend a broken one, and the end of the connection always decides.
+void short_responses(std::string_view text) {
+  for (const bool is_for_head : {false, true}) {
+    const auto early = read_http_response(text.substr(0, text.size() / 2), {.is_for_head = is_for_head});
+    const auto late = read_http_response(text, {.is_for_head = is_for_head, .has_ended = true});
+    if (!early.ok()) SHOAL_ASSERT(!late.ok());
+    if (early.ok() && early.value()) SHOAL_ASSERT(late.value() == early.value());
+    if (!late.ok()) continue;
+    const std::optional<HttpResponse>& response = late.value();
+    SHOAL_ASSERT(response && response->status >= 200 && response->body.size() <= kHttpResponseBytesMax);
+    SHOAL_ASSERT(response->field("location").find_first_of("\r\n") == std::string_view::npos);
+  }
+}
+
 /// What a probe reads of a worker's answer: the same however it is cut, and no other status than our client finds.
 void statuses(Bytes all) {
   HttpStatusReader whole, pieces;
@@ -166,6 +180,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string text = fuzz::copy_of({data, size});
   requests(as_bytes(text));
   answers(as_bytes(text));
+  short_responses(text);
   statuses(as_bytes(text));
   bodies(text);
   read_answers(text);

@@ -49,7 +49,7 @@ APP_LAYERS = {  # Each may also include base, config, reactor, route, share, dia
     "app/inspect": {"doctor", "haproxy", "admin"},
     "app/haproxy": {"app/inspect", "haproxy", "sidecar", "task", "admin"},
     "app/proxy": {"app/gossip", "app/control", "app/haproxy", "app/inspect", "proxy", "sidecar", "haproxy", "announce",
-                  "admin", "status"},
+                  "admin", "status", "tls"},
     "app/sidecar": {"app/gossip", "app/control", "app/etcd", "app/haproxy", "app/inspect", "app/proxy", "sidecar",
                     "haproxy", "etcd", "admin", "gossip", "doctor", "status"},
     "app/keeper": {"app/haproxy", "keeper", "task"},

@@ -7,8 +7,10 @@ app_proxy_sources = files('acme_orders.cc', 'certificate_files.cc', 'certificate
 app_proxy_sources += files('mixed_backend_watch.cc')
 app_proxy_sources += files('certificate_publisher.cc')
 app_proxy_sources += files('handshake_batch.cc', 'handshake_watch.cc')
+app_proxy_sources += files('account_registration.cc')
 app_proxy_deps = [app_common_dep, app_gossip_dep, app_control_dep, app_haproxy_dep, proxy_dep, sidecar_dep,
   announce_dep, admin_dep, diagnosis_dep, status_dep]
+app_proxy_deps += tls_dep
 app_proxy_lib = static_library('app-proxy', app_proxy_sources, implicit_include_directories: false,
   cpp_args: app_proxy_root, dependencies: app_proxy_deps)
 app_proxy_dep = declare_dependency(link_with: app_proxy_lib, compile_args: app_proxy_root, dependencies: app_proxy_deps)

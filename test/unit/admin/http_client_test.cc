@@ -2,7 +2,10 @@
 
 #include <doctest/doctest.h>
 
+#include <charconv>
+
 #include "admin/http_request.h"
+#include "base/rng.h"
 
 namespace http_client_test {
 
@@ -16,6 +19,25 @@ using State = HttpResponseParser::State;
 State judge(std::string_view text) {
   HttpResponseParser parser;
   return parser.on_bytes(as_bytes(text));
+}
+
+/// Returns the body of the response in `text`, or the error, or "more" if the response is incomplete.
+std::string body_in(std::string_view text, HttpReading reading = {}) {
+  const auto read = read_http_response(text, reading);
+  return read.ok() ? read.value().value_or(HttpResponse{0, "", "more"}).body : read.error().message;
+}
+
+/// Returns `body` in chunks of random sizes, up to the end of the last chunk's line.
+std::string in_chunks(std::string_view body, Rng& rng) {
+  std::string out;
+  while (!body.empty()) {
+    const std::size_t size = 1 + rng.below(body.size());
+    char digits[16];
+    out.append(digits, std::to_chars(digits, digits + sizeof digits, size, 16).ptr);
+    out += (rng.one_in(4) ? ";a=b\r\n" : "\r\n") + std::string(body.substr(0, size)) + "\r\n";
+    body.remove_prefix(size);
+  }
+  return out + "0\r\n";
 }
 
 }  // namespace
@@ -59,6 +81,48 @@ TEST_CASE("an answer that no shoal gives is a failure") {
   CHECK(judge("HTTP/1.1 xyz OK\r\nContent-Length: 0\r\n\r\n") == State::kFailed);
   CHECK(judge("SSH-2.0-OpenSSH\r\n\r\n") == State::kFailed);
   CHECK(judge(std::string(9000, 'x')) == State::kFailed);
+}
+
+TEST_CASE("any response is complete with its last byte, and is an error if the connection ends earlier") {
+  for (std::uint64_t seed = 0; seed < 200; ++seed) {
+    CAPTURE(seed);
+    Rng rng(seed);
+    std::string body(rng.below(60), ' ');
+    for (char& c : body) c = "\r\n0a;"[rng.below(5)];
+    std::string text = rng.one_in(3) ? "HTTP/1.1 103 Early Hints\r\nReplay-Nonce: early\r\n\r\n" : "";
+    text += "HTTP/1.1 201 Created\r\nREPLAY-nonce:  abc \r\n";
+    text += rng.one_in(2) ? "Transfer-Encoding: chunked\r\n\r\n" + in_chunks(body, rng)
+                          : "Content-Length: " + std::to_string(body.size()) + "\r\n\r\n" + body;
+    for (std::size_t size = 0; size < text.size(); ++size) {
+      REQUIRE(body_in(text.substr(0, size)) == "more");
+      REQUIRE_FALSE(read_http_response(text.substr(0, size), {.has_ended = true}).ok());
+    }
+    const HttpResponse response = read_http_response(text, {}).value().value_or(HttpResponse());
+    CHECK(response.status == 201);
+    CHECK(response.body == body);
+    CHECK(response.field("replay-nonce") == "abc");
+    CHECK(response.field("location").empty());
+    CHECK(body_in(text + "\r\nfurther bytes") == body);
+  }
+}
+
+TEST_CASE("a response without a length ends with the connection, unless it cannot have a body") {
+  CHECK(body_in("HTTP/1.0 200 OK\r\n\r\nabc") == "more");
+  CHECK(body_in("HTTP/1.0 200 OK\r\n\r\nabc", {.has_ended = true}) == "abc");
+  CHECK(body_in("HTTP/1.1 204 No Content\r\n\r\n").empty());
+  CHECK(body_in("HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\n", {.is_for_head = true}).empty());
+}
+
+TEST_CASE("a response that is malformed or too long is an error") {
+  const std::string chunked = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
+  for (const char* chunks : {"\r\n", "x\r\n", "1x\r\n", "-1\r\n", "1\r\nabc", "10000000000000000\r\n"}) {
+    CHECK(body_in(chunked + chunks) == "the response is not valid HTTP/1");
+  }
+  CHECK(body_in("SSH-2.0-OpenSSH\r\n\r\n") == "the response is not valid HTTP/1");
+  for (const std::string& start : {std::string(), std::string("HTTP/1.1 200 OK\r\n\r\n"), chunked + "ffffffff\r\n"}) {
+    CHECK(body_in(start + std::string(kHttpResponseBytesMax + 1, 'x'), {.has_ended = true}) ==
+          "the response is longer than 32 KiB");
+  }
 }
 
 }  // namespace http_client_test

@@ -45,6 +45,22 @@ TEST_CASE("both sides hear what the other says, however the bytes are cut") {
   }
 }
 
+TEST_CASE("a client of HTTP/1.1 needs no ALPN, and gives no advice about etcd") {
+  const Client::Options options = {
+      .host = "etcd1.example", .wall_seconds = kToday, .fill_random = &fill_random, .speaks_http1 = true};
+  for (const char* protocol : {"h2", "http/1.1", static_cast<const char*>(nullptr)}) {
+    Pair pair({.protocol = protocol});
+    REQUIRE(pair.client.open(files(), options).ok());
+    pair.run();
+    CHECK(pair.client.state() == Client::State::kOpen);
+  }
+  Client client;
+  REQUIRE(client.open(files(), options).ok());
+  client.on_bytes(as_bytes("HTTP/1.1 400 Bad Request\r\n\r\n"));
+  CHECK(client.read().empty());
+  CHECK(client.trouble() == "the server does not speak TLS");
+}
+
 TEST_CASE("output leaves in parts of any size") {
   Pair pair;
   REQUIRE(pair.connect(files()) == Client::State::kOpen);
