@@ -4,6 +4,7 @@ proxy_sources = files('acme.cc', 'backend_tables.cc', 'certificate.cc', 'certifi
   'proxy_config.cc')
 proxy_sources += files('chain_verdict.cc', 'handshake_book.cc', 'handshake_judge.cc')
 proxy_sources += files('account_exchange.cc')
+proxy_sources += files('local_leaves.cc', 'local_scope.cc', 'local_signer.cc')
 proxy_lib = static_library('proxy', proxy_sources, implicit_include_directories: false, cpp_args: proxy_root,
   dependencies: [admin_dep, base_dep, config_dep, haproxy_dep, route_dep, tls_dep])
 proxy_dep = declare_dependency(link_with: proxy_lib, compile_args: proxy_root,

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "base/log.h"
+#include "base/result.h"
 #include "config/config.h"
 #include "reactor/loop.h"
 
@@ -17,6 +18,12 @@ namespace shoal::app {
 
 class LocalAuthority {
  public:
+  /// Fails if the settings ask for the local authority, but this build cannot provide it.
+  [[nodiscard]] static Result<void> check(const config::Config& config);
+  /// Creates the authority's directories if the settings ask for it. Call this before CertificateStore first scans
+  /// them.
+  [[nodiscard]] static Result<void> make_directories(const config::Config& config);
+
   /// `hosts` returns the routed hosts (names, wildcards and IPv4 addresses), including those that the authority may not
   /// cover. `on_issued` is called after certificate files have changed. Neither is called from within a method of this
   /// class. All references must outlive this object.

@@ -8,6 +8,7 @@ app_proxy_sources += files('mixed_backend_watch.cc')
 app_proxy_sources += files('certificate_publisher.cc')
 app_proxy_sources += files('handshake_batch.cc', 'handshake_watch.cc')
 app_proxy_sources += files('account_registration.cc')
+app_proxy_sources += files('local_authority.cc', 'local_round.cc')
 app_proxy_deps = [app_common_dep, app_gossip_dep, app_control_dep, app_haproxy_dep, proxy_dep, sidecar_dep,
   announce_dep, admin_dep, diagnosis_dep, status_dep]
 app_proxy_deps += tls_dep
