@@ -7,6 +7,7 @@
 #include "app/proxy/acme_orders.h"
 #include "app/proxy/certificate_store.h"
 #include "app/proxy/lines_check.h"
+#include "app/proxy/local_authority.h"
 #include "app/proxy/proxy_files.h"
 #include "config/exit_codes.h"
 #include "config/proxy.h"
@@ -104,6 +105,8 @@ Result<void> prepare_certificates(const config::Config& config) {
         make_unless_stalled(config.acme.dir, [&config] { return AcmeOrders::make_directories(config.acme); });
     if (!made.ok()) return directory_error(made.error(), "acme.dir");
   }
+  // The sidecar reports a failure and tries again, so the proxy can start with the certificates that it has.
+  static_cast<void>(LocalAuthority::make_directories(config));
   reactor::Loop loop;
   const reactor::Reaper reaper(loop);
   CertificateStore store(loop, config, nullptr, [&loop] { loop.stop(); });
@@ -174,6 +177,9 @@ Result<void> prepare_proxy(const config::Config& config,
                            const std::function<Result<void>(const std::string& path)>& take_lock) {
   const proxy::Files files(config.proxy.dir);
   if (Result<void> found = check_lego(config); !found.ok()) return found;
+  if (const Result<void> possible = LocalAuthority::check(config); !possible.ok()) {
+    return Error{config::kExitBadSettings, possible.error().message};
+  }
   if (Result<void> made = make_proxy_directories(config); !made.ok()) return made;
   if (const Result<void> locked = take_lock(files.lock); !locked.ok()) {
     if (locked.error().code != EWOULDBLOCK) return directory_error(locked.error(), "proxy.dir");
@@ -245,6 +251,9 @@ void check_proxy(config::Loaded& loaded) {
   config::Config& config = loaded.config;
   if (const Result<void> lego = check_lego(config); !lego.ok())
     loaded.warnings.push_back({{}, "acme.email", lego.error().message});
+  if (const Result<void> possible = LocalAuthority::check(config); !possible.ok()) {
+    loaded.errors.push_back({{}, "proxy.ca", possible.error().message});
+  }
   if (const Result<void> found = find_haproxy(config); !found.ok()) {
     return loaded.warnings.push_back({{}, "role", found.error().message});
   }
