@@ -31,10 +31,10 @@ bool is_bad_verdict(const HandshakeVerdict& verdict) {
 
 }  // namespace
 
-std::shared_ptr<const std::string> HandshakeBook::shared_der(std::string_view pem) {
-  std::shared_ptr<const std::string>& der = ders_[std::hash<std::string_view>()(pem)];
-  if (der == nullptr) der = std::make_shared<const std::string>(tls::der_list_from_pem(pem));
-  return der;
+HandshakeBook::Der* HandshakeBook::shared_der(std::string_view pem) {
+  const auto [known, is_new] = ders_.try_emplace(std::hash<std::string_view>()(pem));
+  if (is_new) known->second.bytes = tls::der_list_from_pem(pem);
+  return &known->second;
 }
 
 void HandshakeBook::set_hosts(const std::map<std::string, const Bundle*>& hosts) {
@@ -57,7 +57,9 @@ void HandshakeBook::set_hosts(const std::map<std::string, const Bundle*>& hosts)
             .verdict = {},
             .is_warned_of = host.is_warned_of};
   }
-  std::erase_if(ders_, [](const auto& entry) { return entry.second.use_count() == 1; });
+  for (auto& [id, der] : ders_) der.is_used = false;
+  for (const auto& [name, host] : hosts_) host.leaf->is_used = host.issuers->is_used = true;
+  std::erase_if(ders_, [](const auto& entry) { return !entry.second.is_used; });
 }
 
 const HandshakeVerdict* HandshakeBook::verdict(std::string_view host) const {
@@ -92,7 +94,7 @@ std::vector<HandshakeRequest> HandshakeBook::begin_batch(Instant now, Instant st
   for (const auto& [order, entry] : due) {
     const auto& [name, host] = *entry;
     batch_.push_back({name, host.chain_id});
-    requests.push_back({name, *host.leaf + *host.issuers, host.skips_handshake || now < obstructed_until_});
+    requests.push_back({name, host.leaf->bytes + host.issuers->bytes, host.skips_handshake || now < obstructed_until_});
   }
   return requests;
 }

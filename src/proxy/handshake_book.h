@@ -7,7 +7,6 @@
 
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -43,11 +42,15 @@ class HandshakeBook {
   bool end_batch(const std::vector<HandshakeOutcome>& outcomes, Instant now, std::int64_t now_ms);
 
  private:
+  struct Der {
+    std::string bytes;
+    bool is_used = false;
+  };
   struct Host {
     std::uint64_t chain_id = 0;
-    // These hold the expected certificates as DER. Hosts share them, and most certificates have the same issuers.
-    std::shared_ptr<const std::string> leaf;
-    std::shared_ptr<const std::string> issuers;
+    // These are the expected certificates, in `ders_`. Hosts share them, and most certificates have the same issuers.
+    Der* leaf = nullptr;
+    Der* issuers = nullptr;
     HandshakeVerdict verdict;
     Instant checked_at = Instant::min();
     Instant urgent_at = Instant::min();
@@ -63,13 +66,13 @@ class HandshakeBook {
     std::uint64_t chain_id = 0;
   };
 
-  [[nodiscard]] std::shared_ptr<const std::string> shared_der(std::string_view pem);
+  [[nodiscard]] Der* shared_der(std::string_view pem);
   bool record(const std::string& name, Host& host, const HandshakeOutcome& outcome, Instant now, std::int64_t now_ms);
   void log_verdict(const std::string& name, Host& host, Instant now);
 
   Log& log_;
   std::map<std::string, Host, std::less<>> hosts_;
-  std::map<std::uint64_t, std::shared_ptr<const std::string>> ders_;  // The key is a hash of the PEM text.
+  std::map<std::uint64_t, Der> ders_;  // The key is a hash of the PEM text.
   std::vector<Checked> batch_;
   Instant batch_began_at_{};
   Instant urgent_from_ = Instant::min();  // No batch of the kind begins before these two times.

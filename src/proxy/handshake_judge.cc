@@ -15,6 +15,8 @@ namespace {
 using Obstacle = HandshakeOutcome::Obstacle;
 
 constexpr const char* kSeeHaproxyLog = "look for the cause in HAProxy's lines of the proxy's log";
+// A client that connects to an address sends no name, so it always gets the default certificate.
+constexpr const char* kMakeItTheDefault = "set proxy.default_certificate to this address";
 
 HandshakeOutcome failed_handshake(const char* fault, const char* fix = kSeeHaproxyLog) {
   return {.verdict = {HandshakeVerdict::Kind::kRefused, fault, fix, {}, 0}, .may_be_transient = true};
@@ -60,6 +62,7 @@ HandshakeOutcome HandshakeJudge::Impl::shake_hands(const std::string& host, cons
       // HAProxy may be about to replace these certificates. It may also hold another one for a second type of key.
       outcome.may_be_transient = outcome.verdict.kind != HandshakeVerdict::Kind::kAccepted &&
                                  !same_bytes(tls::inside(as_bytes(seen.chain)), tls::inside(as_bytes(expected)));
+      if (outcome.may_be_transient && is_address) outcome.verdict.fix = kMakeItTheDefault;
       return outcome;
     }
     case End::kCutOff:
@@ -71,7 +74,7 @@ HandshakeOutcome HandshakeJudge::Impl::shake_hands(const std::string& host, cons
       return failed_handshake("the HTTPS port does not speak TLS", "check that only the proxy listens on proxy.https");
     case End::kUnknownName:
       return is_address ? failed_handshake("the proxy has no certificate for clients that connect to an address",
-                                           "set proxy.default_certificate to this address")
+                                           kMakeItTheDefault)
                         : failed_handshake("HAProxy has not loaded a certificate for this host");
     case End::kServerDemands:
     case End::kBeyondLibrary: break;

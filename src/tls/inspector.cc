@@ -86,6 +86,12 @@ Inspection::End Inspector::end_after(int code) const {
     return End::kNotTls;
   }
   if (code == MBEDTLS_ERR_SSL_CONN_EOF || code == MBEDTLS_ERR_SSL_PEER_CLOSE_NOTIFY) return End::kCutOff;
+#if defined(MBEDTLS_SSL_PROTO_TLS1_3)
+  // A server that is limited to TLS 1.2 signs with RSA-PSS there, which Mbed TLS 3.6 offers but then rejects.
+  if (code == MBEDTLS_ERR_SSL_ILLEGAL_PARAMETER && ssl_.MBEDTLS_PRIVATE(state) == MBEDTLS_SSL_SERVER_KEY_EXCHANGE) {
+    return End::kServerDemands;
+  }
+#endif
   if (code != MBEDTLS_ERR_SSL_FATAL_ALERT_MESSAGE) return End::kBeyondLibrary;
   switch (ssl_.MBEDTLS_PRIVATE(in_msg)[1]) {
     case MBEDTLS_SSL_ALERT_MSG_UNRECOGNIZED_NAME: return End::kUnknownName;

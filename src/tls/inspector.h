@@ -24,7 +24,7 @@ struct Inspection {
     kNotTls,       // The server speaks another protocol.
     kUnknownName,  // The server has no certificate for the name.
     kServerFault,  // The server has reported an internal error.
-    // The server wants a client certificate or a version of TLS that we lack, whichever name we ask for.
+    // The server wants a client certificate or a variant of TLS that we lack, whichever name we ask for.
     kServerDemands,
     kBeyondLibrary,  // Mbed TLS cannot complete this handshake, although other clients may.
   };
