@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/json.h"
+#include "base/safe_text.h"
 #include "base/utc.h"
 #include "cli/control_text.h"
 #include "route/route.h"
@@ -51,8 +53,15 @@ Outcome show_routes(const RoutesOptions& command, bool json, admin::RouteList li
   return out;
 }
 
-Outcome route_removed(const RoutesOptions& command, bool json) {
-  return {0, json ? "{}\n" : "removed " + command.subject + "\n", {}};
+Outcome route_removed(const RoutesOptions& command, bool json, const std::string& successor) {
+  if (successor.empty()) return {0, json ? "{}\n" : "removed " + command.subject + "\n", {}};
+  if (!json) return {0, "removed " + command.subject + "; the backend " + plain_text(successor) + " has it now\n", {}};
+  std::string text;
+  JsonWriter writer(text);
+  writer.begin_object();
+  writer.text("backend", successor);
+  writer.end_object();
+  return {0, text + "\n", {}};
 }
 
 void name_unasked(const admin::ClusterReport& report, const std::string& lead, Outcome& out) {

@@ -24,7 +24,8 @@ struct RoutesOptions {
 
 /// Lists all routes or, if the command names a URL, only the route that matches the URL.
 [[nodiscard]] Outcome show_routes(const RoutesOptions& command, bool json, admin::RouteList list);
-[[nodiscard]] Outcome route_removed(const RoutesOptions& command, bool json);
+/// `successor` is the backend whose waiting task has taken the route, or is empty.
+[[nodiscard]] Outcome route_removed(const RoutesOptions& command, bool json, const std::string& successor = {});
 
 /// Adds an error line to `out` for each sidecar that sent no report. Each of these lines begins with `lead`.
 void name_unasked(const admin::ClusterReport& report, const std::string& lead, Outcome& out);

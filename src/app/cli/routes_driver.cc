@@ -1,6 +1,7 @@
 #include "app/cli/routes_driver.h"
 
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "app/cli/cluster_reports.h"
@@ -23,7 +24,17 @@ Result<admin::RouteList> list_routes(const std::string& socket) {
   return list;
 }
 
+/// Returns true if the row shows that a task which was waiting for the removed route has taken it. `former` holds the
+/// backends that had the route.
+bool is_handed_over(const admin::RouteRow& row, const std::set<std::string>& former) {
+  return row.state != admin::RouteState::kRemoving && !former.contains(row.backend);
+}
+
 cli::Outcome remove_route(const cli::RoutesOptions& command, bool json, const std::string& socket) {
+  const Result<admin::RouteList> before = list_routes(socket);
+  if (!before.ok()) return cli::failed(before.error().code, before.error().message);
+  std::set<std::string> former;
+  if (const admin::RouteRow* const row = cli::find_row(before.value(), command.subject)) former.insert(row->backend);
   const Result<std::string> removed =
       ask_about_routes(socket, "/v1/routes/remove", to_json(admin::RouteRemoval{command.subject}));
   if (!removed.ok()) return cli::failed(removed.error().code, removed.error().message);
@@ -33,42 +44,64 @@ cli::Outcome remove_route(const cli::RoutesOptions& command, bool json, const st
     if (!list.ok()) return cli::failed(list.error().code, list.error().message);
     const admin::RouteRow* const row = cli::find_row(list.value(), command.subject);
     if (row == nullptr) return cli::route_removed(command, json);
-    if (row->state != admin::RouteState::kRemoving) return cli::failed(cli::kExitFailed, kClaimedAgain);
+    if (row->state == admin::RouteState::kRemoving) continue;
+    if (!is_handed_over(*row, former)) return cli::failed(cli::kExitFailed, kClaimedAgain);
+    if (row->state != admin::RouteState::kAdding) return cli::route_removed(command, json, row->backend);
   }
   return cli::failed(cli::kExitTemporary, "the route is removed, but HAProxy still has it; run `shoal doctor`");
 }
 
-/// Checks with every proxy before removing the route, because a task that still needs the route may be known to only
-/// one proxy. A proxy that is unreachable or has just started learns of the removal from its peers.
-cli::Outcome remove_route_in_cluster(const cli::RoutesOptions& command, bool json, const std::string& socket) {
-  const std::string look = std::string(admin::kAskRoute) + command.subject;
-  for (const std::string& question : {look, std::string(admin::kAskRemoval) + command.subject}) {
-    const Result<admin::ClusterReport> report = ask_sidecars(socket, question);
-    if (auto failure = cli::failure_without_proxy(report)) return *std::move(failure);
-    const std::string refusal = admin::removal_refusal(report.value());
-    if (!refusal.empty()) return cli::failed(cli::kExitFailed, plain_text(refusal));
-  }
+/// Waits until every proxy has dropped the route, or has given it to a task that was waiting for it.
+cli::Outcome await_removal_in_cluster(const cli::RoutesOptions& command, bool json, const std::string& socket,
+                                      const std::set<std::string>& former) {
   const Instant deadline = time_now() + kRoutesWait;
   for (DoublingWait pause(50ms, 500ms);; pause_command(pause.take())) {
     // Check the deadline before the query rather than after it. An unresponsive sidecar can make the first query
     // outlast kRoutesWait, and the other proxies should still be polled a second time.
     const bool is_last = time_now() >= deadline;
-    const Result<admin::ClusterReport> report = ask_sidecars(socket, look);
+    const Result<admin::ClusterReport> report = ask_sidecars(socket, std::string(admin::kAskRoute) + command.subject);
     if (auto failure = cli::failure_without_proxy(report)) return *std::move(failure);
     std::string behind;
+    std::string successor;
     for (const admin::SidecarReport& sidecar : report.value().sidecars) {
-      if (sidecar.needs_route) return cli::failed(cli::kExitFailed, kClaimedAgain);
-      if (!sidecar.routes.empty()) behind += (behind.empty() ? "" : ", ") + plain_text(sidecar.name);
+      const admin::RouteRow* const row = sidecar.routes.empty() ? nullptr : &sidecar.routes.front();
+      const bool has_successor = row != nullptr && is_handed_over(*row, former);
+      if (sidecar.needs_route && !has_successor) return cli::failed(cli::kExitFailed, kClaimedAgain);
+      if (has_successor) successor = row->backend;
+      if (row == nullptr || (has_successor && row->state != admin::RouteState::kAdding)) continue;
+      behind += (behind.empty() ? "" : ", ") + plain_text(sidecar.name);
     }
     if (!behind.empty() && !is_last) continue;
     cli::Outcome out = behind.empty()
-                           ? cli::route_removed(command, json)
+                           ? cli::route_removed(command, json, successor)
                            : cli::failed(cli::kExitTemporary, "the route is removed, but HAProxy still has it at " +
                                                                   behind + "; run `shoal doctor`");
     cli::name_unasked(report.value(),
                       "warning: a proxy copies the removal from the others, but it is not confirmed by ", out);
     return out;
   }
+}
+
+/// Checks with every proxy before removing the route, because a task that still needs the route may be known to only
+/// one proxy. A proxy that is unreachable or has just started learns of the removal from its peers.
+cli::Outcome remove_route_in_cluster(const cli::RoutesOptions& command, bool json, const std::string& socket) {
+  std::set<std::string> former;
+  for (const bool removes : {false, true}) {
+    const Result<admin::ClusterReport> report =
+        ask_sidecars(socket, std::string(removes ? admin::kAskRemoval : admin::kAskRoute) + command.subject);
+    if (auto failure = cli::failure_without_proxy(report)) return *std::move(failure);
+    // A proxy refuses the removal if it has already learned of it from a peer, and has handed the route over.
+    bool has_successor = false;
+    for (const admin::SidecarReport& sidecar : report.value().sidecars) {
+      for (const admin::RouteRow& row : sidecar.routes) {
+        if (!removes) former.insert(row.backend);
+        has_successor = has_successor || is_handed_over(row, former);
+      }
+    }
+    const std::string refusal = admin::removal_refusal(report.value());
+    if (!refusal.empty() && !has_successor) return cli::failed(cli::kExitFailed, plain_text(refusal));
+  }
+  return await_removal_in_cluster(command, json, socket, former);
 }
 
 }  // namespace

@@ -16,6 +16,12 @@ TEST_CASE("a URL shows the longest route that matches it") {
   CHECK((none.exit_code == kExitFailed && none.out == "{\"routes\":[]}\n"));
 }
 
+TEST_CASE("a removal names the backend that has taken the route") {
+  CHECK(route_removed({"a.com"}, false).out == "removed a.com\n");
+  CHECK(route_removed({"a.com"}, false, "api").out == "removed a.com; the backend api has it now\n");
+  CHECK(route_removed({"a.com"}, true, "api").out == "{\"backend\":\"api\"}\n");
+}
+
 TEST_CASE("a cluster without a proxy is a failure, which is temporary if a sidecar is silent") {
   admin::ClusterReport report;
   CHECK(failure_without_proxy(report).value().exit_code == kExitFailed);
