@@ -33,14 +33,14 @@ struct Bundle {
   static constexpr std::size_t kFileSizeMax = std::size_t{256} << 10;
 
   Certificate certificate;
-  std::string pem;  // This holds the re-encoded key, then the certificates. All other input is dropped.
+  std::string pem;  // This holds the re-encoded key, then the server's certificate and its issuers.
 };
 
-/// read_bundle() returns this Error::code for PEM that is not meant as a server certificate, such as a CA certificate
-/// without a key, or DH parameters.
+/// read_bundle() returns this Error::code for PEM that is not meant as a server certificate, such as a CA's
+/// certificate with or without its key, or DH parameters.
 inline constexpr int kNoServerCertificate = 1;
 
-/// `files` holds the contents of either one combined file, or a certificate file and a key file. An error message
+/// `files` holds the contents of files that together have a key and certificates, in any order. An error message
 /// describes the problem and how to fix it.
 [[nodiscard]] Result<Bundle> read_bundle(const std::vector<std::string>& files);
 

@@ -19,6 +19,16 @@ std::string key_beside(const std::string& name, const std::set<std::string>& nam
   return found == candidates.end() ? std::string() : *found;
 }
 
+/// Returns true for a name such as "cert-1767000000.pem". dehydrated keeps every version under such a name, and links
+/// the name without the time to the current one.
+bool is_dated_version(const std::string& name, const std::set<std::string>& names) {
+  constexpr std::size_t kTimeDigits = 10;
+  const std::size_t dash = name.rfind('-');
+  return dash != std::string::npos && name.ends_with(".pem") && names.contains("fullchain.pem") &&
+         name.find_first_not_of("0123456789", dash + 1) == dash + 1 + kTimeDigits &&
+         names.contains(name.substr(0, dash) + ".pem");
+}
+
 }  // namespace
 
 std::map<std::string, std::string> pair_with_keys(const std::set<std::string>& names) {
@@ -26,7 +36,8 @@ std::map<std::string, std::string> pair_with_keys(const std::set<std::string>& n
   for (const std::string& name : names) {
     const bool is_pem = name.ends_with(".pem") || name.ends_with(".crt") || name.ends_with(".cer");
     const bool is_part = (name == "cert.pem" || name == "chain.pem") && names.contains("fullchain.pem");
-    if (is_pem && !is_part && !name.starts_with('.')) here[name] = key_beside(name, names);
+    if (is_pem && !is_part && !name.starts_with('.') && !is_dated_version(name, names))
+      here[name] = key_beside(name, names);
   }
   for (const auto& [name, key] : std::map(here)) here.erase(key);
   return here;

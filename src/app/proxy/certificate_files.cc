@@ -1,6 +1,6 @@
 #include "app/proxy/certificate_files.h"
 
-#include <set>
+#include <utility>
 
 #include "proxy/certificate_intake.h"
 #include "reactor/fs/directory.h"
@@ -20,15 +20,18 @@ void CertificateFiles::search(const std::string& directory, const std::string& s
     return;
   }
   const std::string base = directory + "/";
-  const std::set<std::string> names(files.value().begin(), files.value().end());
-  for (const auto& [name, key] : proxy::pair_with_keys(names)) {
-    if (found.size() == kCertificatesMax) {
+  Directory here{directory, {files.value().begin(), files.value().end()}, {}};
+  std::erase_if(here.names, [](const std::string& name) { return name.starts_with('.'); });
+  for (const auto& [name, key] : proxy::pair_with_keys(here.names)) {
+    if (certificates == kCertificatesMax) {
       unreadable[directory] = "has more than " + std::to_string(kCertificatesMax) + " certificates in all";
-      return;
+      break;
     }
-    found[base + name] = key.empty() ? key : base + key;
+    ++certificates;
+    here.key_files[name] = key;
   }
-  if (depth == 0) return;
+  if (!here.key_files.empty()) found.push_back(std::move(here));
+  if (depth == 0 || unreadable.contains(directory)) return;
   const Result<std::vector<std::string>> inner = reactor::directories_in(directory, kEntriesMax);
   for (const std::string& name : inner.ok() ? inner.value() : std::vector<std::string>()) {
     if (proxy::may_hold_certificates(name)) search(base + name, skipped, depth - 1);

@@ -1,8 +1,10 @@
 #include "app/proxy/certificate_scan.h"
 
-#include "app/proxy/certificate_files.h"
-#include "base/packed.h"
-#include "proxy/certificate.h"
+#include <cerrno>
+
+#include "base/hash.h"
+#include "proxy/certificate_directory.h"
+#include "reactor/system.h"
 
 namespace shoal::app {
 namespace {
@@ -25,6 +27,32 @@ Result<std::vector<std::string>> unpack_texts(Unpacker& in) {
   for (std::string& text : texts) text = in.take();
   return texts;
 }
+
+std::uint64_t stamp_of(const CertificateFiles::Directory& directory) {
+  Packer all;
+  // The stamp also changes every hour, because the choice between intermediates depends on the time.
+  all.put_value(reactor::wall_clock_ms() / to_ms(1h));
+  for (const std::string& name : directory.names) {
+    all.put(name);
+    all.put_value(reactor::mark_of(directory.path + "/" + name));
+  }
+  return hash64(as_bytes(all.take()));
+}
+
+struct DirectoryContents {
+  explicit DirectoryContents(const CertificateFiles::Directory& directory) {
+    proxy::CertificateDirectory index(reactor::wall_clock_ms());
+    for (const std::string& name : directory.names) {
+      const Result<std::string> text = reactor::read_file(directory.path + "/" + name, proxy::Bundle::kFileSizeMax);
+      if (text.ok() || text.error().code != EFBIG) index.add(name, text.ok() ? text.value() : "");
+    }
+    completions = index.complete(directory.key_files);
+    has_damaged_file = index.has_damaged_file();
+  }
+
+  std::map<std::string, proxy::CertificateDirectory::Completion> completions;
+  bool has_damaged_file = false;
+};
 
 }  // namespace
 
@@ -65,17 +93,55 @@ std::string CertificateScan::scan(bool is_hurried, bool retries) const {
     out.put(directory);
     out.put(why);
   }
-  for (const auto& [file, key_file] : files.found) {
-    const Marks marks{reactor::mark_of(file), reactor::mark_of(key_file)};
+  std::vector<std::uint64_t> stamps;
+  out.put_value(files.found.size());
+  for (const CertificateFiles::Directory& directory : files.found) {
+    out.put(directory.path);
+    out.put_value(stamps.emplace_back(stamp_of(directory)));
+  }
+  for (std::size_t i = 0; i < stamps.size(); ++i) {
+    const auto before = stamps_.find(files.found[i].path);
+    // A retry counts as a change, because chmod can make a chain file readable without changing its metadata.
+    const bool is_changed = retries || before == stamps_.end() || before->second != stamps[i];
+    scan_directory(files.found[i], is_changed, is_hurried, retries, out);
+  }
+  return out.take();
+}
+
+void CertificateScan::scan_directory(const CertificateFiles::Directory& directory, bool is_changed, bool is_hurried,
+                                     bool retries, Packer& out) const {
+  std::optional<DirectoryContents> contents;
+  for (const auto& [name, key_name] : directory.key_files) {
+    const std::string file = directory.path + "/" + name;
+    const std::string key_file = key_name.empty() ? key_name : directory.path + "/" + key_name;
     const auto before = found_.find(file);
-    const bool is_steady = is_hurried || (before != found_.end() && before->second == marks);
-    const bool is_read = is_steady && must_read_(file, marks, retries);
+    const bool is_known = before != found_.end();
+    if (!is_known && !is_changed) continue;  // The last scan found that it is only a part of another file.
+    Marks marks{reactor::mark_of(file), reactor::mark_of(key_file), is_known ? before->second.completion : 0};
+    const bool is_settled = is_known && before->second == marks && !must_read_(file, marks, retries);
+    const proxy::CertificateDirectory::Completion* completion = nullptr;
+    if (is_changed || !is_settled) {
+      if (!contents) contents.emplace(directory);
+      completion = &contents->completions[name];
+      if (completion->is_part) continue;
+      // A certificate that is in use keeps its chain while the chain's file may be the damaged one.
+      const bool keeps_chain = is_settled && completion->pem.empty() && contents->has_damaged_file;
+      if (!keeps_chain) marks.completion = completion->pem.empty() ? 0 : hash64(as_bytes(completion->pem));
+    }
+    const bool is_steady = is_hurried || (is_known && before->second == marks);
+    const bool is_read = completion != nullptr && is_steady && must_read_(file, marks, retries);
     out.put(file);
     out.put_value(marks);
     out.put_value(is_read);
-    if (is_read) pack_texts(read_certificate_texts(file, key_file), out);
+    if (!is_read) continue;
+    Result<std::vector<std::string>> texts = read_certificate_texts(file, key_file);
+    // An authority's key is often locked with a passphrase, or is unreadable for other users.
+    if (completion->is_of_authority && !(texts.ok() && proxy::read_blocks(texts->back()).ok())) {
+      texts = read_certificate_texts(file, "");
+    }
+    if (texts.ok() && !completion->pem.empty()) texts->push_back(completion->pem);
+    pack_texts(texts, out);
   }
-  return out.take();
 }
 
 void CertificateScan::on_scanned(const Result<void>& scanned) {
@@ -93,6 +159,11 @@ std::optional<CertificateScan::Outcome> CertificateScan::take() {
   for (auto count = in.take_value<std::size_t>(); count > 0; --count) {
     const std::string directory(in.take());
     unreadable_[directory] = in.take();
+  }
+  stamps_.clear();
+  for (auto count = in.take_value<std::size_t>(); count > 0; --count) {
+    const std::string directory(in.take());
+    stamps_[directory] = in.take_value<std::uint64_t>();
   }
   found_.clear();
   while (!in.at_end()) {

@@ -3,8 +3,12 @@
 //
 // A normal scan reads a changed file only once it has been stable since the previous scan, to avoid half-written files.
 // A "hurried" scan skips this precaution.
+//
+// A certificate may take its chain and its key from any other file in its directory. So whenever a directory changes,
+// the scan reads all its files to see whose chain or key has changed.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <optional>
@@ -12,6 +16,8 @@
 #include <utility>
 #include <vector>
 
+#include "app/proxy/certificate_files.h"
+#include "base/packed.h"
 #include "reactor/fs/file.h"
 #include "reactor/process/background_job.h"
 
@@ -28,6 +34,7 @@ class CertificateScan {
   struct Marks {
     reactor::FileMark file;
     reactor::FileMark key;
+    std::uint64_t completion = 0;  // This is a hash of what other files contribute, or 0 if they contribute nothing.
     friend bool operator==(const Marks&, const Marks&) = default;
   };
   struct Reading {
@@ -68,6 +75,8 @@ class CertificateScan {
  private:
   void start();
   [[nodiscard]] std::string scan(bool is_hurried, bool retries) const;
+  void scan_directory(const CertificateFiles::Directory& directory, bool is_changed, bool is_hurried, bool retries,
+                      Packer& out) const;
   void on_scanned(const Result<void>& scanned);
 
   reactor::Loop& loop_;
@@ -78,6 +87,7 @@ class CertificateScan {
   reactor::Timer timer_;
   std::optional<std::string> output_;
   std::map<std::string, Marks> found_;
+  std::map<std::string, std::uint64_t> stamps_;  // Maps each directory to a hash of its files' names and metadata.
   std::map<std::string, std::string> unreadable_;
   bool is_hurried_ = true;
   bool retries_ = false;

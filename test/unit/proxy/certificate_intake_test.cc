@@ -24,6 +24,12 @@ TEST_CASE("Of certbot's files only the live full chain is taken") {
   CHECK(!may_hold_certificates("..data"));
 }
 
+TEST_CASE("Of dehydrated's files only the current version is taken") {
+  CHECK(pair_with_keys({"cert.pem", "cert-1767000000.pem", "fullchain.pem", "fullchain-1767000000.pem", "privkey.pem",
+                        "privkey-1767000000.pem", "cert-2.pem"}) ==
+        Pairs{{"fullchain.pem", "privkey.pem"}, {"cert-2.pem", ""}});
+}
+
 TEST_CASE("Each refused certificate gets the reason from its own line") {
   const std::string said =
       "[ALERT] : /a.pem : key too small\n[ALERT] : inconsistencies between private key and /b.pem\n";

@@ -75,7 +75,7 @@ struct Files {
 
 TEST_CASE_FIXTURE(Files, "A certificate names its hosts, or else its subject, and has a kind of key") {
   const Certificate certificate = read_bundle({whole}).value().certificate;
-  CHECK(certificate.names == Names{"etcd1.example", "*.cluster.example"});
+  CHECK(certificate.names == Names{"etcd1.example", "*.cluster.example", "10.0.0.1", "fd00::1"});
   CHECK(certificate.not_after_ms - certificate.not_before_ms == 30'000 * kDayMs);
   CHECK_FALSE(certificate.is_rsa);
   const Certificate rsa = read_bundle({file("rsa.pem"), file("rsa-1.key")}).value().certificate;
@@ -117,7 +117,14 @@ TEST_CASE_FIXTURE(Files, "What cannot be served is told with the fix") {
   CHECK(contains(outcome({key}), "has no certificate; add it"));
   CHECK(contains(outcome({leaf, file("client-locked.key")}), "passphrase; remove that with `openssl pkey`"));
   CHECK(contains(outcome({leaf, file("client-ec-locked.key")}), "passphrase"));
-  CHECK(contains(outcome({authority + leaf + key}), "put the server's own first"));
+  CHECK(contains(outcome({authority + key}), "only certificates of authorities; add the server's own"));
+  CHECK(contains(MadeUp{{"*"}}.read().error().message, "names no host"));
+  CHECK(contains(outcome({key + leaf + std::string(authority.size(), '\0')}), "is cut off or damaged"));
+}
+
+TEST_CASE_FIXTURE(Files, "The server's certificate is found wherever it stands in the file") {
+  CHECK(outcome({authority + leaf + key}) == whole);
+  CHECK(outcome({authority + key + leaf}) == whole);
 }
 
 TEST_CASE_FIXTURE(Files, "An authority's certificate or parameters in the directory are no fault") {
@@ -161,10 +168,12 @@ TEST_CASE("A certificate is renewed with a third of its life left, or half of a 
 
 TEST_CASE_FIXTURE(Files, "Of damaged PEM or DER nothing reaches HAProxy that would end a command's payload") {
   const std::string der = MadeUp{{"a.example.com", "*.b.example.com"}}.der();
+  const std::string reversed = authority + leaf + key;
   Rng rng(1);
   std::size_t taken = 0;
   for (int round = 0; round < 6000; ++round) {
-    const std::string text = round % 2 == 0 ? test::damaged(rng, whole) : key + pem_of(test::damaged(rng, der));
+    const std::string& intact = round % 4 == 0 ? whole : reversed;
+    const std::string text = round % 2 == 0 ? test::damaged(rng, intact) : key + pem_of(test::damaged(rng, der));
     CAPTURE(text);
     const Result<Bundle> read = read_bundle({text});
     if (!read.ok()) continue;
@@ -174,6 +183,7 @@ TEST_CASE_FIXTURE(Files, "Of damaged PEM or DER nothing reaches HAProxy that wou
     REQUIRE(outcome({bundle.pem}) == bundle.pem);
     REQUIRE_FALSE(bundle.certificate.names.empty());
     for (const std::string& name : bundle.certificate.names) {
+      if (name.find_first_not_of("0123456789abcdef:.") == std::string::npos) continue;  // This is an IP address.
       REQUIRE((route::is_route(name) && name != route::kAnyHost && route::path_of(name).empty()));
     }
   }

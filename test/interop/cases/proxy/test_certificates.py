@@ -5,7 +5,7 @@ import shutil
 import stat
 
 from rig import check, hold_true, test, wait_until
-from rig.certificates import RSA
+from rig.certificates import AUTHORITY, RSA, Certificate, openssl
 from rig.cli import doctor
 from rig.cli.http_port import sample
 from rig.proxy.authorities import Authority
@@ -60,6 +60,73 @@ def test_certificates_are_found_as_people_store_them(scene):
     for path in pathlib.Path(site.proxy.dir).rglob("*"):
         if path.is_file() and b"PRIVATE KEY" in path.read_bytes():
             check(stat.S_IMODE(path.stat().st_mode) == 0o600, f"others can read {path}")
+
+
+class Intermediate:
+    """Issues certificates that a client can verify only if the proxy sends this intermediate too."""
+
+    def __init__(self, site):
+        self._own = Certificate.existing(site.authority.ca_file).issue("middle", AUTHORITY)
+        self.text = self._own.text()
+
+    def issue(self, host, **options):
+        made = self._own.issue(host, f"subjectAltName=DNS:{host}", **options)
+        return made.text(), pathlib.Path(made.key).read_text(encoding="ascii")
+
+
+def faults_of(proxy):
+    return [finding for finding in doctor.of(proxy) if finding["severity"] != "info" and finding["about"] != "tasks"]
+
+
+@test()
+def test_chains_are_completed_from_the_files_beside_a_certificate(scene):
+    site = Site(scene, start=False)
+    middle = Intermediate(site)
+    # In each file, L stands for the server's certificate, K for its key, I for the intermediate and R for the root.
+    layouts = {
+        "acme-sh.test": {"acme-sh.test.cer": "L", "acme-sh.test.key": "K", "ca.cer": "I", "fullchain.cer": "LI",
+                         "acme-sh.test.conf": "", "backup/key.bak": "K", "backup/fullchain.bak": "LI"},
+        "parts.test": {"cert.pem": "L", "chain.pem": "I", "privkey.pem": "K"},
+        "lego.test": {"lego.test.crt": "L", "lego.test.issuer.crt": "I", "lego.test.key": "K"},
+        "dehydrated.test": {f"{name}{time}.pem": parts for time in ("", "-1767000000") for name, parts in
+                            (("cert", "L"), ("chain", "I"), ("fullchain", "LI"), ("privkey", "K"))},
+        "zerossl.test": {"certificate.crt": "L", "ca_bundle.crt": "I", "private.key": "K"},
+        "sectigo.test": {"sectigo_test.crt": "L", "sectigo_test.ca-bundle": "RI", "server.key": "K"},
+        "kubernetes.test": {"tls.crt": "L", "tls.key": "K", "ca.crt": "IR"},
+        "backwards.test": {"all.pem": "RILK"},
+    }
+    root = Certificate.existing(site.authority.ca_file)
+    for host, files in layouts.items():
+        leaf, key = middle.issue(host, **({"kind": RSA} if host == "zerossl.test" else {}))
+        for name, parts in files.items():
+            site.write(f"{host}/{name}", "".join({"L": leaf, "K": key, "I": middle.text, "R": root.text()}[part]
+                                                 for part in parts))
+    for name, subject, *more in (("rootCA", "mkcert me@laptop", "-nodes"), ("locked", "My CA", "-passout", "pass:1234"),
+                                 ("self", "self.test", "-nodes")):
+        openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-subj", f"/CN={subject}", *more,
+                "-keyout", f"{site.folder}/{name}-key.pem", "-out", f"{site.folder}/{name}.pem")
+    site.proxy.start()
+    site.secure.expect(dict.fromkeys(layouts, 404))
+    Client(site.proxy.https_port, f"{site.folder}/self.pem").expect({"self.test": 404})
+    check(not faults_of(site.proxy), f"doctor finds {faults_of(site.proxy)}")
+    check(not site.proxy.log.count("a certificate is refused"), "a file was refused")
+
+
+@test()
+def test_a_change_of_only_the_chain_file_is_picked_up_unless_it_is_damage(scene):
+    site = Site(scene, start=False)
+    middle = Intermediate(site)
+    site.write("app.pem", "".join(middle.issue(APP)))
+    site.proxy.start()
+    check(not site.secure.serial(APP), "the client needs no intermediate")
+    site.write("app.ca-bundle", middle.text)
+    serial = site.secure.wait_certificate(APP)
+    site.write("app.ca-bundle", middle.text[:200])
+    site.write("later.pem", "".join(site.authority.issue("later.test")))
+    site.secure.wait_certificate("later.test")
+    check(site.secure.serial(APP) == serial, "a damaged chain file has cost the chain")
+    os.unlink(site.folder / "app.ca-bundle")
+    wait_until(lambda: not site.secure.serial(APP), 20, "the removal of the intermediate", every=0.1)
 
 
 @test()
