@@ -12,6 +12,10 @@ namespace {
 
 constexpr std::string_view kHeader = "# shoal routes ";
 constexpr std::string_view kFormat = "1";
+constexpr std::string_view kAdvice = "# shoal writes this file; see `shoal routes`.\n";
+// Older versions wrote no footer, so a missing one means a loss only in a file with this line.
+constexpr std::string_view kFooterPromise = "# The last line marks the end of the file.\n";
+constexpr std::string_view kFooter = "# end of shoal routes ";
 constexpr std::string_view kEntryMark = "#@ ";
 
 /// Ranks a key. If several keys match a request, HAProxy uses the key with the highest rank.
@@ -24,6 +28,18 @@ std::string map_command(std::string_view verb, std::string_view file, std::strin
   // A key that an operator added by hand may contain characters that need escaping.
   for (const char c : key) out.append(c == ';' || c == '\\' ? "\\" : "").append(1, c);
   return value.empty() ? out : out.append(" ").append(value);
+}
+
+std::string map_preamble() {
+  return std::string(kHeader).append(kFormat).append("\n").append(kAdvice).append(kFooterPromise);
+}
+
+/// Records that lines are lost after the entries read so far, and drops the entries that could match the requests of a
+/// lost route. The file is sorted, so a lost route can only begin with a route that the last entry begins with too.
+void note_gap(MapFile& file) {
+  const std::string last = file.entries.empty() ? "" : file.entries.back().first;
+  file.damaged_lines +=
+      1 + std::erase_if(file.entries, [&last](const auto& row) { return last.starts_with(row.first); });
 }
 
 }  // namespace
@@ -46,30 +62,58 @@ std::string map_lines(const MapEntries& entries) {
 }
 
 std::string map_file_text(const Routes& routes, const RouteTable& table, OptionTable applied) {
-  std::string out = std::string(kHeader).append(kFormat).append("\n# shoal writes this file; see `shoal routes`.\n");
+  std::string out = map_preamble();
   out += map_lines(map_entries(routes, applied));
   for (const auto& [route, row] : table.rows()) out.append(kEntryMark).append(entry_line(route, row.entry));
-  return out;
+  return out.append(kFooter).append(kFormat).append("\n");
 }
 
 Result<MapFile> parse_map_file(std::string_view bytes) {
   const std::string text = text_from_file(bytes);
+  const std::string preamble = map_preamble();
+  const bool has_zeros = text.find('\0') != std::string::npos;
+  const bool is_cut_preamble = preamble.starts_with(text) && !text.empty() && !text.ends_with(kAdvice);
+  const bool expects_footer = has_zeros || is_cut_preamble || text.find(kFooterPromise) != std::string::npos;
+  const bool is_cut = expects_footer && text.find(std::string(kFooter).append(kFormat)) == std::string::npos;
   MapFile out;
   bool is_ours = false;
+  bool is_header_lost = false;
+  bool has_foreign_entries = false;
   for (std::string_view rest = text; !rest.empty();) {
-    std::string_view line = take_until(rest, '\n');
+    const bool is_cut_line = is_cut && rest.find('\n') == std::string_view::npos;
+    const std::string_view whole = take_until(rest, '\n');
+    std::string_view line = whole.substr(0, whole.find('\0'));
+    const bool is_whole = line.size() == whole.size() && !is_cut_line;
     line.remove_prefix(std::min(line.find_first_not_of(kWhiteSpace), line.size()));
-    if (line.starts_with(kHeader)) {
-      line.remove_prefix(kHeader.size());
-      if (take_word(line) != kFormat) return Error{0, "is in a later shoal's format; update shoal, or move it away"};
+    if (line.starts_with(kHeader) || line.starts_with(kFooter)) {
+      line.remove_prefix(line.starts_with(kHeader) ? kHeader.size() : kFooter.size());
+      const std::string_view format = take_word(line);
+      if (format != kFormat && (is_whole || !format.empty())) {
+        return Error{0, "is in a later shoal's format; update shoal, or move it away"};
+      }
       is_ours = true;
-    } else if (line.starts_with(kEntryMark)) {
+    } else if (line.starts_with(kEntryMark) && is_whole) {
       auto entry = parse_entry_line(line.substr(kEntryMark.size()));
+      is_ours = is_ours || (is_header_lost && entry);
       if (entry) out.entries.push_back(std::move(*entry));
       out.damaged_lines += entry ? 0 : 1;
     } else if (!line.empty() && !line.starts_with('#') && !is_ours) {
-      return Error{0, "has entries that shoal did not write; move them to proxy.routes, and empty the file"};
+      has_foreign_entries = true;
+      if (!is_header_lost) break;
     }
+    if (is_whole || is_cut_line) continue;
+    is_header_lost = is_header_lost || !is_ours;
+    note_gap(out);
+  }
+  if (has_foreign_entries && !is_ours) {
+    return is_header_lost
+               ? Error{kUnknownAuthor, "is damaged, and may have entries that shoal did not write; empty the file"}
+               : Error{0, "has entries that shoal did not write; move them to proxy.routes, and empty the file"};
+  }
+  if (is_cut) note_gap(out);
+  // A wildcard can match the requests of a lost route wherever that stood in the file.
+  if (is_cut || has_zeros) {
+    out.damaged_lines += std::erase_if(out.entries, [](const auto& row) { return row.first.starts_with('*'); });
   }
   return out;
 }

@@ -1,10 +1,12 @@
 // Converts routes into a map for HAProxy's `map_beg`, and formats and parses the map file:
 //
 //   # shoal routes 1
+//   # The last line marks the end of the file.
 //   app.example.com/ web
 //   app.example.com/api/ api/api
 //   #@ app.example.com web 1767000000000 1767000000000
 //   #@ app.example.com/api api 1767000000000 1767000000000 strip
+//   # end of shoal routes 1
 //
 // A key is a route plus a slash, so that it matches only whole path segments. A value is the backend's name, followed
 // by the path prefix to strip, if any.
@@ -41,8 +43,13 @@ struct MapFile {
   std::vector<std::pair<std::string, Entry>> entries;
   std::size_t damaged_lines = 0;
 };
+/// parse_map_file() returns this Error::code if zero bytes have replaced all that would tell who wrote the entries.
+inline constexpr int kUnknownAuthor = -1;
 /// Fails if the file has entries but no "# shoal routes" header before them, or is in a newer format. The caller must
 /// not overwrite such a file.
+///
+/// A power cut can leave the file cut off, or with runs of zero bytes. The result then lacks the lost routes, and also
+/// each route that might get the requests of a lost one. They all count as damaged lines.
 [[nodiscard]] Result<MapFile> parse_map_file(std::string_view bytes);
 
 /// Returns the runtime commands that change HAProxy's map into `wanted`. `listed` is the reply to `show map`; the call

@@ -6,6 +6,7 @@
 #include "app/haproxy/haproxy_program.h"
 #include "app/proxy/acme_orders.h"
 #include "app/proxy/certificate_store.h"
+#include "app/proxy/damaged_files.h"
 #include "app/proxy/lines_check.h"
 #include "app/proxy/local_authority.h"
 #include "app/proxy/proxy_files.h"
@@ -53,7 +54,7 @@ std::string fault_of_lines(const config::Config& config, const route::Routes& ro
 
 Result<void> check_lego(const config::Config& config) {
   if (config.acme.email.empty()) return {};
-  if (!reactor::run_to_end(tool_command({"lego", "--version"}), kToolTimeout).is_missing()) return {};
+  if (!reactor::run_to_end(lego_command({"lego", "--version"}), kToolTimeout).is_missing()) return {};
   return Error{kExitNoProgram,
                "acme.email needs lego, which is not in PATH; install it (Debian: apt-get install lego)"};
 }
@@ -187,6 +188,7 @@ Result<void> prepare_proxy(const config::Config& config,
                                        "; give each its own proxy.dir, and share acme.dir, or take its place with "
                                        "--replace, as the same user and in the same container"};
   }
+  discard_damaged_files(files, ProcessLog(config.log).log());
   route::Router router;
   const Result<std::size_t> damaged = load_routes(config, router);
   if (!damaged.ok()) return Error{kExitUnavailable, damaged.error().message};

@@ -16,12 +16,14 @@ using Commands = std::vector<std::string>;
 const std::string stored_file =
     "# shoal routes 1\n"
     "# shoal writes this file; see `shoal routes`.\n"
+    "# The last line marks the end of the file.\n"
     "*/ shoal\n"
     "app.example.com/ web\n"
     "app.example.com/api/ api/api\n"
     "#@ app.example.com web 1767000000000 1767000000001\n"
     "#@ app.example.com/api api 1767000000002 1767000000002 strip\n"
-    "#@ old.example.com (removed) 1767000000003 1767000000003\n";
+    "#@ old.example.com (removed) 1767000000003 1767000000003\n"
+    "# end of shoal routes 1\n";
 const Rows stored_rows = {{"app.example.com", {{"web"}, 1767000000000, 1767000000001}},
                           {"app.example.com/api", {{"api", Options(true, "")}, 1767000000002, 1767000000002}},
                           {"old.example.com", {{}, 1767000000003, 1767000000003}}};
@@ -94,14 +96,50 @@ TEST_CASE("A damaged line costs its own route alone, and is counted") {
   CHECK(file.damaged_lines == 2);
 }
 
-TEST_CASE("A file that is cut off gives no route to another backend") {
-  for (std::size_t size = stored_file.find('\n'); size < stored_file.size(); ++size) {
-    const Rows rows = read(stored_file.substr(0, size)).entries;
-    for (std::size_t i = 0; i < rows.size(); ++i) {
-      REQUIRE(rows[i].first == stored_rows[i].first);
-      REQUIRE(rows[i].second.target.backend == stored_rows[i].second.target.backend);
-    }
+TEST_CASE("A file from a version that wrote no footer is whole") {
+  const MapFile file =
+      read("# shoal routes 1\n# shoal writes this file; see `shoal routes`.\na.com/ web\n#@ a.com web 1 1");
+  CHECK((file.entries.size() == 1 && file.damaged_lines == 0));
+}
+
+TEST_CASE("After a power cut, a loss is reported, and no route that is left gets the requests of a lost one") {
+  Rows rows;
+  Routes routes;
+  for (const char* route : {"*", "*.b.com", "a.com", "a.com-x.org", "a.com/api", "a.com/api/v2", "x.b.com", "z.com"}) {
+    rows.push_back({route, {{"web", Options(std::string_view(route).ends_with("api"), "")}, 1, 1}});
+    routes.emplace(route, rows.back().second.target);
   }
+  const std::string whole = text_of(routes, rows);
+  const auto check = [&](const std::string& text) {
+    CAPTURE(text);
+    const Result<MapFile> file = parse_map_file(text);
+    REQUIRE(file.ok());
+    const Rows& left = file.value().entries;
+    for (const auto& row : left) REQUIRE(std::find(rows.begin(), rows.end(), row) != rows.end());
+    for (const auto& lost : rows) {
+      if (std::find(left.begin(), left.end(), lost) != left.end()) continue;
+      REQUIRE((file.value().damaged_lines > 0 || text.ends_with("`shoal routes`.\n")));
+      for (const auto& row : left) REQUIRE((row.first[0] != '*' && !lost.first.starts_with(row.first + "/")));
+    }
+    return left.size();
+  };
+  for (std::size_t at = 1; at < whole.size(); ++at) {
+    check(whole.substr(0, at));
+    check(whole.substr(0, at) + std::string(whole.size() - at, '\0'));
+    check(std::string(at, '\0') + whole.substr(at));
+    check(std::string(whole).replace(at, 40, 40, '\0'));
+  }
+  CHECK(check(std::string(4096, '\0')) == 0);
+  CHECK(check(std::string(whole).replace(whole.find("#@ x.b.com"), 4, 4, '\0')) == 2);
+}
+
+TEST_CASE("Zero bytes do not make somebody else's file ours") {
+  const std::string zeros(64, '\0');
+  CHECK(contains(refusal("shop.example.com/ sh" + zeros), "did not write"));
+  CHECK(contains(refusal("# ours\nshop.example.com/ shop\n" + zeros), "did not write"));
+  CHECK(parse_map_file(zeros + "op\nshop.example.com/ shop\n").error().code == kUnknownAuthor);
+  CHECK(contains(refusal("# shoal routes 2" + zeros), "later shoal's format"));
+  CHECK(contains(refusal(zeros + "\n#@ a.com web 1 1\n# end of shoal routes 2\n"), "later shoal's format"));
 }
 
 TEST_CASE("Any table comes back from its file, and a damaged file gives only routes that can be written") {
