@@ -3,7 +3,7 @@
 proxy_sources = files('acme.cc', 'backend_tables.cc', 'certificate.cc', 'certificate_intake.cc', 'certificate_list.cc', 'order_book.cc',
   'proxy_config.cc')
 proxy_sources += files('chain_verdict.cc', 'handshake_book.cc', 'handshake_judge.cc')
-proxy_sources += files('certificate_chain.cc', 'certificate_directory.cc', 'pem_blocks.cc')
+proxy_sources += files('certificate_chain.cc', 'certificate_directory.cc', 'haproxy_variables.cc', 'pem_blocks.cc')
 proxy_sources += files('account_exchange.cc')
 proxy_sources += files('local_leaves.cc', 'local_scope.cc', 'local_signer.cc')
 proxy_lib = static_library('proxy', proxy_sources, implicit_include_directories: false, cpp_args: proxy_root,

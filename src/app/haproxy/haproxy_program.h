@@ -27,8 +27,20 @@ struct HaproxyProgram {
 /// server names.
 inline constexpr Duration kToolTimeout = 30s;
 
-/// Returns the options for spawning a tool such as haproxy or the ACME client lego. The tool inherits our environment,
-/// without the variables meant for shoal itself, and overridden by `variables` (NAME=VALUE).
+/// Names the environment variables that this process keeps from HAProxy and from every tool_command(). Only `shoal
+/// proxy` withholds any, to protect the credentials that are meant for the ACME client lego.
+void set_withheld_variables(std::vector<std::string> names);
+[[nodiscard]] const std::vector<std::string>& withheld_variables();
+/// Returns a variable (NAME=VALUE) for the environment of a child shoal, with which it withholds the same names.
+[[nodiscard]] std::string withheld_variables_for_child();
+/// Withholds the names that the parent process has handed over. Returns false if it has handed over no list.
+[[nodiscard]] bool adopt_withheld_variables();
+
+/// Returns our environment without the withheld variables, and without those meant for shoal itself.
+[[nodiscard]] std::vector<std::string> haproxy_environment();
+
+/// Returns the options for spawning a tool such as haproxy. The tool gets haproxy_environment(), overridden by
+/// `variables` (NAME=VALUE).
 [[nodiscard]] reactor::SpawnOptions tool_command(std::vector<std::string> argv,
                                                  std::span<const std::string> variables = {});
 

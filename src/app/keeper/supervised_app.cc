@@ -11,6 +11,7 @@
 #include "app/common/service_manager.h"
 #include "app/haproxy/config_writer.h"
 #include "app/haproxy/haproxy_look.h"
+#include "app/haproxy/haproxy_program.h"
 #include "app/keeper/idle_watch.h"
 #include "app/keeper/proxy_lock.h"
 #include "app/keeper/proxy_process.h"
@@ -25,7 +26,6 @@
 #include "reactor/process/reaper.h"
 #include "reactor/signals.h"
 #include "reactor/system.h"
-#include "task/worker_env.h"
 
 namespace shoal::app {
 namespace {
@@ -163,7 +163,7 @@ class SupervisedApp {
   void start_proxy() {
     std::vector<std::string> command = config_.haproxy.command;
     if (config_.proxy.is_on) command.insert(command.end(), {"-S", master_socket_of(config_) + ",mode,600"});
-    std::vector<std::string> environment = task::inherited_environment(reactor::environment());
+    std::vector<std::string> environment = haproxy_environment();
     // The shipped haproxy.cfg then takes IPv6 clients, the only ones that there can be.
     if (config_.is_host_ipv6_only && !reactor::environment_variable("BIND_IPV6")) {
       environment.emplace_back("BIND_IPV6=1");
@@ -195,6 +195,7 @@ class SupervisedApp {
     for (const std::string_view variable : reactor::environment()) {
       if (!is_for_service(variable)) options.env.emplace_back(variable);
     }
+    if (config_.proxy.is_on) reactor::set_variables(options.env, std::vector{withheld_variables_for_child()});
     if (settings_fd_ >= 0) options.pass_fds = {settings_fd_};
     options.blocked_signal = SIGHUP;  // A reload in its first milliseconds waits until it takes signals.
     const auto started = reactor::spawn(options);

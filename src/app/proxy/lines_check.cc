@@ -6,6 +6,7 @@
 #include "app/proxy/proxy_files.h"
 #include "config/text.h"
 #include "haproxy/config/config_template.h"
+#include "proxy/haproxy_variables.h"
 
 namespace shoal::app {
 
@@ -19,7 +20,9 @@ void LinesCheck::start(const proxy::Lines& lines, const proxy::Backends& backend
   std::string text = proxy::config_template(options, lines, backends);
   const std::string path = files_.add("haproxy.cfg", text);
   const auto on_answer = [this, path, text = std::move(text),
+                          withheld = proxy::withheld_variable_fault(lines, withheld_variables()),
                           done = std::move(done)](const reactor::ProcessResult& answer) {
+    if (!withheld.empty()) return done(withheld);
     const auto parsed = haproxy::ConfigTemplate::parse(text, config_.haproxy.server_prefix);
     if (answer.timed_out) return done("`haproxy -c` timed out");
     if (answer.status == 0) return done(parsed.ok() ? "" : "the configuration " + parsed.error().message);

@@ -10,6 +10,7 @@
 #include "app/proxy/lines_check.h"
 #include "app/proxy/local_authority.h"
 #include "app/proxy/proxy_files.h"
+#include "app/proxy/withheld_variables.h"
 #include "config/exit_codes.h"
 #include "config/proxy.h"
 #include "haproxy/versions.h"
@@ -160,6 +161,7 @@ Result<void> find_haproxy(config::Config& config) {
   constexpr std::string_view kHowToGet =
       "; install HAProxy 2.6 or newer (Debian: apt-get install haproxy), or use the image of "
       "packaging/haproxy.Dockerfile";
+  choose_withheld_variables(config);
   const HaproxyProgram program = HaproxyProgram::find(config.haproxy);
   if (program.path.empty()) return Error{kExitNoProgram, "there is no haproxy in PATH" + std::string(kHowToGet)};
   if (haproxy::parse_version(program.version).value_or(kOldest) < kOldest) {
@@ -189,6 +191,7 @@ Result<void> prepare_proxy(const config::Config& config,
                                        "--replace, as the same user and in the same container"};
   }
   discard_damaged_files(files, ProcessLog(config.log).log());
+  withhold_what_haproxy_lacks(config);
   route::Router router;
   const Result<std::size_t> damaged = load_routes(config, router);
   if (!damaged.ok()) return Error{kExitUnavailable, damaged.error().message};

@@ -13,7 +13,7 @@ namespace shoal::app {
 
 /// Points the sidecar's settings at the files in proxy.dir. Adds an error to `loaded` if proxy.dir is unusable.
 void name_proxy_files(config::Loaded& loaded);
-/// Finds HAProxy, and sets haproxy.command.
+/// Finds HAProxy, sets haproxy.command, and chooses the environment variables that HAProxy must not inherit.
 [[nodiscard]] Result<void> find_haproxy(config::Config& config);
 
 // prepare_proxy(), check_replacement(), port_problems() and proxy_config_text() require that name_proxy_files() and

@@ -2,7 +2,7 @@
 unit_proxy_sources = files('acme_test.cc', 'certificate_intake_test.cc',
   'backend_tables_test.cc',
   'certificate_list_test.cc', 'certificate_test.cc', 'order_book_test.cc', 'proxy_config_test.cc')
-unit_proxy_sources += files('certificate_directory_test.cc')
+unit_proxy_sources += files('certificate_directory_test.cc', 'haproxy_variables_test.cc')
 unit_proxy_sources += files('account_exchange_test.cc')
 unit_proxy_sources += files('local_leaves_test.cc', 'local_scope_test.cc')
 unit_proxy_sources += has_tls ? files('local_signer_test.cc') : []
