@@ -103,8 +103,8 @@ def test_chains_are_completed_from_the_files_beside_a_certificate(scene):
                                                  for part in parts))
     for name, subject, *more in (("rootCA", "mkcert me@laptop", "-nodes"), ("locked", "My CA", "-passout", "pass:1234"),
                                  ("self", "self.test", "-nodes")):
-        openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-subj", f"/CN={subject}", *more,
-                "-keyout", f"{site.folder}/{name}-key.pem", "-out", f"{site.folder}/{name}.pem")
+        openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-subj", f"/CN={subject}",
+                *more, "-keyout", f"{site.folder}/{name}-key.pem", "-out", f"{site.folder}/{name}.pem")
     site.proxy.start()
     site.secure.expect(dict.fromkeys(layouts, 404))
     Client(site.proxy.https_port, f"{site.folder}/self.pem").expect({"self.test": 404})

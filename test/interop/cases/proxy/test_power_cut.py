@@ -119,4 +119,4 @@ def test_a_sidecar_recovers_from_a_zeroed_route_map(scene):
                             more={"haproxy": {"route_map": str(path), "backends": ["web"]}})
     routed_task(scene, sidecar, "web", APP, backend="web")
     wait_until(lambda: answers(proxy.client, {APP: "web"}), 30, "the route")
-    check(sidecar.log.find(ROUTES_LOST) and 0 not in path.read_bytes(), "the loss is not logged, or the file not mended")
+    check(sidecar.log.find(ROUTES_LOST) and 0 not in path.read_bytes(), "the loss is not logged or not mended")

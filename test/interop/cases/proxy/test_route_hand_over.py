@@ -15,11 +15,12 @@ def test_a_removal_that_frees_a_route_for_a_waiting_task_succeeds(scene):
     leaving = routed_task(scene, proxies, "leaving", HERE, AFAR, backend="old")
     for proxy in proxies:
         proxy.wait_serving(staying, leaving)
-    waiting = [routed_task(scene, proxies, name, route, backend=name) for name, route in (("here", HERE), ("afar", AFAR))]
+    waiting = [routed_task(scene, proxies, name, route, backend=name)
+               for name, route in (("here", HERE), ("afar", AFAR))]
     leaving.stop()
     for proxy in proxies:
         for task in waiting:
-            wait_until(lambda: "routes --remove" in proxy.server_row(task).get("reason", ""), 30, "the advice", every=0.1)
+            wait_until(lambda: "routes --remove" in proxy.server_row(task).get("reason", ""), 30, "the advice")
 
     def removal():
         code, text = ask(first, "routes", "--remove", HERE)
