@@ -1,5 +1,7 @@
 // LocalScope holds the names for which the local authority (proxy.ca) may issue certificates. They become the name
-// constraints of its root, so that clients reject a certificate for any other name, even if the root's key is stolen.
+// constraints of its root, which limits the harm if the root's key is stolen. The protection has a gap in clients that
+// fall back to a certificate's common name, such as curl: OpenSSL does not apply the constraints to a common name that
+// is a wildcard or has no dot.
 #pragma once
 
 #include <string>

@@ -1,6 +1,6 @@
 // Encodes the certificates that Issuer signs, in DER (RFC 5280, section 4). Mbed TLS's own writer is not used, because
-// version 2.28.3 adds a NULL parameter to the signature algorithm, for which Chromium rejects a certificate. It also
-// cannot encode name constraints or, in 2.28, alternative names.
+// version 2.28.3 adds a NULL parameter to the signature algorithm, which RFC 5758 forbids. It also cannot
+// encode name constraints or, in 2.28, alternative names.
 #pragma once
 
 #include <string>

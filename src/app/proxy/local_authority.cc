@@ -61,6 +61,7 @@ struct LocalAuthority::Impl {
       listed_directory.reset();
       list_at = loop.now() + kLocalListingPausePerFile * static_cast<std::int64_t>(std::max(marks.size(), host_count));
     }
+    is_batch_full = batch.size() == kLocalBatchSize;
     const LocalRound round{files, scope, leaves, marks, root, std::move(batch), listed_directory, is_checking, now_ms};
     job.start_with_output([&round]() -> Result<std::string> {
       const Result<LocalRound::Report> report = round.run();
@@ -115,7 +116,7 @@ struct LocalAuthority::Impl {
 
   void take_news(const std::vector<LocalRound::FileNews>& all) {
     using Event = LocalRound::Event;
-    bool has_written = false, has_progress = false;
+    bool has_progress = false;
     std::string failure;
     for (const LocalRound::FileNews& news : all) {
       if (news.event == Event::kFailed) {
@@ -139,7 +140,11 @@ struct LocalAuthority::Impl {
       retry_wait.reset();
       log.info("the local authority works again");
     }
-    if (has_written) on_issued();
+    // Each call makes CertificateStore scan all files, so a long run of batches shares its calls.
+    if (!has_written || (is_batch_full && loop.now() < announce_at)) return;
+    has_written = false;
+    announce_at = loop.now() + kLocalCheckInterval;
+    on_issued();
   }
 
   void fail(const std::string& reason) {
@@ -177,6 +182,9 @@ struct LocalAuthority::Impl {
   Instant retry_at{};  // After a batch in which every leaf has failed, the next batch waits until this time.
   Instant check_at{};
   Instant list_at{};
+  Instant announce_at{};
+  bool has_written = false;  // Files have changed since the last call of on_issued.
+  bool is_batch_full = false;
   bool is_checking = false;  // The running round also looks for changed files.
   bool are_hosts_stale = true;
   bool is_closed = false;
