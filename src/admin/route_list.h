@@ -60,7 +60,9 @@ struct RouteLookup {
   bool is_own_backend = false;  // True if the user defined the route's backend in the setting proxy.lines.sections.
   bool has_own_rules = false;   // True if the user added HAProxy rules that may respond to the request or divert it.
   bool is_behind_balancer = false;
-  bool is_challenge = false;    // True if the path is an ACME challenge, which the proxy serves itself.
+  bool is_challenge = false;  // True if the path is an ACME challenge, and the proxy serves all of those itself.
+  // True if the path is an ACME challenge, which follows the route unless it belongs to an order of the proxy.
+  bool is_routed_challenge = false;
   std::uint16_t http_port = 0;  // A port is 0 if its protocol is off.
   std::uint16_t https_port = 0;
   bool has_certificate = false;
@@ -90,6 +92,7 @@ void visit(V& v, RouteLookup& x) {
   v("has_own_rules", x.has_own_rules);
   v("is_behind_balancer", x.is_behind_balancer);
   v("is_challenge", x.is_challenge);
+  v("is_routed_challenge", x.is_routed_challenge);
   v("http_port", x.http_port);
   v("https_port", x.https_port);
   v("has_certificate", x.has_certificate);

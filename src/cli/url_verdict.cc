@@ -30,6 +30,9 @@ class UrlJudge {
     if (lookup_.is_challenge) {
       conclude(UrlResult::kChallenge, 0, "the proxy answers this path itself, for ACME's challenges", "");
     }
+    if (lookup_.is_routed_challenge) {
+      out_.notes.emplace_back("if the token belongs to one of the proxy's own ACME orders, the proxy answers instead");
+    }
     if (lookup_.is_proxy) {
       judge_connection();
     } else {
@@ -228,7 +231,7 @@ class UrlJudge {
       out_.notes.push_back(elsewhere + "; the request reaches it only if something forwards that port");
     }
     if (!is_https) {
-      if (!lookup_.has_certificate || lookup_.is_challenge) return;
+      if (!lookup_.has_certificate || lookup_.is_challenge || lookup_.is_routed_challenge) return;
       route::Url target = url_;
       target.scheme = "https";
       // The proxy puts its HTTPS port into the redirect only if that port is not 443 and the request's Host header has

@@ -23,6 +23,40 @@ constexpr std::string_view kIsGrpc = "{ req.hdr(content-type) -m beg application
 constexpr std::string_view kReadHost = "http-request set-var(txn.shoal_host) req.fhdr(host),lower,field(1,:),rtrim(.)";
 constexpr std::string_view kToWildcard = "var(txn.shoal_host),regsub(^[^.]+,*)";
 
+// Asking from Lua lets a request that is not the proxy's own continue in the same frontend. If it went to the sidecar
+// and came back through a second connection, the user's rules would no longer see the client's TLS session.
+constexpr std::string_view kChallengeScript = R"lua(-- Written by `shoal proxy`, which overwrites it.
+
+-- Returns the sidecar's HTTP response, or nil. The sidecar gives up on a directory that hangs after 5 seconds too.
+local function ask(address, path)
+  local socket = core.tcp()
+  socket:settimeout(5)
+  local response = socket:connect(address) and socket:send("GET " .. path .. " HTTP/1.0\r\n\r\n")
+    and socket:receive("*a")
+  socket:close()
+  return response ~= "" and response or nil
+end
+
+-- Sets txn.shoal_token if the path ends in a valid token, and txn.shoal_answer if the proxy has ordered that challenge.
+core.register_action("shoal_challenge", {"http-req"}, function(txn, address)
+  local path = txn.sf:path()
+  local token = path:match("^/[^/]+/[^/]+/([A-Za-z0-9_-]+)$")
+  if not token then return end
+  txn:set_var("txn.shoal_token", true)
+  if txn.sf:method() ~= "GET" or #token > 255 then return end
+  -- A connection fails at once while the sidecar restarts, so try again for a second or two.
+  local last_try, pause = core.now().sec + 2, 10
+  local response = ask(address, path)
+  while not response and core.now().sec < last_try do
+    core.msleep(pause)
+    pause = math.min(pause * 2, 200)
+    response = ask(address, path)
+  end
+  local answer = response and response:match("^HTTP/1.1 200 .-\r\n\r\n(.+)$")
+  if answer then txn:set_var("txn.shoal_answer", answer) end
+end, 1)
+)lua";
+
 std::string_view lines_for(const Lines& lines, std::string_view place) {
   const auto found = lines.find(place);
   return found == lines.end() ? std::string_view() : found->second;
@@ -118,6 +152,7 @@ class ConfigText {
     if (options_.has_lua) {
       lines({".if version_atleast(3.1)", "tune.lua.bool-sample-conversion normal", ".endif"});
       line({"lua-load ", files_.hold_script});
+      if (options_.answers_challenges) line({"lua-load ", files_.challenge_script});
     }
     // By default HAProxy loads all system CAs for its built-in HTTP client, which takes most of the time of a reload.
     // The generated configuration does not use that client.
@@ -195,25 +230,44 @@ class ConfigText {
     if (options_.has_ipv6) line({"bind ipv6@:", port, " v6only", options});
   }
 
+  void write_https_binds() {
+    std::string lists = files_.crt_list + " strict-sni";
+    if (options_.https && !options_.default_certificate.empty()) {
+      // This comment makes the template change with the certificate, so that a reload that was missed is noticed.
+      line({"# Clients that send no SNI get ", options_.default_certificate});
+      lists = files_.default_list + " crt-list " + files_.crt_list;
+    }
+    write_binds(options_.https, " ssl crt-list " + lists + " alpn h2,http/1.1");
+  }
+
+  /// Without Lua, HAProxy cannot ask whose challenge a request is, so the sidecar gets them all.
+  [[nodiscard]] bool takes_all_challenges() const { return options_.answers_challenges && !options_.has_lua; }
+
+  void write_challenge_rules() {
+    line({"acl shoal_challenge path_beg ", kChallengePath});
+    if (takes_all_challenges()) return line({"http-request allow if shoal_challenge"});
+    line({"# The proxy answers the challenges of its own orders. Any other is an ordinary request."});
+    line({"http-request lua.shoal_challenge unix@", files_.challenge_socket, " if shoal_challenge"});
+    line({"http-request return status 200 content-type text/plain lf-string %[var(txn.shoal_answer)]",
+          " if { var(txn.shoal_answer) -m found }"});
+  }
+
   void write_public_frontend() {
     section({"frontend shoal_www"});
     write_binds(options_.http, "");
-    write_binds(options_.https, " ssl crt-list " + files_.crt_list + " strict-sni alpn h2,http/1.1");
+    write_https_binds();
     if (options_.has_access_log) lines({"log stdout format raw daemon info", "option httplog", "option dontlognull"});
     if (options_.has_access_log) line({"capture request header Host len 255"});
     line({"http-request deny status 400 if { req.fhdr(host) -m sub / }"});
     line({"http-request set-uri %[pathq] if { url_beg -i http } { fc_http_major 1 } { path_beg / }"});
-    if (options_.answers_challenges) {
-      line({"acl shoal_challenge path_beg ", kChallengePath});
-      line({"http-request allow if shoal_challenge"});
-    }
+    if (options_.answers_challenges) write_challenge_rules();
     write_forwarded_headers();
     if (options_.http && options_.https) write_redirect();
     const std::string_view own = lines_for(lines_, "frontend");
     const std::size_t switching = start_of_switching_rules(own);
     user_lines(own.substr(0, switching));
     write_lookup();
-    if (options_.answers_challenges) line({"use_backend shoal_challenges if shoal_challenge"});
+    if (takes_all_challenges()) line({"use_backend shoal_challenges if shoal_challenge"});
     user_lines(own.substr(switching));
     write_switch();
   }
@@ -254,7 +308,8 @@ class ConfigText {
     line({"acl shoal_has_certificate ", kToWildcard, ",map_str(", files_.https_map, ") -m found"});
     const auto redirect = [this](std::string_view port, std::string_view condition) {
       line({"http-request redirect code 308 location https://%[var(txn.shoal_host)]", port,
-            "%[pathq] if shoal_has_certificate !{ req.hdr(x-forwarded-proto) -i https }", condition});
+            "%[pathq] if shoal_has_certificate !{ req.hdr(x-forwarded-proto) -i https }", condition,
+            options_.answers_challenges ? " !{ var(txn.shoal_token) -m found }" : ""});
     };
     // Redirect to our non-standard HTTPS port only if the Host header has a port. Otherwise the client connected to
     // port 80, presumably through a port mapping, and we assume that 443 is mapped too.
@@ -324,7 +379,7 @@ class ConfigText {
 
     section({"backend shoal_unrouted"});
     line({R"(http-request return status 404 content-type text/plain string "No route for this host and path.\n")"});
-    if (!options_.answers_challenges) return;
+    if (!takes_all_challenges()) return;
     section({"backend shoal_challenges"});
     line({"http-request return status 404 unless METH_GET { path_reg ^", kChallengePath, "[A-Za-z0-9_-]+$ }"});
     line({"server shoal unix@", files_.challenge_socket, " maxconn 4 no-check no-ssl"});
@@ -368,9 +423,11 @@ Files::Files(const std::string& directory)
       config_template(directory + "/haproxy.cfg.template"),
       good_lines(directory + "/lines.json"),
       hold_script(directory + "/hold.lua"),
+      challenge_script(directory + "/challenge.lua"),
       route_map(directory + "/routes.map"),
       https_map(directory + "/https.map"),
       crt_list(directory + "/crt.list"),
+      default_list(directory + "/default.list"),
       copies(directory + "/loaded"),
       local_ca(directory + "/ca"),
       local_certificates(local_ca + "/certificates"),
@@ -380,6 +437,8 @@ Files::Files(const std::string& directory)
       challenge_socket(directory + "/acme.sock"),
       lock(directory + "/lock"),
       closed_mark(directory + "/gossip-closed") {}
+
+std::string_view challenge_script_text() { return kChallengeScript; }
 
 std::string to_json(const Lines& lines) {
   std::string out;

@@ -23,11 +23,13 @@ struct Files {
   std::string config_template;
   std::string good_lines;  // This file saves the last version of the user's `Lines` that HAProxy accepted.
   std::string hold_script;
+  std::string challenge_script;
   std::string route_map;
   std::string https_map;  // This map file lists the hosts that have a certificate.
   std::string crt_list;
-  std::string copies;  // This directory holds copies of the validated certificates and their keys.
-  std::string local_ca;  // This directory holds the root of the local authority (proxy.ca), and its key.
+  std::string default_list;        // This crt-list names the certificate for clients that send no SNI.
+  std::string copies;              // This directory holds copies of the validated certificates and their keys.
+  std::string local_ca;            // This directory holds the root of the local authority (proxy.ca), and its key.
   std::string local_certificates;  // This directory holds what the local authority has issued.
   std::string admin_socket;
   std::string hand_over_socket;
@@ -53,6 +55,8 @@ inline constexpr std::string_view kOneBackend = "backend.";
 /// Once that process is stopping, it forwards any further requests to the new process for routing.
 inline constexpr std::string_view kReplacedCommand = "set var proc.shoal_replaced int(1)";
 inline constexpr std::string_view kChallengePath = "/.well-known/acme-challenge/";
+/// Returns the Lua script with which HAProxy asks the sidecar whether an ACME challenge is one of the proxy's own.
+[[nodiscard]] std::string_view challenge_script_text();
 
 struct ConfigOptions {
   Files files;
@@ -66,6 +70,9 @@ struct ConfigOptions {
   bool has_access_log = true;
   bool answers_challenges = false;
   bool is_for_editing = false;
+  // This is the path of the certificate in files.default_list. If it is empty, that list is not used, and HAProxy
+  // refuses clients that send no SNI or an unknown one.
+  std::string default_certificate{};
   route::OptionTable route_options = route::option_table();
 };
 

@@ -9,15 +9,23 @@ class CertificatePublisher::Snapshot final : public Publication {
   Snapshot(const proxy::Files& files, std::shared_ptr<const proxy::CertificateList> certificates)
       : list(std::move(certificates)), files_(files) {}
 
-  [[nodiscard]] Result<void> save() const override { return save_certificate_list(files_, *list); }
+  [[nodiscard]] Result<void> save() const override { return save_named_certificates(files_, *list); }
   [[nodiscard]] std::vector<std::string> queries() const override {
-    return {"show ssl cert", "show ssl crt-list -n " + files_.crt_list, "show map " + files_.https_map};
+    return {"show ssl cert", "show ssl crt-list -n " + files_.crt_list, "show map " + files_.https_map,
+            "show ssl crt-list -n " + files_.default_list};
   }
   [[nodiscard]] Result<std::vector<std::string>> commands(std::span<const std::string> replies) const override {
     Result<std::vector<std::string>> out = list->commands(files_.crt_list, replies[0], replies[1]);
+    // A host is redirected to HTTPS only while it has a certificate, so the redirects change first.
+    auto redirects = route::map_commands(files_.https_map, replies[2], list->hosts_in(replies[1], replies[3]));
     // Ignore errors about the map of HTTP-to-HTTPS redirects, because HAProxy has that map only if proxy.http is set.
-    const auto redirects = route::map_commands(files_.https_map, replies[2], list->hosts());
-    if (out.ok() && redirects.ok()) out->insert(out->end(), redirects.value().begin(), redirects.value().end());
+    if (redirects.ok() && !redirects->empty()) {
+      if (out.ok()) redirects->insert(redirects->end(), out->begin(), out->end());
+      return redirects;
+    }
+    if (out.ok() && out->empty() && !list->has_default_as(replies[3])) {
+      return Error{0, "HAProxy has not loaded the change of the default certificate"};
+    }
     return out;
   }
 
@@ -32,10 +40,16 @@ CertificatePublisher::CertificatePublisher(reactor::Loop& loop, const config::Co
                                            std::function<void()> on_published)
     : core_(core),
       reloads_(reloads),
+      store_(store),
       files_(config.proxy.dir),
       publisher_(loop, config.haproxy, files_.crt_list,
-                 {[this, &store] { return std::make_shared<const Snapshot>(files_, store.list()); },
-                  std::move(on_published), [this] { reloads_.request_reload(); }}) {}
+                 {[this] { return std::make_shared<const Snapshot>(files_, store_.list()); }, std::move(on_published),
+                  [this] { reloads_.ensure_reload(); }, [this] { return reloads_.expects_reload(); }}) {}
+
+void CertificatePublisher::invalidate() {
+  reloads_.set_certificates(store_.list());
+  publisher_.invalidate();
+}
 
 const proxy::CertificateList* CertificatePublisher::published() const {
   const auto* const snapshot = static_cast<const Snapshot*>(publisher_.published());

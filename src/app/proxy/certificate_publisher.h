@@ -17,7 +17,7 @@ class CertificatePublisher {
                        ProxyReloads& reloads, const CertificateStore& store, std::function<void()> on_published);
 
   /// Call this when the store's list has changed.
-  void invalidate() { publisher_.invalidate(); }
+  void invalidate();
   /// Call this after each iteration of the event loop.
   void poll() { publisher_.poll(core_, !reloads_.is_loading()); }
   void close() { publisher_.close(); }
@@ -31,6 +31,7 @@ class CertificatePublisher {
 
   const sidecar::Core& core_;
   ProxyReloads& reloads_;
+  const CertificateStore& store_;
   const proxy::Files files_;
   Publisher publisher_;
 };

@@ -35,6 +35,13 @@ std::string hash_text(std::string_view text) {
   return {digits.data(), digits.size()};
 }
 
+/// Returns the copies that a starting HAProxy would open.
+std::vector<std::string> listed_copies(const proxy::Files& files) {
+  std::vector<std::string> copies = certificates_in(files.crt_list);
+  if (std::string copy = saved_default_certificate(files); !copy.empty()) copies.push_back(std::move(copy));
+  return copies;
+}
+
 }  // namespace
 
 CertificateStore::CertificateStore(reactor::Loop& loop, const config::Config& config, Log* log,
@@ -51,11 +58,13 @@ CertificateStore::CertificateStore(reactor::Loop& loop, const config::Config& co
 }
 
 void CertificateStore::start(bool checks_copies) {
-  const Result<std::string> text = reactor::read_file(files_.crt_list, kStateFileSizeMax);
-  for (const std::string& copy : proxy::CertificateList::files_in(text.ok() ? text.value() : "")) {
-    Result<proxy::Bundle> bundle = read_bundle_from(copy, "");
-    if (!bundle.ok() || !copy.starts_with(files_.copies + "/")) continue;
+  for (const std::string& copy : listed_copies(files_)) {
+    if (!copy.starts_with(files_.copies + "/")) continue;
     const std::string id = copy.substr(files_.copies.size() + 1, kHashDigits);
+    // A copy can have several lines, and the default certificate's list may name one that has been replaced.
+    if (sources_.contains(id)) continue;
+    Result<proxy::Bundle> bundle = read_bundle_from(copy, "");
+    if (!bundle.ok()) continue;
     sources_[id].copy = checks_copies ? "" : copy;
     if (checks_copies) {
       candidates_[copy] = {id, std::move(bundle.value())};
@@ -233,7 +242,7 @@ void CertificateStore::settle() {
   if (loop_.now() >= sweep_at_) sweep_copies();
   const std::int64_t now_ms = reactor::wall_clock_ms();
   if (!std::exchange(has_changed_, false) && now_ms < list_->changes_at_ms()) return;
-  list_ = std::make_shared<const proxy::CertificateList>(accepted_, now_ms);
+  list_ = std::make_shared<const proxy::CertificateList>(accepted_, now_ms, config_.proxy.default_certificate);
   on_settled_();
 }
 
@@ -246,6 +255,7 @@ void CertificateStore::sweep_copies() {
   for (const std::string& name : names.value()) unused.insert(files_.copies + "/" + name);
   for (const std::string& copy : proxy::CertificateList::files_in(listed.value())) unused.erase(copy);
   for (const auto& [copy, bundle] : accepted_) unused.erase(copy);
+  unused.erase(saved_default_certificate(files_));
   std::set<std::string> old = std::exchange(unused_copies_, unused);
   std::erase_if(old, [&unused](const std::string& copy) { return !unused.contains(copy); });
   if (old.empty()) return;
@@ -276,9 +286,24 @@ Result<proxy::Bundle> read_bundle_from(const std::string& file, const std::strin
   return texts.ok() ? proxy::read_bundle(texts.value()) : texts.error();
 }
 
-Result<void> save_certificate_list(const proxy::Files& files, const proxy::CertificateList& list) {
+Result<void> save_named_certificates(const proxy::Files& files, const proxy::CertificateList& list) {
   const Result<void> saved = update_file(files.crt_list, list.file_text(), kPublicFile);
   return saved.ok() ? update_file(files.https_map, route::map_lines(list.hosts()), kPublicFile) : saved;
+}
+
+Result<void> prepare_certificates_for_reload(const proxy::Files& files, const proxy::CertificateList& list) {
+  Result<void> saved = reactor::make_directories(files.copies, kPrivateDirectory);
+  for (const auto& [copy, pem] : list.contents()) {
+    if (saved.ok()) saved = update_file(std::string(copy), pem, kPrivateFile);
+  }
+  if (!saved.ok() || list.default_file().empty()) return saved;
+  return update_file(files.default_list, list.default_file_text(), kPublicFile);
+}
+
+Result<void> save_certificate_list(const proxy::Files& files, const proxy::CertificateList& list) {
+  if (list.default_file().empty()) reactor::remove_file(files.default_list);
+  const Result<void> saved = prepare_certificates_for_reload(files, list);
+  return saved.ok() ? save_named_certificates(files, list) : saved;
 }
 
 }  // namespace shoal::app

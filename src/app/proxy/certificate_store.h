@@ -114,7 +114,14 @@ class CertificateStore {
 
 /// Reads a certificate chain and its key. `key_file` may be empty if `file` contains the key.
 [[nodiscard]] Result<proxy::Bundle> read_bundle_from(const std::string& file, const std::string& key_file);
-/// Writes the crt-list and the map of the hosts that have a certificate.
+/// Writes the crt-list and the map of the hosts that have a certificate. HAProxy can be reloaded at any moment of this.
+[[nodiscard]] Result<void> save_named_certificates(const proxy::Files& files, const proxy::CertificateList& list);
+/// Writes the crt-list of the default certificate, if there is one, and restores lost or damaged copies of
+/// certificates. Call this before a template that depends on `list` is written.
+[[nodiscard]] Result<void> prepare_certificates_for_reload(const proxy::Files& files,
+                                                           const proxy::CertificateList& list);
+/// Writes all files of the list, for a start. The template must be written afterwards, and must name the result of
+/// saved_default_certificate().
 [[nodiscard]] Result<void> save_certificate_list(const proxy::Files& files, const proxy::CertificateList& list);
 
 }  // namespace shoal::app

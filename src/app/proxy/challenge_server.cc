@@ -14,6 +14,9 @@ constexpr std::size_t kAnswerSizeMax = 1024;
 /// Once a read has taken this long, the directory is assumed to hang, and new requests get a 503 instead of waiting. A
 /// much shorter limit would fail ACME challenges on a network file system that is merely slow.
 constexpr Duration kReadingMost = 3s;
+// HAProxy opens a connection for each challenge at once, and the kernel's queue keeps them in order. If the queue were
+// short, a burst of other requests could crowd out the authority's. This is Linux's default for the longest queue.
+constexpr int kChallengeBacklog = 4096;
 
 }  // namespace
 
@@ -23,6 +26,8 @@ ChallengeServer::ChallengeServer(reactor::Loop& loop, const std::string& webroot
       reading_(loop, [this](const Result<void>& /*read*/) { on_files_read(); }) {
   reading_.set_path(webroot);
 }
+
+Result<void> ChallengeServer::listen(const std::string& socket) { return listener_.listen(socket, kChallengeBacklog); }
 
 void ChallengeServer::on_accepted(reactor::UnixConnection& connection) {
   requests_[connection.index()] = {Request::Stage::kArriving, {}};

@@ -1,6 +1,6 @@
 // ChallengeServer responds to the ACME HTTP-01 challenges that HAProxy forwards to it. It serves the files that the
 // ACME client lego writes into acme.dir, so any proxy that shares this directory can respond, whichever proxy placed
-// the order.
+// the order. If it has no such file, HAProxy treats the request like any other (see proxy::challenge_script_text).
 #pragma once
 
 #include <array>
@@ -18,7 +18,7 @@ class ChallengeServer final : private reactor::UnixListenerHandler {
   ChallengeServer(reactor::Loop& loop, const std::string& webroot);
   ~ChallengeServer() { reading_.cancel(); }
 
-  [[nodiscard]] Result<void> listen(const std::string& socket) { return listener_.listen(socket); }
+  [[nodiscard]] Result<void> listen(const std::string& socket);
   void close() { listener_.close(); }
 
  private:

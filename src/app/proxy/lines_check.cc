@@ -14,6 +14,7 @@ void LinesCheck::start(const proxy::Lines& lines, const proxy::Backends& backend
   files_ = {};
   proxy::ConfigOptions options = config_options(config_);
   options.files.hold_script = files_.add(options.files.hold_script, hold_script_text());
+  options.files.challenge_script = files_.add(options.files.challenge_script, proxy::challenge_script_text());
   for (std::string* file : {&options.files.route_map, &options.files.https_map, &options.files.crt_list}) {
     *file = files_.add(*file, "");
   }

@@ -6,7 +6,9 @@
 #include <cerrno>
 #include <utility>
 
+#include "app/haproxy/haproxy_program.h"
 #include "base/hash.h"
+#include "proxy/certificate_list.h"
 #include "reactor/fs/directory.h"
 #include "reactor/fs/file.h"
 #include "reactor/fs/mounts.h"
@@ -17,6 +19,21 @@ namespace shoal::app {
 Result<void> update_file(const std::string& path, std::string_view text, mode_t mode) {
   const Result<std::string> present = reactor::read_file(path, text.size());
   return present.ok() && present.value() == text ? Result<void>() : reactor::replace_file(path, text, mode);
+}
+
+Result<void> save_scripts(const proxy::Files& files) {
+  const Result<void> saved = update_file(files.hold_script, hold_script_text(), kPublicFile);
+  return saved.ok() ? update_file(files.challenge_script, proxy::challenge_script_text(), kPublicFile) : saved;
+}
+
+std::vector<std::string> certificates_in(const std::string& list_file) {
+  const Result<std::string> text = reactor::read_file(list_file, kStateFileSizeMax);
+  return proxy::CertificateList::files_in(text.ok() ? text.value() : "");
+}
+
+std::string saved_default_certificate(const proxy::Files& files) {
+  const std::vector<std::string> listed = certificates_in(files.default_list);
+  return listed.empty() ? "" : listed.front();
 }
 
 std::string challenge_socket_of(const config::Config& config) {

@@ -6,6 +6,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/log.h"
 #include "base/result.h"
@@ -22,6 +23,12 @@ inline constexpr std::size_t kStateFileSizeMax = std::size_t{64} << 20;
 
 /// Replaces the file atomically, unless its content already equals `text`.
 [[nodiscard]] Result<void> update_file(const std::string& path, std::string_view text, mode_t mode);
+/// Writes the Lua scripts that haproxy.cfg loads.
+[[nodiscard]] Result<void> save_scripts(const proxy::Files& files);
+/// Returns the certificate paths in a crt-list file, or none if the file cannot be read.
+[[nodiscard]] std::vector<std::string> certificates_in(const std::string& list_file);
+/// Returns the path of the certificate in files.default_list, or an empty string.
+[[nodiscard]] std::string saved_default_certificate(const proxy::Files& files);
 
 /// Returns the path of the socket on which HAProxy forwards ACME challenges to the sidecar. May create the socket's
 /// directory.

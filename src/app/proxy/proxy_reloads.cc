@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "app/common/render_reply.h"
-#include "app/haproxy/haproxy_program.h"
+#include "app/proxy/certificate_store.h"
 #include "app/proxy/proxy_files.h"
 #include "base/hash.h"
 #include "reactor/fs/stall_guard.h"
@@ -33,6 +33,13 @@ constexpr Duration kAnnounceWait = 250ms;
 // draining for this long, because that process probably holds WebSockets and will not exit soon.
 constexpr Duration kOldProcessPatience = 10s;
 
+/// Removes the crt-list of a former default certificate, unless HAProxy would still need it to load haproxy.cfg.
+void remove_unused_default_list(const proxy::Files& files) {
+  if (!reactor::owner_of(files.default_list)) return;
+  const Result<std::string> text = reactor::read_file(files.config, kStateFileSizeMax);
+  if (text.ok() && text.value().find(files.default_list) == std::string::npos) reactor::remove_file(files.default_list);
+}
+
 }  // namespace
 
 ProxyReloads::ProxyReloads(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
@@ -55,7 +62,9 @@ ProxyReloads::ProxyReloads(reactor::Loop& loop, const config::Config& config, Lo
   writing_.set_path(files_.config_template);
   reload_.set_old_process_patience(kOldProcessPatience);
   const Result<std::string> text = reactor::read_file(files_.config_template, kStateFileSizeMax);
-  if (text.ok()) written_hash_ = hash64(as_bytes(text.value()));
+  if (!text.ok()) return;
+  written_hash_ = hash64(as_bytes(text.value()));
+  if (text.value().find(files_.default_list) != std::string::npos) written_default_ = saved_default_certificate(files_);
 }
 
 void ProxyReloads::set_routes(const route::Routes& routes) {
@@ -85,6 +94,7 @@ void ProxyReloads::poll() {
   if (stage_ != Stage::kIdle) return;
   reload_if_adopted();
   if (must_check_lines_) return check_lines();
+  is_forced_ = is_forced_ || has_other_default();
   if (must_write_ || is_forced_) {
     const Instant due = std::max(write_at_, disk_retry_.not_before());
     if (now >= due) return write_template();
@@ -110,7 +120,17 @@ void ProxyReloads::reload_if_adopted() {
   if (loop_.now() < due) return timer_.at(due);
   has_checked_origin_ = true;
   const pid_t master = reactor::parent_of(static_cast<pid_t>(core_.session(0).info().pid));
-  if (master > 0 && reactor::parent_of(master) != ::getppid()) request_reload();
+  if (master <= 0 || reactor::parent_of(master) == ::getppid()) return;
+  adopted_pid_ = core_.session(0).info().pid;
+  request_reload();
+}
+
+bool ProxyReloads::may_be_outdated() const {
+  return !has_checked_origin_ || adopted_pid_ == core_.session(0).info().pid;
+}
+
+bool ProxyReloads::has_other_default() const {
+  return certificates_ != nullptr && certificates_->default_file() != written_default_;
 }
 
 void ProxyReloads::check_lines() {
@@ -133,7 +153,10 @@ void ProxyReloads::check_lines() {
 }
 
 void ProxyReloads::write_template() {
-  const std::string text = proxy::config_template(config_options(config_), lines_, backends_);
+  if (certificates_ != nullptr) written_default_ = certificates_->default_file();
+  proxy::ConfigOptions options = config_options(config_);
+  options.default_certificate = written_default_;
+  const std::string text = proxy::config_template(options, lines_, backends_);
   must_write_ = false;
   written_backends_ = backends_;
   const std::uint64_t hash = hash64(as_bytes(text));
@@ -142,9 +165,12 @@ void ProxyReloads::write_template() {
   stage_ = Stage::kWriting;
   writing_.start([&] {
     Result<void> saved = update_file(files_.good_lines, proxy::to_json(lines_), kPrivateFile);
-    // Restore the Lua script in case it was deleted.
-    if (saved.ok()) saved = update_file(files_.hold_script, hold_script_text(), kPublicFile);
-    return saved.ok() ? update_file(files_.config_template, text, kPrivateFile) : saved;
+    // Restore the Lua scripts in case they were deleted.
+    if (saved.ok()) saved = save_scripts(files_);
+    if (saved.ok() && certificates_ != nullptr) saved = prepare_certificates_for_reload(files_, *certificates_);
+    if (saved.ok()) saved = update_file(files_.config_template, text, kPrivateFile);
+    if (saved.ok() && written_default_.empty()) remove_unused_default_list(files_);
+    return saved;
   });
 }
 

@@ -1,5 +1,5 @@
-// ProxyReloads regenerates the proxy's haproxy.cfg template and reloads HAProxy when a backend is added or the user's
-// custom configuration (proxy.lines) changes. An update has these steps:
+// ProxyReloads regenerates the proxy's haproxy.cfg template and reloads HAProxy when a backend is added, or when the
+// default certificate or the user's custom configuration (proxy.lines) changes. An update has these steps:
 //
 //   1. Validate proxy.lines, if they may have changed.
 //   2. Write the template.
@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -20,6 +21,7 @@
 #include "app/proxy/cli_session.h"
 #include "app/proxy/lines_check.h"
 #include "base/retry_state.h"
+#include "proxy/certificate_list.h"
 #include "reactor/process/background_job.h"
 
 namespace shoal::app {
@@ -31,11 +33,15 @@ class ProxyReloads {
                ConfigWriter& writer);
 
   void set_routes(const route::Routes& routes);
+  /// Reloads HAProxy if the default certificate has changed. Each later reload first restores the list's lost files.
+  void set_certificates(std::shared_ptr<const proxy::CertificateList> list) { certificates_ = std::move(list); }
   /// Handles SIGHUP: validates proxy.lines, and reloads HAProxy if they are valid. Then signals the parent process,
   /// which supervises HAProxy, that it need not reload HAProxy itself.
   void on_hangup();
   /// Forces a reload, for a change to HAProxy's files that cannot be applied through the runtime socket.
   void request_reload() { is_forced_ = true; }
+  /// Is like request_reload(), but does nothing if HAProxy is about to be told to reload anyway.
+  void ensure_reload() { is_forced_ = is_forced_ || (stage_ != Stage::kMarking && reload_.reloader().is_idle()); }
   /// Call this after each iteration of the event loop.
   void poll();
   void close();
@@ -43,6 +49,11 @@ class ProxyReloads {
   [[nodiscard]] bool is_loading() const { return reload_.reloader().is_loading(); }
   /// Returns true if a reload is being prepared or has not yet succeeded.
   [[nodiscard]] bool is_reload_due() const { return stage_ != Stage::kIdle || !reload_.reloader().is_idle(); }
+  /// Returns true if a reload has been requested or is under way, and nothing has gone wrong with it.
+  [[nodiscard]] bool expects_reload() const { return (is_forced_ || is_reload_due()) && fault().empty(); }
+  /// Returns true if HAProxy may still run with the configuration of an earlier shoal process, for example after
+  /// --replace. Such an HAProxy may not pass ACME challenges to the sidecar, so orders should wait.
+  [[nodiscard]] bool may_be_outdated() const;
   /// Returns the latest value of proxy.lines that passed `haproxy -c`.
   [[nodiscard]] const proxy::Lines& lines() const { return lines_; }
   /// Returns true if the running HAProxy process has loaded the current value of lines().
@@ -63,6 +74,7 @@ class ProxyReloads {
   void reload_if_needed();
   void compare();
   [[nodiscard]] bool has_all_backends() const;
+  [[nodiscard]] bool has_other_default() const;
 
   reactor::Loop& loop_;
   const config::Config& config_;
@@ -84,6 +96,8 @@ class ProxyReloads {
   proxy::Backends backends_;  // Holds `routed_` plus the backends named in proxy.lines.
   // Holds the backends in the written template. An unneeded backend stays until the template is next written.
   proxy::Backends written_backends_;
+  std::shared_ptr<const proxy::CertificateList> certificates_;  // This is null until the certificates have been read.
+  std::string written_default_;  // This is the path of the default certificate in the written template, if any.
   std::uint64_t written_hash_ = 0;
   bool must_check_lines_ = false;
   bool must_write_ = false;
@@ -98,6 +112,7 @@ class ProxyReloads {
   // known `shoal task` processes to reconnect. This is the last time at which one of them was still missing.
   Instant tasks_missed_at_ = started_at_;
   bool has_checked_origin_ = false;
+  std::optional<std::uint64_t> adopted_pid_;  // This is the HAProxy process that an earlier shoal process has started.
 };
 
 }  // namespace shoal::app

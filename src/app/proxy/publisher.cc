@@ -13,6 +13,8 @@ namespace {
 // Socket failures are reported only after this many in a row, because an HAProxy reload sometimes breaks the
 // connection.
 constexpr std::uint32_t kFailuresUntilFault = 3;
+// An update takes two batches of commands if it must see its additions succeed before it deletes anything.
+constexpr int kRoundsMax = 2;
 
 }  // namespace
 
@@ -46,7 +48,8 @@ void Publisher::poll(const sidecar::Core& core, bool may_send) {
     // A new HAProxy process may have loaded a file that is newer than `sending_`, and sending `sending_` would undo
     // those changes. Start over with the latest version.
     if (sending_number_ != saved_number_ && synced_[i].pid != asked_.pid) break;
-    if (may_retry || is_disk_fault_) ask(i, {});
+    const bool is_other_attempt = refused_ != Process{} && refused_ != asked_;
+    if (may_retry || is_disk_fault_ || is_other_attempt) ask(i, {});
     return;
   }
   const auto has_it = [&](const Process& process) { return process.publication == sending_number_; };
@@ -85,25 +88,41 @@ void Publisher::on_saved(const Result<void>& saved) {
 
 void Publisher::ask(std::size_t socket, std::vector<std::string> commands) {
   const std::size_t changes = commands.size();
+  rounds_ = changes == 0 ? 0 : rounds_ + 1;
+  refused_ = {};
   for (std::string& query : sending_->queries()) commands.push_back(std::move(query));
   session_.run(settings_.sockets[socket], std::move(commands),
                [this, socket, changes](const CliSession::Replies& replies) { on_replies(socket, changes, replies); });
 }
 
 void Publisher::on_replies(std::size_t socket, std::size_t changes, const CliSession::Replies& replies) {
-  if (!replies.ok()) return fail(replies.error().message, false);
+  if (!replies.ok()) {
+    // HAProxy rejects some commands by closing the connection, for example one that exceeds a lowered tune.bufsize.
+    const bool is_refusal = changes > 0 && failures_ + 1 >= kFailuresUntilFault;
+    return is_refusal ? on_refused(replies.error().message) : fail(replies.error().message, false);
+  }
   const std::span<const std::string> all = replies.value();
   Result<std::vector<std::string>> commands = sending_->commands(all.subspan(changes));
-  if (commands.ok() && !commands->empty() && changes == 0) return ask(socket, std::move(commands.value()));
+  if (commands.ok() && !commands->empty() && rounds_ < kRoundsMax) return ask(socket, std::move(commands.value()));
   session_.close();
   if (commands.ok() && commands->empty()) {
     synced_[socket] = asked_;
     if (is_disk_fault_) return;
     failures_ = 0;
+    retry_at_ = {};
     return set_fault({});
   }
-  fail(commands.ok() ? haproxy::refused_change_in(all.first(changes)) : plain_text(commands.error().message), false);
+  if (!commands.ok()) return on_refused(plain_text(commands.error().message));
+  std::vector<std::string> answers(all.begin(), all.begin() + static_cast<std::ptrdiff_t>(changes));
+  // Each upload of a certificate ends with a precautionary `abort`, which normally has nothing to do.
+  std::erase_if(answers, [](const std::string& answer) { return answer.starts_with("No ongoing transaction"); });
+  on_refused(haproxy::refused_change_in(answers));
+}
+
+void Publisher::on_refused(const std::string& why) {
+  refused_ = asked_;
   if (std::exchange(refused_number_, sending_number_) != sending_number_) handlers_.on_refused();
+  fail(why, false);
 }
 
 void Publisher::fail(const std::string& why, bool is_of_disk) {
@@ -112,7 +131,8 @@ void Publisher::fail(const std::string& why, bool is_of_disk) {
   timer_.at(retry_at_);
   if (is_disk_fault_ && !is_of_disk) return;
   is_disk_fault_ = is_of_disk;
-  if (is_of_disk || failures_ >= kFailuresUntilFault) set_fault(why);
+  const bool is_expected = refused_ != Process{} && handlers_.expects_reload && handlers_.expects_reload();
+  if (is_of_disk || (failures_ >= kFailuresUntilFault && !is_expected)) set_fault(why);
 }
 
 void Publisher::set_fault(const std::string& fault) {

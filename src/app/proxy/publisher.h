@@ -1,6 +1,6 @@
 // Publisher delivers routes or certificates to HAProxy. It first saves them to the files that the next HAProxy process
 // will read. It then updates the running process through the runtime socket: it queries what HAProxy has, sends the
-// difference, and queries again to verify the result.
+// difference, and queries again until none is left. If the socket cannot do that, the owner is told, and may reload.
 #pragma once
 
 #include <cstdint>
@@ -24,8 +24,8 @@ class Publication {
   /// Writes the files. This runs in a forked child process, which is started right after the snapshot is made.
   [[nodiscard]] virtual Result<void> save() const = 0;
   [[nodiscard]] virtual std::vector<std::string> queries() const = 0;
-  /// Given HAProxy's replies to queries(), returns the commands that bring HAProxy up to date, or none if it already
-  /// is.
+  /// Given HAProxy's replies to queries(), returns the next commands that bring HAProxy up to date, or none if it
+  /// already is. An error means that commands cannot do the rest.
   [[nodiscard]] virtual Result<std::vector<std::string>> commands(std::span<const std::string> replies) const = 0;
 };
 
@@ -35,6 +35,9 @@ class Publisher {
     std::function<std::shared_ptr<const Publication>()> make;  // Returns a snapshot of the current state.
     std::function<void()> on_change;                           // Runs when published() or fault() changes.
     std::function<void()> on_refused;                          // Runs once for each publication that HAProxy rejects.
+    // This optional handler returns true while a reload is under way that will deliver what HAProxy has rejected. A
+    // rejection is no fault until then.
+    std::function<bool()> expects_reload{};
   };
   /// `file` is the path of the published file, for use in error messages.
   Publisher(reactor::Loop& loop, const config::Haproxy& settings, std::string file, Handlers handlers);
@@ -66,6 +69,7 @@ class Publisher {
   void on_saved(const Result<void>& saved);
   void ask(std::size_t socket, std::vector<std::string> commands);
   void on_replies(std::size_t socket, std::size_t changes, const CliSession::Replies& replies);
+  void on_refused(const std::string& why);
   void fail(const std::string& why, bool is_of_disk);
   void set_fault(const std::string& fault);
 
@@ -83,6 +87,8 @@ class Publisher {
   std::uint64_t refused_number_ = 0;
   std::vector<Process> synced_;  // Records, for each socket, which HAProxy process has which publication.
   Process asked_;
+  Process refused_;  // This is the last attempt that HAProxy rejected. A different attempt need not wait for a retry.
+  int rounds_ = 0;   // This counts the batches of commands in the current attempt.
   bool is_stale_ = false;
   bool is_disk_fault_ = false;
   std::uint32_t failures_ = 0;

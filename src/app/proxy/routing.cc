@@ -7,6 +7,7 @@
 #include "app/proxy/proxy_files.h"
 #include "base/words.h"
 #include "haproxy/words.h"
+#include "proxy/acme.h"
 #include "reactor/system.h"
 
 namespace shoal::app {
@@ -138,7 +139,11 @@ admin::RouteLookup Routing::look_up(std::string_view host_and_path) const {
   out.is_own_backend = proxy::own_sections(reloads_->lines(), "backend").contains(backend) ||
                        proxy::own_sections(reloads_->lines(), "listen").contains(backend);
   out.has_own_rules = may_divert_requests(reloads_->lines(), backend);
-  out.is_challenge = !config_.acme.email.empty() && route::path_of(host_and_path).starts_with(proxy::kChallengePath);
+  if (const std::string_view path = route::path_of(host_and_path);
+      !config_.acme.email.empty() && path.starts_with(proxy::kChallengePath)) {
+    out.is_challenge = !config_.proxy.has_lua;
+    out.is_routed_challenge = config_.proxy.has_lua && !proxy::challenge_token_in("GET " + std::string(path)).empty();
+  }
   if (https_ != nullptr) https_->describe_certificate(std::string(route::host_of(host_and_path)), out);
   return out;
 }

@@ -18,7 +18,6 @@ namespace shoal::reactor {
 
 namespace {
 
-constexpr int kBacklog = 16;
 constexpr std::size_t kReadBufferBytes = 16 * 1024;
 
 bool is_abstract(const std::string& name) { return !name.empty() && name[0] == '@'; }
@@ -152,7 +151,7 @@ UnixListener::UnixListener(Loop& loop, UnixListenerHandler& handler)
 
 UnixListener::~UnixListener() { close(); }
 
-Result<void> UnixListener::listen(const std::string& name) {
+Result<void> UnixListener::listen(const std::string& name, int backlog) {
   SHOAL_ASSERT(!is_open());
   const auto fail = [&](int code) {
     Error error = system_error(code, "cannot listen on " + name);
@@ -174,7 +173,7 @@ Result<void> UnixListener::listen(const std::string& name) {
     inode_ = info.st_ino;
   }
   name_ = name;
-  if (::listen(fd.get(), kBacklog) != 0) {
+  if (::listen(fd.get(), backlog) != 0) {
     const int code = errno;
     close();
     return fail(code);

@@ -29,6 +29,11 @@ TEST_CASE_FIXTURE(Site, "an expired certificate also spoils HTTP, except for ACM
   lookup.certificate_fault = "expired";
   CHECK(judge("a.com/x?y").redirect == "https://a.com/x?y");
   CHECK(judge("a.com").result == UrlResult::kNoCertificate);
+  lookup.is_routed_challenge = true;
+  CHECK(judge("a.com").result == UrlResult::kServed);
+  CHECK(judge("a.com").redirect.empty());
+  CHECK(judge("a.com").notes.size() == 1);
+  lookup.is_routed_challenge = false;
   lookup.is_challenge = true;
   CHECK(judge("a.com").result == UrlResult::kChallenge);
   CHECK(judge("a.com").redirect.empty());

@@ -36,7 +36,7 @@ class Haproxy {
     if (take_word(command) == "crt-list") return change_list(verb, command);
     const std::string file(take_word(command));
     REQUIRE(files_.contains(file) == (verb != "new"));
-    REQUIRE(open_ == (verb == "commit" || verb == "abort" ? file : ""));
+    if (verb != "abort" || !open_.empty()) REQUIRE(open_ == (verb == "commit" || verb == "abort" ? file : ""));
     open_ = verb == "set" ? file : "";
     if (verb == "new" || verb == "commit") files_[file] = verb == "commit";
     if (verb != "del") return;
@@ -124,9 +124,74 @@ TEST_CASE("A wildcard covers one label, and stands in for a host's own expired c
 TEST_CASE("A renewal adds the new certificate before it deletes the old one") {
   const CertificateList list({{"/new", bundle({"a.com"}, 0, 600)}}, 100);
   CHECK(list.commands("/list", "# filename\n/old\n\n", "# /list\n/old:1 a.com\n\n").value() ==
-        Texts{"new ssl cert /new", "set ssl cert /new <<\nPEM\n", "commit ssl cert /new",
-              "add ssl crt-list /list <<\n/new a.com\n", "del ssl crt-list /list /old:1", "del ssl cert /old"});
+        Texts{"new ssl cert /new", "set ssl cert /new <<\nPEM\n", "commit ssl cert /new", "abort ssl cert /new",
+              "add ssl crt-list /list <<\n/new a.com\n"});
+  CHECK(list.commands("/list", "# filename\n/old\n/new\n\n", "# /list\n/old:1 a.com\n/new:2 a.com\n\n").value() ==
+        Texts{"del ssl crt-list /list /old:1", "del ssl cert /old"});
   CHECK_FALSE(list.commands("/list", "# filename\n", "didn't find the specified filename\n").ok());
+}
+
+TEST_CASE("A certificate with thousands of names gets several lines, and one upload") {
+  Texts names;
+  for (int number = 0; number < 5000; ++number) names.push_back("h" + std::to_string(number));
+  const CertificateList list({{"/many", bundle(names, 0, 600)}}, 100);
+  Haproxy haproxy;
+  int uploads = 0;
+  for (const std::string& command : haproxy.commands_for(list)) {
+    CHECK(std::count(command.begin(), command.end(), ' ') < 2048);
+    uploads += command.starts_with("set") ? 1 : 0;
+    haproxy.execute(command);
+  }
+  CHECK(uploads == 1);
+  for (const char* name : {"h0", "h2500", "h4999"}) CHECK(haproxy.serves(name));
+  CHECK(haproxy.commands_for(list).empty());
+}
+
+TEST_CASE("A certificate that is too large for the socket waits for a reload, and holds up no other") {
+  Bundle large = bundle({"*.a.com"}, 0, 600);
+  large.pem.resize(100'000, 'x');
+  const CertificateList list({{"/large", large}, {"/small", bundle({"b.com"}, 0, 600)}}, 100);
+  const std::string listed = "# /list\n/old:1 x.a.com\n/small:2 b.com\n";
+  CHECK(list.commands("/list", "", listed + "/stale:3 b.com\n").value() ==
+        Texts{"del ssl crt-list /list /stale:3", "del ssl cert /stale"});
+  CHECK_FALSE(list.commands("/list", "", listed).ok());
+  CHECK(list.hosts_in(listed, "") == route::MapEntries{{"b.com", "https"}});
+  CHECK(list.commands("/list", "# filename\n/large\n", listed).value() ==
+        Texts{"add ssl crt-list /list <<\n/large *.a.com\n"});
+}
+
+TEST_CASE("The default certificate is the one that serves the given name") {
+  const CertificateList::ByFile bundles = {{"/own", bundle({"b.a.com", "10.0.0.1"}, 0, 300)},
+                                           {"/wild", bundle({"*.a.com", "*.0.0.2"}, 0, 900)},
+                                           {"/address", bundle({"10.0.0.2", "::1"}, 0, 900)}};
+  CHECK(CertificateList(bundles, 100, "b.a.com").default_file() == "/own");
+  CHECK(CertificateList(bundles, 300, "b.a.com").default_file() == "/wild");
+  CHECK(CertificateList(bundles, 100, "*.a.com").default_file() == "/wild");
+  CHECK(CertificateList(bundles, 100, "c.com").default_certificate() == nullptr);
+  CHECK(CertificateList(bundles, 100, "c.com").has_default_as("didn't find the specified filename\n"));
+  const CertificateList list(bundles, 100, "10.0.0.1");
+  CHECK(list.default_file_text() == "/own !*\n");
+  CHECK(list.find("10.0.0.1") == list.default_certificate());
+  CHECK(list.find("10.0.0.2") == nullptr);
+  CHECK_FALSE(list.has_file("/address"));
+  CHECK(list.contents().size() == 2);
+  CHECK(list.has_default_as("# /default\n/own:1 !*\n"));
+  CHECK_FALSE(list.has_default_as("# /default\n/wild:1 !*\n"));
+  CHECK(list.hosts_in("", "").empty());
+  CHECK(list.hosts_in("", "# /default\n/own:1 !*\n") == route::MapEntries{{"10.0.0.1", "https"}});
+}
+
+TEST_CASE("Without a name, the default is the valid certificate with the most addresses, whichever is renewed") {
+  CertificateList::ByFile bundles = {{"/named", bundle({"a.com"}, 0, 900)}};
+  CHECK(CertificateList(bundles, 100).default_certificate() == nullptr);
+  bundles["/one"] = bundle({"10.0.0.1"}, 0, 600);
+  bundles["/two"] = bundle({"10.0.0.2"}, 0, 500);
+  bundles["/both"] = bundle({"10.0.0.1", "10.0.0.2"}, 0, 300);
+  CHECK(CertificateList(bundles, 100).default_file() == "/both");
+  CHECK(CertificateList(bundles, 100).file_text() == "/named a.com\n");
+  CHECK(CertificateList(bundles, 300).default_file() == "/two");
+  bundles["/two-renewed"] = bundle({"10.0.0.2"}, 0, 550);
+  CHECK(CertificateList(bundles, 300).default_file() == "/two-renewed");
 }
 
 TEST_CASE("No name loses its certificate between two lists, and a session that broke off is taken up again") {
@@ -135,13 +200,15 @@ TEST_CASE("No name loses its certificate between two lists, and a session that b
   for (int round = 0; round < 1000; ++round) {
     CAPTURE(round);
     const CertificateList list = any_list(rng);
-    Texts commands = haproxy.commands_for(list);
     const bool breaks_off = rng.one_in(3);
-    if (breaks_off) commands.resize(rng.below(commands.size()));
-    for (const std::string& command : commands) {
-      const Haproxy before = haproxy;
-      haproxy.execute(command);
-      for (const auto& [name, value] : list.hosts()) REQUIRE(haproxy.serves(name) >= before.serves(name));
+    for (int batch = 0; batch < 2; ++batch) {
+      Texts commands = haproxy.commands_for(list);
+      if (breaks_off) commands.resize(rng.below(commands.size() + 1));
+      for (const std::string& command : commands) {
+        const Haproxy before = haproxy;
+        haproxy.execute(command);
+        for (const auto& [name, value] : list.hosts()) REQUIRE(haproxy.serves(name) >= before.serves(name));
+      }
     }
     if (breaks_off) continue;
     REQUIRE(haproxy.list_text() == list.file_text());

@@ -38,6 +38,25 @@ TEST_CASE("A user's lines stand in their sections, and one backend's in no other
   CHECK_FALSE(contains(section(text, "backend web "), "leastconn"));
 }
 
+TEST_CASE("Clients without SNI are refused, unless there is a default certificate") {
+  ConfigOptions options{.files = Files("/state"), .https = Endpoint{{}, 443}};
+  CHECK(contains(config_template(options, {}, {}), "ssl crt-list /state/crt.list strict-sni"));
+  options.default_certificate = "/state/loaded/a.pem";
+  const std::string text = config_template(options, {}, {});
+  CHECK(contains(text, "ssl crt-list /state/default.list crt-list /state/crt.list alpn"));
+  CHECK(contains(text, options.default_certificate));
+}
+
+TEST_CASE("Only the proxy's own challenges skip the user's rules, unless HAProxy lacks Lua") {
+  ConfigOptions options{.files = Files("/state"), .http = Endpoint{{}, 80}, .answers_challenges = true};
+  const std::string text = config_template(options, {{"frontend", "http-request deny if TRUE"}}, {});
+  CHECK(text.find("var(txn.shoal_answer)") < text.find("http-request deny if TRUE"));
+  CHECK_FALSE(contains(section(text, "frontend shoal_www"), "http-request allow"));
+  CHECK(contains(std::string(challenge_script_text()), "txn.shoal_answer"));
+  options.has_lua = false;
+  CHECK(contains(config_template(options, {}, {}), "use_backend shoal_challenges if shoal_challenge"));
+}
+
 TEST_CASE("A request reaches at most two workers, also beside a user's own tcp-response rules") {
   CHECK(contains(section(text_of({}), "backend web "), "lua.shoal_last_try"));
   CHECK_FALSE(contains(text_of({}), "retries 1"));

@@ -97,4 +97,4 @@ def test_proxies_that_share_a_directory_order_once_and_answer_each_others_challe
         check(len(serials) == 1, f"each proxy has its own certificate for {host}")
     hold_true(lambda: pebble.orders() == 4, ORDER_CHECK_SECONDS, "one order for each host", every=0.2)
     for path in ("/.well-known/acme-challenge/../../orders.json", "/.well-known/acme-challenge/none"):
-        check(first.client.who(hosts[0] + path) == 404, f"{path} is answered")
+        check(first.client.who(hosts[0] + path) in (308, "web"), f"the proxy answers {path}")

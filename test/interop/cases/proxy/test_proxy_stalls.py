@@ -30,7 +30,7 @@ def test_a_stalled_acme_dir_holds_up_only_the_orders(scene):
         task = serving_task(scene, proxy, "web-1", APP, backend="web")
         serial = secure.wait_certificate(APP, timeout=60)
         with remote.stalled():
-            check({proxy.client.who(CHALLENGE) for _ in range(20)} == {503}, "challenges are not refused")
+            check({proxy.client.who(CHALLENGE) for _ in range(20)} == {"web-1"}, "challenges do not reach the worker")
             proxy.signal(signal.SIGHUP)
             replace_under_load(scene, proxy, task, "web-2", [secure])
             put_certificate(proxy.certificates, authority, "own.example.com")
@@ -137,7 +137,7 @@ def test_a_stalled_proxy_dir_holds_up_only_new_routes(scene):
         proxy = with_hanging_lego(scene, {"dir": remote.path})
         task = serving_task(scene, proxy, "web-1", APP, backend="web")
         with remote.stalled():
-            check(proxy.client.who(CHALLENGE) == 503, "a challenge is not refused")
+            check(proxy.client.who(CHALLENGE) == "web-1", "a challenge does not reach the worker")
             shop = routed_task(scene, proxy, "shop", "shop.example.com", backend="shop")
             task = replace_under_load(scene, proxy, task, "web-2")
             wait_reported(proxy, remote.path)
