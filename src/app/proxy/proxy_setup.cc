@@ -78,7 +78,7 @@ Result<void> make_proxy_directories(const config::Config& config) {
   const std::string parent = config.proxy.dir.substr(0, config.proxy.dir.rfind('/'));
   if (!parent.empty()) static_cast<void>(reactor::make_directories(parent, 0755));
   Result<void> made = reactor::make_directories(files.copies, kPrivateDirectory);
-  if (made.ok()) made = update_file(files.hold_script, hold_script_text(), kPublicFile);
+  if (made.ok()) made = save_scripts(files);
   for (const std::string& file : {files.route_map, files.https_map, files.crt_list}) {
     if (made.ok() && !reactor::owner_of(file)) made = update_file(file, "", kPublicFile);
   }
@@ -208,14 +208,16 @@ Result<void> prepare_proxy(const config::Config& config,
   const std::string fault = fault_of_lines(config, routes);
   const std::optional<proxy::Lines> lines = fault.empty() ? config.proxy.lines : last_good_lines(files);
   if (!lines) return Error{config::kExitBadSettings, fault};
-  const std::string text =
-      proxy::config_template(config_options(config), *lines, wanted_backends(config, *lines, routes));
+  if (Result<void> prepared = prepare_certificates(config); !prepared.ok()) return prepared;
+  proxy::ConfigOptions options = config_options(config);
+  options.default_certificate = saved_default_certificate(files);
+  const std::string text = proxy::config_template(options, *lines, wanted_backends(config, *lines, routes));
   Result<void> saved =
       update_file(files.route_map, route::map_file_text(routes, router.table(), route::option_table()), kPublicFile);
   if (saved.ok()) saved = update_file(files.good_lines, proxy::to_json(*lines), kPrivateFile);
   if (saved.ok()) saved = update_file(files.config_template, text, kPrivateFile);
   if (saved.ok()) saved = update_closed_mark(files, config.gossip);
-  return saved.ok() ? prepare_certificates(config) : directory_error(saved.error(), "proxy.dir");
+  return saved.ok() ? saved : directory_error(saved.error(), "proxy.dir");
 }
 
 Result<void> check_replacement(const config::Config& config, bool has_settings_file) {
@@ -240,7 +242,8 @@ std::vector<std::string> port_problems(const config::Config& config) {
 }
 
 Result<std::string> proxy_config_text(const config::Config& config) {
-  if (!reactor::owner_of(proxy::Files(config.proxy.dir).hold_script)) static_cast<void>(make_proxy_directories(config));
+  const proxy::Files files(config.proxy.dir);
+  if (!reactor::owner_of(files.challenge_script)) static_cast<void>(make_proxy_directories(config));
   route::Router router;
   if (const auto loaded = load_routes(config, router); !loaded.ok())
     return Error{kExitUnavailable, loaded.error().message};
