@@ -9,6 +9,8 @@
 #include "app/proxy/certificate_store.h"
 #include "app/proxy/proxy_files.h"
 #include "base/hash.h"
+#include "reactor/fs/directory.h"
+#include "reactor/fs/file.h"
 #include "reactor/fs/stall_guard.h"
 #include "reactor/process/process_info.h"
 #include "reactor/system.h"
