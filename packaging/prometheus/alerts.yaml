@@ -114,6 +114,14 @@ groups:
         annotations:
           summary: "The certificate for {{ $labels.host }} has expired at {{ $labels.instance }}"
           description: "Clients refuse it. `shoal doctor` names the file or the failed order."
+      # The delay leaves time for a new host's first order, and for one retry.
+      - alert: ShoalCertificateRefused
+        expr: shoal_certificate_hosts_refused > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "Clients cannot use HTTPS for {{ $value }} hosts of {{ $labels.instance }}"
+          description: "Their certificates are missing or do not verify. `shoal certificates` lists them."
       # The delay of 30 minutes leaves time for the first three retries of an ACME order, which take about 21 minutes.
       - alert: ShoalCertificateOrdersFail
         expr: shoal_acme_hosts_failing > 0

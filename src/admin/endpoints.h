@@ -23,6 +23,7 @@
 #include <string_view>
 
 #include "admin/api.h"
+#include "admin/certificates.h"
 #include "admin/renewal.h"
 #include "admin/route_list.h"
 #include "admin/shares.h"
@@ -67,6 +68,10 @@ inline constexpr std::string_view kKeepsNoRoutes =
     "haproxy.route_map, or "
     "name a member of their cluster with --join";
 
+inline constexpr std::string_view kKeepsNoCertificates =
+    "this shoal serves no HTTPS; run the command on the host of a `shoal proxy` that has acme.email, proxy.ca or "
+    "proxy.certificates";
+
 inline constexpr auto kEndpoints = std::to_array<ApiEndpoint>({
     {.method = Method::kGet, .path = "/", .is_public = true},
     {.method = Method::kGet, .path = "/metrics", .is_public = true},
@@ -109,6 +114,15 @@ inline constexpr auto kEndpoints = std::to_array<ApiEndpoint>({
      .needs = Needs::kStartedNode,
      .check_body = check_as<ReportsRequest>,
      .without_handler = kKeepsNoRoutes},
+    {.method = Method::kGet,
+     .path = "/v1/certificates",
+     .needs = Needs::kStartedNode,
+     .without_handler = kKeepsNoCertificates},
+    {.method = Method::kPost,
+     .path = "/v1/certificates/renew",
+     .needs = Needs::kStartedNode,
+     .check_body = check_as<CertificateRenewal>,
+     .without_handler = kKeepsNoCertificates},
     {.method = Method::kPost,
      .path = "/v1/reports",
      .needs = Needs::kStartedNode,

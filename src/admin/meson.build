@@ -5,6 +5,7 @@ admin_sources = files(
   'api.cc',
   'api_dispatcher.cc',
   'blockers.cc',
+  'certificates.cc',
   'ecs_metadata.cc',
   'event_ring.cc',
   'exposition.cc',

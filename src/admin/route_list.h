@@ -20,6 +20,7 @@ struct RouteRow {
   OpenEnum<RouteState> state;
   std::uint32_t tasks = 0;                               // This counts the tasks in the route's backend.
   std::optional<std::int64_t> certificate_expires_ms{};  // This is a Unix time.
+  std::optional<std::string> certificate_fault{};        // This says why clients cannot use HTTPS for the route's host.
 };
 
 /// RouteList is the response to GET /v1/routes.
@@ -109,6 +110,7 @@ void visit(V& v, RouteRow& x) {
   v("state", x.state);
   v("tasks", x.tasks);
   v("certificate_expires_ms", x.certificate_expires_ms);
+  v("certificate_fault", x.certificate_fault);
 }
 
 [[nodiscard]] std::string to_json(const RouteList& list);

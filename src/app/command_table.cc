@@ -2,6 +2,7 @@
 
 #include <array>
 
+#include "app/commands/certificates.h"
 #include "app/commands/config.h"
 #include "app/commands/deploy.h"
 #include "app/commands/doctor.h"
@@ -42,6 +43,7 @@ constexpr std::array kCommands = {
     &members_command::kCommand,
     &servers_command::kCommand,
     &routes_command::kCommand,
+    &certificates_command::kCommand,
     &events_command::kCommand,
     &explain_command::kCommand,
     &doctor_command::kCommand,

@@ -24,6 +24,7 @@ cli_sources = files(
   'rollout_look.cc',
   'rollout_notes.cc',
   'rollout_text.cc',
+  'certificates_text.cc',
   'routes_text.cc',
   'share_answer.cc',
   'share_change.cc',

@@ -22,7 +22,9 @@ std::string routes_text(const admin::RouteList& list) {
     const FixedString<19> until = utc_text(row.certificate_expires_ms.value_or(0) / 1000, '-', ' ');
     rows.push_back({plain_text(row.route) + (row.strip_prefix ? " (stripped)" : ""), plain_text(row.backend),
                     std::to_string(row.tasks), plain_text(row.state.text()), plain_text(row.source),
-                    row.certificate_expires_ms ? "until " + std::string(until.view().substr(0, kDateSize)) : "-"});
+                    !row.certificate_expires_ms ? "-"
+                    : row.certificate_fault     ? "refused"
+                                                : "until " + std::string(until.view().substr(0, kDateSize))});
   }
   return columns(rows);
 }

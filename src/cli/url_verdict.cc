@@ -218,7 +218,7 @@ class UrlJudge {
     }
     if (served == 0) {
       return conclude(UrlResult::kNotListening, 0, "the proxy does not serve " + protocol,
-                      is_https ? "use http://, or turn HTTPS on with proxy.certificates or acme.email"
+                      is_https ? "use http://, or turn HTTPS on with acme.email, proxy.ca or proxy.certificates"
                                : "use https://, or give proxy.http a port");
     }
     const int port = url_.port != 0 ? url_.port : is_https ? 443 : 80;

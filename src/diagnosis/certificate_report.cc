@@ -4,17 +4,15 @@
 #include <set>
 #include <string_view>
 
-#include "base/utc.h"
+#include "diagnosis/order_report.h"
 
 namespace shoal::diagnosis {
 namespace {
 
 // Each certificate adds two time series, so we limit how many certificates the metrics cover.
 constexpr std::size_t kExpiryMetricsMax = 64;
-
-std::string moment_text(std::int64_t unix_ms) {
-  return std::string(utc_text(unix_ms / 1000, '-', ' ').view()) + " UTC";
-}
+// This limit keeps the output of `shoal doctor` readable if thousands of certificates have a problem.
+constexpr std::size_t kCertificateFindingsMax = 32;
 
 }  // namespace
 
@@ -32,14 +30,14 @@ void add_validity_finding(std::vector<admin::Finding>& out, const std::string& f
                  is_valid ? admin::kWarning : admin::kError});
 }
 
-admin::Finding failed_order_finding(const std::string& host, const proxy::OrderBook::Attempt& attempt,
-                                    const proxy::Certificate* present, std::int64_t now_ms) {
-  const bool has_valid = present != nullptr && present->is_valid_at(now_ms);
-  return {host, "its certificate cannot be ordered: " + attempt.error,
-          has_valid ? "the present one expires at " + moment_text(present->not_after_ms) : "it has no HTTPS",
-          "check that its DNS name leads to the proxies, and that port 80 is open; the next try is at " +
-              moment_text(attempt.retry_at_ms) + ", or after SIGHUP",
-          has_valid ? admin::kWarning : admin::kError};
+void shorten_findings(std::vector<admin::Finding>& findings) {
+  if (findings.size() <= kCertificateFindingsMax) return;
+  std::stable_partition(findings.begin(), findings.end(),
+                        [](const auto& one) { return one.severity == admin::kError; });
+  const std::size_t more = findings.size() - kCertificateFindingsMax;
+  findings.resize(kCertificateFindingsMax);
+  findings.push_back({"certificates", "there are " + std::to_string(more) + " more findings about them",
+                      "this list is incomplete", "run `shoal certificates`, which lists every host"});
 }
 
 void measure_expiry(admin::Exposition& out, std::vector<const proxy::Certificate*> shown) {

@@ -9,7 +9,6 @@
 #include "admin/exposition.h"
 #include "admin/findings.h"
 #include "proxy/certificate.h"
-#include "proxy/order_book.h"
 
 namespace shoal::diagnosis {
 
@@ -17,9 +16,8 @@ namespace shoal::diagnosis {
 void add_validity_finding(std::vector<admin::Finding>& out, const std::string& file, const proxy::Certificate& served,
                           std::int64_t now_ms);
 
-/// Describes a failed ACME order. `present` is the certificate currently in use for `host`, or null.
-[[nodiscard]] admin::Finding failed_order_finding(const std::string& host, const proxy::OrderBook::Attempt& attempt,
-                                                  const proxy::Certificate* present, std::int64_t now_ms);
+/// Cuts a long list of findings down to its first errors and warnings, and says how many it has left out.
+void shorten_findings(std::vector<admin::Finding>& findings);
 
 /// Writes expiry metrics for the certificates that most urgently need renewal. Each metric is labelled with the
 /// certificate's first host name. If several certificates share that name, only the most urgent is reported.

@@ -8,24 +8,6 @@
 
 namespace shoal::proxy {
 
-std::vector<std::string> lego_argv(const LegoOrder& order, bool is_lego_5) {
-  std::vector<std::string> words = {"lego",
-                                    "--accept-tos",
-                                    "--email=" + order.email,
-                                    "--server=" + order.server,
-                                    "--path=" + order.dir,
-                                    "--key-type=ec256",
-                                    "--domains=" + order.host,
-                                    "--http",
-                                    "--http.webroot=" + order.webroot};
-  if (is_lego_5) {
-    words.insert(words.begin() + 1, {"run", "--renew-force", "--no-random-sleep"});
-  } else {
-    words.emplace_back("run");
-  }
-  return words;
-}
-
 std::string_view challenge_token_in(std::string_view line) {
   const std::string_view method = take_word(line);
   const std::string_view target = take_word(line);

@@ -139,11 +139,21 @@ const Certificate* CertificateList::default_certificate() const {
   return default_file_.empty() ? nullptr : &entries_.find(default_file_)->second.bundle.certificate;
 }
 
-const Certificate* CertificateList::find(std::string_view host) const {
+std::string_view CertificateList::file_for(std::string_view host) const {
   const auto own = file_of_name_.find(host);
   const bool is_final = own != file_of_name_.end() || names_address(host);
   const auto found = is_final ? own : file_of_name_.find(route::wildcard_of(host));
-  return found == file_of_name_.end() ? nullptr : &entries_.find(found->second)->second.bundle.certificate;
+  return found == file_of_name_.end() ? std::string_view() : found->second;
+}
+
+const Bundle* CertificateList::bundle_for(std::string_view host) const {
+  const auto found = entries_.find(std::string(file_for(host)));
+  return found == entries_.end() ? nullptr : &found->second.bundle;
+}
+
+const Certificate* CertificateList::find(std::string_view host) const {
+  const Bundle* const bundle = bundle_for(host);
+  return bundle == nullptr ? nullptr : &bundle->certificate;
 }
 
 std::int64_t CertificateList::renew_at_ms(std::string_view host) const {

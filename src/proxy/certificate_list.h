@@ -38,6 +38,9 @@ class CertificateList {
   /// Returns the host's certificate, or null. If the host has one per key type, returns the one that expires last.
   /// Only the default certificate can serve an IP address, because clients do not send addresses as SNI.
   [[nodiscard]] const Certificate* find(std::string_view host) const;
+  /// These return the content and the path of the same certificate, or null and an empty string.
+  [[nodiscard]] const Bundle* bundle_for(std::string_view host) const;
+  [[nodiscard]] std::string_view file_for(std::string_view host) const;
   /// Returns the certificate for clients that send no SNI, or null if they are refused.
   [[nodiscard]] const Certificate* default_certificate() const;
   /// Returns the path of the default certificate, or an empty string.

@@ -1,6 +1,7 @@
 # This library holds the logic of `shoal proxy`, which generates haproxy.cfg, chooses the certificates to serve, and
 # decides when to order new ones.
-proxy_sources = files('acme.cc', 'backend_tables.cc', 'certificate.cc', 'certificate_intake.cc', 'certificate_list.cc', 'order_book.cc',
+proxy_sources = files('certificate_needs.cc', 'lego.cc', 'lego_output.cc', 'order_failure.cc', 'order_planner.cc',
+  'wildcard_advice.cc', 'acme.cc', 'backend_tables.cc', 'certificate.cc', 'certificate_intake.cc', 'certificate_list.cc', 'order_book.cc',
   'proxy_config.cc')
 proxy_sources += files('chain_verdict.cc', 'handshake_book.cc', 'handshake_judge.cc')
 proxy_sources += files('certificate_chain.cc', 'certificate_directory.cc', 'haproxy_variables.cc', 'pem_blocks.cc')

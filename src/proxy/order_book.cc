@@ -3,30 +3,94 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/backoff.h"
 #include "base/json.h"
 #include "base/safe_text.h"
-#include "base/words.h"
+#include "base/time.h"
 
 namespace shoal::proxy {
 namespace {
 
-// Retries wait 1, 4, 16, 64 minutes and so on, to stay within Let's Encrypt's limit of five failures per hour.
-constexpr Duration kFirstRetry = 1min;
-// A failing host is still tried about twice a day, so that it gets its certificate after the cause has been fixed.
-constexpr Duration kLongestRetry = 12h;
-// After a successful order, the same host is not ordered again for this long, because other proxies that share a
-// network file system may see the new certificate a minute late.
-constexpr Duration kAfterSuccess = 10min;
-// Old attempts are dropped to keep the file small. This must exceed kLongestRetry, or a failing host's back-off could
-// start over.
+// Old attempts are dropped to keep the file small. Let's Encrypt's longest limits span a week.
 constexpr Duration kForgetAfter = 7 * 24h;
+// The clocks of proxies that share the book may differ by this much.
+constexpr Duration kClockSlack = 10min;
 constexpr std::int64_t kLatestMs = std::int64_t{1} << 60;
-constexpr std::size_t kErrorSizeMax = 400;
 
-void read_moment(JsonReader& json, std::int64_t& out) {
-  json.number(out);
+bool read_moment(JsonReader& json, std::int64_t& out) {
+  const bool is_read = json.number(out);
   out = std::clamp<std::int64_t>(out, 0, kLatestMs);
+  return is_read;
+}
+
+bool read_moments(JsonReader& json, std::vector<std::int64_t>& out) {
+  const bool is_read = json.array([&] { read_moment(json, out.emplace_back()); });
+  std::sort(out.begin(), out.end());
+  return is_read;
+}
+
+void write_moments(JsonWriter& json, std::string_view key, const std::vector<std::int64_t>& moments) {
+  json.key(key);
+  json.begin_array();
+  for (const std::int64_t at : moments) json.number(at);
+  json.end_array();
+}
+
+void read_attempt(JsonReader& json, std::string_view name, OrderBook& book) {
+  OrderBook::Attempt attempt;
+  std::string cause;
+  const bool is_whole = json.object([&](std::string_view key) {
+    return key == "at_ms"          ? read_moment(json, attempt.at_ms)
+           : key == "retry_at_ms"  ? read_moment(json, attempt.retry_at_ms)
+           : key == "count"        ? json.number(attempt.count)
+           : key == "error"        ? json.text(attempt.failure.text)
+           : key == "cause"        ? json.text(cause)
+           : key == "failed_ms"    ? read_moments(json, attempt.failed_ms)
+           : key == "repaid_at_ms" ? read_moment(json, attempt.repaid_at_ms)
+           : key == "first_ms"     ? read_moment(json, attempt.first_ms)
+                                   : json.skip();
+  });
+  attempt.failure = {cause_named(cause), plain_text(attempt.failure.text)};
+  if (is_whole) book.attempts[std::string(name)] = std::move(attempt);
+}
+
+void write_attempt(JsonWriter& json, const OrderBook::Attempt& attempt) {
+  json.begin_object();
+  json.number("at_ms", attempt.at_ms);
+  json.number("retry_at_ms", attempt.retry_at_ms);
+  json.number("count", attempt.count);
+  json.text("error", attempt.failure.text);
+  json.text("cause", to_text(attempt.failure.cause));
+  write_moments(json, "failed_ms", attempt.failed_ms);
+  json.number("repaid_at_ms", attempt.repaid_at_ms);
+  json.number("first_ms", attempt.first_ms);
+  json.end_object();
+}
+
+void read_origin(JsonReader& json, std::string_view name, OrderBook& book) {
+  OrderBook::Origin origin;
+  std::string advice;
+  const bool is_whole = json.object([&](std::string_view key) {
+    return key == "not_after_ms"   ? read_moment(json, origin.not_after_ms)
+           : key == "server"       ? json.text(origin.server)
+           : key == "settings_ms"  ? read_moment(json, origin.settings_ms)
+           : key == "asked_ms"     ? read_moment(json, origin.asked_ms)
+           : key == "advice"       ? json.text(advice)
+           : key == "was_accepted" ? json.boolean(origin.was_accepted)
+                                   : json.skip();
+  });
+  origin.advice = advice == "wait" ? Advice::kWait : advice == "renew" ? Advice::kRenew : Advice::kNone;
+  if (is_whole) book.origins[std::string(name)] = std::move(origin);
+}
+
+void write_origin(JsonWriter& json, const OrderBook::Origin& origin) {
+  json.begin_object();
+  json.number("not_after_ms", origin.not_after_ms);
+  json.text("server", origin.server);
+  json.number("settings_ms", origin.settings_ms);
+  json.number("asked_ms", origin.asked_ms);
+  if (origin.advice != Advice::kNone) json.text("advice", origin.advice == Advice::kWait ? "wait" : "renew");
+  json.boolean("was_accepted", origin.was_accepted);
+  json.end_object();
 }
 
 }  // namespace
@@ -34,20 +98,13 @@ void read_moment(JsonReader& json, std::int64_t& out) {
 OrderBook OrderBook::from_json(std::string_view text) {
   OrderBook book;
   JsonReader json(text);
-  const auto read_attempt = [&](std::string_view host) {
-    Attempt attempt;
-    const bool is_whole = json.object([&](std::string_view key) {
-      if (key == "at_ms") return read_moment(json, attempt.at_ms);
-      if (key == "retry_at_ms") return read_moment(json, attempt.retry_at_ms);
-      static_cast<void>(key == "count"   ? json.number(attempt.count)
-                        : key == "error" ? json.text(attempt.error)
-                                         : json.skip());
-    });
-    if (is_whole) book.attempts_[std::string(host)] = std::move(attempt);
-  };
   json.object([&](std::string_view key) {
-    if (key == "hosts") return json.object(read_attempt);
-    return key == "recent_ms" ? json.array([&] { read_moment(json, book.recent_ms_.emplace_back()); }) : json.skip();
+    if (key == "hosts") return json.object([&](std::string_view name) { read_attempt(json, name, book); });
+    if (key == "certificates") return json.object([&](std::string_view name) { read_origin(json, name, book); });
+    return key == "recent_ms"  ? read_moments(json, book.recent_ms)
+           : key == "server"   ? json.text(book.server)
+           : key == "settings" ? json.number(book.settings)
+                               : json.skip();
   });
   return book;
 }
@@ -56,68 +113,56 @@ std::string OrderBook::to_json() const {
   std::string out;
   JsonWriter json(out);
   json.begin_object();
-  json.key("recent_ms");
-  json.begin_array();
-  for (const std::int64_t at : recent_ms_) json.number(at);
-  json.end_array();
+  json.text("server", server);
+  json.number("settings", settings);
+  write_moments(json, "recent_ms", recent_ms);
   json.key("hosts");
   json.begin_object();
-  for (const auto& [host, attempt] : attempts_) {
-    json.key(host);
-    json.begin_object();
-    json.number("at_ms", attempt.at_ms);
-    json.number("retry_at_ms", attempt.retry_at_ms);
-    json.number("count", attempt.count);
-    json.text("error", attempt.error);
-    json.end_object();
+  for (const auto& [name, attempt] : attempts) {
+    json.key(name);
+    write_attempt(json, attempt);
+  }
+  json.end_object();
+  json.key("certificates");
+  json.begin_object();
+  for (const auto& [name, origin] : origins) {
+    json.key(name);
+    write_origin(json, origin);
   }
   json.end_object();
   json.end_object();
   return out + "\n";
 }
 
-const OrderBook::Attempt* OrderBook::last_attempt(std::string_view host, std::int64_t due_ms) const {
-  const auto found = attempts_.find(host);
-  return found == attempts_.end() || found->second.at_ms < due_ms ? nullptr : &found->second;
+const OrderBook::Attempt& OrderBook::attempt_of(std::string_view name) const {
+  static const Attempt none;
+  const auto found = attempts.find(name);
+  return found == attempts.end() ? none : found->second;
 }
 
-std::int64_t OrderBook::may_order_at_ms(std::string_view host, std::int64_t due_ms) const {
-  const Attempt* const last = last_attempt(host, due_ms);
-  const bool is_busy = recent_ms_.size() >= kOrdersPerHour;
-  return std::max({due_ms, last == nullptr ? 0 : last->retry_at_ms,
-                   is_busy ? recent_ms_[recent_ms_.size() - kOrdersPerHour] + to_ms(1h) : 0});
+const OrderBook::Origin* OrderBook::origin_of(std::string_view name, std::int64_t not_after_ms) const {
+  const auto found = origins.find(name);
+  return found != origins.end() && found->second.not_after_ms == not_after_ms ? &found->second : nullptr;
 }
 
-void OrderBook::on_begin(std::int64_t now_ms, const std::string& host, std::int64_t due_ms, Rng& rng) {
-  const Attempt* const last = last_attempt(host, due_ms);
-  const std::uint32_t before = last == nullptr ? 0 : std::min(last->count, 1000U);
-  const Duration wait = rng.jittered(wait_after(2 * before, kFirstRetry, kLongestRetry));
-  attempts_[host] = {now_ms, now_ms + to_ms(wait), before + 1, last == nullptr ? "" : last->error};
-  std::erase_if(attempts_, [now_ms](const auto& one) { return one.second.at_ms < now_ms - to_ms(kForgetAfter); });
-  std::erase_if(recent_ms_, [now_ms](std::int64_t at) { return at <= now_ms - to_ms(1h); });
-  recent_ms_.push_back(now_ms);
-}
-
-void OrderBook::on_end(std::int64_t now_ms, const std::string& host, std::string error) {
-  Attempt& attempt = attempts_[host];
-  attempt.retry_at_ms = std::max(attempt.retry_at_ms, now_ms + to_ms(error.empty() ? kAfterSuccess : kFirstRetry / 2));
-  attempt.error = std::move(error);
-}
-
-void OrderBook::end_waits(std::int64_t now_ms) {
-  for (auto& [host, attempt] : attempts_) {
-    if (!attempt.error.empty()) attempt.retry_at_ms = std::min(attempt.retry_at_ms, now_ms);
+void OrderBook::forget_around(std::int64_t now_ms) {
+  const std::int64_t latest_ms = now_ms + to_ms(kClockSlack);
+  const auto is_outside_hour = [&](std::int64_t at_ms) { return at_ms <= now_ms - to_ms(1h) || at_ms > latest_ms; };
+  std::erase_if(recent_ms, is_outside_hour);
+  std::erase_if(attempts, [&](const auto& one) {
+    return one.second.at_ms < now_ms - to_ms(kForgetAfter) || one.second.at_ms > latest_ms;
+  });
+  for (auto& [name, attempt] : attempts) {
+    std::erase_if(attempt.failed_ms, is_outside_hour);
+    // A damaged file must not make a name wait for ever.
+    if (attempt.retry_at_ms > latest_ms + to_ms(kForgetAfter)) attempt.retry_at_ms = 0;
+    if (attempt.repaid_at_ms > latest_ms + to_ms(2 * kForgetAfter)) attempt.repaid_at_ms = 0;
   }
-}
-
-std::string lego_error(std::string_view output) {
-  std::string_view last;
-  while (!output.empty()) {
-    std::string_view line = take_until(output, '\n');
-    line.remove_prefix(std::min(line.find_first_not_of("0123456789/: \t"), line.size()));  // Strip the timestamp.
-    if (!line.empty() && !line.starts_with("[INFO]")) last = line;
+  std::erase_if(origins, [&](const auto& one) { return one.second.not_after_ms < now_ms - to_ms(kForgetAfter); });
+  for (auto& [name, origin] : origins) {
+    if (origin.asked_ms > latest_ms) origin.asked_ms = 0;
+    if (origin.settings_ms > latest_ms) origin.settings_ms = 0;
   }
-  return plain_text(last.substr(0, kErrorSizeMax));
 }
 
 }  // namespace shoal::proxy

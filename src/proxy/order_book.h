@@ -1,52 +1,63 @@
-// OrderBook decides when a TLS certificate may be ordered, because certificate authorities rate-limit both orders and
-// failures. Before each attempt, the caller saves the book to a file that survives restarts and that proxies can share.
+// OrderBook is the content of orders.json in acme.dir, which survives restarts and which proxies can share. It records
+// recent orders, because certificate authorities limit both orders and failures, and it records where each certificate
+// came from. OrderPlanner makes the decisions.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "base/rng.h"
+#include "proxy/order_failure.h"
 
 namespace shoal::proxy {
 
-class OrderBook {
- public:
-  static constexpr std::size_t kOrdersPerHour = 90;  // Let's Encrypt allows 300 in three hours.
-
+/// All times are in milliseconds since the Unix epoch.
+struct OrderBook {
+  /// An Attempt describes the last order for one name.
   struct Attempt {
-    std::int64_t at_ms = 0;  // Times are in milliseconds since the Unix epoch.
+    std::int64_t at_ms = 0;
     std::int64_t retry_at_ms = 0;
-    std::uint32_t count = 0;  // This counts the attempts since the host began to need a new certificate.
-    std::string error;        // This is the error of the last finished attempt, or empty if it succeeded.
+    std::uint32_t count = 0;  // This counts the failed or unfinished orders in a row, omitting general causes.
+    OrderFailure failure{};   // This belongs to the last order that has finished.
+    std::vector<std::int64_t> failed_ms{};  // These are the times of the last hour's failed validations.
+    // Authorities limit how often they repeat a certificate before its time. Each repeat uses up part of an allowance,
+    // which is whole again at this time.
+    std::int64_t repaid_at_ms = 0;
+    std::int64_t first_ms = 0;  // This is when the authority issued its first certificate for the name, if recently.
     friend bool operator==(const Attempt&, const Attempt&) = default;
+  };
+
+  /// An Origin describes the certificate that acme.dir has for one name.
+  struct Origin {
+    std::int64_t not_after_ms = 0;  // If the certificate expires at another time, it is not the one described here.
+    std::string server{};           // This is the authority's directory, or empty if that is not known.
+    std::int64_t settings_ms = 0;   // The proxy that ordered the certificate had read its settings at this time.
+    std::int64_t asked_ms = 0;      // This is when the authority was last asked for advice.
+    Advice advice = Advice::kNone;
+    bool was_accepted = false;  // True once a handshake has shown that clients accept the certificate.
+    friend bool operator==(const Origin&, const Origin&) = default;
   };
 
   /// Entries that cannot be parsed are skipped.
   [[nodiscard]] static OrderBook from_json(std::string_view text);
   [[nodiscard]] std::string to_json() const;
 
-  // In the functions below, `due_ms` is when the host's certificate became due for renewal, or 0 if the host has no
-  // certificate. Attempts before that time are ignored, because they were made to obtain the current certificate.
-  [[nodiscard]] const Attempt* last_attempt(std::string_view host, std::int64_t due_ms) const;
-  [[nodiscard]] std::int64_t may_order_at_ms(std::string_view host, std::int64_t due_ms) const;
-  void on_begin(std::int64_t now_ms, const std::string& host, std::int64_t due_ms, Rng& rng);
-  /// `error` is empty after a success.
-  void on_end(std::int64_t now_ms, const std::string& host, std::string error);
-  /// Cancels the back-off of all failed orders. Call this when the operator may have fixed the cause.
-  void end_waits(std::int64_t now_ms);
+  /// Returns an empty Attempt if the book has none for the name.
+  [[nodiscard]] const Attempt& attempt_of(std::string_view name) const;
+  /// Returns null unless the book describes the name's certificate that expires at `not_after_ms`.
+  [[nodiscard]] const Origin* origin_of(std::string_view name, std::int64_t not_after_ms) const;
+  /// Drops what is too old to matter. If the clock has been set back, this also drops what lies in the future.
+  void forget_around(std::int64_t now_ms);
 
   friend bool operator==(const OrderBook&, const OrderBook&) = default;
 
- private:
-  std::map<std::string, Attempt, std::less<>> attempts_;
-  std::vector<std::int64_t> recent_ms_;  // These are the start times of recent orders, oldest first.
+  std::string server;                   // The attempts went to this authority.
+  std::int64_t settings = 0;            // This is a hash of the other settings that they were made with.
+  std::vector<std::int64_t> recent_ms;  // These are the start times of the last hour's orders, oldest first.
+  std::map<std::string, Attempt, std::less<>> attempts;
+  std::map<std::string, Origin, std::less<>> origins;
 };
-
-/// Extracts a one-line error message from the output of lego, the ACME client.
-[[nodiscard]] std::string lego_error(std::string_view output);
 
 }  // namespace shoal::proxy

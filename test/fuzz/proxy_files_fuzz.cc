@@ -1,5 +1,6 @@
 // Fuzzes the parsers of these files of the proxy: certificates with their private keys, orders.json (the state of ACME
-// orders) and lines.json (custom lines for haproxy.cfg). The input is tried both as PEM and as a DER certificate.
+// orders) and lines.json (custom lines for haproxy.cfg). The input is tried both as PEM and as a DER certificate, and
+// also as the output of lego.
 #include <string>
 #include <vector>
 
@@ -7,9 +8,13 @@
 #include "base/check.h"
 #include "base/safe_text.h"
 #include "input.h"
+#include "proxy/certificate_directory.h"
 #include "proxy/certificate_list.h"
-#include "proxy/order_book.h"
+#include "proxy/lego.h"
+#include "proxy/lego_output.h"
+#include "proxy/order_planner.h"
 #include "proxy/proxy_config.h"
+#include "proxy/wildcard_advice.h"
 #include "target.h"
 
 namespace {
@@ -37,15 +42,34 @@ void check_bundle(const std::vector<std::string>& files) {
   for (const std::string& name : bundle.certificate.names) SHOAL_ASSERT(list.find(name) != nullptr);
 }
 
+void check_directory(const std::string& text) {
+  proxy::CertificateDirectory directory(0);
+  directory.add("a.crt", text);
+  directory.add("b.crt", block("CERTIFICATE", as_bytes(text)));
+  directory.add("c.key", block("PRIVATE KEY", as_bytes(text)));
+  for (const auto& [name, completion] : directory.complete({{"a.crt", ""}, {"b.crt", ""}})) {
+    if (!completion.pem.empty()) check_bundle({text, completion.pem});
+  }
+}
+
 void check_orders(const std::string& text) {
   constexpr std::int64_t kNowMs = 1'800'000'000'000;
   proxy::OrderBook book = proxy::OrderBook::from_json(text);
+  SHOAL_ASSERT(proxy::OrderBook::from_json(book.to_json()) == book);
+  const proxy::OrderOutcome outcome = proxy::read_lego_output(text, false);
+  SHOAL_ASSERT(outcome.has_failed() && plain_text(outcome.failure.text) == outcome.failure.text);
+  static_cast<void>(proxy::is_waiting_out_refusal(text));
+  static_cast<void>(proxy::account_format_of(text));
+  const config::Config config;
+  proxy::OrderPlanner planner(config, kNowMs, false);
+  const proxy::Holdings holdings{.wanted = {"a.example.com"}, .stored = {}, .damaged = {}, .supplied = {}};
   Rng rng(1);
-  const std::string error = proxy::lego_error(text);
-  SHOAL_ASSERT(plain_text(error) == error);
-  book.on_begin(kNowMs, "a.example.com", 0, rng);
-  book.on_end(kNowMs, "a.example.com", error);
-  SHOAL_ASSERT(proxy::OrderBook::from_json(book.to_json()).may_order_at_ms("a.example.com", 0) > kNowMs);
+  planner.prepare(kNowMs, book);
+  const proxy::OrderStep step = planner.next_step(kNowMs, holdings, book);
+  planner.on_begin(kNowMs, step, book, rng);
+  planner.on_end(kNowMs, step, outcome, nullptr, book, rng);
+  SHOAL_ASSERT(planner.next_step(kNowMs, holdings, proxy::OrderBook::from_json(book.to_json())).at_ms > kNowMs);
+  static_cast<void>(proxy::crowded_domains(kNowMs, book, {}));
 }
 
 }  // namespace
@@ -54,6 +78,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string text = fuzz::copy_of({data, size});
   check_bundle({text});
   check_bundle({block("CERTIFICATE", {data, size}), block("PRIVATE KEY", as_bytes("key"))});
+  check_directory(text);
   check_orders(text);
   if (const std::optional<proxy::Lines> lines = proxy::lines_from_json(text)) {
     SHOAL_ASSERT(proxy::lines_from_json(proxy::to_json(*lines)).has_value());

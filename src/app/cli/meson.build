@@ -1,5 +1,6 @@
 # Builds the client code with which commands query and control a running shoal.
 app_cli_sources = files(
+  'certificates_driver.cc',
   'cluster_look.cc',
   'cluster_reports.cc',
   'confirmation.cc',

@@ -1,6 +1,7 @@
 // What a role's app shows of itself to those who ask over the control socket.
 #pragma once
 
+#include <functional>
 #include <string_view>
 #include <vector>
 
@@ -43,6 +44,8 @@ class RoleView {
   [[nodiscard]] virtual std::vector<admin::BackendShares> shares(Instant /*now*/, std::string_view /*backend*/) const {
     return {};
   }
+  /// Makes the checks that are too slow to keep fresh all the time, and calls `done` once, inside the call or later.
+  virtual void prepare_findings(const std::function<void()>& done) { done(); }
   /// What is wrong now, as far as this role knows.
   virtual void find_trouble(Instant now, Instant since, std::vector<admin::Finding>& out) const = 0;
   /// Tries again what has failed, so that the next findings do not have what has been mended.

@@ -43,7 +43,8 @@ void StatusDesk::list_servers(OnServers done) {
 }
 
 void StatusDesk::find_trouble(OnFindings done) {
-  ask({.question = Question::kFindings, .on_findings = std::move(done)});
+  view_.prepare_findings(
+      [this, deliver = std::move(done)] { ask({.question = Question::kFindings, .on_findings = deliver}); });
 }
 
 void StatusDesk::ask(Waiting asked) {

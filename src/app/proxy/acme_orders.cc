@@ -1,46 +1,58 @@
 #include "app/proxy/acme_orders.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <utility>
 
-#include "app/haproxy/haproxy_program.h"
 #include "app/proxy/proxy_files.h"
 #include "base/packed.h"
-#include "proxy/acme.h"
 #include "reactor/fs/file.h"
+#include "reactor/fs/mounts.h"
 #include "reactor/system.h"
 
 namespace shoal::app {
 namespace {
 
-// The ACME client lego is killed after this time. A shorter limit could abort an order at a slow CA, and a longer limit
-// would let one stuck order delay all other hosts.
-constexpr Duration kOrderTimeout = 3min;
+using StepKind = proxy::OrderStep::Kind;
+
 // acme.dir is polled this often, because other proxies may change it without notice. Each poll starts a background job,
 // so a much shorter interval would waste CPU.
 constexpr Duration kLookInterval = 2s;
+// The interval grows with the number of certificates, so that the polls keep using a small share of a core.
+constexpr Duration kLookPausePerCertificate = 2ms;
 // This is the retry delay while another proxy holds the lock or certificates are being validated. It is short because a
 // host may be waiting for its first certificate.
 constexpr Duration kLockedPause = 500ms;
 // This is the retry delay if acme.dir is unusable. It is long because the fault usually needs an operator, who can
 // force a retry with SIGHUP.
 constexpr Duration kFaultPause = 30s;
+// If this many names turn out to need nothing after all, the store is far behind, and it is better to wait for it.
+constexpr std::size_t kRereadsMax = 32;
+
+/// Returns true if the book does not describe the stored certificate yet, or lacks the news that clients accept it.
+bool lacks_record(const proxy::OrderBook& book, const std::string& name, const proxy::Holdings::Stored& stored) {
+  const proxy::OrderBook::Origin* const origin = book.origin_of(name, stored.certificate.not_after_ms);
+  if (origin == nullptr) return stored.certificate.not_after_ms > reactor::wall_clock_ms();
+  return !origin->was_accepted && stored.reception == proxy::Holdings::Reception::kAccepted;
+}
 
 }  // namespace
 
-AcmeOrders::AcmeOrders(reactor::Loop& loop, const config::Acme& settings, Log& log, CertificateStore& store,
-                       std::function<std::vector<std::string>()> served_hosts)
+AcmeOrders::AcmeOrders(reactor::Loop& loop, const config::Config& config, Log& log, CertificateStore& store,
+                       const HandshakeWatch& handshakes, AcmeHoldings::Hosts hosts)
     : loop_(loop),
-      settings_(settings),
+      settings_(config.acme),
       log_(log),
       store_(store),
-      served_hosts_(std::move(served_hosts)),
-      book_file_(settings.dir + "/orders.json"),
+      dir_(config.acme),
+      holdings_(config, dir_, store, handshakes, std::move(hosts)),
+      planner_(config, reactor::wall_clock_ms(), !reactor::RemoteMounts().remote_mount_of(config.acme.dir).empty()),
       rng_(reactor::entropy_u64()),
       job_(loop, [this](const Result<void>& done) { on_job_done(done); }),
-      lego_(loop),
+      lego_(loop, config.acme, dir_, log,
+            [this](const auto& outcome, const auto& issued) { on_lego_done(outcome, issued); }),
       timer_(loop, [this] { look(); }) {
-  job_.set_path(settings.dir);
+  job_.set_path(settings_.dir);
 }
 
 void AcmeOrders::wake() {
@@ -49,7 +61,13 @@ void AcmeOrders::wake() {
 }
 
 void AcmeOrders::retry() {
-  ends_waits_ = is_woken_ = true;
+  has_hangup_ = is_woken_ = true;
+  if (stage_ == Stage::kIdle) timer_.at(loop_.now());
+}
+
+void AcmeOrders::request(const std::string& name) {
+  planner_.request(name);
+  is_woken_ = true;
   if (stage_ == Stage::kIdle) timer_.at(loop_.now());
 }
 
@@ -60,75 +78,97 @@ void AcmeOrders::close() {
 }
 
 void AcmeOrders::look() {
-  if (store_.list() == nullptr || store_.is_checking()) return rest(kLockedPause);
+  if (!holdings_.is_settled()) return rest(kLockedPause);
   if (const Result<void> reserved = lock_.reserve(); !reserved.ok()) return on_job_done(reserved);
+  if (std::exchange(has_hangup_, false)) planner_.end_waits();
   stage_ = Stage::kLooking;
   is_woken_ = false;
-  job_.start_with_output([this, rng = rng_.fork()] { return look_in_directory(ends_waits_, rng); }, lock_.fds());
+  job_.start_with_output([this, rng = rng_.fork()] { return look_in_directory(rng); }, lock_.fds());
 }
 
-/// Picks the next host to order a certificate for. This runs in a background job. If the result names a host, `lock_`
-/// holds the directory's lock and the attempt is already saved in orders.json. Saving comes first because an unrecorded
-/// order could be repeated endlessly.
-Result<std::string> AcmeOrders::look_in_directory(bool ends_waits, Rng rng) const {
+/// Picks the next step. This runs in a background job. If the result has a step for lego, `lock_` holds the directory's
+/// lock and the attempt is already saved in orders.json.
+Result<std::string> AcmeOrders::look_in_directory(Rng rng) const {
+  proxy::Holdings holdings = holdings_.gather();
   proxy::OrderBook book = read_book();
-  const auto outcome = [&book, ends_waits](Look look, std::string_view host) {
+  const auto outcome = [&](Look look, const proxy::OrderStep& step) {
     Packer out;
     out.put_value(look);
-    out.put_value(ends_waits && look == Look::kRecorded);
-    out.put(host);
-    out.put(book.to_json());
+    out.put_value(step.kind);
+    out.put_value(step.reason);
+    out.put(step.name);
+    out.put(book == book_ ? "" : book.to_json());
     return out.take();
   };
-  if (!ends_waits && next_host(book).empty()) return outcome(Look::kNothingDue, "");
+  const std::int64_t now_ms = reactor::wall_clock_ms();
+  const bool has_news = std::any_of(holdings.stored.begin(), holdings.stored.end(),
+                                    [&book](const auto& one) { return lacks_record(book, one.first, one.second); });
+  if (!has_news && fault_.empty() && !planner_.must_prepare() &&
+      planner_.next_step(now_ms, holdings, book).at_ms > now_ms) {
+    return outcome(Look::kNothingDue, {});
+  }
   reactor::AppendFile lock;
   // The directories may be missing, because startup skips creating them if acme.dir hangs.
-  Result<void> done = make_directories(settings_);
-  if (done.ok()) done = lock.open(settings_.dir + "/lock", kPrivateFile);
-  if (!done.ok() && done.error().code == EWOULDBLOCK) return outcome(Look::kLocked, "");
+  Result<void> done = dir_.make_directories();
+  if (done.ok()) done = lock.open(dir_.lock_file, kPrivateFile);
+  if (!done.ok() && done.error().code == EWOULDBLOCK) return outcome(Look::kLocked, {});
   if (!done.ok()) return done.error();
   book = read_book();
-  if (ends_waits) book.end_waits(reactor::wall_clock_ms());
-  const std::string host = next_host(book);
-  if (!host.empty()) book.on_begin(reactor::wall_clock_ms(), host, store_.list()->renew_at_ms(host), rng);
-  done = update_file(book_file_, book.to_json(), kPrivateFile);
-  if (done.ok() && !host.empty()) done = lock_.park(lock.fd());
+  const Result<proxy::OrderStep> step = begin_step(holdings, book, rng);
+  if (!step.ok()) return step.error();
+  done = update_file(dir_.book_file, book.to_json(), kPrivateFile);
+  if (done.ok() && !step.value().name.empty()) done = lock_.park(lock.fd());
   if (!done.ok()) return done.error();
-  return outcome(Look::kRecorded, host);
+  return outcome(Look::kRecorded, step.value());
 }
 
-Result<void> AcmeOrders::make_directories(const config::Acme& settings) {
-  const Result<void> made = reactor::make_directories(settings.dir + "/certificates", kPrivateDirectory);
-  return made.ok() ? reactor::make_directories(webroot_of(settings), kPrivateDirectory) : made;
-}
-
-/// Returns the host whose order has been due the longest, or an empty string if no order is due.
-std::string AcmeOrders::next_host(const proxy::OrderBook& book) const {
+/// Returns a step without a name if none is due. The store's view of a name's files may be some seconds old, so a step
+/// begins only if it is still due after they have been read again. REQUIRES: this process holds the lock.
+Result<proxy::OrderStep> AcmeOrders::begin_step(proxy::Holdings& holdings, proxy::OrderBook& book, Rng& rng) const {
   const std::int64_t now_ms = reactor::wall_clock_ms();
-  std::multimap<std::int64_t, std::string> due;
-  for (std::string& host : served_hosts_()) {
-    const std::int64_t at_ms = book.may_order_at_ms(host, store_.list()->renew_at_ms(host));
-    if (at_ms <= now_ms) due.emplace(at_ms, std::move(host));
+  planner_.prepare(now_ms, book);
+  for (std::set<std::string> reread; reread.size() <= kRereadsMax;) {
+    if (const Result<void> recorded = record_origins(holdings, book); !recorded.ok()) return recorded.error();
+    const proxy::OrderStep step = planner_.next_step(now_ms, holdings, book);
+    if (step.at_ms > now_ms) return proxy::OrderStep{};
+    if (reread.contains(step.name)) {
+      planner_.on_begin(now_ms, step, book, rng);
+      if (step.kind == StepKind::kRetire) dir_.remove_certificate(step.name);
+      return step;
+    }
+    reread.insert(step.name);
+    Result<void> read = holdings_.reread(step.name, holdings);
+    if (read.ok()) read = holdings_.reread(route::wildcard_of(step.name), holdings);
+    if (!read.ok()) return read.error();
   }
-  for (const auto& [at_ms, host] : due) {
-    if (!has_fresh_file(host, now_ms)) return host;
+  return proxy::OrderStep{};
+}
+
+/// Adds the certificates that the book lacks, because it was lost or an older shoal has ordered them.
+Result<void> AcmeOrders::record_origins(proxy::Holdings& holdings, proxy::OrderBook& book) const {
+  std::vector<std::string> names;
+  for (const auto& [name, stored] : holdings.stored) {
+    if (lacks_record(book, name, stored)) names.push_back(name);
+  }
+  for (const std::string& name : names) {
+    if (Result<void> read = holdings_.reread(name, holdings); !read.ok()) return read;
+    const proxy::Holdings::Stored* const stored = holdings.find(name);
+    if (stored == nullptr) continue;
+    if (book.origin_of(name, stored->certificate.not_after_ms) == nullptr) {
+      book.origins[name] = planner_.origin_from(stored->certificate, dir_.url_of(name));
+    }
+    if (stored->reception == proxy::Holdings::Reception::kAccepted) book.origins[name].was_accepted = true;
   }
   return {};
 }
 
-/// Returns true if acme.dir already has a usable certificate for the host that is not due for renewal. The ACME client
-/// lego may have written a certificate that is neither loaded yet nor recorded in orders.json.
-bool AcmeOrders::has_fresh_file(const std::string& host, std::int64_t now_ms) const {
-  const std::string stem = settings_.dir + "/certificates/" + host;
-  const Result<proxy::Bundle> bundle = read_bundle_from(stem + ".crt", stem + ".key");
-  if (!bundle.ok() || bundle.value().certificate.renew_at_ms() <= now_ms) return false;
-  return !store_.has_refused(stem + ".crt");
-}
-
 proxy::OrderBook AcmeOrders::read_book() const {
-  const Result<std::string> text = reactor::read_file(book_file_, kStateFileSizeMax);
-  if (!text.ok() && text.error().code != ENOENT) return book_;
-  return proxy::OrderBook::from_json(text.ok() ? text.value() : "");
+  const Result<std::string> text = reactor::read_file(dir_.book_file, kStateFileSizeMax);
+  proxy::OrderBook book = text.ok() ? proxy::OrderBook::from_json(text.value()) : proxy::OrderBook();
+  // If the file is lost while the proxy runs, the limits still hold.
+  if (book == proxy::OrderBook()) book = book_;
+  book.forget_around(reactor::wall_clock_ms());
+  return book;
 }
 
 void AcmeOrders::on_job_done(const Result<void>& done) {
@@ -140,60 +180,72 @@ void AcmeOrders::on_job_done(const Result<void>& done) {
 void AcmeOrders::on_looked(std::string_view output) {
   Unpacker outcome(output);
   const Look look = outcome.take_value<Look>();
-  if (outcome.take_value<bool>()) ends_waits_ = false;
-  host_ = outcome.take();
-  book_ = proxy::OrderBook::from_json(outcome.take());
+  step_.kind = outcome.take_value<StepKind>();
+  step_.reason = outcome.take_value<proxy::Reason>();
+  step_.name = outcome.take();
+  if (const std::string_view json = outcome.take(); !json.empty()) book_ = proxy::OrderBook::from_json(json);
   if (look == Look::kLocked) return rest(fault_.empty() ? kLockedPause : kFaultPause);
-  if (look == Look::kRecorded) set_fault("");
-  if (host_.empty()) return rest(is_woken_ ? Duration{} : kLookInterval);
-  stage_ = Stage::kOrdering;
-  log_.info("ordering a certificate", {{"host", host_}});
-  run_lego();
-}
-
-void AcmeOrders::run_lego() {
-  std::vector<std::string> variables;
-  if (!settings_.ca_file.empty()) variables.push_back("LEGO_CA_CERTIFICATES=" + settings_.ca_file);
-  const proxy::LegoOrder order{.host = host_,
-                               .email = settings_.email,
-                               .server = settings_.server,
-                               .dir = settings_.dir,
-                               .webroot = webroot_of(settings_)};
-  reactor::SpawnOptions command = tool_command(proxy::lego_argv(order, is_lego_5_), variables);
-  command.has_private_files = true;  // Otherwise lego 4.9 leaves the account key readable by other users.
-  lego_.start(std::move(command), kOrderTimeout,
-              [this](const reactor::ProcessResult& answer) { on_lego_exit(answer); });
-}
-
-void AcmeOrders::on_lego_exit(const reactor::ProcessResult& answer) {
-  // lego 5 expects its flags after the subcommand. If lego rejected a flag, it has placed no order, so it is safe to
-  // retry with the version 5 syntax.
-  const bool is_misread =
-      answer.status != 0 && answer.output.find("flag provided but not defined") != std::string::npos;
-  if (is_misread && !std::exchange(is_lego_5_, true)) return run_lego();
-  is_lego_5_ = is_lego_5_ && !is_misread;
-  const std::int64_t now_ms = reactor::wall_clock_ms();
-  std::string error;
-  if (!answer.succeeded()) {
-    error = answer.timed_out ? "lego timed out" : proxy::lego_error(answer.output);
-    if (error.empty()) error = "lego exited with status " + std::to_string(answer.status);
+  if (look == Look::kRecorded) {
+    set_fault("");
+    planner_.on_prepared();
   }
-  book_.on_end(now_ms, host_, error);
-  ++(error.empty() ? succeeded_ : failed_);
-  if (error.empty()) {
-    log_.info("certificate is issued", {{"host", host_}});
+  if (step_.name.empty()) {
+    const auto certificates = static_cast<std::int64_t>(store_.sources().size());
+    return rest(is_woken_ ? Duration{} : kLookInterval + kLookPausePerCertificate * certificates);
+  }
+  if (step_.kind == StepKind::kRetire) {
+    log_.info("a certificate is deleted, because another covers its host", {{"host", step_.name}});
     store_.reread();
-  } else {
-    log_.warn("a certificate cannot be ordered",
-              {{"host", host_}, {"reason", error}, {"next_try_ms", book_.may_order_at_ms(host_, 0) - now_ms}});
+    stage_ = Stage::kConcluding;
+    return job_.start([this] { return lock_.release(), Result<void>(); }, lock_.fds());
+  }
+  stage_ = Stage::kOrdering;
+  if (step_.kind != StepKind::kAsk) {
+    log_.info("ordering a certificate", {{"host", step_.name}, {"reason", to_text(step_.reason)}});
+    if (step_.reason == proxy::Reason::kMissing) advise_wildcards();
+  }
+  lego_.start(step_, planner_.may_replace_account(reactor::wall_clock_ms()));
+}
+
+void AcmeOrders::on_lego_done(const proxy::OrderOutcome& outcome, const proxy::Certificate& issued) {
+  const std::int64_t now_ms = reactor::wall_clock_ms();
+  planner_.on_end(now_ms, step_, outcome, &issued, book_, rng_);
+  const bool was_order = step_.kind != StepKind::kAsk || outcome.advice == proxy::Advice::kRenew;
+  if (step_.kind == StepKind::kAsk && was_order) {
+    log_.info("ordering a certificate", {{"host", step_.name}, {"reason", to_text(step_.reason)}});
+  }
+  if (outcome.is_issued) {
+    ++succeeded_;
+    log_.info("certificate is issued", {{"host", step_.name}});
+    store_.reread();
+  } else if (was_order) {
+    ++failed_;
+    const std::int64_t next_ms = planner_.may_begin_at_ms(now_ms, book_, step_.name);
+    log_.warn("a certificate cannot be ordered", {{"host", step_.name},
+                                                  {"reason", outcome.failure.text},
+                                                  {"next_try_ms", next_ms - now_ms},
+                                                  {"cause", to_text(outcome.failure.cause)},
+                                                  {"fix", diagnosis::fix_for(outcome.failure.cause, settings_)}});
+  } else if (outcome.has_failed()) {
+    log_.info("the authority's advice on a renewal cannot be had",
+              {{"host", step_.name}, {"reason", outcome.failure.text}});
   }
   stage_ = Stage::kConcluding;
   const auto conclude = [this] {
-    Result<void> written = update_file(book_file_, book_.to_json(), kPrivateFile);
+    Result<void> written = update_file(dir_.book_file, book_.to_json(), kPrivateFile);
     lock_.release();
     return written;
   };
   job_.start(conclude, lock_.fds());
+}
+
+void AcmeOrders::advise_wildcards() {
+  for (const proxy::CrowdedDomain& crowded : report().crowded) {
+    if (!advised_domains_.insert(crowded.domain).second) continue;
+    const admin::Finding advice = diagnosis::wildcard_finding(crowded, settings_);
+    log_.warn("a domain needs many new certificates",
+              {{"domain", crowded.domain}, {"reason", advice.matters}, {"fix", advice.fix}});
+  }
 }
 
 void AcmeOrders::rest(Duration pause) {
@@ -207,11 +259,13 @@ void AcmeOrders::set_fault(const std::string& fault) {
   log_.error("acme.dir cannot be written; no certificate is ordered", {{"reason", fault}});
 }
 
-std::vector<AcmeOrders::Failure> AcmeOrders::failures() const {
-  std::vector<Failure> out;
-  for (const std::string& host : store_.list() == nullptr ? std::vector<std::string>() : served_hosts_()) {
-    const proxy::OrderBook::Attempt* const last = book_.last_attempt(host, store_.list()->renew_at_ms(host));
-    if (last != nullptr && !last->error.empty()) out.push_back({host, *last});
+diagnosis::OrderReport AcmeOrders::report() const {
+  const proxy::Holdings holdings = store_.list() == nullptr ? proxy::Holdings() : holdings_.gather();
+  diagnosis::OrderReport out = diagnosis::report_orders(reactor::wall_clock_ms(), planner_, holdings, book_);
+  out.directory_fault = fault_;
+  const auto running = out.names.find(step_.name);
+  if (stage_ == Stage::kOrdering && step_.kind != StepKind::kAsk && running != out.names.end()) {
+    running->second.is_running = true;
   }
   return out;
 }

@@ -1,7 +1,7 @@
-// AcmeOrders runs the ACME client lego for each host that needs a certificate, one host at a time. proxy::OrderBook is
-// the history of attempts, which is stored in acme.dir and determines when a host may be tried again.
+// AcmeOrders carries out the steps that proxy::OrderPlanner chooses, one at a time:
 //
-//   lock acme.dir -> read the history again -> record the attempt -> run lego -> record the outcome -> unlock
+//   lock acme.dir -> read the book and the certificate again -> record the attempt -> run lego -> record the outcome ->
+//   unlock
 //
 // If several proxies share acme.dir, only one places an order, and the rest see the recorded attempt or the
 // certificate. A shared directory can hang, so it is accessed only from background jobs.
@@ -12,57 +12,52 @@
 #include <string>
 #include <vector>
 
-#include "app/proxy/certificate_store.h"
+#include "app/proxy/acme_holdings.h"
+#include "app/proxy/lego_run.h"
 #include "base/log.h"
-#include "proxy/order_book.h"
+#include "diagnosis/order_report.h"
+#include "proxy/order_planner.h"
 #include "reactor/fs/parked_file.h"
 #include "reactor/process/background_job.h"
-#include "reactor/process/subprocess.h"
 
 namespace shoal::app {
 
 class AcmeOrders {
  public:
-  struct Failure {
-    std::string host;
-    proxy::OrderBook::Attempt attempt;
-  };
+  /// All references must outlive this object.
+  AcmeOrders(reactor::Loop& loop, const config::Config& config, Log& log, CertificateStore& store,
+             const HandshakeWatch& handshakes, AcmeHoldings::Hosts hosts);
 
-  /// `served_hosts` returns the hosts that should currently have a certificate. All references must outlive this
-  /// object.
-  AcmeOrders(reactor::Loop& loop, const config::Acme& settings, Log& log, CertificateStore& store,
-             std::function<std::vector<std::string>()> served_hosts);
-
-  /// Schedules a check for due orders. Call this when the hosts or the certificates change.
+  /// Schedules a check for due orders. Call this when the hosts, the certificates or their verdicts change.
   void wake();
   /// Retries failed orders immediately. This is called on SIGHUP.
   void retry();
+  /// Orders a new certificate for the name next, whether or not it is due.
+  void request(const std::string& name);
   void close();
 
-  /// Returns the last failed attempt, by any proxy, for each served host that still needs a certificate.
-  [[nodiscard]] std::vector<Failure> failures() const;
-  /// Returns the error that makes acme.dir unusable, or an empty string.
-  [[nodiscard]] const std::string& fault() const { return fault_; }
+  [[nodiscard]] const AcmeDir& dir() const { return dir_; }
+  /// Returns true from request() until that order has ended.
+  [[nodiscard]] bool is_requested(std::string_view name) const { return planner_.is_requested(name); }
+  /// Returns the state of the orders for all wanted names, including the attempts of other proxies.
+  [[nodiscard]] diagnosis::OrderReport report() const;
   [[nodiscard]] std::uint64_t succeeded() const { return succeeded_; }
   [[nodiscard]] std::uint64_t failed() const { return failed_; }
 
-  [[nodiscard]] static std::string webroot_of(const config::Acme& settings) { return settings.dir + "/challenges"; }
-  [[nodiscard]] static Result<void> make_directories(const config::Acme& settings);
-
  private:
   enum class Stage : std::uint8_t { kIdle, kLooking, kOrdering, kConcluding };
-  /// Describes the result of checking acme.dir for due orders.
+  /// Describes the result of checking acme.dir for due steps.
   enum class Look : std::uint8_t { kNothingDue, kLocked, kRecorded };
 
   void look();
-  [[nodiscard]] Result<std::string> look_in_directory(bool ends_waits, Rng rng) const;
-  [[nodiscard]] std::string next_host(const proxy::OrderBook& book) const;
-  [[nodiscard]] bool has_fresh_file(const std::string& host, std::int64_t now_ms) const;
+  [[nodiscard]] Result<std::string> look_in_directory(Rng rng) const;
+  [[nodiscard]] Result<proxy::OrderStep> begin_step(proxy::Holdings& holdings, proxy::OrderBook& book, Rng& rng) const;
+  [[nodiscard]] Result<void> record_origins(proxy::Holdings& holdings, proxy::OrderBook& book) const;
   [[nodiscard]] proxy::OrderBook read_book() const;
   void on_job_done(const Result<void>& done);
   void on_looked(std::string_view output);
-  void run_lego();
-  void on_lego_exit(const reactor::ProcessResult& answer);
+  void on_lego_done(const proxy::OrderOutcome& outcome, const proxy::Certificate& issued);
+  void advise_wildcards();
   void rest(Duration pause);
   void set_fault(const std::string& fault);
 
@@ -70,20 +65,21 @@ class AcmeOrders {
   const config::Acme& settings_;
   Log& log_;
   CertificateStore& store_;
-  std::function<std::vector<std::string>()> served_hosts_;
-  const std::string book_file_;
+  const AcmeDir dir_;
+  const AcmeHoldings holdings_;
+  proxy::OrderPlanner planner_;
   Rng rng_;
   reactor::ParkedFile lock_;
   reactor::BackgroundJob job_;
-  reactor::Subprocess lego_;
+  LegoRun lego_;
   reactor::Timer timer_;
   proxy::OrderBook book_;
   Stage stage_ = Stage::kIdle;
-  std::string host_;  // Names the host whose certificate is being ordered.
-  std::string fault_;
-  bool ends_waits_ = false;
+  proxy::OrderStep step_;
+  std::string fault_;                      // This error makes acme.dir unusable.
+  std::set<std::string> advised_domains_;  // The log has advised a wildcard for these domains.
+  bool has_hangup_ = false;
   bool is_woken_ = false;  // True if something changed during the running check, which must then be repeated.
-  bool is_lego_5_ = false;
   std::uint64_t succeeded_ = 0;
   std::uint64_t failed_ = 0;
 };

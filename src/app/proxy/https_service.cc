@@ -4,157 +4,165 @@
 #include <utility>
 
 #include "app/proxy/proxy_files.h"
-#include "diagnosis/certificate_report.h"
-#include "reactor/system.h"
 
 namespace shoal::app {
 namespace {
 
-// This limit keeps the output of `shoal doctor` readable if thousands of certificates have a problem.
-constexpr std::size_t kCertificateFindingsMax = 32;
+// No event marks that a route has got its first task or lost its last, so the routed hosts are polled. The interval
+// grows with their number, so that polling uses a small share of a core.
+constexpr Duration kHostsInterval = 2s;
+constexpr Duration kHostsPausePerHost = 500us;
+// A new certificate usually reaches HAProxy within a second, but one that needs a reload may wait for other reloads.
+constexpr Duration kDeliveryMost = 30s;
 
 }  // namespace
 
 HttpsService::HttpsService(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
-                           ProxyReloads& reloads, ServedHosts served_hosts)
-    : config_(config),
+                           ProxyReloads& reloads, RoutedHosts routed_hosts)
+    : loop_(loop),
+      config_(config),
       core_(core),
-      served_hosts_(std::move(served_hosts)),
+      reloads_(reloads),
+      routed_hosts_(std::move(routed_hosts)),
       store_(loop, config, &log,
              [this] {
                publisher_.invalidate();
-               on_hosts_changed();
+               if (orders_) orders_->wake();
              }),
-      publisher_(loop, config, core, reloads, store_, [] {}) {
+      publisher_(loop, config, core, reloads, store_, [this] { watch_hosts(); }),
+      handshakes_(loop, config, log, [this] { orders_ ? orders_->wake() : void(); }),
+      timer_(loop, [this] { look_at_hosts(); }) {
   store_.start(false);
+  timer_.at(loop.now());
+  if (config.proxy.ca == config::Ca::kLocal) {
+    local_authority_.emplace(loop, config, log, routed_hosts_, [this] { store_.reread(); });
+  }
   if (config.acme.email.empty()) return;
-  const Result<void> listens =
-      challenges_.emplace(loop, AcmeOrders::webroot_of(config.acme)).listen(challenge_socket_of(config));
+  orders_.emplace(loop, config, log, store_, handshakes_, [this] { return orderable_hosts(); });
+  const Result<void> listens = challenges_.emplace(loop, orders_->dir().webroot).listen(challenge_socket_of(config));
   if (!listens.ok()) log.error("ACME challenges cannot be answered", {{"reason", listens.error().message}});
-  orders_.emplace(loop, config.acme, log, store_, [this] { return orderable_hosts(); });
 }
 
-void HttpsService::poll() { publisher_.poll(); }
-
-void HttpsService::on_hosts_changed() {
-  if (orders_) orders_->wake();
+void HttpsService::handle_requests(admin::ApiDispatcher& api) {
+  api.handle("/v1/certificates", [this](const admin::ApiRequest&, admin::ApiReply reply) {
+    // A command that follows a renewal asks often, and new certificates are checked at once anyway.
+    if (!renewals_.empty()) return reply.json(to_json(table()));
+    check_now([this, reply] { reply.json(to_json(table())); });
+  });
+  api.handle("/v1/certificates/renew", [this](const admin::ApiRequest& request, admin::ApiReply reply) {
+    const std::string wrong = renew(request.body_as<admin::CertificateRenewal>().host);
+    wrong.empty() ? reply.done() : reply.fail(409, wrong);
+  });
 }
+
+void HttpsService::on_hosts_changed() { timer_.at(loop_.now()); }
 
 void HttpsService::on_hangup() {
   store_.reread();
   if (orders_) orders_->retry();
+  if (local_authority_) local_authority_->wake();
 }
 
 void HttpsService::close() {
+  timer_.stop();
   store_.close();
   publisher_.close();
+  handshakes_.close();
   if (orders_) orders_->close();
   if (challenges_) challenges_->close();
+  if (local_authority_) local_authority_->close();
 }
 
-/// Returns the hosts for which a certificate can be ordered. Wildcard hosts are excluded, because they require an ACME
-/// DNS challenge, which shoal does not support.
-std::vector<std::string> HttpsService::orderable_hosts() const {
-  std::vector<std::string> hosts;
-  for (const std::string& host : core_.session(0).was_up() ? served_hosts_() : std::set<std::string>()) {
-    if (!host.starts_with('*')) hosts.push_back(host);
-  }
+void HttpsService::check_now(std::function<void()> done) {
+  look_at_hosts();
+  handshakes_.refresh(std::move(done));
+}
+
+void HttpsService::look_at_hosts() {
+  std::set<std::string> hosts = routed_hosts_();
+  timer_.at(loop_.now() + kHostsInterval + kHostsPausePerHost * static_cast<std::int64_t>(hosts.size()));
+  // A renewal is forgotten even if its command was interrupted.
+  if (!renewals_.empty()) static_cast<void>(table());
+  if (hosts == hosts_) return;
+  hosts_ = std::move(hosts);
+  watch_hosts();
+  if (orders_) orders_->wake();
+  if (local_authority_) local_authority_->wake();
+}
+
+void HttpsService::watch_hosts() {
+  const proxy::CertificateList* const list = publisher_.published();
+  if (list == nullptr) return;
+  std::map<std::string, const proxy::Bundle*> served;
+  const auto watch = [&](const std::string& host) {
+    if (const proxy::Bundle* const bundle = list->bundle_for(host)) served.emplace(host, bundle);
+  };
+  std::for_each(hosts_.begin(), hosts_.end(), watch);
+  std::for_each(config_.acme.wildcards.begin(), config_.acme.wildcards.end(), watch);
+  handshakes_.set_hosts(served);
+}
+
+/// Returns no host until HAProxy runs with this proxy's configuration, because their challenges could fail.
+std::set<std::string> HttpsService::orderable_hosts() const {
+  const bool is_ready = core_.session(0).was_up() && !reloads_.may_be_outdated();
+  std::set<std::string> hosts = is_ready ? routed_hosts_() : std::set<std::string>();
+  std::erase_if(hosts, [this](const std::string& host) { return !route::is_under(host, config_.proxy.domains); });
   return hosts;
 }
 
-const proxy::Certificate* HttpsService::served_for(std::string_view host) const {
-  return publisher_.published() == nullptr ? nullptr : publisher_.published()->find(host);
+HttpsReport HttpsService::report() const {
+  return {{config_, store_, publisher_.published(), handshakes_, orders_ ? &*orders_ : nullptr,
+           local_authority_ ? &*local_authority_ : nullptr},
+          routed_hosts_()};
 }
 
-std::optional<std::int64_t> HttpsService::expiry_ms(std::string_view host) const {
-  const proxy::Certificate* const certificate = served_for(host);
-  return certificate == nullptr ? std::nullopt : std::optional(certificate->not_after_ms);
+std::string HttpsService::served_copy(const std::string& host) const {
+  return publisher_.published() == nullptr ? "" : std::string(publisher_.published()->file_for(host));
 }
 
-void HttpsService::describe_certificate(const std::string& host, admin::RouteLookup& out) const {
-  const std::int64_t now_ms = reactor::wall_clock_ms();
-  const proxy::Certificate* const certificate = served_for(host);
-  out.has_certificate = certificate != nullptr;
-  if (certificate != nullptr && certificate->is_valid_at(now_ms)) return;
-  out.certificate_fault = certificate == nullptr                ? "the proxy has no certificate for this host"
-                          : now_ms < certificate->not_before_ms ? "the host's certificate is not valid yet"
-                                                                : "the host's certificate has expired";
-  out.certificate_fix = "put a valid one into the directory proxy.certificates";
-  if (!orders_) {
-    out.certificate_fix += ", or have it ordered with acme.email; `shoal doctor` reports files that cannot be used";
-  } else if (host.starts_with('*') || !served_hosts_().contains(host)) {
-    out.certificate_fix += "; ACME orders one only for a host under proxy.domains that has its own route and a task";
-  } else {
-    bool has_failed = !orders_->fault().empty();
-    for (const AcmeOrders::Failure& failure : orders_->failures()) has_failed = has_failed || failure.host == host;
-    out.certificate_fix = has_failed ? "run `shoal doctor`, which says why its order has failed"
-                                     : "wait until ACME has issued it; the proxy's log shows the order";
+/// Begins a renewal, or returns why that is not possible.
+std::string HttpsService::renew(const std::string& host) {
+  const HttpsReport state = report();
+  const admin::CertificateRow row = state.row_of(host);
+  if (row.source == "file") return host + " has the certificate " + row.file + ", which is yours; replace that file";
+  if (const auto* const order = state.orders().entry_for(host); order != nullptr && orders_) {
+    if (!state.orders().directory_fault.empty()) return "acme.dir cannot be used: " + state.orders().directory_fault;
+    if (!state.orders().names.contains(host)) return host + " has no route; name its wildcard, " + order->first;
+    renewals_[host] = {order->first, served_copy(host)};
+    orders_->request(order->first);
+    return {};
   }
+  if (!routed_hosts_().contains(host)) return host + " has no route with a task; `shoal certificates` lists the hosts";
+  if (!local_authority_ || !local_authority_->covers(host))
+    return "the proxy gets no certificate for " + host + "; " + row.fix;
+  renewals_[host] = {host, served_copy(host)};
+  local_authority_->renew(host);
+  return {};
 }
 
-void HttpsService::add_blockers(admin::Blockers& out) const { publisher_.add_blockers(out); }
-
-void HttpsService::find_trouble(std::vector<admin::Finding>& out) const {
-  const std::int64_t now_ms = reactor::wall_clock_ms();
-  const std::size_t before = out.size();
-  const std::set<std::string> hosts = served_hosts_();
-  for (const auto& [directory, why] : store_.unreadable_directories()) {
-    out.push_back({directory, why, "its certificates are neither loaded nor renewed", "let the proxy's user read it"});
+admin::CertificateTable HttpsService::table() {
+  const HttpsReport state = report();
+  admin::CertificateTable out = state.table();
+  std::map<std::string, Renewal> under_way;
+  for (admin::CertificateRow& row : out.certificates) {
+    const auto renewal = renewals_.find(row.host);
+    row.is_renewing = renewal != renewals_.end() && is_under_way(row, renewal->second);
+    if (row.is_renewing) under_way.insert(*renewal);
   }
-  for (const auto& [id, source] : store_.sources()) {
-    const proxy::Certificate* const served = store_.served(source);
-    if (!source.fault.empty()) {
-      out.push_back({source.file, "the certificate " + source.fault,
-                     served == nullptr ? "it is not served" : "its last good version is served", ""});
-    }
-    if (served == nullptr || is_retired(source, hosts)) continue;
-    diagnosis::add_validity_finding(out, source.file.empty() ? source.copy : source.file, *served, now_ms);
-  }
-  find_in_orders(now_ms, out);
-  out.resize(std::min(out.size(), before + kCertificateFindingsMax));
+  renewals_ = std::move(under_way);
+  return out;
 }
 
-bool HttpsService::is_retired(const CertificateStore::Source& source, const std::set<std::string>& hosts) const {
-  if (!orders_ || !source.file.starts_with(config_.acme.dir + "/")) return false;
-  const std::vector<std::string>& names = store_.served(source)->names;
-  return std::none_of(names.begin(), names.end(), [&hosts](const std::string& name) { return hosts.contains(name); });
-}
-
-void HttpsService::find_in_orders(std::int64_t now_ms, std::vector<admin::Finding>& out) const {
-  if (!orders_ || store_.list() == nullptr) return;
-  if (!orders_->fault().empty()) {
-    out.push_back({config_.acme.dir, orders_->fault(), "no certificate is ordered or renewed",
-                   "let the proxy's user write there", admin::kError});
+/// Returns true until the order has failed, or until HAProxy serves the new certificate and a handshake has judged it.
+bool HttpsService::is_under_way(const admin::CertificateRow& row, Renewal& renewal) const {
+  if (!row.order_error.empty() && proxy::cause_named(row.order_cause) == proxy::Cause::kStorage &&
+      !orders_->report().directory_fault.empty()) {
+    return false;
   }
-  for (const AcmeOrders::Failure& failure : orders_->failures()) {
-    const proxy::Certificate* const present = store_.list()->find(failure.host);
-    out.push_back(diagnosis::failed_order_finding(failure.host, failure.attempt, present, now_ms));
-  }
-  for (const std::string& host : served_hosts_()) {
-    if (!host.starts_with('*') || store_.list()->find(host) != nullptr) continue;
-    out.push_back({host, "a wildcard certificate needs a DNS challenge, which shoal does not do", "it has no HTTPS",
-                   "put a certificate for it into " + config_.proxy.certificates});
-  }
-}
-
-void HttpsService::measure(admin::Exposition& out) const {
-  const std::set<std::string> hosts = served_hosts_();
-  std::vector<const proxy::Certificate*> shown;
-  std::uint64_t refused = store_.unreadable_directories().size();
-  for (const auto& [id, source] : store_.sources()) {
-    refused += source.fault.empty() ? 0 : 1;
-    const proxy::Certificate* const served = store_.served(source);
-    if (served != nullptr && !is_retired(source, hosts)) shown.push_back(served);
-  }
-  diagnosis::measure_expiry(out, std::move(shown));
-  out.gauge("shoal_certificate_files_refused", "Certificate files and directories that cannot be used.");
-  out.value(refused);
-  if (!orders_) return;
-  out.counter("shoal_acme_orders_total", "Certificates that this proxy has ordered, by result.");
-  out.value({{"result", "issued"}}, orders_->succeeded());
-  out.value({{"result", "failed"}}, orders_->failed());
-  out.gauge("shoal_acme_hosts_failing", "Served hosts whose last order has failed; 1 more if acme.dir is unusable.");
-  out.value(orders_->failures().size() + (orders_->fault().empty() ? 0 : 1));
+  if (orders_ ? orders_->is_requested(renewal.name) : local_authority_->is_renewing(renewal.name)) return true;
+  renewal.give_up_at = earlier(renewal.give_up_at, loop_.now() + kDeliveryMost);
+  const bool is_delivered = served_copy(row.host) != renewal.old_copy && handshakes_.verdict(row.host) != nullptr;
+  return row.order_error.empty() && !is_delivered && loop_.now() < renewal.give_up_at;
 }
 
 }  // namespace shoal::app

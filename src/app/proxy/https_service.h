@@ -1,64 +1,71 @@
-// HttpsService manages a proxy's TLS certificates. It watches their files, orders missing certificates through ACME,
-// loads them into HAProxy, and reports their status.
+// HttpsService manages a proxy's TLS certificates. It connects the parts that obtain certificates, watch their files,
+// load them into HAProxy, and check the result by handshakes.
 #pragma once
 
 #include <functional>
-#include <memory>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
-#include <vector>
 
-#include "admin/exposition.h"
-#include "admin/findings.h"
-#include "admin/route_list.h"
-#include "app/proxy/acme_orders.h"
+#include "admin/api_dispatcher.h"
 #include "app/proxy/certificate_publisher.h"
-#include "app/proxy/certificate_store.h"
 #include "app/proxy/challenge_server.h"
+#include "app/proxy/https_report.h"
 
 namespace shoal::app {
 
 class HttpsService {
  public:
-  /// Returns the host names under proxy.domains, including wildcards, whose route either has tasks or is defined in the
-  /// settings.
-  using ServedHosts = std::function<std::set<std::string>()>;
+  /// Returns the hosts, including wildcards, whose route either has tasks or is defined in the settings.
+  using RoutedHosts = std::function<std::set<std::string>()>;
 
   /// All references must outlive this object.
   HttpsService(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
-               ProxyReloads& reloads, ServedHosts served_hosts);
+               ProxyReloads& reloads, RoutedHosts routed_hosts);
 
+  void handle_requests(admin::ApiDispatcher& api);
   /// Call this after each iteration of the event loop.
-  void poll();
+  void poll() { publisher_.poll(); }
   void on_hosts_changed();
   void on_hangup();
   void close();
 
-  /// Returns when the certificate that HAProxy serves for `host` expires, in Unix milliseconds.
-  [[nodiscard]] std::optional<std::int64_t> expiry_ms(std::string_view host) const;
-  /// Records in `out` whether the host has a valid certificate. Any cluster member can request this result, so it omits
-  /// file paths and the ACME client's error messages.
-  void describe_certificate(const std::string& host, admin::RouteLookup& out) const;
-  void add_blockers(admin::Blockers& out) const;
-  void find_trouble(std::vector<admin::Finding>& out) const;
-  void measure(admin::Exposition& out) const;
+  /// Repeats the handshakes, and calls `done` within a moment.
+  void check_now(std::function<void()> done);
+  [[nodiscard]] HttpsReport report() const;
+  void add_blockers(admin::Blockers& out) const { publisher_.add_blockers(out); }
 
  private:
-  [[nodiscard]] const proxy::Certificate* served_for(std::string_view host) const;
-  [[nodiscard]] std::vector<std::string> orderable_hosts() const;
-  /// Returns true if the certificate was ordered through ACME for a host that the proxy has stopped serving. Such a
-  /// certificate is left to expire.
-  [[nodiscard]] bool is_retired(const CertificateStore::Source& source, const std::set<std::string>& hosts) const;
-  void find_in_orders(std::int64_t now_ms, std::vector<admin::Finding>& out) const;
+  /// A Renewal is one that an operator has asked for.
+  struct Renewal {
+    std::string name;             // This name is ordered or issued. It may be the host's wildcard.
+    std::string old_copy;         // HAProxy served this file for the host before.
+    Instant give_up_at = kNever;  // Once the order has ended, HAProxy has until then to serve its result.
+  };
 
+  void look_at_hosts();
+  void watch_hosts();
+  [[nodiscard]] std::set<std::string> orderable_hosts() const;
+  [[nodiscard]] std::string served_copy(const std::string& host) const;
+  [[nodiscard]] std::string renew(const std::string& host);
+  [[nodiscard]] admin::CertificateTable table();
+  [[nodiscard]] bool is_under_way(const admin::CertificateRow& row, Renewal& renewal) const;
+
+  reactor::Loop& loop_;
   const config::Config& config_;
   const sidecar::Core& core_;
-  ServedHosts served_hosts_;
+  const ProxyReloads& reloads_;
+  RoutedHosts routed_hosts_;
+  std::set<std::string> hosts_;  // These were the routed hosts at the last look.
   CertificateStore store_;
   CertificatePublisher publisher_;
+  HandshakeWatch handshakes_;
   std::optional<ChallengeServer> challenges_;  // `challenges_` and `orders_` are set only if ACME is enabled.
   std::optional<AcmeOrders> orders_;
+  std::optional<LocalAuthority> local_authority_;
+  std::map<std::string, Renewal> renewals_;  // The key is the host that the operator has named.
+  reactor::Timer timer_;
 };
 
 }  // namespace shoal::app

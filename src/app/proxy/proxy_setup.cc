@@ -4,7 +4,7 @@
 
 #include "app/common/process.h"
 #include "app/haproxy/haproxy_program.h"
-#include "app/proxy/acme_orders.h"
+#include "app/proxy/acme_dir.h"
 #include "app/proxy/certificate_store.h"
 #include "app/proxy/damaged_files.h"
 #include "app/proxy/lines_check.h"
@@ -104,7 +104,7 @@ Result<void> prepare_certificates(const config::Config& config) {
   }
   if (!config.acme.email.empty()) {
     const Result<void> made =
-        make_unless_stalled(config.acme.dir, [&config] { return AcmeOrders::make_directories(config.acme); });
+        make_unless_stalled(config.acme.dir, [&config] { return AcmeDir(config.acme).make_directories(); });
     if (!made.ok()) return directory_error(made.error(), "acme.dir");
   }
   // The sidecar reports a failure and tries again, so the proxy can start with the certificates that it has.

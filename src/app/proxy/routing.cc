@@ -106,8 +106,7 @@ std::set<std::string> Routing::served_hosts() const {
   std::set<std::string> hosts;
   for (const auto& [route, target] : desk_->routes()) {
     const std::string_view host = route::host_of(route);
-    const bool is_served = config_.proxy.routes.contains(route) ? route::is_under(host, config_.proxy.domains)
-                                                                : router_.tasks_of(target.backend) > 0;
+    const bool is_served = config_.proxy.routes.contains(route) || router_.tasks_of(target.backend) > 0;
     if (is_served && host != route::kAnyHost) hosts.emplace(host);
   }
   return hosts;
@@ -122,13 +121,12 @@ void Routing::handle_requests(admin::ApiDispatcher& api) {
     const std::string wrong = remove_route(request.body_as<admin::RouteRemoval>().route);
     wrong.empty() ? reply.done() : reply.fail(409, wrong);
   });
+  if (https_ != nullptr) https_->handle_requests(api);
 }
 
 admin::RouteList Routing::list() const {
   admin::RouteList out = desk_->list();
-  for (admin::RouteRow& row : out.routes) {
-    if (https_ != nullptr) row.certificate_expires_ms = https_->expiry_ms(route::host_of(row.route));
-  }
+  if (https_ != nullptr) https_->report().amend(out);
   return out;
 }
 
@@ -144,7 +142,7 @@ admin::RouteLookup Routing::look_up(std::string_view host_and_path) const {
     out.is_challenge = !config_.proxy.has_lua;
     out.is_routed_challenge = config_.proxy.has_lua && !proxy::challenge_token_in("GET " + std::string(path)).empty();
   }
-  if (https_ != nullptr) https_->describe_certificate(std::string(route::host_of(host_and_path)), out);
+  if (https_ != nullptr) https_->report().amend(std::string(route::host_of(host_and_path)), out);
   return out;
 }
 
@@ -156,6 +154,10 @@ void Routing::add_blockers(admin::Blockers& out) const {
   desk_->add_blockers(out);
   if (reloads_ != nullptr) reloads_->add_blockers(out);
   if (https_ != nullptr) https_->add_blockers(out);
+}
+
+void Routing::prepare_findings(const std::function<void()>& done) {
+  https_ == nullptr ? done() : https_->check_now(done);
 }
 
 void Routing::find_trouble(std::vector<admin::Finding>& out) const {
@@ -170,7 +172,7 @@ void Routing::find_trouble(std::vector<admin::Finding>& out) const {
   }
   desk_->mixed_backends().find_trouble(out);
   if (reloads_ != nullptr && has_caught_up()) tables_.find_trouble(out);
-  if (https_ != nullptr) https_->find_trouble(out);
+  if (https_ != nullptr) https_->report().find_trouble(out);
 }
 
 void Routing::measure(admin::Exposition& out) const {
@@ -183,7 +185,7 @@ void Routing::measure(admin::Exposition& out) const {
   }
   out.gauge("shoal_route_tasks_refused", "Tasks with a route that is refused.");
   out.value(desk_->refused_tasks());
-  if (https_ != nullptr) https_->measure(out);
+  if (https_ != nullptr) https_->report().measure(out);
 }
 
 }  // namespace shoal::app

@@ -55,6 +55,8 @@ class Routing final : public RouteOwner {
     return router_.objection_to_removal(route);
   }
   void add_blockers(admin::Blockers& out) const;
+  /// Repeats the handshakes that the findings about certificates rest on, and then calls `done`.
+  void prepare_findings(const std::function<void()>& done);
   void find_trouble(std::vector<admin::Finding>& out) const;
   void measure(admin::Exposition& out) const;
 

@@ -117,6 +117,10 @@ std::vector<admin::BackendShares> SidecarView::shares(Instant now, std::string_v
   return out;
 }
 
+void SidecarView::prepare_findings(const std::function<void()>& done) {
+  core_ == nullptr || routing_ == nullptr ? done() : routing_->prepare_findings(done);
+}
+
 void SidecarView::find_trouble(Instant now, Instant, std::vector<admin::Finding>& out) const {
   if (core_ == nullptr) return;
   for (const admin::Blocker& blocker : blockers()) out.push_back(finding_of(blocker));

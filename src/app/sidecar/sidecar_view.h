@@ -65,6 +65,7 @@ class SidecarView final : public RoleView {
   [[nodiscard]] std::vector<admin::Server> servers(Instant now) const override;
   [[nodiscard]] std::string_view doubt_about_servers(Instant now) const override;
   [[nodiscard]] std::vector<admin::BackendShares> shares(Instant now, std::string_view backend) const override;
+  void prepare_findings(const std::function<void()>& done) override;
   void find_trouble(Instant now, Instant since, std::vector<admin::Finding>& out) const override;
   void recheck() override {
     if (core_ != nullptr) recheck_();

@@ -70,6 +70,8 @@ class Subprocess {
 
   /// Returns true while `done` is still to be called.
   [[nodiscard]] bool is_running() const { return done_ != nullptr; }
+  /// Returns what the running program has printed so far.
+  [[nodiscard]] const std::string& output() const { return result_.output; }
   /// Returns true until the last program has been reaped. On a hung file system that can be long after `stop`.
   [[nodiscard]] bool has_child() const { return child_.pid() != 0; }
   /// Returns the process group of the last program that was started, or 0.

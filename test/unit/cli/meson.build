@@ -10,6 +10,7 @@ unit_cli_sources = files(
   'findings_test.cc',
   'renew_test.cc',
   'rollout_test.cc',
+  'certificates_text_test.cc',
   'routes_text_test.cc',
   'share_test.cc',
   'task_choice_test.cc',

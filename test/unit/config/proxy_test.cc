@@ -154,6 +154,12 @@ TEST_CASE("a bad value of a proxy is answered with its setting, the value and th
       {R"(acme.email = "ops@example.com")", "add --acme-accept-terms"},
       {R"(acme.email = "ops@example.com")", "needs proxy.domains"},
       {R"(acme.server = "http://ca.internal")", "write it as https://"},
+      {R"(proxy.ca = "mine")", "is not one of off, local"},
+      {R"(proxy.default_certificate = "a.com:443")", "write the host alone"},
+      {R"(acme.dns = "route 53")", "`lego dnshelp` lists them"},
+      {R"(acme.dns = "manual")", "needs a person"},
+      {R"(acme.dns_resolvers = ["srv:dns"])", "write HOST, HOST:PORT"},
+      {R"(acme.wildcards = ["example.com"])", "write it as *.example.com"},
   };
   for (const auto& row : rows) {
     const std::string said = proxy(row.first).errors();
@@ -162,6 +168,24 @@ TEST_CASE("a bad value of a proxy is answered with its setting, the value and th
   }
   CHECK(contains(proxy("proxy.https = '80'").errors(), "give each its own port"));
   CHECK(contains(proxy("proxy.http = \"off\"\nacme.email = \"ops@example.com\"").errors(), "needs both"));
+}
+
+TEST_CASE("the settings of challenges, bindings and the local authority must fit together") {
+  const std::string acme = "proxy.domains = ['a.com']\nacme.email = 'ops@a.com'\nacme.accept_terms = true\n";
+  CHECK(contains(proxy(acme + "acme.wildcards = ['*.a.com']").errors(), "name your DNS provider"));
+  CHECK(contains(proxy(acme + "acme.dns = 'exec'\nacme.wildcards = ['*.b.com']").errors(), "outside proxy.domains"));
+  CHECK(contains(proxy(acme + "acme.eab_kid = 'k'").errors(), "SHOAL_ACME_EAB_HMAC"));
+  CHECK(contains(proxy(acme + "proxy.ca = 'local'").errors(), "remove one of the two"));
+  const std::string wrong_secret = proxy(acme + "acme.eab_kid = 'k'\nacme.eab_hmac = 'not base64!'").errors();
+  CHECK((contains(wrong_secret, "is not Base64") && !contains(wrong_secret, "not base64!")));
+  CHECK(proxy("proxy.ca = 'local'").config().proxy.https == Endpoint{{}, 443});
+  const Acme read = proxy(acme +
+                          "proxy.http = 'off'\nacme.dns = 'Route53'\nacme.dns_resolvers = ['::1', 'ns.a.com:54']\n"
+                          "acme.eab_kid = ' k '\nacme.eab_hmac = \"+/+/+w==\\n\"")
+                        .config()
+                        .acme;
+  CHECK(Texts{read.dns, read.eab_kid, read.eab_hmac} == Texts{"route53", "k", "-_-_-w"});
+  CHECK(read.dns_resolvers == Texts{"[::1]:53", "ns.a.com:54"});
 }
 
 TEST_CASE("the settings hold 10,000 routes to 1,000 backends") {

@@ -28,14 +28,11 @@ TEST_CASE("A certificate is a warning when its renewal is overdue, and an error 
   CHECK(found_on(13) == "error: the certificate for a.test has expired at 1970-01-14 00:00:00 UTC");
 }
 
-TEST_CASE("A failed order is only a warning while the host has a valid certificate") {
-  const proxy::Certificate present = valid_until(13);
-  const proxy::OrderBook::Attempt attempt{.retry_at_ms = 2 * kDayMs, .error = "no DNS"};
-  CHECK(failed_order_finding("a.test", attempt, &present, kDayMs).severity == admin::kWarning);
-  CHECK(failed_order_finding("a.test", attempt, &present, 13 * kDayMs).severity == admin::kError);
-  const admin::Finding finding = failed_order_finding("a.test", attempt, nullptr, kDayMs);
-  CHECK(finding.matters == "it has no HTTPS");
-  CHECK(contains(finding.fix, "the next try is at 1970-01-03"));
+TEST_CASE("A long list of findings keeps its errors, and says how many are left out") {
+  std::vector<admin::Finding> found(40, {"a.test", "a warning", "", ""});
+  found.push_back({"b.test", "an error", "", "", admin::kError});
+  shorten_findings(found);
+  CHECK((found.size() == 33 && found.front().about == "b.test" && contains(found.back().seen, "9 more")));
 }
 
 TEST_CASE("The metrics show the 64 most urgent hosts, each once") {

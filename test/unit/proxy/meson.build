@@ -1,5 +1,6 @@
 # Builds the unit tests of src/proxy/ as one doctest binary. Each *_test.cc tests the source file of the same name.
-unit_proxy_sources = files('acme_test.cc', 'certificate_intake_test.cc',
+unit_proxy_sources = files('lego_output_test.cc', 'lego_test.cc', 'order_planner_test.cc', 'wildcard_advice_test.cc',
+  'acme_test.cc', 'certificate_intake_test.cc',
   'backend_tables_test.cc',
   'certificate_list_test.cc', 'certificate_test.cc', 'order_book_test.cc', 'proxy_config_test.cc')
 unit_proxy_sources += files('certificate_directory_test.cc', 'haproxy_variables_test.cc')

@@ -99,6 +99,8 @@ tests:
       - {series: 'shoal_route_tasks_refused{instance="recovers"}', values: 0x23 3 3 0x20}
       - {series: 'shoal_acme_hosts_failing{instance="stuck"}', values: 1x40}
       - {series: 'shoal_certificate_files_refused{instance="stuck"}', values: 1x40}
+      - {series: 'shoal_certificate_hosts_refused{instance="stuck"}', values: 1x40}
+      - {series: 'shoal_certificate_hosts_refused{instance="ordering"}', values: 1x5 0x35}
       - {series: 'shoal_route_tasks_refused{instance="stuck"}', values: 3x40}
     promql_expr_test:
       - expr: count by (alertname, instance) (count_over_time(ALERTS{alertstate="firing"}[40m]))
@@ -106,4 +108,5 @@ tests:
         exp_samples:
           - {labels: '{alertname="ShoalCertificateOrdersFail",instance="stuck"}', value: 1}
           - {labels: '{alertname="ShoalCertificateFilesRefused",instance="stuck"}', value: 1}
+          - {labels: '{alertname="ShoalCertificateRefused",instance="stuck"}', value: 1}
           - {labels: '{alertname="ShoalRoutesRefused",instance="stuck"}', value: 1}

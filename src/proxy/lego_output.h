@@ -1,0 +1,23 @@
+// Reads the output of the ACME client lego. Its exit status says only that something has failed, so the cause has to be
+// found in its log lines. test/vectors/lego has the output of each supported version for each cause.
+#pragma once
+
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "proxy/order_failure.h"
+
+namespace shoal::proxy {
+
+/// Returns what a run of lego has done. `is_issued` is left false, because only lego's files can show that.
+[[nodiscard]] OrderOutcome read_lego_output(std::string_view output, bool has_succeeded);
+
+/// Returns true if the authority has told a running lego to come back later, because of a rate limit or maintenance.
+/// lego 4.35 and later then sleep for as long as the authority says, which may be days.
+[[nodiscard]] bool is_waiting_out_refusal(std::string_view output);
+
+/// Replaces each of `secrets` in `output`, because some DNS providers put their credentials into error messages.
+[[nodiscard]] std::string without_secrets(std::string output, std::span<const std::string> secrets);
+
+}  // namespace shoal::proxy
