@@ -56,7 +56,7 @@ def unknown_subjects():
     files = collections.Counter(module.rpartition(".test_")[2] for module in modules())
     named = [*" ".join(suites.SUBJECTS.values()).split(), *suites.ZERO_FAILURE, *suites.SANITIZED_AGAIN,
              *suites.EXPERIMENTAL_AGAIN, *suites.FOREIGN_INPUT, *suites.NOT_SANITIZED, *suites.WITH_LONG_PROFILE,
-             *suites.QUICK, *suites.MEASURING]
+             *suites.NEWEST_AGAIN, *suites.QUICK, *suites.MEASURING]
     yield from (f"the subject {name} has {files[name]} files" for name in sorted({*named, *files}) if files[name] != 1)
 
 

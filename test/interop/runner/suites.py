@@ -2,8 +2,8 @@
 
 A test's subject is the name of its file without `test_` and `.py`. Each test belongs to one primary suite, its home,
 which determines the build of shoal and the versions of HAProxy, serf and etcd that it runs with. CI runs each test
-once, except that it repeats ZERO_FAILURE, EXPERIMENTAL_AGAIN and SANITIZED_AGAIN in other setups. The script test/long
-runs the remaining combinations."""
+once, except that it repeats ZERO_FAILURE and the lists whose names end in _AGAIN in other setups. The script
+test/long runs the remaining combinations."""
 
 # A test's home comes from `@test(home=...)` if that is given, otherwise from SUBJECTS, and otherwise from FOLDERS.
 FOLDERS = {"main": "cli etcd gossip haproxy process proxy rotation shares worker", "extra": "manual upgrade"}
@@ -11,14 +11,14 @@ SUBJECTS = {
     # `test/run --release` runs these on the release build, with the oldest HAProxy, serf and etcd (Debian 12's).
     "main": "ecs_tags install released",
     # These use the same setup as "main", but are slow, or need large packages or the binaries of earlier releases.
-    "extra": """acme background chaos cut ecs examples first_https floor gvisor launchers look many_services
-        mixed_cluster packaging page pairs passed_socket reference route_limits services sidecar_killed
-        twin_whole_file worker_environment zoo""",
+    "extra": """acme acme_challenges acme_recovery background chaos cut ecs examples first_https floor gvisor
+        launchers look many_services mixed_cluster packaging page pairs passed_socket reference route_limits services
+        sidecar_killed twin_whole_file worker_environment zoo""",
     # These run with the HAProxy, serf and etcd of Debian sid, because newer versions have more features to test, and
     # none of these tests is about a quirk of an old version.
-    "newest": """address_reuse config_advice config_reading cookies eject etcd_auth etcd_faults etcd_modes etcd_proxy
-        etcd_shares etcd_tls hold operator refusals releases reload_state reports retries server_options shares slots
-        sorry storm twin""",
+    "newest": """acme_advice address_reuse config_advice config_reading cookies eject etcd_auth etcd_faults
+        etcd_modes etcd_proxy etcd_shares etcd_tls hold operator refusals releases reload_state reports retries
+        server_options shares slots sorry storm twin""",
     # These test features that only the HAProxy in Debian experimental has.
     "experimental": "haproxy_3_4",
     # These make shoal parse data from other programs, so they run with ASan and UBSan. They use Debian 13's HAProxy,
@@ -47,6 +47,8 @@ MEASURING = "footprint idle process_limits".split()
 # These tests check that no request fails while tasks start and stop or HAProxy reloads. They run with both the oldest
 # and the newest versions of HAProxy, serf and etcd.
 ZERO_FAILURE = "churn etcd_walk hand_over many_services old_process reload zero_drop".split()
+# These tests also run with the lego and Pebble of Debian sid, because lego's flags and files differ between versions.
+NEWEST_AGAIN = "acme_challenges acme_recovery".split()
 # These tests also run with the HAProxy in Debian experimental.
 EXPERIMENTAL_AGAIN = "first_https hand_over many_services reference zero_drop".split()
 # These tests also run with sanitizers, because together they cover most of src/app, which unit tests do not reach.
@@ -105,6 +107,7 @@ SUITES = {name: lambda test, name=name: home(test) == name for name in (*CI_HOME
     "quick": is_quick,
     "all-unoptimised": can_be_unoptimised,
     "zero-failure": lambda test: subject(test) in ZERO_FAILURE,
+    "newest-again": lambda test: subject(test) in NEWEST_AGAIN,
     "experimental-again": lambda test: subject(test) in EXPERIMENTAL_AGAIN and is_ordinary(test),
     "sanitized-again": lambda test: subject(test) in SANITIZED_AGAIN and can_be_sanitized(test),
     "all-sanitized": can_be_sanitized,

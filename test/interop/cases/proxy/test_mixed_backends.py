@@ -35,7 +35,6 @@ def test_two_services_in_one_backend_are_reported_until_the_fix_is_followed(scen
     moved = routed_task(scene, proxy, "moved", ADMIN)
     admin.stop()
     proxy.wait_refused(moved, "shoal routes --remove")
-    # Ignore the exit code, because the command may report that the task `moved` has immediately claimed the route.
     wait_until(lambda: "just started" not in ask(proxy, "routes", "--remove", ADMIN)[1], 30, "the removal", every=0.3)
     proxy.wait_serving(moved)
     proxy.client.expect({SHOP: "shop", ADMIN: "moved"})

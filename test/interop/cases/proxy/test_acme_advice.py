@@ -1,0 +1,54 @@
+"""Tests what needs a recent lego and Pebble: the authority's advice on renewals (ARI), and orders for IP addresses."""
+import json
+import subprocess
+import time
+
+from rig import Skip, check, hold_true, test, wait_until
+from rig.proxy.authorities import Pebble
+from rig.proxy.ordering import APP, ORDER_SECONDS, OrderingProxy
+from rig.proxy.proxy import serving_task
+
+DAY = 86_400
+
+
+def need_recent_programs():
+    pebble = subprocess.run(["pebble-challtestsrv", "-h"], capture_output=True, text=True, check=False).stderr
+    if "-dnsserver" not in pebble:
+        raise Skip("this needs the lego and Pebble of `test/with sid`")
+
+
+def let_half_a_day_pass(proxy):
+    """Moves the last question to the authority into the past. The proxy asks twice a day."""
+    proxy.kill()
+    file = proxy.acme_dir / "orders.json"
+    book = json.loads(file.read_text())
+    book["certificates"][APP]["asked_ms"] -= DAY // 2 * 1000
+    file.write_text(json.dumps(book))
+    proxy.start()
+
+
+@test(seconds=300)
+def test_a_certificate_is_renewed_when_the_authority_advises_it(scene):
+    need_recent_programs()
+    pebble = Pebble(scene, 90 * DAY)
+    proxy = OrderingProxy(scene, pebble)
+    serial = proxy.wait_certificate()
+    usual_ms = proxy.rows()[APP]["renews_ms"]
+    let_half_a_day_pass(proxy)
+    wait_until(lambda: proxy.rows()[APP].get("renews_ms", 0) > usual_ms, ORDER_SECONDS, "the advice to wait", every=0.3)
+    hold_true(lambda: pebble.orders() == 1, 2, "no order before the authority's window", every=0.2)
+    for email in ("ops@example.com", "other@example.com"):
+        pebble.advise(proxy.file(".crt"), time.time() - DAY, time.time() - 60)
+        proxy.change({"acme": {"email": email}})
+        let_half_a_day_pass(proxy)
+        serial = proxy.wait_certificate(other_than=serial)
+    check(pebble.program.log.count("replace") > 0, "no order has named the certificate that it replaces")
+
+
+@test(seconds=120)
+def test_a_certificate_is_ordered_for_an_ip_address(scene):
+    need_recent_programs()
+    proxy = OrderingProxy(scene, Pebble(scene), ["127.0.0.1"], domain="127.0.0.1")
+    serving_task(scene, proxy, "web", backend="web")
+    proxy.wait_certificate("127.0.0.1")
+    check(proxy.curl("127.0.0.1") == "web", "the worker does not answer")
