@@ -25,6 +25,8 @@ complete -c shoal -n '__fish_seen_subcommand_from servers' -a '(shoal members 2>
 complete -c shoal -n __fish_use_subcommand -a routes -d 'show the routes, or where a URL goes'
 complete -c shoal -n '__fish_seen_subcommand_from routes' -l remove
 complete -c shoal -n '__fish_seen_subcommand_from routes' -l join
+complete -c shoal -n __fish_use_subcommand -a certificates -d 'show the certificates, or renew one'
+complete -c shoal -n '__fish_seen_subcommand_from certificates' -l renew
 complete -c shoal -n __fish_use_subcommand -a events -d 'show recent events'
 complete -c shoal -n '__fish_seen_subcommand_from events' -l follow
 complete -c shoal -n __fish_use_subcommand -a explain -d 'show why a server is in its state, or why a URL fails'
@@ -227,8 +229,13 @@ complete -c shoal -n '__fish_seen_subcommand_from proxy' -F
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l acme-accept-terms -x -a 'false true' -d 'Accept the certificate authority\'s terms of service.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l acme-ca-file -r -d 'CA certificates for verifying acme.server.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l acme-dir -r -d 'Directory for the account and its certificates; several proxies share one.'
+complete -c shoal -n '__fish_seen_subcommand_from proxy' -l acme-dns -r -d 'Prove control of a host through this DNS provider of lego\'s.'
+complete -c shoal -n '__fish_seen_subcommand_from proxy' -l acme-dns-resolvers -r -d 'DNS servers that show lego the public zone.'
+complete -c shoal -n '__fish_seen_subcommand_from proxy' -l acme-dns-wait -r -d 'Wait this long for a new DNS record, instead of looking for it.'
+complete -c shoal -n '__fish_seen_subcommand_from proxy' -l acme-eab-kid -r -d 'Key ID of an external account binding.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l acme-email -r -d 'Order certificates with lego, for this account.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l acme-server -r -d 'The certificate authority\'s ACME directory.'
+complete -c shoal -n '__fish_seen_subcommand_from proxy' -l acme-wildcards -r -d 'Wildcards to order in place of the hosts that they cover.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l advertise -r -d 'Address advertised to other members; auto follows the route to a seed.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l allow -r -d 'Networks that members may join from.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l bind -r -d 'Gossip listen address, UDP and TCP; [::] is dual-stack, and the default on IPv6-only hosts.'
@@ -286,7 +293,9 @@ complete -c shoal -n '__fish_seen_subcommand_from proxy' -l node -r -d 'Node nam
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l node-ecs-tags -x -a 'false true' -d 'Take the default zone and version tags from ECS task metadata.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l profile -x -a 'lan wan local' -d 'Timing profile; use the same on all members.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-access-log -x -a 'false true' -d 'Log each request to stdout.'
+complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-ca -x -a 'off local' -d 'Issue certificates from an authority of the proxy\'s own.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-certificates -r -d 'Directory of PEM files; changes are loaded without a reload.'
+complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-default-certificate -r -d 'Clients that send no host name (SNI) get this host\'s certificate.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-dir -r -d 'Directory for all state; one for each proxy.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-domains -r -d 'Tasks may claim these hosts and their subdomains.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-http -r -d 'Where HTTP is served.'
@@ -296,6 +305,7 @@ complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-lines-defaults
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-lines-frontend -r -d 'Lines for the frontend.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-lines-global -r -d 'Lines for HAProxy\'s global section.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-lines-sections -r -d 'Whole sections to add to HAProxy\'s configuration.'
+complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-roots-file -r -d 'Private CAs that clients trust, for shoal\'s own checks.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-routes -r -d 'Routes that win over those of tasks.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-trusted -r -d 'Load balancers whose X-Forwarded headers are kept.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l rpc-bind -r -d 'serf RPC address; requires rpc.auth_key unless on loopback.'

@@ -17,6 +17,7 @@ _shoal() {
     'members:list the cluster members'
     'servers:show every server, and why it does not serve'
     'routes:show the routes, or where a URL goes'
+    'certificates:show the certificates, or renew one'
     'events:show recent events'
     'explain:show why a server is in its state, or why a URL fails'
     'doctor:find problems and their fixes'
@@ -142,8 +143,13 @@ _shoal() {
         '--acme-accept-terms[Accept the certificate authority'\''s terms of service.]:value:(false true)' \
         '--acme-ca-file[CA certificates for verifying acme.server.]:value:_files' \
         '--acme-dir[Directory for the account and its certificates; several proxies share one.]:value:_files' \
+        '--acme-dns[Prove control of a host through this DNS provider of lego'\''s.]:value:_files' \
+        '--acme-dns-resolvers[DNS servers that show lego the public zone.]:value:_files' \
+        '--acme-dns-wait[Wait this long for a new DNS record, instead of looking for it.]:value:_files' \
+        '--acme-eab-kid[Key ID of an external account binding.]:value:_files' \
         '--acme-email[Order certificates with lego, for this account.]:value:_files' \
         '--acme-server[The certificate authority'\''s ACME directory.]:value:_files' \
+        '--acme-wildcards[Wildcards to order in place of the hosts that they cover.]:value:_files' \
         '--advertise[Address advertised to other members; auto follows the route to a seed.]:value:_files' \
         '*--allow[Networks that members may join from.]:value:_files' \
         '--bind[Gossip listen address, UDP and TCP; \[\:\:\] is dual-stack, and the default on IPv6-only hosts.]:value:_files' \
@@ -201,7 +207,9 @@ _shoal() {
         '--node-ecs-tags[Take the default zone and version tags from ECS task metadata.]:value:(false true)' \
         '--profile[Timing profile; use the same on all members.]:value:(lan wan local)' \
         '--proxy-access-log[Log each request to stdout.]:value:(false true)' \
+        '--proxy-ca[Issue certificates from an authority of the proxy'\''s own.]:value:(off local)' \
         '--proxy-certificates[Directory of PEM files; changes are loaded without a reload.]:value:_files' \
+        '--proxy-default-certificate[Clients that send no host name (SNI) get this host'\''s certificate.]:value:_files' \
         '--proxy-dir[Directory for all state; one for each proxy.]:value:_files' \
         '*--proxy-domains[Tasks may claim these hosts and their subdomains.]:value:_files' \
         '--proxy-http[Where HTTP is served.]:value:_files' \
@@ -211,6 +219,7 @@ _shoal() {
         '--proxy-lines-frontend[Lines for the frontend.]:value:_files' \
         '--proxy-lines-global[Lines for HAProxy'\''s global section.]:value:_files' \
         '--proxy-lines-sections[Whole sections to add to HAProxy'\''s configuration.]:value:_files' \
+        '--proxy-roots-file[Private CAs that clients trust, for shoal'\''s own checks.]:value:_files' \
         '*--proxy-routes[Routes that win over those of tasks.]:value:_files' \
         '*--proxy-trusted[Load balancers whose X-Forwarded headers are kept.]:value:_files' \
         '--rpc-bind[serf RPC address; requires rpc.auth_key unless on loopback.]:value:_files' \
@@ -299,6 +308,7 @@ _shoal() {
     members) _arguments --role --status --tag --join --help '*:member:_shoal_members' ;;
     servers) _arguments --watch --tag --join --help '*:member:_shoal_members' ;;
     routes) _arguments --remove --join --help ;;
+    certificates) _arguments --renew --help ;;
     events) _arguments --follow --help ;;
     explain) _arguments --help '*:member:_shoal_members' ;;
     doctor) _arguments --diff --backend --join --help '*:file:_files' ;;
