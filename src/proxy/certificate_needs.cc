@@ -61,7 +61,10 @@ Need CertificateNeeds::of_stored(std::string_view name) const {
     return {Reason::kOtherAuthority, origin->settings_ms < settings_ms_ ? 0 : certificate.warn_at_ms()};
   }
   // A certificate that was never accepted, such as one from a staging server, would be followed by another like it.
-  if (origin->was_accepted && stored->reception == Holdings::Reception::kRefused) return {Reason::kRefused, 0};
+  // One try is enough too, because proxies that share acme.dir may disagree about whom they trust.
+  if (origin->was_accepted && !origin->is_second_try && stored->reception == Holdings::Reception::kRefused) {
+    return {Reason::kRefused, 0};
+  }
   if (origin->advice == Advice::kRenew) return {Reason::kAdvised, 0};
   return {Reason::kDue, origin->advice == Advice::kWait ? latest_renewal_ms(certificate) : certificate.renew_at_ms()};
 }
@@ -74,14 +77,16 @@ std::int64_t CertificateNeeds::supplied_until_ms(std::string_view name) const {
 std::int64_t CertificateNeeds::covered_until_ms(std::string_view name) const {
   const std::string wildcard = route::wildcard_of(name);
   if (wildcard == name) return supplied_until_ms(name);
-  return std::max({supplied_until_ms(name), supplied_until_ms(wildcard), of_stored(wildcard).at_ms});
+  // The operator's wildcard may be one that only some clients trust, so it does not displace a host's own certificate.
+  const std::int64_t by_supplied_wildcard_ms = holdings_.find(name) == nullptr ? supplied_until_ms(wildcard) : 0;
+  return std::max({supplied_until_ms(name), by_supplied_wildcard_ms, of_stored(wildcard).at_ms});
 }
 
 bool CertificateNeeds::leaves_it_to_wildcard(std::string_view host, std::int64_t now_ms) const {
   const std::string wildcard = route::wildcard_of(host);
   if (wildcard == host || !holdings_.wanted.contains(wildcard)) return false;
   const Holdings::Stored* const own = holdings_.find(host);
-  if (own != nullptr && now_ms >= own->certificate.warn_at_ms()) return false;
+  if (own != nullptr && (now_ms >= own->certificate.warn_at_ms() || now_ms < supplied_until_ms(wildcard))) return false;
   const OrderBook::Attempt& attempt = book_.attempt_of(wildcard);
   if (attempt.count < kWildcardFailuresMax || attempt.failure.text.empty()) return true;
   const Holdings::Stored* const stored = holdings_.find(wildcard);

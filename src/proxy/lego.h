@@ -61,6 +61,10 @@ enum class AccountFormat : std::uint8_t { kUnregistered, kVersion4, kVersion5 };
 /// Returns an account.json with which each version of lego looks up the account by its key.
 [[nodiscard]] std::string account_to_look_up(const config::Acme& settings);
 
+/// lego 4 asks for the authority's advice only if it has an account, although the question needs none. This
+/// account.json satisfies it, and counts as kUnregistered.
+inline constexpr std::string_view kStandInAccount = R"({"registration": {"body": {"status": "valid"}}})";
+
 /// Returns "ca.example.com:8443" for "https://ca.example.com:8443/directory".
 [[nodiscard]] std::string_view host_and_port_of(std::string_view url);
 /// Returns true for Let's Encrypt's production server, but not for its staging server.

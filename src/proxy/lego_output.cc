@@ -185,30 +185,44 @@ std::int64_t retry_time_in(std::string_view error) {
 
 }  // namespace
 
-OrderOutcome read_lego_output(std::string_view output, bool has_succeeded) {
+bool has_placed_order(std::string_view output) {
+  // lego logs the order's authorizations as soon as it has them.
+  return says(output, "AuthURL") || says(output, "msg=Authorization") || says(output, kChallengeMark);
+}
+
+OrderOutcome read_lego_output(std::string_view output, LegoEnd end) {
   OrderOutcome out;
   out.advice = says(output, "indicates that renewal is needed")       ? Advice::kRenew
                : says(output, "indicates that renewal is not needed") ? Advice::kWait
                                                                       : Advice::kNone;
-  // lego logs the order's authorizations as soon as the authority has accepted it.
-  out.has_ordered = says(output, "AuthURL") || says(output, "msg=Authorization") || says(output, kChallengeMark);
-  if (has_succeeded) return out;
+  out.has_ordered = has_placed_order(output);
+  if (end == LegoEnd::kSuccess) return out;
+  // lego 4.35 and later print nothing while they retry a request that gets no answer, or the status 503.
+  if (end == LegoEnd::kTimeout && !out.has_ordered) {
+    out.failure = {Cause::kUnreachable, "the authority has not answered lego for minutes"};
+    return out;
+  }
   const std::string error = error_in(output);
   out.failure = {cause_of(error), gist_of(error)};
   if (out.failure.text.empty()) out.failure.text = "lego has failed without a message";
+  if (end == LegoEnd::kTimeout) out.failure.text.insert(0, "lego has not finished in time; its last message was: ");
+  // lego has the same words for a DNS record that does not appear, and for a certificate that takes too long.
+  if (out.failure.cause == Cause::kDnsPropagation && says(output, "Validations succeeded")) {
+    out.failure.cause = Cause::kServerError;
+  }
   if (out.failure.cause == Cause::kRateLimit) out.retry_at_ms = retry_time_in(error);
   out.has_ordered = out.has_ordered || out.failure.cause == Cause::kOther;
   return out;
 }
 
-bool is_waiting_out_refusal(std::string_view output) {
+bool is_waiting_out_rate_limit(std::string_view output) {
   if (!says(output, kRetryWarning)) return false;
   std::string_view rest = after_last(output, kRetryWarning);
   const std::string_view warning = take_until(rest, '\n');
   // If lego logs its HTTP requests, it also says for how long it will sleep.
   const std::string_view next = take_until(rest, '\n');
   const bool is_last = rest.empty() && (next.empty() || says(next, "retrying"));
-  return is_last && (warning.starts_with("429") || warning.starts_with("503"));
+  return is_last && warning.starts_with("429");
 }
 
 std::string without_secrets(std::string output, std::span<const std::string> secrets) {

@@ -2,6 +2,7 @@
 // found in its log lines. test/vectors/lego has the output of each supported version for each cause.
 #pragma once
 
+#include <cstdint>
 #include <span>
 #include <string>
 #include <string_view>
@@ -10,12 +11,17 @@
 
 namespace shoal::proxy {
 
-/// Returns what a run of lego has done. `is_issued` is left false, because only lego's files can show that.
-[[nodiscard]] OrderOutcome read_lego_output(std::string_view output, bool has_succeeded);
+enum class LegoEnd : std::uint8_t { kSuccess, kFailure, kTimeout };
 
-/// Returns true if the authority has told a running lego to come back later, because of a rate limit or maintenance.
-/// lego 4.35 and later then sleep for as long as the authority says, which may be days.
-[[nodiscard]] bool is_waiting_out_refusal(std::string_view output);
+/// Returns what a run of lego has done. `is_issued` is left false, because only lego's files can show that.
+[[nodiscard]] OrderOutcome read_lego_output(std::string_view output, LegoEnd end);
+
+/// Returns true if the authority has accepted lego's order.
+[[nodiscard]] bool has_placed_order(std::string_view output);
+
+/// Returns true if a running lego has met a rate limit. lego 4.35 and later then sleep until the limit ends, which may
+/// take days.
+[[nodiscard]] bool is_waiting_out_rate_limit(std::string_view output);
 
 /// Replaces each of `secrets` in `output`, because some DNS providers put their credentials into error messages.
 [[nodiscard]] std::string without_secrets(std::string output, std::span<const std::string> secrets);

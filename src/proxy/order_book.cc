@@ -70,13 +70,14 @@ void read_origin(JsonReader& json, std::string_view name, OrderBook& book) {
   OrderBook::Origin origin;
   std::string advice;
   const bool is_whole = json.object([&](std::string_view key) {
-    return key == "not_after_ms"   ? read_moment(json, origin.not_after_ms)
-           : key == "server"       ? json.text(origin.server)
-           : key == "settings_ms"  ? read_moment(json, origin.settings_ms)
-           : key == "asked_ms"     ? read_moment(json, origin.asked_ms)
-           : key == "advice"       ? json.text(advice)
-           : key == "was_accepted" ? json.boolean(origin.was_accepted)
-                                   : json.skip();
+    return key == "not_after_ms"    ? read_moment(json, origin.not_after_ms)
+           : key == "server"        ? json.text(origin.server)
+           : key == "settings_ms"   ? read_moment(json, origin.settings_ms)
+           : key == "asked_ms"      ? read_moment(json, origin.asked_ms)
+           : key == "advice"        ? json.text(advice)
+           : key == "is_second_try" ? json.boolean(origin.is_second_try)
+           : key == "was_accepted"  ? json.boolean(origin.was_accepted)
+                                    : json.skip();
   });
   origin.advice = advice == "wait" ? Advice::kWait : advice == "renew" ? Advice::kRenew : Advice::kNone;
   if (is_whole) book.origins[std::string(name)] = std::move(origin);
@@ -89,6 +90,7 @@ void write_origin(JsonWriter& json, const OrderBook::Origin& origin) {
   json.number("settings_ms", origin.settings_ms);
   json.number("asked_ms", origin.asked_ms);
   if (origin.advice != Advice::kNone) json.text("advice", origin.advice == Advice::kWait ? "wait" : "renew");
+  if (origin.is_second_try) json.boolean("is_second_try", true);
   json.boolean("was_accepted", origin.was_accepted);
   json.end_object();
 }

@@ -36,7 +36,8 @@ struct OrderBook {
     std::int64_t settings_ms = 0;   // The proxy that ordered the certificate had read its settings at this time.
     std::int64_t asked_ms = 0;      // This is when the authority was last asked for advice.
     Advice advice = Advice::kNone;
-    bool was_accepted = false;  // True once a handshake has shown that clients accept the certificate.
+    bool was_accepted = false;   // True once a handshake has shown that clients accept the certificate.
+    bool is_second_try = false;  // True if it has replaced a certificate that clients refused.
     friend bool operator==(const Origin&, const Origin&) = default;
   };
 

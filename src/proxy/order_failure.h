@@ -66,6 +66,7 @@ struct OrderOutcome {
   std::int64_t retry_at_ms = 0;  // After a rate limit, this is the Unix time that the authority has named, if any.
   Advice advice = Advice::kNone;
   bool can_ask = true;           // False if the installed lego is too old to ask for advice.
+  bool is_lost = false;          // True if the authority has issued a certificate that could not be stored.
   bool has_new_account = false;  // True if a new account has taken the place of one that did not work.
 
   [[nodiscard]] bool has_failed() const { return !failure.text.empty(); }

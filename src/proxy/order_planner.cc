@@ -7,6 +7,7 @@
 #include "base/backoff.h"
 #include "base/hash.h"
 #include "proxy/lego.h"
+#include "route/route.h"
 
 namespace shoal::proxy {
 namespace {
@@ -41,6 +42,10 @@ Allowance allowance_at(std::string_view server) {
   return is_lets_encrypt(server) ? Allowance{5, 34h} : Allowance{20, 1h};
 }
 
+void use_allowance(std::int64_t now_ms, std::string_view server, OrderBook::Attempt& attempt) {
+  attempt.repaid_at_ms = std::max(attempt.repaid_at_ms, now_ms) + to_ms(allowance_at(server).interval);
+}
+
 /// Returns when another event is allowed, if an hour may have `most`. `times` are the recent events, oldest first.
 std::int64_t hour_has_room_at_ms(std::span<const std::int64_t> times, std::size_t most) {
   return times.size() < most ? 0 : times[times.size() - most] + to_ms(1h);
@@ -56,11 +61,16 @@ std::int64_t hash_of(const config::Config& config) {
   return static_cast<std::int64_t>(hash64(as_bytes(text)) >> 1);
 }
 
-/// Ranks a step that is due. Lower ranks come first.
-int rank_of(const OrderStep& step) {
-  if (step.reason == Reason::kRequested || step.kind == OrderStep::Kind::kRetire) return 0;
-  if (step.kind == OrderStep::Kind::kAsk) return 4;
-  return step.name.starts_with('*') ? 1 : step.reason == Reason::kMissing ? 2 : 3;
+/// Lists the classes of steps, most urgent first.
+enum class Rank : std::uint8_t { kAtOnce, kWildcard, kMissing, kRenewal, kAfterGeneralFailure, kQuestion, kNotDue };
+
+Rank rank_of(const OrderStep& step, const OrderBook::Attempt& last) {
+  if (step.reason == Reason::kRequested || step.kind == OrderStep::Kind::kRetire) return Rank::kAtOnce;
+  if (step.kind == OrderStep::Kind::kAsk) return Rank::kQuestion;
+  // A name can cause a failure that looks general, and must not keep the others from their turn with it.
+  if (is_general(last.failure.cause)) return Rank::kAfterGeneralFailure;
+  if (step.name.starts_with('*')) return Rank::kWildcard;
+  return step.reason == Reason::kMissing ? Rank::kMissing : Rank::kRenewal;
 }
 
 /// Returns the longest wait after a failure. It shrinks as the name's certificate nears its end, so that little time is
@@ -176,8 +186,9 @@ OrderStep OrderPlanner::step_for(std::int64_t now_ms, const Holdings& holdings, 
 OrderStep OrderPlanner::next_step(std::int64_t now_ms, const Holdings& holdings, const OrderBook& book) const {
   // Among steps of one rank, the name that has waited longest since its last attempt comes first.
   const auto urgency = [&](const OrderStep& step) {
-    const bool is_due = step.at_ms <= now_ms;
-    return std::pair(is_due ? rank_of(step) : 5, is_due ? book.attempt_of(step.name).at_ms : step.at_ms);
+    if (step.at_ms > now_ms) return std::pair(Rank::kNotDue, step.at_ms);
+    const OrderBook::Attempt& last = book.attempt_of(step.name);
+    return std::pair(rank_of(step, last), last.at_ms);
   };
   OrderStep best;
   for (const std::string& name : requested_.empty() ? holdings.wanted : requested_) {
@@ -224,8 +235,14 @@ void OrderPlanner::on_end(std::int64_t now_ms, const OrderStep& step, const Orde
 }
 
 void OrderPlanner::on_issued(std::int64_t now_ms, const OrderStep& step, const Certificate& issued, OrderBook& book) {
+  // The success shows that the authority works, and the DNS provider too. The host's wildcard then goes first, before
+  // the other hosts below it use up the weekly limit.
+  const std::string wildcard = route::wildcard_of(step.name);
   for (auto& [name, other] : book.attempts) {
-    if (is_general(other.failure.cause)) other.retry_at_ms = std::min(other.retry_at_ms, now_ms);
+    const Cause cause = other.failure.cause;
+    if (is_general(cause) || (name == wildcard && cause != Cause::kRateLimit && cause != Cause::kNameRejected)) {
+      other.retry_at_ms = std::min(other.retry_at_ms, now_ms);
+    }
   }
   OrderBook::Attempt& attempt = book.attempts[step.name];
   attempt.retry_at_ms = now_ms + (sees_files_late_ ? to_ms(kFileDelay) : 0);
@@ -234,13 +251,14 @@ void OrderPlanner::on_issued(std::int64_t now_ms, const OrderStep& step, const C
   // A certificate is due at once if this machine's clock is far ahead. Its renewals must not pass for timely ones.
   const bool is_timely =
       (step.reason == Reason::kDue || step.reason == Reason::kAdvised) && issued.renew_at_ms() > now_ms;
-  if (!is_timely || is_lets_encrypt(settings_.server)) {
-    attempt.repaid_at_ms = std::max(attempt.repaid_at_ms, now_ms) + to_ms(allowance_at(settings_.server).interval);
-  }
+  if (!is_timely || is_lets_encrypt(settings_.server)) use_allowance(now_ms, settings_.server, attempt);
   const auto before = book.origins.find(step.name);
   if (before == book.origins.end() || before->second.server != settings_.server) attempt.first_ms = now_ms;
-  book.origins[step.name] = {
-      .not_after_ms = issued.not_after_ms, .server = settings_.server, .settings_ms = started_ms_, .asked_ms = now_ms};
+  book.origins[step.name] = {.not_after_ms = issued.not_after_ms,
+                             .server = settings_.server,
+                             .settings_ms = started_ms_,
+                             .asked_ms = now_ms,
+                             .is_second_try = step.reason == Reason::kRefused};
   general_failure_ = {};
   general_failures_ = 0;
   paused_until_ms_ = account_failed_ms_ = 0;
@@ -248,6 +266,7 @@ void OrderPlanner::on_issued(std::int64_t now_ms, const OrderStep& step, const C
 
 void OrderPlanner::on_failed(std::int64_t now_ms, const OrderOutcome& outcome, OrderBook::Attempt& attempt, Rng& rng) {
   attempt.failure = outcome.failure;
+  if (outcome.is_lost) use_allowance(now_ms, settings_.server, attempt);
   if (outcome.has_new_account && may_replace_account(now_ms)) account_failed_ms_ = now_ms;
   if (!is_general(outcome.failure.cause)) {
     general_failure_ = {};
@@ -260,8 +279,8 @@ void OrderPlanner::on_failed(std::int64_t now_ms, const OrderOutcome& outcome, O
   const std::int64_t pause_ms = to_ms(rng.jittered(wait_after(general_failures_++, kFirstPause, kLongestPause)));
   general_failure_ = outcome.failure;
   paused_until_ms_ = now_ms + pause_ms;
-  // The name waits longer than the others, in case the failure was its own after all. It is not to blame otherwise, so
-  // its own back-off does not grow.
+  // This name waits for two pauses, so that another name is tried next. The failure does not count towards the name's
+  // own back-off, because the name is probably not its cause.
   attempt.retry_at_ms = now_ms + 2 * pause_ms;
   attempt.count -= std::min(attempt.count, 1U);
 }

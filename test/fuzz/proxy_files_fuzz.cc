@@ -56,9 +56,9 @@ void check_orders(const std::string& text) {
   constexpr std::int64_t kNowMs = 1'800'000'000'000;
   proxy::OrderBook book = proxy::OrderBook::from_json(text);
   SHOAL_ASSERT(proxy::OrderBook::from_json(book.to_json()) == book);
-  const proxy::OrderOutcome outcome = proxy::read_lego_output(text, false);
+  const proxy::OrderOutcome outcome = proxy::read_lego_output(text, proxy::LegoEnd::kFailure);
   SHOAL_ASSERT(outcome.has_failed() && plain_text(outcome.failure.text) == outcome.failure.text);
-  static_cast<void>(proxy::is_waiting_out_refusal(text));
+  static_cast<void>(proxy::is_waiting_out_rate_limit(text));
   static_cast<void>(proxy::account_format_of(text));
   const config::Config config;
   proxy::OrderPlanner planner(config, kNowMs, false);

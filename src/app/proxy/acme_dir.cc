@@ -26,7 +26,11 @@ Result<std::string> read_lego_file(const std::string& path) {
 Result<proxy::Certificate> read_lego_certificate(const std::string& stem, std::string_view name) {
   const Result<std::string> chain = read_lego_file(stem + ".crt");
   const Result<std::string> key = read_lego_file(stem + ".key");
-  if (!chain.ok() || !key.ok()) return chain.ok() ? key.error() : chain.error();
+  if (!chain.ok() || !key.ok()) {
+    // A file that this user may not read, for example after root has run lego here, can still be replaced.
+    const Error& error = chain.ok() ? key.error() : chain.error();
+    return Error{error.code == EACCES || error.code == EISDIR ? EINVAL : error.code, error.message};
+  }
   if (!reactor::owner_of(stem + ".crt")) return Error{ENOENT, stem + ".crt does not exist"};
   Result<proxy::Bundle> bundle = proxy::read_bundle({chain.value(), key.value()});
   if (!bundle.ok()) return Error{EINVAL, stem + ".crt " + bundle.error().message};
@@ -87,9 +91,11 @@ std::string AcmeDir::url_of(std::string_view name) const {
   return json.ok() ? proxy::certificate_url_in(json.value()) : "";
 }
 
-void AcmeDir::remove_certificate(std::string_view name) const {
+Result<void> AcmeDir::remove_certificate(std::string_view name) const {
   std::for_each(kLegoExtensions.rbegin(), kLegoExtensions.rend(),
                 [&](std::string_view extension) { reactor::remove_file(file_of(name, extension)); });
+  const std::string file = file_of(name, ".crt");
+  return reactor::owner_of(file) ? Error{0, file + " cannot be deleted"} : Result<void>();
 }
 
 /// lego 4 keeps the key in the subdirectory keys/, and lego 5 beside account.json. If the two places differ, the right
@@ -131,6 +137,15 @@ Result<void> AcmeDir::store_account(const Account& account) const {
   return write_account(settings_.dir, account);
 }
 
+/// A certificate that is issued but cannot be stored would use up the authority's limits for nothing.
+Result<void> AcmeDir::check_room_for_certificate() const {
+  constexpr std::size_t kRoomBytes = std::size_t{64} << 10;  // This holds the workspace's files and their copies.
+  const std::string probe = certificates + "/.probe";
+  Result<void> written = reactor::replace_file(probe, std::string(kRoomBytes, '\n'), kPrivateFile);
+  reactor::remove_file(probe);
+  return written;
+}
+
 Result<bool> AcmeDir::fill_workspace(bool with_account, std::string_view name) const {
   // A proxy that was killed during its first order has left the account here, and a binding may work only once.
   if (const Result<Account> stored = read_account(settings_.dir); stored.ok() && stored.value().key.empty()) {
@@ -141,7 +156,13 @@ Result<bool> AcmeDir::fill_workspace(bool with_account, std::string_view name) c
   if (!account.ok()) return account.error();
   const bool has_account = !account.value().key.empty();
   Result<void> done = reactor::make_directories(workspace + "/certificates", kPrivateDirectory);
+  if (done.ok()) done = check_room_for_certificate();
   if (done.ok() && has_account) done = write_account(workspace, account.value());
+  if (done.ok() && !has_account && !name.empty()) {
+    const std::string directory = workspace + "/" + proxy::lego_account_dir(settings_);
+    done = reactor::make_directories(directory, kPrivateDirectory);
+    if (done.ok()) done = update_file(directory + "/account.json", proxy::kStandInAccount, kPrivateFile);
+  }
   if (done.ok() && !name.empty()) {
     const std::string stem = workspace + "/certificates/" + proxy::lego_file_stem(name);
     const Result<std::string> chain = read_lego_file(file_of(name, ".crt"));

@@ -35,7 +35,7 @@ class AcmeDir {
   [[nodiscard]] Result<proxy::Certificate> read_certificate(std::string_view name) const;
   /// Returns the URL from which lego has fetched the name's certificate, or an empty string.
   [[nodiscard]] std::string url_of(std::string_view name) const;
-  void remove_certificate(std::string_view name) const;
+  [[nodiscard]] Result<void> remove_certificate(std::string_view name) const;
 
   /// Empties the workspace. Then copies the account into it if `with_account`, and the certificate of `name` unless
   /// that is empty. Returns true if the workspace has an account.
@@ -61,6 +61,7 @@ class AcmeDir {
     std::string key;
   };
 
+  [[nodiscard]] Result<void> check_room_for_certificate() const;
   [[nodiscard]] Result<Account> read_account(const std::string& root) const;
   [[nodiscard]] Result<void> write_account(const std::string& root, const Account& account) const;
   [[nodiscard]] Result<void> store_account(const Account& account) const;

@@ -4,6 +4,8 @@
 #include <cerrno>
 #include <utility>
 
+#include "reactor/system.h"
+
 namespace shoal::app {
 namespace {
 
@@ -35,18 +37,19 @@ proxy::Holdings AcmeHoldings::gather() const {
     verdicts.try_emplace(route::wildcard_of(host), handshakes_.verdict(host));
   }
   out.wanted.insert(config_.acme.wildcards.begin(), config_.acme.wildcards.end());
-  // The store keeps serving its copies if the directory has vanished, but they must be ordered again.
-  const bool is_readable = !store_.unreadable_directories().contains(dir_.certificates);
+  const std::int64_t now_ms = reactor::wall_clock_ms();
   for (const auto& [id, source] : store_.sources()) {
     const std::string name = dir_.name_of(source.file);
     const proxy::Bundle* const bundle = store_.accepted(source);
     if (!name.empty() && source.is_damaged()) out.damaged.insert(name);
-    if (bundle == nullptr || source.file.empty() || (!name.empty() && (!is_readable || source.is_damaged()))) continue;
+    if (bundle == nullptr || source.file.empty()) continue;
+    // The store keeps serving its copy if the file is damaged or the directory has vanished, but it needs a new order.
+    if (!name.empty() && (source.is_damaged() || !source.found_by->found().contains(source.file))) continue;
     const proxy::Certificate& certificate = bundle->certificate;
     for (const std::string& covered : certificate.names) {
       if (covered == name) {
         out.stored[name] = {certificate, reception_of(certificate, verdicts[name])};
-      } else {
+      } else if (certificate.is_valid_at(now_ms)) {
         out.supplied[covered] = std::max(out.supplied[covered], certificate.renew_at_ms());
       }
     }

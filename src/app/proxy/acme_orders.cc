@@ -72,12 +72,14 @@ void AcmeOrders::request(const std::string& name) {
 }
 
 void AcmeOrders::close() {
+  is_closed_ = true;
   timer_.stop();
   lego_.stop();
   if (stage_ == Stage::kLooking) job_.cancel();
 }
 
 void AcmeOrders::look() {
+  if (is_closed_) return;
   if (!holdings_.is_settled()) return rest(kLockedPause);
   if (const Result<void> reserved = lock_.reserve(); !reserved.ok()) return on_job_done(reserved);
   if (std::exchange(has_hangup_, false)) planner_.end_waits();
@@ -133,8 +135,8 @@ Result<proxy::OrderStep> AcmeOrders::begin_step(proxy::Holdings& holdings, proxy
     if (step.at_ms > now_ms) return proxy::OrderStep{};
     if (reread.contains(step.name)) {
       planner_.on_begin(now_ms, step, book, rng);
-      if (step.kind == StepKind::kRetire) dir_.remove_certificate(step.name);
-      return step;
+      const Result<void> done = step.kind == StepKind::kRetire ? dir_.remove_certificate(step.name) : Result<void>();
+      return done.ok() ? Result<proxy::OrderStep>(step) : done.error();
     }
     reread.insert(step.name);
     Result<void> read = holdings_.reread(step.name, holdings);

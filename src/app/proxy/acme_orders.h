@@ -78,6 +78,7 @@ class AcmeOrders {
   proxy::OrderStep step_;
   std::string fault_;                      // This error makes acme.dir unusable.
   std::set<std::string> advised_domains_;  // The log has advised a wildcard for these domains.
+  bool is_closed_ = false;
   bool has_hangup_ = false;
   bool is_woken_ = false;  // True if something changed during the running check, which must then be repeated.
   std::uint64_t succeeded_ = 0;

@@ -27,7 +27,7 @@ void CertificateFiles::search(const std::string& directory, const std::string& s
       unreadable[directory] = "has more than " + std::to_string(kCertificatesMax) + " certificates in all";
       break;
     }
-    ++certificates;
+    certificates += name.ends_with(".issuer.crt") ? 0 : 1;  // lego stores one of these beside each certificate.
     here.key_files[name] = key;
   }
   if (!here.key_files.empty()) found.push_back(std::move(here));

@@ -265,11 +265,6 @@ void CertificateStore::sweep_copies() {
   });
 }
 
-bool CertificateStore::has_refused(const std::string& file) const {
-  const auto source = sources_.find(hash_text(file));
-  return source != sources_.end() && !source->second.fault.empty();
-}
-
 const proxy::Bundle* CertificateStore::accepted(const Source& source) const {
   const auto found = accepted_.find(source.copy);
   return found == accepted_.end() ? nullptr : &found->second;

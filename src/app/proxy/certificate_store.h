@@ -56,7 +56,6 @@ class CertificateStore {
   [[nodiscard]] const std::shared_ptr<const proxy::CertificateList>& list() const { return list_; }
   [[nodiscard]] bool is_checking() const { return !candidates_.empty(); }
   [[nodiscard]] const std::map<std::string, Source>& sources() const { return sources_; }
-  [[nodiscard]] bool has_refused(const std::string& file) const;
   /// Returns the source's last valid version, or null.
   [[nodiscard]] const proxy::Bundle* accepted(const Source& source) const;
   /// Returns the source's certificate, or null if HAProxy does not use it for any host name.

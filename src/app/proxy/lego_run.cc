@@ -17,9 +17,10 @@ namespace {
 using proxy::Cause;
 using proxy::LegoTask;
 
-// lego is killed after this time. A shorter limit could abort an order at a slow authority, and a longer limit would
-// let one stuck order delay all other hosts.
-constexpr Duration kHttpOrderTimeout = 3min;
+// lego is killed after this time, unless its order is under way at a DNS provider. lego 4.35 needs three and a half
+// minutes to give up on an authority that does not answer. A longer limit would let a stuck order delay all other
+// hosts.
+constexpr Duration kOrderTimeout = 4min;
 // lego has its own limit for each DNS provider's delay, which for a few providers is an hour. It should get to that
 // limit by itself, because a lego that is killed leaves its DNS record behind.
 constexpr Duration kDnsOrderTimeout = 75min;
@@ -70,7 +71,7 @@ void LegoRun::stop() {
 
 void LegoRun::on_help(const reactor::ProcessResult& answer) {
   if (!answer.succeeded()) {
-    const std::string said = proxy::read_lego_output(answer.output, false).failure.text;
+    const std::string said = proxy::read_lego_output(answer.output, proxy::LegoEnd::kFailure).failure.text;
     return fail(Cause::kLego, "lego cannot be run: " + (answer.timed_out ? "it does not answer" : said));
   }
   lego_ = proxy::LegoAbilities::from_help(answer.output, "");
@@ -121,9 +122,8 @@ void LegoRun::on_filled(const std::string& output) {
   if (const std::string_view why = filled.take(); !why.empty()) {
     return fail(Cause::kServerUntrusted, "acme.ca_file cannot be read: " + std::string(why));
   }
-  if (has_account_) return run_lego();
-  // lego 4 renews only with an account, and a new account could not replace the certificate anyway.
-  if (call_.task == LegoTask::kAsk && !lego_.is_version_5) return done_(outcome_, {});
+  if (has_account_ || call_.task == LegoTask::kAsk) return run_lego();
+  // A new account cannot replace a certificate.
   if (call_.task == LegoTask::kReplace) {
     call_.task = LegoTask::kOrder;
     return fill_workspace();
@@ -161,15 +161,20 @@ void LegoRun::run_lego() {
       lego_command(proxy::lego_argv(settings_, lego_, call_), proxy::lego_variables(settings_, lego_));
   command.has_private_files = true;  // Otherwise lego 4.9 leaves the account key readable by other users.
   command.without_stdin = true;
-  const bool uses_dns = !settings_.dns.empty() && !IpAddress::parse(call_.name);
-  process_.start(std::move(command), uses_dns ? kDnsOrderTimeout + settings_.dns_wait : kHttpOrderTimeout,
+  started_at_ = loop_.now();
+  process_.start(std::move(command), kDnsOrderTimeout + settings_.dns_wait,
                  [this](const reactor::ProcessResult& answer) { on_exit(answer); });
   timer_.at(loop_.now() + kOutputLookInterval);
 }
 
 void LegoRun::watch_lego() {
-  if (!proxy::is_waiting_out_refusal(process_.output())) return timer_.at(loop_.now() + kOutputLookInterval);
-  on_exit({.status = 1, .timed_out = false, .output = process_.stop()});
+  const bool uses_dns = !settings_.dns.empty() && !IpAddress::parse(call_.name);
+  const bool is_late =
+      loop_.now() >= started_at_ + kOrderTimeout && !(uses_dns && proxy::has_placed_order(process_.output()));
+  if (!is_late && !proxy::is_waiting_out_rate_limit(process_.output())) {
+    return timer_.at(loop_.now() + kOutputLookInterval);
+  }
+  on_exit({.status = 1, .timed_out = is_late, .output = process_.stop()});
 }
 
 void LegoRun::on_exit(const reactor::ProcessResult& answer) {
@@ -177,12 +182,15 @@ void LegoRun::on_exit(const reactor::ProcessResult& answer) {
   const std::vector<std::string> secrets =
       proxy::secrets_in(lego_command({"lego"}, proxy::lego_variables(settings_, lego_)).env);
   const std::string output = proxy::without_secrets(answer.output, secrets);
-  const proxy::OrderOutcome read = proxy::read_lego_output(output, answer.succeeded());
+  const proxy::LegoEnd end = answer.timed_out     ? proxy::LegoEnd::kTimeout
+                             : answer.status == 0 ? proxy::LegoEnd::kSuccess
+                                                  : proxy::LegoEnd::kFailure;
+  const proxy::OrderOutcome read = proxy::read_lego_output(output, end);
   outcome_.failure = read.failure;
   outcome_.has_ordered = read.has_ordered;
+  outcome_.is_lost = answer.succeeded() && read.has_ordered;  // on_kept() takes this back.
   outcome_.retry_at_ms = read.retry_at_ms;
   if (read.advice != proxy::Advice::kNone) outcome_.advice = read.advice;
-  if (answer.timed_out) outcome_.failure.text.insert(0, "lego has not finished in time; its last message was: ");
   const auto keep = [this, &output]() -> Result<std::string> {
     const Result<void> account = dir_.keep_account();
     const Result<proxy::Certificate> issued = dir_.keep_certificate(call_.name);
@@ -207,13 +215,15 @@ void LegoRun::on_kept(const std::string& output) {
     issued.not_before_ms = kept.take_value<std::int64_t>();
     issued.not_after_ms = kept.take_value<std::int64_t>();
     outcome_.is_issued = true;
+    outcome_.is_lost = false;
     outcome_.failure = {};
     return done_(outcome_, issued);
   }
   const bool was_to_order = call_.task != LegoTask::kAsk || outcome_.advice == proxy::Advice::kRenew;
   if (!was_to_order) return done_(outcome_, {});
   if (!outcome_.has_failed()) return fail(Cause::kLego, "lego has reported success, but has written no certificate");
-  if (outcome_.failure.cause != Cause::kAccount || outcome_.has_ordered) return done_(outcome_, {});
+  const bool had_stand_in = call_.task == LegoTask::kAsk && !has_account_;
+  if (!had_stand_in && (outcome_.failure.cause != Cause::kAccount || outcome_.has_ordered)) return done_(outcome_, {});
   // An authority has the same words for an account that may not replace a certificate, and for one that is closed.
   if (std::exchange(call_.task, LegoTask::kOrder) != LegoTask::kOrder) return fill_workspace();
   if (!has_account_ && !settings_.eab_kid.empty()) outcome_.failure.cause = Cause::kBinding;

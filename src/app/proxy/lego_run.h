@@ -60,6 +60,7 @@ class LegoRun {
   proxy::LegoAbilities lego_;
   proxy::LegoCall call_;
   proxy::OrderOutcome outcome_;
+  Instant started_at_{};
   bool may_replace_account_ = false;
   bool uses_stored_account_ = true;
   bool has_account_ = false;  // True if the workspace had an account before lego ran.

@@ -56,7 +56,7 @@ constexpr auto kCases = std::to_array<Case>({
 TEST_CASE("Each failure of each version of lego is read with its cause") {
   for (const std::string version : kVersions) {
     for (const Case& one : kCases) {
-      const OrderOutcome outcome = read_lego_output(recorded(version, one.name), false);
+      const OrderOutcome outcome = read_lego_output(recorded(version, one.name), LegoEnd::kFailure);
       INFO(version, " ", std::string(one.name), ": ", outcome.failure.text);
       CHECK(to_text(outcome.failure.cause) == to_text(one.cause));
       CHECK(outcome.has_ordered == one.has_ordered);
@@ -64,8 +64,8 @@ TEST_CASE("Each failure of each version of lego is read with its cause") {
       CHECK_FALSE(contains(outcome.failure.text, "level="));
       CHECK(cause_named(to_text(one.cause)) == one.cause);
     }
-    CHECK(read_lego_output(recorded(version, "issued"), true).has_ordered);
-    CHECK_FALSE(read_lego_output(recorded(version, "dns-issued"), true).has_failed());
+    CHECK(read_lego_output(recorded(version, "issued"), LegoEnd::kSuccess).has_ordered);
+    CHECK_FALSE(read_lego_output(recorded(version, "dns-issued"), LegoEnd::kSuccess).has_failed());
   }
 }
 
@@ -73,32 +73,46 @@ TEST_CASE("A rate limit gives the time that the authority names, also while lego
   constexpr std::int64_t kFifthOfJanuaryMs = 1'799'143'872'000;
   for (const std::string version : kVersions) {
     const std::string output = recorded(version, "rate-limited");
-    CHECK(read_lego_output(output, false).retry_at_ms == kFifthOfJanuaryMs);
-    CHECK(is_waiting_out_refusal(output) == (version != "4.9"));
-    CHECK_FALSE(is_waiting_out_refusal(recorded(version, "issued")));
+    CHECK(read_lego_output(output, LegoEnd::kFailure).retry_at_ms == kFifthOfJanuaryMs);
+    CHECK(is_waiting_out_rate_limit(output) == (version != "4.9"));
+    CHECK_FALSE(is_waiting_out_rate_limit(recorded(version, "issued")));
   }
-  CHECK(is_waiting_out_refusal(recorded("5", "rate-limited-debug")));
-  CHECK(read_lego_output(recorded("5", "rate-limited-debug"), false).retry_at_ms == kFifthOfJanuaryMs);
-  CHECK(read_lego_output("acme: error: 429 :: retry after 2027-13-45 10:11:12 UTC", false).retry_at_ms == 0);
+  CHECK(is_waiting_out_rate_limit(recorded("5", "rate-limited-debug")));
+  CHECK(read_lego_output(recorded("5", "rate-limited-debug"), LegoEnd::kFailure).retry_at_ms == kFifthOfJanuaryMs);
+  CHECK(read_lego_output("acme: error: 429 :: retry after 2027-13-45 10:11:12 UTC", LegoEnd::kFailure).retry_at_ms ==
+        0);
 }
 
 TEST_CASE("The authority's advice is read from the versions of lego that ask for it") {
   for (const std::string version : {"4.35", "5"}) {
-    CHECK(read_lego_output(recorded(version, "ari-wait"), true).advice == Advice::kWait);
-    CHECK(read_lego_output(recorded(version, "ari-renews"), true).advice == Advice::kRenew);
-    CHECK(read_lego_output(recorded(version, "ari-absent"), true).advice == Advice::kNone);
-    const OrderOutcome refused = read_lego_output(recorded(version, "replaces-refused"), false);
+    CHECK(read_lego_output(recorded(version, "ari-wait"), LegoEnd::kSuccess).advice == Advice::kWait);
+    CHECK(read_lego_output(recorded(version, "ari-renews"), LegoEnd::kSuccess).advice == Advice::kRenew);
+    CHECK(read_lego_output(recorded(version, "ari-absent"), LegoEnd::kSuccess).advice == Advice::kNone);
+    const OrderOutcome refused = read_lego_output(recorded(version, "replaces-refused"), LegoEnd::kFailure);
     CHECK((refused.failure.cause == Cause::kAccount && !refused.has_ordered));
   }
 }
 
+TEST_CASE("A lego that times out has not reached the authority, unless it has placed its order") {
+  for (const std::string version : kVersions) {
+    const OrderOutcome silent = read_lego_output("2027/01/02 16:59:54 Saved key to /tmp/a.key\n", LegoEnd::kTimeout);
+    CHECK((silent.failure.cause == Cause::kUnreachable && !silent.has_ordered));
+    const std::string issued = recorded(version, "issued");
+    const std::string begun = issued.substr(0, issued.rfind('\n', issued.find("Validations succeeded")));
+    CHECK(read_lego_output(begun, LegoEnd::kTimeout).has_ordered);
+    const std::string slow = issued + "2027/01/02 17:00:56 one or more domains had a problem: time limit exceeded\n";
+    CHECK(read_lego_output(slow, LegoEnd::kFailure).failure.cause == Cause::kServerError);
+  }
+}
+
 TEST_CASE("An unknown failure counts as an order, and its message keeps both ends") {
-  const OrderOutcome outcome = read_lego_output("first " + std::string(100'000, 'x') + " last", false);
+  const OrderOutcome outcome = read_lego_output("first " + std::string(100'000, 'x') + " last", LegoEnd::kFailure);
   CHECK((outcome.failure.cause == Cause::kOther && outcome.has_ordered));
   CHECK((outcome.failure.text.starts_with("first") && outcome.failure.text.ends_with("last")));
   CHECK(outcome.failure.text.size() <= 400);
-  CHECK(read_lego_output("2026/01/02 03:04:05 Could not: \x1b[2J", false).failure.text == "Could not: ?[2J");
-  CHECK(read_lego_output("", false).has_failed());
+  CHECK(read_lego_output("2026/01/02 03:04:05 Could not: \x1b[2J", LegoEnd::kFailure).failure.text ==
+        "Could not: ?[2J");
+  CHECK(read_lego_output("", LegoEnd::kFailure).has_failed());
 }
 
 TEST_CASE("Whatever lego prints, a failure has a short and harmless message") {
@@ -108,7 +122,7 @@ TEST_CASE("Whatever lego prints, a failure has a short and harmless message") {
         recorded(kVersions.at(rng.below(kVersions.size())), kCases.at(rng.below(kCases.size())).name);
     const std::string damaged = test::damaged(rng, original);
     CAPTURE(damaged);
-    const std::string text = read_lego_output(damaged, false).failure.text;
+    const std::string text = read_lego_output(damaged, LegoEnd::kFailure).failure.text;
     REQUIRE((!text.empty() && text.size() <= 400 && plain_text(text) == text));
   }
 }

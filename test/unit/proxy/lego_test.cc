@@ -102,6 +102,7 @@ TEST_CASE("lego's files are found and read for each version") {
     CHECK(account_format_of(account.substr(0, account.size() - 5)) == AccountFormat::kUnregistered);
   }
   CHECK(account_format_of(account_to_look_up(settings)) == AccountFormat::kUnregistered);
+  CHECK(account_format_of(kStandInAccount) == AccountFormat::kUnregistered);
   CHECK(certificate_url_in(certificate_json_for("a.com")).empty());
 }
 

@@ -199,6 +199,12 @@ TEST_CASE_FIXTURE(Orders, "A name that alone makes the authority fail does not h
   holdings.wanted.insert("b.com");
   CHECK(run(failure(Cause::kServerError)).name == "a.com");
   CHECK(run(issued()).name == "b.com");
+  holdings.wanted.insert({"c.com", "d.com", "e.com"});
+  for (int i = 0; i < 20; ++i) run(failure(Cause::kServerError));
+  now_ms += to_ms(55 * kDay);
+  for (int i = 0; i < 20; ++i) run(failure(Cause::kServerError));
+  now_ms += to_ms(6 * kDay);
+  CHECK(next().name == "b.com");
 }
 
 TEST_CASE_FIXTURE(Orders, "The wait after a failure ends with SIGHUP or with new settings") {
@@ -261,6 +267,7 @@ TEST_CASE_FIXTURE(Orders, "A certificate that clients refuse is replaced only if
   CHECK(until_order() == 60 * kDay);
   book.origins["a.com"].was_accepted = true;
   CHECK(run(issued()).reason == Reason::kRefused);
+  book.origins["a.com"].was_accepted = true;  // Another proxy trusts the CA.
   holdings.stored["a.com"].reception = Holdings::Reception::kRefused;
   CHECK(until_order() == 60 * kDay);
 }
@@ -300,7 +307,9 @@ TEST_CASE_FIXTURE(Orders, "A wildcard is ordered before the hosts that it covers
 TEST_CASE_FIXTURE(Orders, "Hosts stop waiting for a wildcard that keeps failing, and give way once it has come") {
   holdings.wanted = {"x.a.com", "*.a.com"};
   for (int i = 0; i < 3; ++i) CHECK(run(failure(Cause::kWrongRecord)).name == "*.a.com");
+  holdings.wanted.insert("y.a.com");
   CHECK(run(issued()).name == "x.a.com");
+  now_ms += 1000;
   CHECK(run(issued()).name == "*.a.com");
   const OrderStep last = planner->step_for(now_ms, holdings, book, "x.a.com");
   CHECK((last.kind == Kind::kRetire && last.at_ms == holdings.stored["x.a.com"].certificate.renew_at_ms()));
@@ -321,6 +330,24 @@ TEST_CASE_FIXTURE(Orders, "The operator's own certificate postpones the order un
   CHECK(wait() == kDay);
   holdings.damaged.insert("a.com");
   CHECK(begin().kind == Kind::kRetire);
+}
+
+TEST_CASE_FIXTURE(Orders, "The operator's wildcard covers a new host, but does not displace an ordered certificate") {
+  holdings.wanted = {"x.a.com"};
+  run(issued());
+  holdings.supplied["*.a.com"] = now_ms + to_ms(3000 * kDay);
+  holdings.wanted.insert("y.a.com");
+  now_ms += to_ms(60 * kDay);
+  CHECK((next().kind == Kind::kReplace && !planner->needs_order(now_ms, holdings, book, "y.a.com")));
+}
+
+TEST_CASE_FIXTURE(Orders, "Certificates that are issued but cannot be stored count as repeats") {
+  config.acme.server = kLetsEncrypt;
+  restart();
+  OrderOutcome lost = failure(Cause::kStorage);
+  lost.is_lost = true;
+  for (int i = 0; i < 5; ++i) run(lost);
+  CHECK(wait() > 33h);
 }
 
 TEST_CASE_FIXTURE(Orders, "Whatever the file holds, a failed order is followed by a wait") {

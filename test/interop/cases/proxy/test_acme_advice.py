@@ -1,5 +1,6 @@
 """Tests what needs a recent lego and Pebble: the authority's advice on renewals (ARI), and orders for IP addresses."""
 import json
+import os
 import subprocess
 import time
 
@@ -31,7 +32,9 @@ def let_half_a_day_pass(proxy):
 def test_a_certificate_is_renewed_when_the_authority_advises_it(scene):
     need_recent_programs()
     pebble = Pebble(scene, 90 * DAY)
-    proxy = OrderingProxy(scene, pebble)
+    proxy = OrderingProxy(scene, pebble, start=False)
+    proxy.install_lego(os.environ.get("SHOAL_TEST_OTHER_LEGO"))
+    proxy.start()
     serial = proxy.wait_certificate()
     usual_ms = proxy.rows()[APP]["renews_ms"]
     let_half_a_day_pass(proxy)
@@ -42,7 +45,7 @@ def test_a_certificate_is_renewed_when_the_authority_advises_it(scene):
         proxy.change({"acme": {"email": email}})
         let_half_a_day_pass(proxy)
         serial = proxy.wait_certificate(other_than=serial)
-    check(pebble.program.log.count("replace") > 0, "no order has named the certificate that it replaces")
+    check(pebble.program.log.count("is a replacement of") == 1, "no order has named the certificate that it replaces")
 
 
 @test(seconds=120)

@@ -30,6 +30,11 @@ def delete(*paths):
         shutil.rmtree(path) if path.is_dir() else path.unlink()
 
 
+def make_unreadable(path):
+    path.chmod(0)
+    path.touch()
+
+
 def account_files(proxy, pattern):
     return list(proxy.acme_dir.glob(f"accounts/*/{proxy.settings['acme']['email']}/**/{pattern}"))
 
@@ -124,11 +129,15 @@ def test_a_certificate_that_is_lost_while_the_proxy_runs_is_ordered_at_once(scen
     proxy = OrderingProxy(scene, Pebble(scene))
     serial = proxy.wait_certificate()
     for change in (lambda: delete(proxy.file(".crt")), lambda: proxy.file(".key").write_text(other_key),
-                   lambda: zero(proxy.file(".crt")), lambda: proxy.acme_dir.rename(scene.path("gone"))):
+                   lambda: zero(proxy.file(".crt")), lambda: make_unreadable(proxy.file(".key")),
+                   lambda: proxy.acme_dir.rename(scene.path("gone"))):
         change()
         serial = proxy.wait_certificate(other_than=serial)
     wait_until(lambda: not [f for f in doctor.of(proxy) if "cert" in str(f)], 20, "no finding about certificates")
-    check(proxy.pebble.orders() == 5, f"{proxy.pebble.orders()} orders for four losses")
+    check(proxy.pebble.orders() == 6, f"{proxy.pebble.orders()} orders for five losses")
+    (proxy.acme_dir / "certificates").chmod(0o500)
+    check("acme.dir" in proxy.failed_renewal(APP), "the renewal does not blame the directory")
+    check(proxy.pebble.orders() == 6, "a certificate is ordered although it cannot be stored")
 
 
 @test(seconds=300)

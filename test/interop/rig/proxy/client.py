@@ -97,7 +97,7 @@ class Client:
 
     def wait_certificate(self, host, other_than=None, timeout=30):
         return wait_until(lambda: (now := self.serial(host)) != other_than and now, timeout,
-                          f"a new certificate for {host}", every=0.05)
+                          f"a new certificate for {host}", every=0.1)
 
 
 class Websocket:
