@@ -20,7 +20,9 @@ struct RouteRow {
   OpenEnum<RouteState> state;
   std::uint32_t tasks = 0;                               // This counts the tasks in the route's backend.
   std::optional<std::int64_t> certificate_expires_ms{};  // This is a Unix time.
-  std::optional<std::string> certificate_fault{};        // This says why clients cannot use HTTPS for the route's host.
+  // If clients cannot use HTTPS for the route's host, these give the state as in `shoal certificates`, and the reason.
+  std::optional<std::string> certificate_state{};
+  std::optional<std::string> certificate_fault{};
 };
 
 /// RouteList is the response to GET /v1/routes.
@@ -69,6 +71,7 @@ struct RouteLookup {
   bool has_certificate = false;
   std::string certificate_fault{};  // This explains why HTTPS fails for the host. It is empty if HTTPS works.
   std::string certificate_fix{};
+  std::string certificate_distrust{};  // This explains why HTTPS works only for clients that trust a further root.
 };
 
 template <typename V>
@@ -99,6 +102,7 @@ void visit(V& v, RouteLookup& x) {
   v("has_certificate", x.has_certificate);
   v("certificate_fault", x.certificate_fault);
   v("certificate_fix", x.certificate_fix);
+  v("certificate_distrust", x.certificate_distrust);
 }
 
 template <typename V>
@@ -110,6 +114,7 @@ void visit(V& v, RouteRow& x) {
   v("state", x.state);
   v("tasks", x.tasks);
   v("certificate_expires_ms", x.certificate_expires_ms);
+  v("certificate_state", x.certificate_state);
   v("certificate_fault", x.certificate_fault);
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <map>
+#include <tuple>
 #include <utility>
 
 #include "admin/json_fields.h"
@@ -21,11 +22,12 @@ void merge_row(MergedRoute& merged, RouteRow row) {
   if (row.certificate_expires_ms && (!expires || *row.certificate_expires_ms < *expires)) {
     expires = row.certificate_expires_ms;
   }
-  std::optional<std::string> fault = row.certificate_fault ? row.certificate_fault : merged.row.certificate_fault;
+  const RouteRow& faulty = row.certificate_fault ? row : merged.row;
+  auto fault = std::pair(faulty.certificate_state, faulty.certificate_fault);
   const bool is_worse = row.state == RouteState::kUnavailable || row.state == RouteState::kHeld;
   if (row.tasks > merged.row.tasks || (row.tasks == merged.row.tasks && is_worse)) merged.row = std::move(row);
   merged.row.certificate_expires_ms = expires;
-  merged.row.certificate_fault = std::move(fault);
+  std::tie(merged.row.certificate_state, merged.row.certificate_fault) = std::move(fault);
 }
 
 }  // namespace

@@ -25,7 +25,7 @@ std::string minute_cell(const std::optional<std::int64_t>& unix_ms) {
 }
 
 std::string trouble_of(const admin::CertificateRow& row) {
-  std::string text = row.order_error.empty() ? row.fault : "its order has failed: " + row.order_error;
+  std::string text = row.order_error.empty() ? row.fault : "its last order has failed: " + row.order_error;
   return text.empty() || row.fix.empty() ? text : text.append("; ").append(row.fix);
 }
 

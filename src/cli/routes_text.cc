@@ -23,7 +23,7 @@ std::string routes_text(const admin::RouteList& list) {
     rows.push_back({plain_text(row.route) + (row.strip_prefix ? " (stripped)" : ""), plain_text(row.backend),
                     std::to_string(row.tasks), plain_text(row.state.text()), plain_text(row.source),
                     !row.certificate_expires_ms ? "-"
-                    : row.certificate_fault     ? "refused"
+                    : row.certificate_state     ? plain_text(*row.certificate_state)
                                                 : "until " + std::string(until.view().substr(0, kDateSize))});
   }
   return columns(rows);

@@ -239,6 +239,10 @@ class UrlJudge {
       target.port = port == 80 || lookup_.https_port == 443 ? std::uint16_t{0} : lookup_.https_port;
       out_.redirect = target.text();
     }
+    if (!lookup_.certificate_distrust.empty()) {
+      out_.notes.push_back("most clients refuse the host's certificate, because " + lookup_.certificate_distrust +
+                           "; `shoal certificates` says what to do");
+    }
     if (lookup_.certificate_fault.empty()) return;
     conclude(UrlResult::kNoCertificate, 0, lookup_.certificate_fault, lookup_.certificate_fix);
   }

@@ -126,6 +126,9 @@ std::string read_proxy_address(std::string_view text, std::optional<Endpoint>& o
 }
 
 std::string read_domain(std::string_view text, std::string& out) {
+  if (const auto address = IpAddress::parse(text); address && !address->is_v4()) {
+    return "is an IPv6 address, which cannot have a route; use a name or an IPv4 address";
+  }
   if (text.starts_with("*.")) text.remove_prefix(1);
   return route::parse_host(text.substr(text.starts_with('.') ? 1 : 0), out);
 }

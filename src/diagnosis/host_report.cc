@@ -12,21 +12,28 @@ using admin::CertificateRow;
 using admin::CertificateState;
 
 std::string source_of(const HostFacts& facts, bool is_ordered, const config::Config& config) {
-  if (facts.served == nullptr) return is_ordered ? "acme" : facts.is_in_local_ca ? "local" : "";
+  if (facts.served == nullptr) return is_ordered ? "acme" : facts.is_in_local_ca && facts.is_routed ? "local" : "";
   if (!config.acme.email.empty() && facts.file.starts_with(config.acme.dir + "/certificates/")) return "acme";
   return facts.file.starts_with(proxy::Files(config.proxy.dir).local_certificates + "/") ? "local" : "file";
 }
 
 /// Returns the fix for a host that has no certificate, and for which none is on its way.
-std::string fix_for_uncovered(const std::string& host, const config::Config& config) {
+std::string fix_for_uncovered(const HostFacts& facts, const config::Config& config) {
+  const std::string& host = facts.host;
   const std::string or_file = "put a certificate for it into the directory proxy.certificates";
-  if (config.proxy.ca == config::Ca::kLocal) return "add its domain to proxy.domains, or " + or_file;
-  if (config.acme.email.empty()) return or_file + ", or get one with acme.email or proxy.ca";
-  if (!route::is_under(host, config.proxy.domains)) return "add its domain to proxy.domains, or " + or_file;
-  if (host.starts_with('*') && config.acme.dns.empty()) {
+  const bool is_local = config.proxy.ca == config::Ca::kLocal;
+  if (host.starts_with("*.") && host.find('.', 2) == std::string::npos) {
+    return "route a longer wildcard, such as *.app" + host.substr(1) + ", because clients accept none this short";
+  }
+  if (!is_local && config.acme.email.empty()) return or_file + ", or get one with acme.email or proxy.ca";
+  if (is_local ? !facts.is_in_local_ca : !route::is_under(host, config.proxy.domains)) {
+    return config.proxy.domains.empty() ? "set proxy.domains to both localhost and its domain, or " + or_file
+                                        : "add its domain to proxy.domains, or " + or_file;
+  }
+  if (!is_local && host.starts_with('*') && config.acme.dns.empty()) {
     return "set acme.dns, because a wildcard needs a DNS challenge, or " + or_file;
   }
-  return "start a task for it, because ACME orders only for a route that has one, or " + or_file;
+  return "start a task with a route for it, which gets it a certificate, or " + or_file;
 }
 
 void judge_missing(const HostFacts& facts, const OrderReport::Name* order, const config::Config& config,
@@ -36,10 +43,14 @@ void judge_missing(const HostFacts& facts, const OrderReport::Name* order, const
   if (order != nullptr && order->needs_order && !order->is_running && order->order_at_ms > now_ms) {
     row.fix = "wait until " + moment_text(order->order_at_ms) + ", when the limits on orders allow the next one";
   } else if (IpAddress::parse(facts.host) && facts.has_other_default && !(order != nullptr && order->needs_order)) {
-    row.fix =
-        "clients of an address get only the default certificate, so name the address in proxy.default_certificate";
+    row.fault = "clients of an address get the default certificate, which does not name this one";
+    row.fix = "if they verify the name, make a certificate with this address the default";
+  } else if (!row.source.empty()) {
+    row.fix = "wait a moment, because one is on its way";
   } else {
-    row.fix = row.source.empty() ? fix_for_uncovered(facts.host, config) : "wait a moment, because one is on its way";
+    row.fix = fix_for_uncovered(facts, config);
+    if (IpAddress::parse(facts.host))
+      row.fix += "; clients that do not verify the name need only proxy.default_certificate";
   }
 }
 
@@ -113,6 +124,11 @@ CertificateRow describe_host(const HostFacts& facts, const OrderReport& orders, 
   facts.served == nullptr ? judge_missing(facts, order, config, now_ms, row) : judge_served(facts, now_ms, row);
   if (row.source == "local" && facts.served != nullptr) row.renews_ms = facts.served->renew_at_ms();
   if (order == nullptr) return row;
+  if (row.source == "acme" && facts.served != nullptr && row.fails_clients() && order->needs_order) {
+    row.fix = "wait a moment, because a new one is on its way";
+  } else if (row.source == "acme" && row.state == CertificateState::kUntrusted) {
+    row.fix = "if acme.server is a staging server, change it; if it is a private CA, name its root in proxy.roots_file";
+  }
   if (order->order_at_ms != proxy::kNeverMs) row.renews_ms = std::max(order->order_at_ms, now_ms);
   const bool is_directory_at_fault = order->needs_order && !orders.directory_fault.empty();
   OrderReport::Name shown = *order;
@@ -120,7 +136,7 @@ CertificateRow describe_host(const HostFacts& facts, const OrderReport& orders, 
   if (shown.failure.text.empty()) return row;
   row.order_error = shown.failure.text;
   row.order_cause = to_text(shown.failure.cause);
-  if (order->needs_order || !row.fails_clients()) row.fix = fix_and_next_try(shown, config.acme, now_ms);
+  if (order->needs_order || !row.fails_clients()) row.fix = fix_and_next_try(shown, config, now_ms);
   return row;
 }
 

@@ -21,6 +21,7 @@ struct HostFacts {
   const proxy::Certificate* served = nullptr;
   const proxy::HandshakeVerdict* verdict = nullptr;
   std::string file{};  // HAProxy serves a copy of this file.
+  bool is_routed = true;
   bool is_default = false;
   bool has_other_default = false;  // True if another certificate is the default one.
   bool is_in_local_ca = false;     // True if the local authority is on, and may issue for the host.

@@ -44,9 +44,11 @@ OrderReport report_orders(std::int64_t now_ms, const proxy::OrderPlanner& planne
   return out;
 }
 
-std::string fix_for(proxy::Cause cause, const config::Acme& settings) {
+std::string fix_for(proxy::Cause cause, const config::Config& config) {
   using proxy::Cause;
-  const std::string provider_help = "`lego dnshelp -c " + settings.dns + "`";
+  const config::Acme& settings = config.acme;
+  const std::string whole_output = "lego's output in " + settings.dir + "/last-failure.log";
+  const std::uint16_t port = config.proxy.http.value_or(Endpoint{{}, 80}).port;
   switch (cause) {
     case Cause::kOther: break;
     case Cause::kLego: return "install lego 4.9 or newer in the proxy's PATH";
@@ -63,19 +65,23 @@ std::string fix_for(proxy::Cause cause, const config::Acme& settings) {
       return settings.eab_kid.empty()
                  ? "get a binding from the authority, and set acme.eab_kid and acme.eab_hmac"
                  : "check acme.eab_kid and acme.eab_hmac, or get new ones if they were used before";
+    case Cause::kDnsUnknown:
+      return "correct acme.dns if `lego dnshelp` does not list it; otherwise install lego from its release page, "
+             "because Debian's build lacks some providers";
     case Cause::kDnsSetup:
-      return "check that this build of lego has the provider in acme.dns, and restart the proxy with the variables "
-             "that " +
-             provider_help + " lists";
+      return "restart the proxy with the variables that `lego dnshelp -c " + settings.dns + "` lists";
     case Cause::kRateLimit:
       return "wait until the authority's limit ends, or order fewer certificates with acme.wildcards";
     case Cause::kNameRejected:
       return "use a name that the authority accepts, or put your own certificate into proxy.certificates";
-    case Cause::kDnsProvider: return "check that the DNS provider's credentials may change this zone";
+    case Cause::kDnsProvider:
+      return "check that the DNS provider's credentials may change this zone, and read " + whole_output;
     case Cause::kDnsPropagation:
       return "name DNS servers that show the public zone in acme.dns_resolvers, or set acme.dns_wait";
     case Cause::kNameUnknown: return "check that public DNS answers for this name, with the address of the proxies";
-    case Cause::kNoConnection: return "check that its DNS name leads to the proxies, and that port 80 is open";
+    case Cause::kNoConnection:
+      return "check that its DNS name leads to the proxies, and that port 80 is open" +
+             (port == 80 ? std::string() : " and forwarded to this proxy's port " + std::to_string(port));
     case Cause::kWrongAnswer:
       return "check that its A and AAAA records lead only to proxies that share acme.dir, and that nothing in front of "
              "them answers port 80 itself";
@@ -83,13 +89,14 @@ std::string fix_for(proxy::Cause cause, const config::Acme& settings) {
       return "check that the provider in acme.dns serves this zone, or set a longer acme.dns_wait";
     case Cause::kCaa: return "add the authority to the domain's CAA records";
   }
-  return "read lego's output in " + settings.dir + "/last-failure.log";
+  return "read " + whole_output;
 }
 
-std::string fix_and_next_try(const OrderReport::Name& order, const config::Acme& settings, std::int64_t now_ms) {
-  const std::string fix = fix_for(order.failure.cause, settings);
+std::string fix_and_next_try(const OrderReport::Name& order, const config::Config& config, std::int64_t now_ms) {
+  const std::string fix = fix_for(order.failure.cause, config);
   if (!order.needs_order) return fix;
-  if (order.is_running || order.order_at_ms <= now_ms) return fix + "; the next try is under way";
+  if (order.is_running || order.order_at_ms <= now_ms)
+    return "wait for the next try, which is under way; if it fails too, " + fix;
   return fix + "; the next try is at " + moment_text(order.order_at_ms) + ", or with `shoal certificates --renew HOST`";
 }
 

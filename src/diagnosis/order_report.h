@@ -36,9 +36,9 @@ struct OrderReport {
                                         const proxy::Holdings& holdings, const proxy::OrderBook& book);
 
 /// Returns what an operator should do about an order that has failed for this cause.
-[[nodiscard]] std::string fix_for(proxy::Cause cause, const config::Acme& settings);
+[[nodiscard]] std::string fix_for(proxy::Cause cause, const config::Config& config);
 /// Returns the same, followed by the time of the next try.
-[[nodiscard]] std::string fix_and_next_try(const OrderReport::Name& order, const config::Acme& settings,
+[[nodiscard]] std::string fix_and_next_try(const OrderReport::Name& order, const config::Config& config,
                                            std::int64_t now_ms);
 [[nodiscard]] admin::Finding wildcard_finding(const proxy::CrowdedDomain& crowded, const config::Acme& settings);
 /// Returns a time such as "2027-01-02 10:11:12 UTC".

@@ -64,7 +64,7 @@ constexpr auto kOtherSigns = std::to_array<Sign>({
     {"set up account", Cause::kAccount},
     {"private key", Cause::kAccount},
     {"PrivateKey", Cause::kAccount},
-    {"DNS provider", Cause::kDnsSetup},
+    {"unrecognized DNS provider", Cause::kDnsUnknown},
     {"DNS challenge provider", Cause::kDnsSetup},
     {"credentials", Cause::kDnsSetup},
     {"x509:", Cause::kServerUntrusted},

@@ -19,6 +19,8 @@ bool LocalScope::covers(std::string_view host) const {
     return std::binary_search(names_.begin(), names_.end(), name);
   };
   if (IpAddress::parse(host)) return is_named(host);
+  // Clients do not accept a wildcard directly below a top-level name, such as *.localhost.
+  if (host.starts_with("*.") && host.find('.', 2) == std::string_view::npos) return false;
   for (; !host.empty(); static_cast<void>(take_until(host, '.'))) {
     if (is_named(host) && !IpAddress::parse(host)) return true;
   }

@@ -7,10 +7,10 @@ namespace shoal::proxy {
 namespace {
 
 constexpr auto kCauseWords = std::to_array<std::string_view>(
-    {"other",        "lego",          "storage",       "unreachable",  "server_untrusted",
-     "no_directory", "server_error",  "account",       "contact",      "binding",
-     "dns_setup",    "rate_limit",    "name_rejected", "dns_provider", "dns_propagation",
-     "name_unknown", "no_connection", "wrong_answer",  "wrong_record", "caa"});
+    {"other",        "lego",          "storage",      "unreachable",     "server_untrusted", "no_directory",
+     "server_error", "account",       "contact",      "binding",         "dns_unknown",      "dns_setup",
+     "rate_limit",   "name_rejected", "dns_provider", "dns_propagation", "name_unknown",     "no_connection",
+     "wrong_answer", "wrong_record",  "caa"});
 static_assert(kCauseWords.size() == static_cast<std::size_t>(Cause::kCaa) + 1);
 
 }  // namespace

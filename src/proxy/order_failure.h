@@ -21,7 +21,8 @@ enum class Cause : std::uint8_t {
   kAccount,          // The stored account is damaged, or the authority does not accept it.
   kContact,          // The authority does not accept the email address.
   kBinding,          // The external account binding is missing or wrong.
-  kDnsSetup,         // lego lacks the DNS provider, or the provider's credentials.
+  kDnsUnknown,       // lego does not have the DNS provider.
+  kDnsSetup,         // The DNS provider's variables are missing or wrong.
 
   // These causes concern one name, and stop the order before the authority validates the name.
   kRateLimit,

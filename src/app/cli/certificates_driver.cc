@@ -40,7 +40,7 @@ cli::Outcome renew_certificate(const std::string& host, cli::Format format, cons
   const Instant deadline = time_now() + kRenewalWait;
   for (DoublingWait pause(50ms, 1s); time_now() < deadline; pause_command(pause.take())) {
     const Result<admin::CertificateTable> now = list_certificates(socket);
-    if (!now.ok()) return cli::failed(now.error().code, now.error().message);
+    if (!now.ok()) return cli::failed(now.error().code, "the proxy has stopped answering: " + now.error().message);
     if (auto outcome = cli::renewal_outcome(host, before.value(), now.value(), format)) return *std::move(outcome);
   }
   return cli::failed(cli::kExitTemporary, "the order is still running; `shoal certificates` will show its result");

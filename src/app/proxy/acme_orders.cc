@@ -41,7 +41,7 @@ bool lacks_record(const proxy::OrderBook& book, const std::string& name, const p
 AcmeOrders::AcmeOrders(reactor::Loop& loop, const config::Config& config, Log& log, CertificateStore& store,
                        const HandshakeWatch& handshakes, AcmeHoldings::Hosts hosts)
     : loop_(loop),
-      settings_(config.acme),
+      config_(config),
       log_(log),
       store_(store),
       dir_(config.acme),
@@ -52,7 +52,7 @@ AcmeOrders::AcmeOrders(reactor::Loop& loop, const config::Config& config, Log& l
       lego_(loop, config.acme, dir_, log,
             [this](const auto& outcome, const auto& issued) { on_lego_done(outcome, issued); }),
       timer_(loop, [this] { look(); }) {
-  job_.set_path(settings_.dir);
+  job_.set_path(config.acme.dir);
 }
 
 void AcmeOrders::wake() {
@@ -227,7 +227,7 @@ void AcmeOrders::on_lego_done(const proxy::OrderOutcome& outcome, const proxy::C
                                                   {"reason", outcome.failure.text},
                                                   {"next_try_ms", next_ms - now_ms},
                                                   {"cause", to_text(outcome.failure.cause)},
-                                                  {"fix", diagnosis::fix_for(outcome.failure.cause, settings_)}});
+                                                  {"fix", diagnosis::fix_for(outcome.failure.cause, config_)}});
   } else if (outcome.has_failed()) {
     log_.info("the authority's advice on a renewal cannot be had",
               {{"host", step_.name}, {"reason", outcome.failure.text}});
@@ -244,7 +244,7 @@ void AcmeOrders::on_lego_done(const proxy::OrderOutcome& outcome, const proxy::C
 void AcmeOrders::advise_wildcards() {
   for (const proxy::CrowdedDomain& crowded : report().crowded) {
     if (!advised_domains_.insert(crowded.domain).second) continue;
-    const admin::Finding advice = diagnosis::wildcard_finding(crowded, settings_);
+    const admin::Finding advice = diagnosis::wildcard_finding(crowded, config_.acme);
     log_.warn("a domain needs many new certificates",
               {{"domain", crowded.domain}, {"reason", advice.matters}, {"fix", advice.fix}});
   }

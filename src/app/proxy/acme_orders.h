@@ -62,7 +62,7 @@ class AcmeOrders {
   void set_fault(const std::string& fault);
 
   reactor::Loop& loop_;
-  const config::Acme& settings_;
+  const config::Config& config_;
   Log& log_;
   CertificateStore& store_;
   const AcmeDir dir_;

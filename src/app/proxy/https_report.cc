@@ -25,6 +25,7 @@ admin::CertificateRow HttpsReport::row_of(const std::string& host) const {
   diagnosis::HostFacts facts{.host = host, .verdict = parts_.handshakes.verdict(host)};
   facts.is_in_local_ca = parts_.local_authority != nullptr && parts_.local_authority->covers(host);
   if (list == nullptr) return {.host = host, .state = admin::CertificateState::kUnchecked};
+  facts.is_routed = hosts_.contains(host);
   facts.served = list->find(host);
   facts.has_other_default = list->default_certificate() != nullptr && list->default_certificate() != facts.served;
   if (facts.served != nullptr) {
@@ -61,7 +62,9 @@ void HttpsReport::amend(admin::RouteList& out) const {
     const std::string host(route::host_of(route.route));
     admin::CertificateRow row = row_of(host);
     route.certificate_expires_ms = row.expires_ms;
-    if (row.fails_clients() && hosts_.contains(host)) route.certificate_fault = std::move(row.fault);
+    if (!row.fails_clients() || !hosts_.contains(host)) continue;
+    route.certificate_state = row.state.text();
+    route.certificate_fault = std::move(row.fault);
   }
 }
 
@@ -73,6 +76,7 @@ void HttpsReport::amend(const std::string& host, admin::RouteLookup& out) const 
   const admin::CertificateRow row = row_of(is_below_wildcard ? route::wildcard_of(host) : host);
   out.has_certificate = row.expires_ms.has_value();
   // Clients that have the root accept an untrusted certificate, so that is no reason to say that the URL fails.
+  if (row.state == admin::CertificateState::kUntrusted) out.certificate_distrust = row.fault;
   if (!row.fails_clients() || row.state == admin::CertificateState::kUntrusted) return;
   out.certificate_fault = row.fault;
   out.certificate_fix = row.order_error.empty() ? row.fix : "run `shoal doctor`, which says why its order has failed";
@@ -105,7 +109,7 @@ void HttpsReport::find_in_settings(std::vector<admin::Finding>& out) const {
     out.push_back({"proxy.ca", parts_.local_authority->fault(), "no certificate is issued or renewed",
                    "let the proxy's user read and write ca in proxy.dir", admin::kError});
   }
-  if (const std::string& fault = parts_.handshakes.roots_fault(); !fault.empty()) {
+  if (const std::string& fault = parts_.handshakes.roots_fault(); !fault.empty() && !config_.proxy.roots_file.empty()) {
     out.push_back({"proxy.roots_file", fault, "certificates from its CAs count as untrusted",
                    "name a PEM file that the proxy's user can read"});
   }
@@ -122,7 +126,8 @@ void HttpsReport::find_in_settings(std::vector<admin::Finding>& out) const {
 void HttpsReport::find_in_files(const std::vector<admin::CertificateRow>& rows,
                                 std::vector<admin::Finding>& out) const {
   for (const auto& [directory, why] : parts_.store.unreadable_directories()) {
-    out.push_back({directory, why, "its certificates are neither loaded nor renewed", "let the proxy's user read it"});
+    out.push_back({directory, why, "its certificates are neither loaded nor renewed",
+                   "check that it exists, and that the proxy's user may read it"});
   }
   std::set<std::string_view> told;  // The findings about hosts describe these files.
   for (const admin::CertificateRow& row : rows) {

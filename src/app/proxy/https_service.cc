@@ -59,6 +59,7 @@ void HttpsService::on_hosts_changed() { timer_.at(loop_.now()); }
 
 void HttpsService::on_hangup() {
   store_.reread();
+  handshakes_.refresh([] {});  // proxy.roots_file may have changed.
   if (orders_) orders_->retry();
   if (local_authority_) local_authority_->wake();
 }

@@ -87,6 +87,10 @@ void LegoRun::begin() {
   outcome_.can_ask = lego_.asks_for_advice;
   if (!lego_.asks_for_advice && call_.task == LegoTask::kAsk) return done_(outcome_, {});
   if (!lego_.asks_for_advice) call_.task = LegoTask::kOrder;
+  if (IpAddress::parse(call_.name) && !lego_.orders_addresses) {
+    return fail(Cause::kNameRejected,
+                "this version of lego cannot order for an IP address; install lego 4.35 or newer");
+  }
   fill_workspace();
 }
 

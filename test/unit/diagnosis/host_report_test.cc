@@ -64,6 +64,23 @@ TEST_CASE_FIXTURE(Hosts, "A routed host without a certificate is told what would
   CHECK(contains(row({"a.test"}).fix, "wait until 1970-01-04"));
 }
 
+TEST_CASE_FIXTURE(Hosts, "With the local authority, the advice keeps localhost working and promises nothing false") {
+  config.proxy.ca = config::Ca::kLocal;
+  config.proxy.domains.clear();
+  CHECK(contains(row({"nas.home.arpa"}).fix, "both localhost and its domain"));
+  CHECK(contains(row({"*.localhost"}).fix, "*.app.localhost"));
+  CHECK(contains(row({.host = "app.localhost", .is_in_local_ca = true}).fix, "on its way"));
+  CHECK(contains(row({.host = "typo.localhost", .is_routed = false, .is_in_local_ca = true}).fix, "start a task"));
+  CHECK(contains(row({.host = "10.0.0.1", .has_other_default = true}).fault, "the default certificate"));
+}
+
+TEST_CASE_FIXTURE(Hosts, "An ordered certificate that is not trusted points to acme.server") {
+  config.acme.email = "ops@a.test";
+  orders.names["a.test"] = {.order_at_ms = 3 * kDayMs};
+  const Verdict untrusted{.kind = Verdict::Kind::kUntrusted, .fault = "its root is unknown", .fix = "complete it"};
+  CHECK(contains(row({"a.test", &certificate, &untrusted, "/acme/certificates/a.test.crt"}).fix, "acme.server"));
+}
+
 TEST_CASE_FIXTURE(Hosts, "A failed order is only a warning while the host has a valid certificate") {
   fail("a.test", Cause::kNoConnection);
   CHECK(findings({row({"a.test", &certificate, &accepted})}).at(0).severity == admin::kWarning);

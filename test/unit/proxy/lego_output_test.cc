@@ -38,7 +38,7 @@ constexpr auto kCases = std::to_array<Case>({
     {"account-key-damaged", Cause::kAccount, false, "invalid"},
     {"binding-missing", Cause::kBinding, false, "External Account Binding"},
     {"binding-wrong", Cause::kBinding, false, "external account binding"},
-    {"dns-provider-unknown", Cause::kDnsSetup, false, "nosuch"},
+    {"dns-provider-unknown", Cause::kDnsUnknown, false, "nosuch"},
     {"dns-credentials-missing", Cause::kDnsSetup, false, "HTTPREQ_ENDPOINT"},
     {"rate-limited", Cause::kRateLimit, false, "too many certificates (50)"},
     {"name-rejected", Cause::kNameRejected, false, "forbidden domain"},

@@ -10,6 +10,7 @@ using Names = std::vector<std::string>;
 TEST_CASE("without domains, the local authority covers only localhost") {
   const LocalScope scope(Names{});
   for (const char* host : {"localhost", "app.localhost", "*.a.localhost"}) CHECK(scope.covers(host));
+  CHECK_FALSE(scope.covers("*.localhost"));
   for (const char* host : {"", "*", "notlocalhost", "localhost.test", "127.0.0.1"}) CHECK_FALSE(scope.covers(host));
 }
 

@@ -4,6 +4,7 @@ import shutil
 
 from rig import check, hold_true, test, wait_until
 from rig.cli import doctor
+from rig.cli.commands import ask
 from rig.proxy.authorities import Authority, Pebble
 from rig.proxy.client import RoutedLoad
 from rig.proxy.ordering import APP, ORDER_SECONDS, OrderingProxy
@@ -60,7 +61,7 @@ def test_a_dns_provider_that_fails_is_named_without_its_secret(scene):
     settings = by_dns(pebble, dns="nosuch")
     settings["env"]["DNS_API_TOKEN"] = "a-token-with-a-typo"
     proxy = OrderingProxy(scene, pebble, ["*.example.com"], **settings)
-    doctor.wait_for(proxy, "cannot be ordered.*nosuch.*this build of lego", ORDER_SECONDS)
+    doctor.wait_for(proxy, "cannot be ordered.*nosuch.*correct acme.dns", ORDER_SECONDS)
     proxy.restart(dns="exec")
     doctor.wait_for(proxy, "cannot be ordered.*presenting token.*credentials", ORDER_SECONDS)
     output = (proxy.acme_dir / "last-failure.log").read_text()
@@ -110,3 +111,8 @@ def test_shoal_certificates_lists_each_host_and_renews_only_what_the_proxy_has_o
     for host, why in (("own.test", "replace that file"), ("none.test", "proxy.domains"), ("x.example.com", "no route")):
         check(why in proxy.failed_renewal(host), f"the renewal of {host} does not say: {why}")
     check(pebble.orders() == 1, "a refused renewal has placed an order")
+    check(proxy.routes()["own.test"]["certificate_state"] == "untrusted", "shoal routes has another verdict")
+    lookup = ask(proxy, "explain", f"https://own.test:{proxy.https_port}/")[1]
+    check("most clients refuse" in lookup, f"shoal explain does not mention the certificate: {lookup}")
+    proxy.change({"proxy": {"roots_file": authority.ca_file}})
+    wait_until(lambda: proxy.rows()["own.test"]["state"] == "valid", 20, "the verdict with the new root", every=0.3)
