@@ -159,6 +159,13 @@ void add_host_findings(std::span<const CertificateRow> rows, const OrderReport& 
                      admin::kInfo});
     }
   }
+  const auto is_waiting = [](const auto& row) {
+    return row.state == CertificateState::kUnchecked && row.fault.empty();
+  };
+  if (const auto count = std::count_if(rows.begin(), rows.end(), is_waiting); count > 0) {
+    out.push_back({"certificates", "the handshake is still to be made for " + std::to_string(count) + " of the hosts",
+                   "a fault in their certificates is not shown yet", "ask again in a moment", admin::kInfo});
+  }
   if (!held_up.empty()) out.insert(out.begin(), general_finding(held_up));
 }
 

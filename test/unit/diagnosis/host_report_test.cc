@@ -51,6 +51,7 @@ TEST_CASE_FIXTURE(Hosts, "The verdict of the handshake decides a host's state an
   CHECK((found.severity == admin::kError && contains(found.seen, refused.fault) && contains(found.fix, "/own.pem")));
   const Verdict untrusted{.kind = Verdict::Kind::kUntrusted, .fault = "it is self-signed"};
   CHECK(findings({row({"a.test", &certificate, &untrusted})}).at(0).severity == admin::kWarning);
+  CHECK(contains(findings({row({"a.test", &certificate})}).at(0).seen, "still to be made for 1 of the hosts"));
   certificate.not_after_ms = 2 * kDayMs;
   CHECK(row({"a.test", &certificate, &accepted}).state == CertificateState::kRefused);
 }
