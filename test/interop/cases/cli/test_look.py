@@ -251,7 +251,7 @@ def test_the_alerts_about_shares_routes_and_certificates_fire_with_a_cause_and_n
 @test(seconds=120)
 def test_a_real_prometheus_scrapes_a_cluster_and_finds_its_alerts(scene):
     pebble = Pebble(scene)
-    https = Proxy(scene, "https", https=True, more=pebble.settings())
+    https = Proxy(scene, "https", https=True, more=merged(pebble.settings(), {"proxy": {"roots_file": pebble.ca_file}}))
     serving_task(scene, https, "routed", "app.example.com")
     port, task_port, etcd_port, web = free_port(), free_port(), free_port(), free_port()
     haproxy = scene.haproxy()
@@ -306,7 +306,7 @@ def test_a_real_prometheus_scrapes_a_cluster_and_finds_its_alerts(scene):
     routed_task(scene, https, "late", "late.example.com")
     wanted = {("ShoalHAProxyAway", port), ("ShoalBlocked", etcd_port), ("ShoalTaskNotServed", etcd_port),
               *((f"Shoal{name}", https.metrics_port)
-                for name in ("RoutesRefused", "CertificateFilesRefused", "CertificateOrdersFail"))}
+                for name in ("RoutesRefused", "CertificateFilesRefused", "CertificateOrdersFail", "CertificateRefused"))}
     wait_until(lambda: wanted <= {(m["alertname"], int(m["instance"].rsplit(":", 1)[1])) for m, _ in ask("ALERTS")}, 30,
                "the alerts", every=0.2)
 
