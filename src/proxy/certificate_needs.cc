@@ -13,7 +13,7 @@ namespace {
 constexpr Duration kAskInterval = 12h;
 // A short certificate is asked about this often in its lifetime, which is every six hours for one of six days.
 constexpr std::int64_t kAsksPerLifetime = 24;
-// On a certificate's last day, lego 4 renews whatever the advice is. Nobody asks this close to that day.
+// On a certificate's last day, lego 4 renews whatever the advice is, so we stop asking this long before the expiry.
 constexpr Duration kNoAskBeforeExpiry = 36h;
 // A wildcard's third order fails about five minutes after its first. The hosts below it then stop waiting for it.
 constexpr std::uint32_t kWildcardFailuresMax = 3;
@@ -60,8 +60,8 @@ Need CertificateNeeds::of_stored(std::string_view name) const {
   if (origin->server != server_) {
     return {Reason::kOtherAuthority, origin->settings_ms < settings_ms_ ? 0 : certificate.warn_at_ms()};
   }
-  // A certificate that was never accepted, such as one from a staging server, would be followed by another like it.
-  // One try is enough too, because proxies that share acme.dir may disagree about whom they trust.
+  // Replace only a certificate that clients once accepted, because a staging server would just issue another untrusted
+  // one. Replace it only once, because proxies that share acme.dir may trust different roots.
   if (origin->was_accepted && !origin->is_second_try && stored->reception == Holdings::Reception::kRefused) {
     return {Reason::kRefused, 0};
   }

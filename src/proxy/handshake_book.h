@@ -1,4 +1,5 @@
-// HandshakeBook keeps each host's verdict, decides which hosts to check next, and logs when a verdict turns.
+// HandshakeBook keeps each host's verdict, decides which hosts to check next, and logs when clients begin or cease to
+// refuse a certificate.
 //
 // A check is urgent if the host is new, if its last result is in doubt, or if a certificate has just expired or become
 // valid. All other checks are routine. Each kind may take only a share of the time, so with thousands of hosts the

@@ -67,7 +67,7 @@ enum class Rank : std::uint8_t { kAtOnce, kWildcard, kMissing, kRenewal, kAfterG
 Rank rank_of(const OrderStep& step, const OrderBook::Attempt& last) {
   if (step.reason == Reason::kRequested || step.kind == OrderStep::Kind::kRetire) return Rank::kAtOnce;
   if (step.kind == OrderStep::Kind::kAsk) return Rank::kQuestion;
-  // A name can cause a failure that looks general, and must not keep the others from their turn with it.
+  // One name can cause a failure that looks general. It goes after the other names, so that it cannot block them.
   if (is_general(last.failure.cause)) return Rank::kAfterGeneralFailure;
   if (step.name.starts_with('*')) return Rank::kWildcard;
   return step.reason == Reason::kMissing ? Rank::kMissing : Rank::kRenewal;
@@ -163,7 +163,8 @@ OrderStep OrderPlanner::step_for(std::int64_t now_ms, const Holdings& holdings, 
                                  const std::string& name) const {
   using Kind = OrderStep::Kind;
   const CertificateNeeds all = needs(holdings, book);
-  // After a failure the order names no certificate, in case that was what the authority did not like.
+  // After an unrecognized failure, place a plain order, in case the authority objected to replacing the present
+  // certificate.
   const OrderFailure& last = book.attempt_of(name).failure;
   const bool can_replace = all.is_from_server(name) && (last.text.empty() || last.cause != Cause::kOther);
   const Kind order = can_replace ? Kind::kReplace : Kind::kOrder;
@@ -248,7 +249,8 @@ void OrderPlanner::on_issued(std::int64_t now_ms, const OrderStep& step, const C
   attempt.retry_at_ms = now_ms + (sees_files_late_ ? to_ms(kFileDelay) : 0);
   attempt.count = 0;
   attempt.failure = {};
-  // A certificate is due at once if this machine's clock is far ahead. Its renewals must not pass for timely ones.
+  // If this machine's clock is far ahead, each new certificate is due at once. Such renewals must use up the allowance,
+  // or they would never end.
   const bool is_timely =
       (step.reason == Reason::kDue || step.reason == Reason::kAdvised) && issued.renew_at_ms() > now_ms;
   if (!is_timely || is_lets_encrypt(settings_.server)) use_allowance(now_ms, settings_.server, attempt);

@@ -4,7 +4,7 @@
 //   read the book -> prepare() -> next_step() -> on_begin() -> save the book -> run lego -> on_end() -> save the book
 //
 // on_begin() records an order as if it will fail, so that a proxy that keeps crashing cannot repeat the order without
-// end. on_end() takes back what the authority has not counted.
+// end. on_end() removes the order or the failed validation from the book if the authority did not count it.
 #pragma once
 
 #include <cstddef>
@@ -50,7 +50,7 @@ class OrderPlanner {
   /// Ends the waits of all failed orders at the next prepare(), because the operator may have fixed the cause.
   void end_waits();
 
-  /// Returns true if prepare() has news for the book, even if no step is due.
+  /// Returns true after a start or SIGHUP, when prepare() must update the book even if no step is due.
   [[nodiscard]] bool must_prepare() const { return news_ != News::kNone; }
   /// Updates a book that has just been read. Call on_prepared() once the book is saved.
   void prepare(std::int64_t now_ms, OrderBook& book) const;

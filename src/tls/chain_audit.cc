@@ -26,7 +26,7 @@ bool breaks_constraints(const X509Fields& authority, const X509Fields& leaf, std
   return std::any_of(leaf.names.begin(), leaf.names.end(), is_forbidden);
 }
 
-/// Returns the steps by which a path falls short of one that clients accept. A flaw on a path to a trusted root is
+/// Ranks a path by how far it is from one that clients would accept. A flaw on a path to a trusted root is
 /// preferred to a path that leads nowhere, because that flaw is what clients report.
 int shortfall_of(const ChainAudit& audit) {
   return (audit.is_trusted ? 0 : 4) + (audit.flaw == Flaw::kNone ? 0 : 2) + (audit.is_proven ? 0 : 1);

@@ -1,6 +1,7 @@
 // Fuzzes the parsers of these files of the proxy: certificates with their private keys, orders.json (the state of ACME
 // orders) and lines.json (custom lines for haproxy.cfg). The input is tried both as PEM and as a DER certificate, and
-// also as the output of lego.
+// also as the output of lego and as an authority's directory.
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -8,6 +9,7 @@
 #include "base/check.h"
 #include "base/safe_text.h"
 #include "input.h"
+#include "proxy/account_exchange.h"
 #include "proxy/certificate_directory.h"
 #include "proxy/certificate_list.h"
 #include "proxy/lego.h"
@@ -52,6 +54,21 @@ void check_directory(const std::string& text) {
   }
 }
 
+/// Gives the input to the registration of an account, as the authority's directory.
+void check_registration(const std::string& text) {
+  static_cast<void>(proxy::parse_https_url(text));
+  proxy::AccountExchange exchange;
+  const auto fill = [](MutableBytes out) { std::fill(out.begin(), out.end(), 7); };
+  if (!text.starts_with('{') || !exchange.open({"https://ca.test/dir", "a@b.test", "kid", "a2V5", fill}).ok()) return;
+  admin::HttpResponse response;
+  response.status = 200;
+  response.body = text;
+  if (!exchange.on_response(response).ok()) return;
+  // A URL from the directory must not add a line to the next request.
+  const std::string& request = exchange.request().text;
+  SHOAL_ASSERT(request.find(" HTTP/1.1\r\n") + 9 == request.find_first_of("\r\n"));
+}
+
 void check_orders(const std::string& text) {
   constexpr std::int64_t kNowMs = 1'800'000'000'000;
   proxy::OrderBook book = proxy::OrderBook::from_json(text);
@@ -79,6 +96,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   check_bundle({text});
   check_bundle({block("CERTIFICATE", {data, size}), block("PRIVATE KEY", as_bytes("key"))});
   check_directory(text);
+  check_registration(text);
   check_orders(text);
   if (const std::optional<proxy::Lines> lines = proxy::lines_from_json(text)) {
     SHOAL_ASSERT(proxy::lines_from_json(proxy::to_json(*lines)).has_value());

@@ -26,7 +26,8 @@ constexpr Duration kLockedPause = 500ms;
 // This is the retry delay if acme.dir is unusable. It is long because the fault usually needs an operator, who can
 // force a retry with SIGHUP.
 constexpr Duration kFaultPause = 30s;
-// If this many names turn out to need nothing after all, the store is far behind, and it is better to wait for it.
+// If this many due names need nothing once their files are read again, CertificateStore's scan is out of date, so we
+// wait for the next one.
 constexpr std::size_t kRereadsMax = 32;
 
 /// Returns true if the book does not describe the stored certificate yet, or lacks the news that clients accept it.

@@ -164,7 +164,8 @@ void HttpsReport::measure(admin::Exposition& out) const {
   out.counter("shoal_acme_orders_total", "Certificates that this proxy has ordered, by result.");
   out.value({{"result", "issued"}}, parts_.orders->succeeded());
   out.value({{"result", "failed"}}, parts_.orders->failed());
-  out.gauge("shoal_acme_hosts_failing", "Served hosts whose last order has failed; 1 more if acme.dir is unusable.");
+  out.gauge("shoal_acme_hosts_failing",
+            "Hosts whose order has failed or is held up by a failure; 1 more if acme.dir is unusable.");
   out.value(orders_.failing() + (orders_.directory_fault.empty() ? 0 : 1));
 }
 

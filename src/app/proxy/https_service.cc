@@ -82,7 +82,7 @@ void HttpsService::check_now(std::function<void()> done) {
 void HttpsService::look_at_hosts() {
   std::set<std::string> hosts = routed_hosts_();
   timer_.at(loop_.now() + kHostsInterval + kHostsPausePerHost * static_cast<std::int64_t>(hosts.size()));
-  // A renewal is forgotten even if its command was interrupted.
+  // table() drops finished renewals. Call it here too, in case the command that asked for one was interrupted.
   if (!renewals_.empty()) static_cast<void>(table());
   if (hosts == hosts_) return;
   hosts_ = std::move(hosts);

@@ -192,7 +192,7 @@ void LegoRun::on_exit(const reactor::ProcessResult& answer) {
   const proxy::OrderOutcome read = proxy::read_lego_output(output, end);
   outcome_.failure = read.failure;
   outcome_.has_ordered = read.has_ordered;
-  outcome_.is_lost = answer.succeeded() && read.has_ordered;  // on_kept() takes this back.
+  outcome_.is_lost = answer.succeeded() && read.has_ordered;  // on_kept() clears this if it is stored.
   outcome_.retry_at_ms = read.retry_at_ms;
   if (read.advice != proxy::Advice::kNone) outcome_.advice = read.advice;
   const auto keep = [this, &output]() -> Result<std::string> {

@@ -33,7 +33,7 @@ class LocalAuthority {
 
   /// Call this when the hosts or proxy.domains may have changed, and on SIGHUP.
   void wake();
-  /// Returns true if `host` is within the root's name constraints.
+  /// Returns true if the authority may issue a certificate for `host`.
   [[nodiscard]] bool covers(std::string_view host) const;
   /// Issues a new certificate for `host` now, even if its present one is not due for renewal.
   void renew(const std::string& host);

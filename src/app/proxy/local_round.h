@@ -57,7 +57,7 @@ struct LocalRound {
   const std::map<std::string, reactor::FileMark>& marks;  // Describes the leaves' files as they were last seen.
   RootState root;
   std::vector<std::string> batch;  // These files are to be examined.
-  // The round compares the files with `marks` unless their directory still has this mark.
+  // If the leaves' directory still has this mark, the round skips comparing its files with `marks`.
   std::optional<reactor::FileMark> listed_directory;
   bool may_list = false;
   std::int64_t now_ms = 0;

@@ -306,7 +306,7 @@ def test_a_real_prometheus_scrapes_a_cluster_and_finds_its_alerts(scene):
     routed_task(scene, https, "late", "late.example.com")
     wanted = {("ShoalHAProxyAway", port), ("ShoalBlocked", etcd_port), ("ShoalTaskNotServed", etcd_port),
               *((f"Shoal{name}", https.metrics_port)
-                for name in ("RoutesRefused", "CertificateFilesRefused", "CertificateOrdersFail", "CertificateRefused"))}
+                for name in "RoutesRefused CertificateFilesRefused CertificateOrdersFail CertificateRefused".split())}
     wait_until(lambda: wanted <= {(m["alertname"], int(m["instance"].rsplit(":", 1)[1])) for m, _ in ask("ALERTS")}, 30,
                "the alerts", every=0.2)
 
