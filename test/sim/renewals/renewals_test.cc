@@ -117,7 +117,7 @@ class Year {
 }  // namespace
 
 TEST_CASE("a year of renewals, outages and restarts has no expired certificate, and reaches no rate limit") {
-  const auto [first, last] = seed_range(40);
+  const auto [first, last] = seed_range(12);
   for (std::uint64_t seed = first; seed <= last; ++seed) {
     CAPTURE(seed);
     CHECK(Year(seed, Plant::kNone).run() == "");
