@@ -46,10 +46,14 @@ def test_a_proxy_alone_serves_tasks_without_a_route(scene):
 
 @test()
 def test_doctor_and_the_log_are_quiet_about_a_proxy(scene):
-    proxy = Proxy(scene, https=True, more={"log": {"level": "info"}})
+    authority = Authority(scene)
+    proxy = Proxy(scene, https=True, more={"log": {"level": "info"}, "proxy": {"roots_file": authority.ca_file}})
     wait_until(lambda: ask(proxy, "health", "--ready")[0] == 0, 20, "the proxy to be ready")
+    pathlib.Path(proxy.certificates, "all.pem").write_text("".join(authority.issue("*.example.com")), "ascii")
+    secure = Client(proxy.https_port, authority.ca_file)
+    secure.wait_certificate("one.example.com")
     tasks = [serving_task(scene, proxy, name, f"{name}.example.com") for name in ("one", "two")]
-    proxy.client.expect({"one.example.com": "one", "two.example.com": "two"})
+    secure.expect({"one.example.com": "one", "two.example.com": "two"})
     found = [one for one in doctor.of(proxy) if one["severity"] != "info" or ".cfg" in one["about"]]
     check(not found, f"doctor finds {found}")
     for shoal in (proxy, *tasks):
