@@ -93,7 +93,7 @@ std::string fix_for(proxy::Cause cause, const config::Config& config) {
 }
 
 std::string fix_and_next_try(const OrderReport::Name& order, const config::Config& config, std::int64_t now_ms) {
-  const std::string fix = fix_for(order.failure.cause, config);
+  std::string fix = fix_for(order.failure.cause, config);
   if (!order.needs_order) return fix;
   if (order.is_running || order.order_at_ms <= now_ms)
     return "wait for the next try, which is under way; if it fails too, " + fix;
