@@ -107,7 +107,8 @@ std::string_view HttpResponse::field(std::string_view lower_case) const {
 
 Result<std::optional<HttpResponse>> read_http_response(std::string_view received, HttpReading reading) {
   const bool is_too_long = received.size() > kHttpResponseBytesMax;
-  if (is_too_long) reading.has_ended = false;  // The end of the connection must not complete a body that is cut here.
+  // A response that is too long is truncated below. It must not count as complete because the connection has closed.
+  if (is_too_long) reading.has_ended = false;
   HttpResponse response;
   const ResponseState state = read_response_into(response, received.substr(0, kHttpResponseBytesMax), reading);
   if (state == ResponseState::kComplete) return std::optional(std::move(response));

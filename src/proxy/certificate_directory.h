@@ -20,7 +20,7 @@ namespace shoal::proxy {
 class CertificateDirectory {
  public:
   struct Completion {
-    // This holds the key and the intermediate certificates that the file lacks, for read_bundle(). It may be empty.
+    // If the certificate's file lacks its key or intermediate certificates, this holds them as found in other files.
     std::string pem;
     // True if the file only repeats or completes another file, so that it is neither served nor reported.
     bool is_part = false;

@@ -61,7 +61,7 @@ class CertificateNeeds {
 
   /// Returns when the name's certificate in acme.dir must be replaced, whether or not others cover the name.
   [[nodiscard]] Need of_stored(std::string_view name) const;
-  /// Returns until when a certificate of the operator's, or a wildcard, makes an order for the name unnecessary.
+  /// Returns the time until which `name` needs no order, because a wildcard or an operator's certificate covers it.
   [[nodiscard]] std::int64_t covered_until_ms(std::string_view name) const;
   /// Returns true if the host leaves its order to a wildcard that is wanted too.
   [[nodiscard]] bool leaves_it_to_wildcard(std::string_view host, std::int64_t now_ms) const;

@@ -25,7 +25,7 @@ namespace shoal::proxy {
 
 /// Says why a new root certificate was issued.
 enum class RootChange : std::uint8_t { kNone, kFirst, kKeyLost, kKeyDamaged, kLost, kDamaged, kScope, kEarly, kOld };
-/// Returns the reason for the log.
+/// Returns the log's text for why a new root certificate was issued.
 [[nodiscard]] std::string_view to_text(RootChange change);
 
 struct LocalRoot {

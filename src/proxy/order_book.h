@@ -29,7 +29,7 @@ struct OrderBook {
     friend bool operator==(const Attempt&, const Attempt&) = default;
   };
 
-  /// An Origin describes the certificate that acme.dir has for one name.
+  /// An Origin records which authority issued a certificate in acme.dir, and what has been learnt about it since.
   struct Origin {
     std::int64_t not_after_ms = 0;  // If the certificate expires at another time, it is not the one described here.
     std::string server{};           // This is the authority's directory, or empty if that is not known.

@@ -21,8 +21,9 @@ void warn_of_damaged_file(Log& log, const std::string& path, std::string_view lo
 
 bool has_zero_bytes(std::string_view text) { return text.find('\0') != std::string_view::npos; }
 
-/// CertificateStore names a copy SOURCE-HASH.pem, where HASH is the hash of its text with the top bit set. A copy that
-/// is cut off between two certificates would otherwise pass for a whole one, and be served without its chain.
+/// Returns true if `text` matches the hash in the file's name. CertificateStore names its copy of a certificate
+/// SOURCE-HASH.pem, where HASH is the hash of the text with the top bit set. Without this check, a file that is
+/// truncated between two certificates would look complete, and HAProxy would serve it without its chain.
 bool is_whole_copy(const std::string& path, std::string_view text) {
   std::uint64_t named = 0;
   std::from_chars(path.data() + path.rfind('-') + 1, path.data() + path.size(), named, 16);

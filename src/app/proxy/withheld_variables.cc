@@ -13,7 +13,7 @@
 namespace shoal::app {
 namespace {
 
-// A running HAProxy answers at once. If it hangs, the start goes on without its answer.
+// If HAProxy does not answer `show env` within this time, shoal continues to start without the answer.
 constexpr Duration kShowEnvTimeout = 2s;
 // Linux allows a program's arguments and environment 2 MB by default.
 constexpr std::size_t kShowEnvBytesMax = std::size_t{2} << 20;
