@@ -8,7 +8,6 @@ namespace shoal::announce {
 static_assert(shoal_v1_RoutesResponse_size <= kPayloadBytesMax);
 static_assert(sizeof(shoal_v1_RoutesResponse{}.entries) == route::Page::kSizeMax + 1);
 static_assert(sizeof(shoal_v1_AnnouncedRoutes{}.routes) == route::kAnnouncedSizeMax + 1);
-static_assert(sizeof(shoal_v1_AnnouncedRoutes{}.options) == route::Options::kPairsSizeMax + 1);
 
 Bytes encode(const route::PageRequest& message, MutableBytes memory) {
   const shoal_v1_RoutesRequest raw{message.table, message.after, message.has_news};

@@ -278,6 +278,31 @@ template <typename Value>
 
 enum class Ca : std::uint8_t { kOff, kLocal };
 
+struct AuthUser {
+  std::string name;
+  std::string hash;  // The password's hash is in the format of crypt(3).
+};
+
+/// An AuthServer decides by its answer to a request's headers whether the request may pass.
+struct AuthServer {
+  std::string backend;  // If the server is itself a task, this is its backend, and `host` is empty.
+  std::string host;
+  std::uint16_t port = 0;
+  bool uses_tls = false;
+  std::string ca_file;               // If this is empty, the system's authorities are trusted.
+  std::string target;                // This is the path and query of the request to the server.
+  std::vector<std::string> headers;  // These headers of the server's answer are copied into the client's request.
+  std::string sign_in;               // If this is set, a 401 becomes a redirect to it, followed by the client's URL.
+};
+
+/// An AuthScheme is one name of proxy.auth. It has either a server, or users for basic authentication.
+struct AuthScheme {
+  std::optional<AuthServer> server;
+  std::vector<AuthUser> users;
+  std::string users_file;  // app/proxy/proxy_inputs reads this file's users into `users`.
+};
+using AuthSchemes = std::map<std::string, AuthScheme, std::less<>>;
+
 struct Proxy {
   bool is_on = false;  // The role is proxy. `domains` and `routes` are for a sidecar with haproxy.route_map too.
   // Not set: off. Without an address: all of the host's.
@@ -291,6 +316,9 @@ struct Proxy {
   std::string default_certificate;  // This is one of the certificate's names, or empty.
   std::string roots_file;
   std::vector<Cidr> trusted;
+  bool expects_proxy_protocol = false;
+  AuthSchemes auth;
+  std::string error_pages;  // This is a directory, or empty.
   bool access_log = true;
   /// By the rest of the key behind "proxy.lines.", or "backend.NAME" for one backend.
   std::map<std::string, std::string, std::less<>> lines;
@@ -332,7 +360,7 @@ struct Check {
   [[nodiscard]] bool has_port() const { return port != 0 || !service.empty(); }
 };
 
-enum class Protocol : std::uint8_t { kHttp1, kHttp2 };
+enum class Protocol : std::uint8_t { kHttp1, kHttp2, kHttps };
 
 /// One listening socket of the worker, and the backends that it serves.
 struct Service {
@@ -350,10 +378,14 @@ struct Service {
   std::optional<std::vector<std::string>> backup_in{};  // Some of `backends`. Not set: all or none, by task.backup.
   std::vector<std::string> routes{};                    // They lead to the first of `backends`.
   route::Options route_options{};
+  // config/route_options derives `routes` and `route_options` from these two, which have the user's spelling.
+  std::vector<std::string> written_routes{};
+  std::vector<std::string> written_options{};
   Protocol protocol = Protocol::kHttp1;
   bool has_bare_port = false;  // `listen` was written without an address, so shoal chooses the address.
 
   [[nodiscard]] bool speaks_http2() const { return protocol == Protocol::kHttp2; }
+  [[nodiscard]] bool speaks_tls() const { return protocol == Protocol::kHttps; }
   [[nodiscard]] route::Declaration declaration() const { return {route::joined_routes(routes), route_options}; }
 };
 

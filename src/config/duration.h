@@ -1,22 +1,19 @@
-// Parses and formats human-readable durations.
+// Parses the durations in settings and flags.
 #pragma once
 
 #include <optional>
-#include <string>
 #include <string_view>
 
-#include "base/time.h"
+#include "base/duration.h"
+#include "config/text.h"
 
 namespace shoal::config {
 
-/// Parses a duration such as "500ms", "30s", "1m30s" or "2h". The units are d, h, m, s and ms, and each may appear
-/// once, in that order. Variants such as "1m 30s", "30 sec", "1.5s", "1,5 Hours" and "0" are accepted too. The result
-/// must be a whole number of milliseconds.
-///
-/// Returns nullopt for invalid input. That includes "30", which has no unit, and "1.500s", which means 1.5 s in some
-/// locales and 1500 s in others.
-[[nodiscard]] std::optional<Duration> parse_duration(std::string_view text);
-/// Formats a duration compactly, as in "1m30s". Fractions of a millisecond are dropped.
-[[nodiscard]] std::string duration_text(Duration duration);
+using shoal::duration_text;
+
+/// Is like duration_from_text(), but ignores white space around the duration.
+[[nodiscard]] inline std::optional<Duration> parse_duration(std::string_view text) {
+  return duration_from_text(trimmed(text));
+}
 
 }  // namespace shoal::config

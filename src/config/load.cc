@@ -14,6 +14,7 @@
 #include "config/placeholders.h"
 #include "config/proxy.h"
 #include "config/server_options.h"
+#include "config/route_options.h"
 #include "config/service_keys.h"
 #include "config/services.h"
 #include "config/shares.h"
@@ -177,11 +178,11 @@ class Loader {
     given_.insert(given_.begin(), Given{find_setting("haproxy.server_options"), {}, {proxy_server_options()}, {}});
   }
 
-  /// A flag that sets one variable must not remove the others that the file sets.
-  [[nodiscard]] Words variables_of_all_sources(const Setting& setting) const {
+  /// A flag that sets one variable or route option must not remove the others that the file sets.
+  [[nodiscard]] Words words_of_all_sources(const Setting& setting, void (*merge)(const Words&, Words&)) const {
     Words words;
     for (const Given& given : given_) {
-      if (given.setting == &setting) merge_variables(given.words, words);
+      if (given.setting == &setting) merge(given.words, words);
     }
     return words;
   }
@@ -191,7 +192,8 @@ class Loader {
     Given value;
     if (const Given* given = last_given(setting)) {
       value = *given;
-      if (setting.holds_variables) value.words = variables_of_all_sources(setting);
+      if (setting.holds_variables) value.words = words_of_all_sources(setting, merge_variables);
+      if (setting.unit == kRouteOptionUnit) value.words = words_of_all_sources(setting, merge_route_options);
     } else if (!setting.fallback.empty()) {
       value.setting = &setting;
       const std::string wrong = words_from_text(setting, setting.fallback, value.words);

@@ -9,9 +9,11 @@
 #include "base/words.h"
 #include "config/https.h"
 #include "config/limits.h"
+#include "config/route_options.h"
 #include "config/text.h"
 #include "config/values.h"
 #include "haproxy/config/config_template.h"
+#include "route/claims.h"
 
 namespace shoal::config {
 namespace {
@@ -39,20 +41,33 @@ std::string read_lines(std::string_view text, bool has_sections, std::string& ou
   return {};
 }
 
-/// Parses the options that follow the backend in an entry of proxy.routes. Each option is "strip" or NAME=VALUE.
-std::string read_fixed_options(std::string_view words, route::Options& out) {
-  for (std::string_view word; !(word = take_word(words)).empty();) {
-    if (word == route::kStripWord && !out.strips_prefix()) {
-      out = route::Options(true, out.pairs());
-      continue;
-    }
-    const std::string name(take_until(word, '='));
-    const route::OptionSpec* const option = route::find_option(name);
-    if (option == nullptr || name == route::kStripPrefix || word.empty()) return kIsNoFixedRoute;
-    if (!out.value_of(name).empty()) return "has " + name + " twice";
-    if (std::string wrong = out.set(*option, word); !wrong.empty()) return ("has " + name + ", which ").append(wrong);
+/// Warns of routes that look like the patterns of a web framework.
+template <typename Routes, typename NameOf>
+void warn_of_parameters(const Routes& routes, NameOf name_of, const char* key, Loaded& loaded) {
+  for (const auto& one : routes) {
+    const std::string& route = name_of(one);
+    if (!route::has_parameter(route)) continue;
+    return loaded.warn(key, in_quotes(route) +
+                                " matches only that very text, because routes have no parameters; write " +
+                                route.substr(0, route.find("/:")) + ", which covers all paths below it");
   }
-  return {};
+}
+
+void check_fixed_routes(Loaded& loaded) {
+  const Proxy& proxy = loaded.config.proxy;
+  warn_of_parameters(
+      proxy.routes, [](const auto& row) -> const std::string& { return row.first; }, "proxy.routes", loaded);
+  for (const auto& [route, target] : proxy.routes) {
+    if (!proxy.is_on && (route::needs_proxy(route) || !target.options.pairs().empty())) {
+      return loaded.refuse("proxy.routes",
+                           in_quotes(route) + " needs `shoal proxy`; a sidecar knows only plain routes and strip");
+    }
+    for (const std::string& name : target.options.values_of(route::kAuth)) {
+      if (name == route::kOff || proxy.auth.contains(name) || !loaded.errors.empty()) continue;
+      return loaded.refuse("proxy.routes",
+                           in_quotes(route) + " has auth=" + name + ", which proxy.auth does not define");
+    }
+  }
 }
 
 std::string_view variable_in(const Sources& sources, std::string_view name) {
@@ -133,27 +148,24 @@ std::string read_domain(std::string_view text, std::string& out) {
   return route::parse_host(text.substr(text.starts_with('.') ? 1 : 0), out);
 }
 
-std::string read_routes(const Words& words, std::vector<std::string>& out) {
-  out.clear();
+std::string read_routes(const Words& words, Service& out) {
+  out.routes.clear();
+  out.written_routes.clear();
   for (const std::string& word : words) {
     std::string parsed;
     if (word == route::kAnyHost)
       return "\"*\" is the default backend's; leave out the route and the backend to join that";
     if (const std::string wrong = route::parse_route(word, parsed); !wrong.empty())
       return in_quotes(word) + " " + wrong;
-    if (std::find(out.begin(), out.end(), parsed) == out.end()) out.push_back(parsed);
-    if (route::joined_routes(out).size() > route::kAnnouncedSizeMax) {
+    if (std::find(out.routes.begin(), out.routes.end(), parsed) != out.routes.end()) continue;
+    out.routes.push_back(parsed);
+    out.written_routes.push_back(word);
+    if (route::joined_routes(out.routes).size() > route::kAnnouncedSizeMax) {
       return "has more than " + std::to_string(route::kAnnouncedSizeMax) +
              " characters in all; use a wildcard, or write them in the proxy's proxy.routes";
     }
   }
   return {};
-}
-
-std::string read_route_option(std::string_view name, std::string_view text, Service& out) {
-  const route::OptionSpec* const option = route::find_option(name);
-  SHOAL_ASSERT(option != nullptr);
-  return out.route_options.set(*option, text);
 }
 
 std::string check_map_path(std::string_view text) {
@@ -162,11 +174,11 @@ std::string check_map_path(std::string_view text) {
 }
 
 std::string set_routes(const Setting& /*setting*/, const Words& words, const Destination& to) {
-  return read_routes(words, to.config.task.unnamed.routes);
+  return read_routes(words, to.config.task.unnamed);
 }
 
-std::string set_route_option(const Setting& setting, const Words& words, const Destination& to) {
-  return read_route_option(last_part(setting.key), words[0], to.config.task.unnamed);
+std::string set_strip_prefix(const Setting& /*setting*/, const Words& words, const Destination& to) {
+  return to.config.task.unnamed.route_options.set(*route::find_option(route::kStripPrefix), words[0]);
 }
 
 std::string set_fixed_routes(const Setting& /*setting*/, const Words& words, const Destination& to) {
@@ -177,17 +189,20 @@ std::string set_fixed_routes(const Setting& /*setting*/, const Words& words, con
     std::string_view rest = word;
     const std::string_view text = take_word(rest);
     const std::string_view backend = take_word(rest);
-    std::string parsed(route::kAnyHost);
-    if (const std::string wrong = text == parsed ? "" : route::parse_route(text, parsed); !wrong.empty()) {
+    route::Options options;
+    const std::string wrong_option = read_fixed_options(rest, options);
+    std::vector<route::ClaimedRoute> claimed;
+    if (const std::string wrong = route::add_claims(text, options, claimed); !wrong.empty()) {
       return in_quotes(text) + " " + wrong;
     }
-    if (backend.empty()) return in_quotes(word) + " " + kIsNoFixedRoute;
-    route::Options options;
-    if (std::string wrong = read_fixed_options(rest, options); !wrong.empty()) return in_quotes(word) + " " + wrong;
+    if (backend.empty() || backend.find('=') != std::string_view::npos) return in_quotes(word) + " " + kIsNoFixedRoute;
+    if (!wrong_option.empty()) return in_quotes(word) + ": " + wrong_option;
     if (const std::string wrong = check_pool_name(backend); !wrong.empty()) return in_quotes(backend) + " " + wrong;
     if (backend.starts_with(route::kReservedPrefix)) return in_quotes(backend) + " is reserved; choose another name";
-    const route::Target target = route::target_for(parsed, backend, options);
-    if (!to.config.proxy.routes.emplace(parsed, target).second) return "has the route " + in_quotes(parsed) + " twice";
+    for (const auto& [route, its_options] : claimed) {
+      const route::Target target = route::target_for(route, backend, its_options);
+      if (!to.config.proxy.routes.emplace(route, target).second) return "has the route " + in_quotes(route) + " twice";
+    }
     backends.insert(backend);
   }
   if (backends.size() <= route::kBackendsMax) return {};
@@ -210,11 +225,16 @@ void settle_proxy(const Sources& sources, Loaded& loaded) {
     for (const char* key : {"proxy.domains", "proxy.routes"})
       loaded.warn(key, "has no effect: haproxy.route_map is not set");
   }
+  if (config.role == Role::kSidecar && !config.haproxy.route_map.empty()) check_fixed_routes(loaded);
   if (config.role != Role::kProxy) return;
   config.role = Role::kSidecar;
   config.proxy.is_on = true;
   fill_proxy_defaults(sources, loaded);
   check_https(loaded);
+  check_fixed_routes(loaded);
+  if (config.proxy.expects_proxy_protocol && config.proxy.trusted.empty() && loaded.errors.empty()) {
+    loaded.refuse("proxy.proxy_protocol", "needs proxy.trusted; list the load balancer's addresses there");
+  }
 }
 
 void check_routed_services(Loaded& loaded) {
@@ -223,22 +243,30 @@ void check_routed_services(Loaded& loaded) {
   const bool has_bare_keys = !config.etcd.endpoints.empty() && config.etcd.value != EtcdValue::kJson;
   for (const Service& service : config.task.services) {
     const bool is_only = service.name.empty();
+    const char* const route_key = is_only ? "task.route" : "task.service";
+    const char* const option_key = is_only ? "task.route_option" : "task.service";
     const bool has_path = std::any_of(service.routes.begin(), service.routes.end(),
-                                      [](const std::string& route) { return !route::path_of(route).empty(); });
+                                      [](const std::string& route) { return route::path_of(route).size() > 1; });
     if (service.route_options.strips_prefix() && !has_path) {
       loaded.warn(is_only ? "task.strip_prefix" : "task.service", "has no prefix to strip: no route has a path");
     }
+    if (service.route_options.is_on(route::kAddSlash) && !has_path) {
+      loaded.warn(option_key, "add_slash has no effect: no route has a path");
+    }
+    warn_of_parameters(
+        service.routes, [](const std::string& route) -> const std::string& { return route; }, route_key, loaded);
     // read_routes() has checked the size of the routes, but without their options.
-    if (!service.route_options.pairs().empty() && service.declaration().announced_size() > route::kAnnouncedSizeMax) {
-      loaded.refuse(is_only ? "task.route" : "task.service",
+    if (service.declaration().announced_size() > route::kAnnouncedSizeMax) {
+      loaded.refuse(option_key,
                     "has more than " + std::to_string(route::kAnnouncedSizeMax) +
                         " characters of routes and their options; shorten them, or write them in proxy.routes");
     }
-    if (has_bare_keys && (!service.routes.empty() || service.speaks_http2())) {
-      return loaded.refuse(!is_only                 ? "task.service"
-                           : service.routes.empty() ? "task.protocol"
-                                                    : "task.route",
-                           "cannot be said by a plain address in etcd; set etcd.value = \"json\"");
+    if (has_bare_keys && (!service.declaration().empty() || service.protocol != Protocol::kHttp1)) {
+      const char* const key = !service.routes.empty()          ? route_key
+                              : !service.declaration().empty() ? option_key
+                              : is_only                        ? "task.protocol"
+                                                               : "task.service";
+      return loaded.refuse(key, "cannot be said by a plain address in etcd; set etcd.value = \"json\"");
     }
   }
 }

@@ -13,7 +13,7 @@ namespace shoal::config {
 
 inline constexpr std::string_view kBackendLinesKey = "haproxy.backend.NAME.lines";
 inline constexpr std::string_view kLinesUnit = "LINES";
-inline constexpr std::string_view kFixedRouteUnit = "ROUTE BACKEND [strip]";
+inline constexpr std::string_view kFixedRouteUnit = "ROUTE BACKEND [strip] [NAME=VALUE]...";
 
 /// Returns true if `text` has only ASCII letters, digits and the characters in `punctuation`.
 [[nodiscard]] bool is_plain_text(std::string_view text, std::string_view punctuation);
@@ -23,18 +23,14 @@ inline constexpr std::string_view kFixedRouteUnit = "ROUTE BACKEND [strip]";
 [[nodiscard]] std::string read_proxy_address(std::string_view text, std::optional<Endpoint>& out);
 [[nodiscard]] std::string read_domain(std::string_view text, std::string& out);
 /// Parses the routes of one service, and drops duplicates.
-[[nodiscard]] std::string read_routes(const Words& words, std::vector<std::string>& out);
-/// REQUIRES: `name` is an option in route/option_table.
-[[nodiscard]] std::string read_route_option(std::string_view name, std::string_view text, Service& out);
+[[nodiscard]] std::string read_routes(const Words& words, Service& out);
 /// Validates the path of the HAProxy map file that holds the routes. The path must be safe to use unquoted in
 /// haproxy.cfg and in runtime commands.
 [[nodiscard]] std::string check_map_path(std::string_view text);
 
 // The set_ functions below are the settings table's callbacks (Setting::apply). Each parses `words` into `to`.
 [[nodiscard]] std::string set_routes(const Setting& setting, const Words& words, const Destination& to);
-/// Sets the route option that is named by the last part of the setting's key, such as "strip_prefix" for
-/// task.strip_prefix.
-[[nodiscard]] std::string set_route_option(const Setting& setting, const Words& words, const Destination& to);
+[[nodiscard]] std::string set_strip_prefix(const Setting& setting, const Words& words, const Destination& to);
 [[nodiscard]] std::string set_fixed_routes(const Setting& setting, const Words& words, const Destination& to);
 [[nodiscard]] std::string set_lines(const Setting& setting, const Words& words, const Destination& to);
 [[nodiscard]] std::string set_backend_lines(const Setting& setting, const Words& words, const Destination& to);

@@ -13,6 +13,8 @@
 namespace shoal::config {
 namespace {
 
+constexpr std::string_view kRouteOptionKey = "route_option";
+
 /// Parses a service's name. Few characters are allowed, because the name is used in the environment variables
 /// SHOAL_PORT_<NAME> and LISTEN_FDNAMES.
 std::string read_name_of(std::string_view /*key*/, std::string_view text, Service& out) {
@@ -93,13 +95,23 @@ std::string read_backup_of(std::string_view /*key*/, std::string_view text, Serv
 std::string read_routes_of(std::string_view /*key*/, std::string_view text, Service& out) {
   Words routes;
   for (const std::string_view route : split(text, ',')) routes.emplace_back(unquoted(route));
-  const std::string wrong = read_routes(routes, out.routes);
+  const std::string wrong = read_routes(routes, out);
   return wrong.empty() ? wrong : "route " + wrong;
 }
 
 std::string read_protocol_of(std::string_view /*key*/, std::string_view text, Service& out) {
-  out.protocol = text == "h2" ? Protocol::kHttp2 : Protocol::kHttp1;
-  return text == "h2" || text == "http1" ? "" : "is not one of http1, h2";
+  out.protocol = text == "h2" ? Protocol::kHttp2 : text == "https" ? Protocol::kHttps : Protocol::kHttp1;
+  return text == "h2" || text == "https" || text == "http1" ? "" : "is not one of http1, h2, https";
+}
+
+/// Collects a route option for settle_routes(). `key` is the option's name, or "route_option" if the value names it.
+/// The value may be a JSON array of several.
+std::string read_option_of(std::string_view key, std::string_view text, Service& out) {
+  Words values;
+  if (!parse_json_strings(text, values)) values = {std::string(text)};
+  const std::string start = key == kRouteOptionKey ? "" : std::string(key) + "=";
+  for (const std::string& value : values) out.written_options.push_back(start + value);
+  return {};
 }
 
 using KeyForm = ServiceKey::Form;
@@ -126,13 +138,14 @@ constexpr ServiceKey kServiceKeys[] = {
      .has_whole_message = true,
      .needs_backends = true},
     {.name = "route", .read = &read_routes_of, .form = KeyForm::kList, .has_whole_message = true},
+    {.name = kRouteOptionKey, .read = &read_option_of, .form = KeyForm::kOption},
     {.name = "protocol", .read = &read_protocol_of},
 };
 
 /// Returns the key for a route option. Every route option can also be written as a key of a service.
 ServiceKey key_for_option(const route::OptionSpec& option) {
-  return {
-      .name = option.name, .read = &read_route_option, .form = option.is_boolean ? KeyForm::kBoolean : KeyForm::kText};
+  const bool is_boolean = option.form == route::OptionSpec::Form::kBoolean;
+  return {.name = option.name, .read = &read_option_of, .form = is_boolean ? KeyForm::kBoolean : KeyForm::kOption};
 }
 
 }  // namespace
@@ -142,7 +155,9 @@ std::vector<ServiceKey> service_keys() {
   for (const ServiceKey& key : kServiceKeys) {
     out.push_back(key);
     if (key.name != "route") continue;
-    for (const route::OptionSpec& option : route::option_table()) out.push_back(key_for_option(option));
+    for (const route::OptionSpec& option : route::option_table()) {
+      if (!option.is_internal) out.push_back(key_for_option(option));
+    }
   }
   return out;
 }
@@ -151,8 +166,8 @@ std::optional<ServiceKey> find_service_key(std::string_view name) {
   for (const ServiceKey& key : kServiceKeys) {
     if (key.name == name) return key;
   }
-  if (const route::OptionSpec* const option = route::find_option(name)) return key_for_option(*option);
-  return std::nullopt;
+  const route::OptionSpec* const option = route::find_option(name);
+  return option == nullptr || option->is_internal ? std::nullopt : std::optional(key_for_option(*option));
 }
 
 std::string_view nearest_service_key(std::string_view name) {

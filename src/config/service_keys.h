@@ -22,6 +22,8 @@ struct ServiceKey {
     kBooleanOrList,
     kStatuses,  // This is a list of HTTP statuses, written as numbers or strings.
     kCommand,
+    // This is a route option's value, or a list of them. In a flag, a value with spaces is written as a JSON array.
+    kOption,
   };
 
   std::string_view name;

@@ -4,6 +4,7 @@
 #include <optional>
 #include <set>
 
+#include "config/route_options.h"
 #include "config/service_keys.h"
 #include "config/text.h"
 
@@ -14,12 +15,15 @@ constexpr std::string_view kForm = "write name=http,backend=web";
 
 bool is_space(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
 
-/// Returns the length of the JSON array that begins at `at` as the value of a `*_command` key, or 0 if there is none.
-/// Callers skip the array because the commas, spaces and semicolons in it are not separators.
+/// Returns the length of the JSON array that begins at `at` as the value of a command or a route option, or 0 if
+/// there is none. Callers skip the array because the commas, spaces and semicolons in it are not separators.
 std::size_t command_size(std::string_view text, std::size_t at) {
   if (text[at] != '[') return 0;
   const std::string_view before = trimmed(text.substr(0, at));
-  if (!before.ends_with('=') || !trimmed(before.substr(0, before.size() - 1)).ends_with("_command")) return 0;
+  if (!before.ends_with('=')) return 0;
+  const std::string_view name = trimmed(before.substr(0, before.size() - 1));
+  const std::optional<ServiceKey> key = find_service_key(name.substr(name.find_last_of(",; \t\r\n") + 1));
+  if (!name.ends_with("_command") && (!key || key->form != ServiceKey::Form::kOption)) return 0;
   bool in_string = false;
   for (std::size_t i = at; i < text.size(); ++i) {
     if (text[i] == '\\') {
@@ -68,10 +72,22 @@ std::string read_service(std::string_view word, Service& out) {
   out.listen = Endpoint{IpAddress::v4(0, 0, 0, 0), 0};
   if (std::string wrong = read_parts(parts, false, out); !wrong.empty()) return wrong;
   if (out.name.empty()) return "has no name; " + std::string(kForm);
+  if (std::string wrong = settle_routes(out); !wrong.empty()) return "has a wrong route option: " + wrong;
   if (out.backends.empty()) out.backends.push_back(out.routes.empty() ? "" : route::backend_name_of(out.routes[0]));
   if (out.ready.value_or(Ready::kAuto) == Ready::kAuto && !out.ready_check.command.empty()) out.ready = Ready::kCommand;
   if (!out.health && !out.health_check.command.empty()) out.health = WorkerHealth::kCommand;
   return read_parts(parts, true, out);
+}
+
+/// Returns all values that `parts` has for a route option, as one TOML value.
+std::string option_in_toml(std::string_view name, const ServiceParts& parts) {
+  Words all;
+  for (const auto& [key, value] : parts) {
+    Words values;
+    if (!parse_json_strings(value, values)) values = {value};
+    if (key == name) all.insert(all.end(), values.begin(), values.end());
+  }
+  return all.size() == 1 ? in_quotes(all[0]) : toml_value(*find_setting("task.route_option"), all);
 }
 
 /// Returns the port that will be announced to HAProxy, or 0 if the port is not known until the socket is bound.
@@ -129,7 +145,7 @@ std::string split_service(std::string_view word, std::vector<std::pair<std::stri
     if (const std::optional<ServiceKey> row = find_service_key(key); has_key && row) {
       const std::string_view value = unquoted(part.substr(equals + 1));
       const auto known = std::find_if(out.begin(), out.end(), [key](const auto& pair) { return pair.first == key; });
-      if (known == out.end()) {
+      if (known == out.end() || row->form == ServiceKey::Form::kOption) {
         out.emplace_back(key, value);
       } else if (row->form == ServiceKey::Form::kList) {
         known->second += "," + std::string(value);
@@ -182,9 +198,15 @@ std::string service_in_toml(std::string_view word) {
   ServiceParts parts;
   if (!split_service(word, parts).empty()) return in_quotes(word);
   std::string out;
+  std::set<std::string_view> written;
   for (const auto& [key, value] : parts) {
+    if (!written.insert(key).second) continue;
     out += (out.empty() ? "{ " : ", ") + key + " = ";
     const ServiceKey row = *find_service_key(key);
+    if (row.form == ServiceKey::Form::kOption) {
+      out += option_in_toml(key, parts);
+      continue;
+    }
     const bool is_flag = row.takes_boolean() && (value == "true" || value == "false");
     const bool is_number = !value.empty() && value.find_first_not_of("0123456789") == std::string::npos;
     if (row.takes_list() && value.find(',') != std::string::npos) {

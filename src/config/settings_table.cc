@@ -5,11 +5,13 @@
 
 #include "base/warm_up.h"
 #include "config/attach.h"
+#include "config/auth.h"
 #include "config/cloudwatch.h"
 #include "config/https.h"
 #include "config/limits.h"
 #include "config/member_rules.h"
 #include "config/proxy.h"
+#include "config/route_options.h"
 #include "config/runtime_socket.h"
 #include "config/server_options.h"
 #include "config/services.h"
@@ -473,6 +475,17 @@ constexpr Setting kWrittenRows[] = {
     {.key = "proxy.trusted", .type = Type::kList, .concerns = Concerns::kProxy, .unit = "CIDR", .otherwise = "none",
      .example = "[\"10.0.0.0/16\"]", .help = "Load balancers whose X-Forwarded headers are kept.", .most = 64,
      .apply = &set_list<&read_cidr, &Config::proxy, &Proxy::trusted>},
+    {.key = "proxy.proxy_protocol", .type = Type::kChoice, .concerns = Concerns::kProxy, .unit = kFalseOrTrue,
+     .fallback = "false", .example = "true", .help = "Connections from proxy.trusted begin with a PROXY protocol header.",
+     .apply = &set_read<&read_bool, &Config::proxy, &Proxy::expects_proxy_protocol>},
+    {.key = "proxy.auth", .type = Type::kTags, .concerns = Concerns::kProxy, .holds_variables = true,
+     .unit = "NAME=DEFINITION", .otherwise = "none", .example = "{ staff = \"basic /etc/shoal/staff.htpasswd\" }",
+     .help = "Names for the route option auth: \"basic FILE\", \"basic USER:HASH\" or \"forward URL\".",
+     .apply = &set_auth, .reload = &reload_field<&Config::proxy, &Proxy::auth>},
+    {.key = "proxy.error_pages", .concerns = Concerns::kProxy, .unit = "PATH", .otherwise = "HAProxy's own",
+     .example = "\"/etc/shoal/errors\"", .help = "Directory of pages such as 503.html and maintenance.html.",
+     .apply = &set_text<&check_file_path, &Config::proxy, &Proxy::error_pages>,
+     .reload = &reload_field<&Config::proxy, &Proxy::error_pages>},
     {.key = "proxy.access_log", .type = Type::kChoice, .concerns = Concerns::kProxy, .unit = kFalseOrTrue,
      .fallback = "true", .example = "false", .help = "Log each request to stdout.",
      .apply = &set_read<&read_bool, &Config::proxy, &Proxy::access_log>},
@@ -547,10 +560,16 @@ constexpr Setting kWrittenRows[] = {
      .apply = &set_routes},
     {.key = "task.strip_prefix", .flag = "--strip-prefix", .type = Type::kChoice, .concerns = Concerns::kTask,
      .scope = SettingScope::kService, .unit = kFalseOrTrue, .fallback = "false", .example = "true",
-     .help = "Remove the route's path from the start of each request's path.", .apply = &set_route_option},
+     .help = "Remove the route's path from the start of each request's path.", .apply = &set_strip_prefix},
+    {.key = "task.route_option", .flag = "--route-option", .type = Type::kList, .concerns = Concerns::kTask,
+     .scope = SettingScope::kService, .unit = kRouteOptionUnit, .otherwise = "none",
+     .example = "[\"sticky=true\", \"timeout=5m\"]",
+     .help = "What the routes need, such as sticky=true, auth=NAME, redirect_from=HOST or timeout=5m.",
+     .apply = &set_route_options},
     {.key = "task.protocol", .flag = "--protocol", .type = Type::kChoice, .concerns = Concerns::kTask,
-     .scope = SettingScope::kService, .unit = "http1|h2", .fallback = "http1", .example = "\"h2\"",
-     .help = "h2: HAProxy speaks HTTP/2 to the worker, as gRPC needs.", .apply = &set_choice<&Service::protocol>},
+     .scope = SettingScope::kService, .unit = "http1|h2|https", .fallback = "http1", .example = "\"h2\"",
+     .help = "What HAProxy speaks to the worker: h2 is for gRPC, and https for a worker with TLS.",
+     .apply = &set_choice<&Service::protocol>},
     {.key = "task.listen", .flag = "--listen", .concerns = Concerns::kTask, .scope = SettingScope::kService,
      .unit = "[ADDRESS:]PORT", .fallback = "0.0.0.0:0", .example = "\"0.0.0.0:8080\"",
      .help = "The service's port, with or without an address; port 0 picks a free port.", .apply = &set_listen},

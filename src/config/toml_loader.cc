@@ -44,6 +44,7 @@
 
 #include "base/saved_text.h"
 #include "base/utf8.h"
+#include "config/route_options.h"
 #include "config/service_keys.h"
 #include "config/text.h"
 #include "config/words.h"
@@ -160,6 +161,10 @@ class Walk {
   }
 
   void refuse_unknown(const std::string& key, bool is_table, int line) {
+    if (const std::string name(last_part(key)); key == "task." + name && route::find_option(name) != nullptr) {
+      problem(line, key, "this is a route option; write it in the table [task.route_option]");
+      return;
+    }
     if (!is_table) {
       problem(line, key, "there is no such setting" + did_you_mean(nearest_key(key)));
       return;
@@ -276,6 +281,7 @@ class Walk {
       }
       case Type::kList:
       case Type::kCommand:
+        if (setting.unit == kRouteOptionUnit && node.is_table()) return read_options(*node.as_table(), "", words);
         // One text is a list of one, where that cannot be meant otherwise (a command line in one text could be).
         if (setting.type == Type::kList && (node.is_string() || (setting.unit == kStatusesUnit && node.is_integer()))) {
           words.push_back(scalar_word(node));
@@ -309,6 +315,40 @@ class Walk {
         return {};
       }
     }
+    return {};
+  }
+
+  /// Reads a table of route options as "NAME=VALUE" words. A table inside it has the options of the route that it is
+  /// named after.
+  static std::string read_options(const toml::table& table, const std::string& route, Words& words) {
+    for (const auto& [key, node] : table) {
+      const std::string name(key.str());
+      std::string wrong;
+      const auto add = [&](const toml::node& value) {
+        if (!value.is_string() && scalar_word(value).empty()) wrong = "expected a string or a list of strings for " + name;
+        words.push_back(route + name + "=" + scalar_word(value));
+      };
+      if (node.is_table() && route.empty()) {
+        wrong = read_options(*node.as_table(), name + " ", words);
+      } else if (const toml::array* const list = node.as_array()) {
+        std::for_each(list->begin(), list->end(), add);
+      } else {
+        add(node);
+      }
+      if (!wrong.empty()) return wrong;
+    }
+    return {};
+  }
+
+  /// Appends the value of a service's route option as a JSON array, in which spaces and commas are no separators.
+  static std::string append_option(std::string_view key, const toml::node& node, std::string& word) {
+    if (node.is_array()) return append_command(node, word) ? "" : "expected a list of strings for " + std::string(key);
+    Words values = {scalar_word(node)};
+    if (node.is_table() && key == "route_option") {
+      values.clear();
+      if (std::string wrong = read_options(*node.as_table(), "", values); !wrong.empty()) return wrong;
+    }
+    word += toml_value(*find_setting("task.route_option"), values);
     return {};
   }
 
@@ -346,6 +386,10 @@ class Walk {
       if (row.form == ServiceKey::Form::kCommand) {
         if (!append_command(*node, word))
           return "expected a list of strings, the program first, for " + std::string(key);
+        continue;
+      }
+      if (row.form == ServiceKey::Form::kOption) {
+        if (std::string wrong = append_option(key, *node, word); !wrong.empty()) return wrong;
         continue;
       }
       const bool is_statuses = row.form == ServiceKey::Form::kStatuses;

@@ -11,6 +11,7 @@
 #include "config/duration.h"
 #include "config/member_rules.h"
 #include "config/proxy.h"
+#include "config/route_options.h"
 #include "config/services.h"
 #include "config/shares.h"
 #include "config/text.h"
@@ -77,7 +78,7 @@ std::string split_list(const Setting& setting, std::string_view text, Words& wor
   if (const std::string_view inside = inside_brackets(text); !inside.empty()) text = inside;
   const bool sockets = setting.key == "haproxy.socket";
   const bool rules = setting.unit == kMemberRule;
-  std::vector<std::string_view> parts = split(text, ',');
+  std::vector<std::string_view> parts = setting.unit == kFixedRouteUnit ? split_fixed_routes(text) : split(text, ',');
   if (sockets && text.find('/') != std::string_view::npos && !are_sockets(parts)) parts = {text};
   if (parts.size() > 1 && trimmed(parts.back()).empty()) parts.pop_back();
   for (std::string_view part : parts) {
@@ -164,7 +165,10 @@ std::string words_from_text(const Setting& setting, std::string_view text, Words
     case Type::kChoice:
     case Type::kDuration:
     case Type::kInteger: words.emplace_back(text); return {};
-    case Type::kList: return split_list(setting, text, words);
+    case Type::kList:
+      if (setting.unit != kRouteOptionUnit) return split_list(setting, text, words);
+      words = route_options_from_text(text);
+      return {};
     case Type::kTags:
       if (setting.holds_variables) {
         words = variables_from_text(text);
@@ -192,6 +196,8 @@ std::string tidy_words(const Setting& setting, Words& words) {
   switch (setting.type) {
     case Type::kCommand: return {};
     case Type::kList: {
+      // A flag or an element of a TOML list is exactly one option, whatever its value contains.
+      if (setting.unit == kRouteOptionUnit) return {};
       const Words said = std::exchange(words, {});
       for (const std::string& word : said) {
         if (std::string wrong = split_list(setting, word, words); !wrong.empty()) {

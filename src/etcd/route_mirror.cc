@@ -31,7 +31,7 @@ void RouteMirror::update(Instant now, std::int64_t unix_ms) {
   if (now >= watcher_.next_deadline()) watcher_.on_deadline(now);
   for (Watcher::Change change; watcher_.take_change(change);) {
     const std::string route(change.key);
-    if (!route::is_route(route)) continue;
+    if (!route::is_table_key(route)) continue;
     stored_.erase(route);
     unchecked_.insert(route);
     if (change.removed) continue;

@@ -201,7 +201,7 @@ class ConfigText {
       line({stage, " allow if ", kCameFromOld});
     }
     for (const route::OptionSpec& option : options_.route_options) {
-      for (std::string_view rest = option.haproxy_lines; !rest.empty();) line({take_until(rest, '\n')});
+      for (std::string_view rest = option.rules.backend; !rest.empty();) line({take_until(rest, '\n')});
     }
     section({"defaults from shoal_common"});
   }

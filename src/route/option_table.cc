@@ -1,29 +1,69 @@
 #include "route/option_table.h"
 
-#include <algorithm>
-
-#include "base/ascii.h"
+#include "route/option_values.h"
 
 namespace shoal::route {
 namespace {
 
-std::string parse_boolean(std::string_view text, std::string& value) {
-  std::string word(text);
-  std::transform(word.begin(), word.end(), word.begin(), ascii_lower);
-  if (word == "true") value = word;
-  return word == "true" || word == "false" ? "" : "is neither true nor false";
-}
+using Form = OptionSpec::Form;
 
+// The rules of `allow`, `auth`, `plain_http`, `sticky` and `compress` depend on the proxy's settings, so
+// proxy/route_rules.cc writes them. A row's place in this table still says when its check runs.
 constexpr OptionSpec kRouteOptions[] = {
     {.name = kStripPrefix,
      .parse = &parse_boolean,
-     .haproxy_lines = "# A map's value is the backend, followed by the prefix to strip.\n"
-                      "http-request set-header X-Forwarded-Prefix %[var(txn.shoal_route),regsub(^[^/]*,)]"
-                      " if { var(txn.shoal_route) -m sub / }\n"
-                      R"(http-request set-path "%[var(txn.shoal_route),concat(|,txn.shoal_path),)"
-                      R"(regsub('^[^/]*([^|]*)[|]\\1/?',/)]" if { var(txn.shoal_route) -m sub / })",
-     .is_boolean = true,
+     .form = Form::kBoolean,
+     .rules = {.backend = "# txn.shoal_route is the backend, followed by the prefix to strip.\n"
+                          "http-request set-header X-Forwarded-Prefix %[var(txn.shoal_route),regsub(^[^/]*,)]"
+                          " if { var(txn.shoal_route) -m sub / }\n"
+                          R"(http-request set-path "%[var(txn.shoal_route),concat(|,txn.shoal_path),)"
+                          R"(regsub('^[^/]*([^|]*)[|]\\1/?',/)]" if { var(txn.shoal_route) -m sub / })"},
      .tasks_must_agree = true},
+
+    // claims.cc turns these options into routes of their own.
+    {.name = kMatch, .parse = &parse_match},
+    {.name = kMatchHeader, .parse = &parse_header_condition, .form = Form::kSequence},
+    {.name = kRedirectFrom, .parse = &parse_redirect_host, .form = Form::kSet},
+    {.name = kRedirectStatus, .parse = &parse_redirect_status},
+
+    {.name = kPlainHttp, .parse = &parse_boolean, .form = Form::kBoolean},
+    {.name = kRedirectTo, .parse = &parse_redirect_host, .is_internal = true},
+    {.name = kAllow, .parse = &parse_range, .form = Form::kSet, .stricter = &common_ranges, .protects = true},
+    {.name = kAddSlash,
+     .parse = &parse_boolean,
+     .form = Form::kBoolean,
+     .rules = {.check = "http-request redirect code 308 location %[path]/%[pathq,regsub(^[^?]*,)] if @has"
+                        " { @value,url_dec,strcmp(txn.shoal_path) eq 0 }"}},
+    {.name = kMaintenance, .parse = &parse_message, .for_haproxy = &message_as_html, .is_internal = true},
+    {.name = kMaxBody,
+     .parse = &parse_size,
+     .stricter = &smaller_size,
+     .for_haproxy = &size_in_bytes,
+     .rules = {.check = "http-request set-var(txn.shoal_max_body) @value if @has\n"
+                        "http-request deny deny_status 413"
+                        " if { req.hdr_val(content-length),sub(txn.shoal_max_body) gt 0 }"}},
+    {.name = kAuth,
+     .parse = &parse_auth_name,
+     .form = Form::kSet,
+     .stricter = &all_of_both,
+     .for_haproxy = &names_between_colons,
+     .protects = true},
+
+    {.name = kRequestHeader,
+     .parse = &parse_header_change,
+     .form = Form::kSequence,
+     .rules = {.change = "http-request lua.shoal_request_headers if @has"}},
+    {.name = kResponseHeader,
+     .parse = &parse_header_change,
+     .form = Form::kSequence,
+     .rules = {.change = "http-request set-var(txn.shoal_changes_response) bool(true) if @has"}},
+    {.name = kTimeout,
+     .parse = &parse_timeout,
+     .for_haproxy = &timeout_in_milliseconds,
+     .rules = {.connection = "http-request set-timeout server @value if @has\n"
+                             "http-request set-timeout tunnel @value if @has { @value -m int gt 3600000 }"}},
+    {.name = kSticky, .parse = &parse_boolean, .form = Form::kBoolean, .stricter = &all_of_both},
+    {.name = kCompress, .parse = &parse_boolean, .form = Form::kBoolean},
 };
 
 }  // namespace

@@ -3,10 +3,14 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <optional>
+#include <set>
 
 #include "base/ascii.h"
 #include "base/hash.h"
 #include "base/words.h"
+#include "route/option_values.h"
+#include "route/percent.h"
 
 namespace shoal::route {
 namespace {
@@ -25,12 +29,6 @@ bool has_only(std::string_view text, std::string_view others) {
 
 bool is_ascii(std::string_view text) {
   return std::all_of(text.begin(), text.end(), [](char c) { return static_cast<unsigned char>(c) < 0x80; });
-}
-
-std::string in_lower_case(std::string_view text) {
-  std::string out(text);
-  std::transform(out.begin(), out.end(), out.begin(), ascii_lower);
-  return out;
 }
 
 std::string_view without_scheme(std::string_view text) {
@@ -55,7 +53,49 @@ std::string check_path(std::string_view path) {
   return {};
 }
 
+/// Returns where the route's conditions begin. A bracket at the very start belongs to an IPv6 address.
+std::size_t start_of_conditions(std::string_view route) { return std::min(route.find('[', 1), route.size()); }
+
+struct Conditions {
+  bool is_exact = false;
+  std::set<std::string> headers;  // Each header is in the form in which it appears in a parsed route.
+};
+
+std::string parse_conditions(std::string_view text, Conditions& out) {
+  constexpr const char* kForm =
+      "has a condition that is neither [exact] nor [NAME:VALUE]; percent-encode a [ in a path";
+  while (!text.empty()) {
+    if (!text.starts_with('[') || text.find(']') == std::string_view::npos) return kForm;
+    const std::string_view condition = take_until(text, ']').substr(1);
+    if (condition == "exact") {
+      out.is_exact = true;
+      continue;
+    }
+    Options header;
+    if (!header.set(*find_option(kMatchHeader), percent_decoded(condition).value_or("")).empty()) return kForm;
+    const std::string parsed = header.value_of(kMatchHeader);
+    std::string_view value = parsed;
+    const std::string name(take_until(value, ':'));
+    out.headers.insert("[" + name + ":" + percent_encoded(value) + "]");
+  }
+  return {};
+}
+
+/// Is like parse_host(), but also accepts the wildcards that a route can have and a certificate cannot.
+std::string parse_route_host(std::string_view text, std::string& out) {
+  const std::size_t extra_stars = text.starts_with("**.") ? 1 : 0;
+  std::string wrong = text == kAnyHost ? "" : parse_host(text.substr(extra_stars), out);
+  if (text == kAnyHost || extra_stars > 0) out.insert(0, kAnyHost);
+  return wrong;
+}
+
 }  // namespace
+
+std::string in_lower_case(std::string_view text) {
+  std::string out(text);
+  std::transform(out.begin(), out.end(), out.begin(), ascii_lower);
+  return out;
+}
 
 std::size_t Declaration::announced_size() const {
   // The options are sent in a protobuf field of their own, whose tag and length take this many bytes.
@@ -82,13 +122,25 @@ std::string parse_host(std::string_view text, std::string& out) {
 }
 
 std::string parse_route(std::string_view text, std::string& out) {
-  text = without_final(without_scheme(text), '/');
-  if (text.size() > kRouteSizeMax) return "is longer than " + std::to_string(kRouteSizeMax) + " characters";
-  std::string host;
-  std::string wrong = parse_host(host_of(text), host);
-  if (wrong.empty()) wrong = check_path(path_of(text));
-  if (wrong.empty()) out = host.append(path_of(text));
-  return wrong;
+  const auto too_long = [] { return "is longer than " + std::to_string(kRouteSizeMax) + " characters"; };
+  text = without_scheme(text);
+  if (without_final(text, '/').size() > kRouteSizeMax) return too_long();
+  if (text.starts_with('/') && text.size() > 1)
+    return "has no host; write app.example.com/PATH, or */PATH for any host";
+  Conditions conditions;
+  std::string route;
+  std::string wrong = parse_route_host(host_of(text), route);
+  if (wrong.empty()) wrong = parse_conditions(text.substr(start_of_conditions(text)), conditions);
+  const std::string_view path = without_final(path_of(text), '/');
+  if (wrong.empty()) wrong = check_path(path);
+  if (!wrong.empty()) return wrong;
+  route += path;
+  if (conditions.is_exact) route.append(path.empty() || path != path_of(text) ? "/" : "").append(kExactMark);
+  for (const std::string& header : conditions.headers) route += header;
+  if (route == kAnyHost) return "has neither a host nor a path; write app.example.com, or */PATH for any host";
+  if (route.size() > kRouteSizeMax) return too_long();
+  out = std::move(route);
+  return {};
 }
 
 bool is_route(std::string_view text) {
@@ -100,9 +152,50 @@ bool is_backend_name(std::string_view text) {
   return !text.empty() && text.size() <= kBackendSizeMax && has_only(text, "_.:-");
 }
 
-std::string_view host_of(std::string_view route) { return route.substr(0, route.find('/')); }
+std::string_view host_of(std::string_view route) {
+  return route.substr(0, std::min(route.find('/'), start_of_conditions(route)));
+}
 
-std::string_view path_of(std::string_view route) { return route.substr(host_of(route).size()); }
+std::string_view path_of(std::string_view route) {
+  return route.substr(0, start_of_conditions(route)).substr(host_of(route).size());
+}
+
+bool is_exact(std::string_view route) { return route.substr(start_of_conditions(route)).starts_with(kExactMark); }
+
+std::string_view without_headers(std::string_view route) {
+  return route.substr(0, start_of_conditions(route) + (is_exact(route) ? kExactMark.size() : 0));
+}
+
+std::vector<std::string> headers_of(std::string_view route) {
+  std::vector<std::string> out;
+  for (std::string_view rest = route.substr(without_headers(route).size()); !rest.empty();) {
+    out.push_back(leniently_decoded(take_until(rest, ']').substr(1)));
+  }
+  return out;
+}
+
+bool needs_proxy(std::string_view route) {
+  return start_of_conditions(route) < route.size() || route.starts_with("*/") || route.starts_with("**");
+}
+
+bool has_parameter(std::string_view route) { return path_of(route).find("/:") != std::string_view::npos; }
+
+std::string_view certificate_host_of(std::string_view route) {
+  const std::string_view host = host_of(route);
+  return host.substr(host == kAnyHost || host.starts_with("**") ? 1 : 0);
+}
+
+std::vector<std::string> hosts_covering(std::string_view host) {
+  std::vector<std::string> out;
+  if (!host.starts_with('*')) out.emplace_back(host);
+  const std::size_t first_dot = host.find('.');
+  if (first_dot != std::string_view::npos && !host.starts_with("**")) out.push_back(wildcard_of(host));
+  for (std::size_t dot = first_dot; dot != std::string_view::npos; dot = host.find('.', dot + 1)) {
+    out.push_back("**" + std::string(host.substr(dot)));
+  }
+  out.emplace_back(kAnyHost);
+  return out;
+}
 
 std::string wildcard_of(std::string_view host) {
   return std::string(kAnyHost).append(host.substr(std::min(host.find('.'), host.size())));
@@ -118,9 +211,9 @@ std::string backend_name_of(std::string_view route) {
   constexpr std::size_t kHashDigits = 12;
   std::string name(route);
   if (name.starts_with('*')) name[0] = '_';
-  const bool is_exact = name.size() <= kBackendSizeMax && has_only(name, "_.-/");
+  const bool is_lossless = name.size() <= kBackendSizeMax && has_only(name, "_.-/");
   for (char& c : name) c = c == '/' ? ':' : is_alphanumeric_or(c, "_.-") ? c : '_';
-  if (is_exact) return name;
+  if (is_lossless) return name;
   std::array<char, 16> digits{};
   std::to_chars(digits.data(), digits.data() + digits.size(), hash64(as_bytes(route)) | std::uint64_t{1} << 63, 16);
   name.resize(std::min(name.size(), kBackendSizeMax - kHashDigits - 2));
@@ -128,7 +221,8 @@ std::string backend_name_of(std::string_view route) {
 }
 
 Target target_for(std::string_view route, std::string_view backend, const Options& options) {
-  return {std::string(backend), path_of(route).empty() ? Options(false, options.pairs()) : options};
+  const bool has_prefix = path_of(route).size() > 1;
+  return {std::string(backend), has_prefix || !options.strips_prefix() ? options : Options(false, options.pairs())};
 }
 
 std::string joined_routes(std::span<const std::string> routes) {
@@ -140,15 +234,19 @@ std::string joined_routes(std::span<const std::string> routes) {
 std::vector<std::string> routes_matching(std::string_view url) {
   url = without_scheme(url);
   url = url.substr(0, url.find_first_of("?#"));
-  const std::string_view authority = host_of(url);
+  const std::string_view authority = url.substr(0, url.find('/'));
   const std::string host = in_lower_case(without_final(authority.substr(0, authority.find(':')), '.'));
+  const std::string_view whole_path = url.substr(authority.size(), kRouteSizeMax + 1);
   std::vector<std::string> out;
-  for (const std::string& name : {host, wildcard_of(host)}) {
-    std::string_view path = path_of(url).substr(0, kRouteSizeMax + 1);
+  for (const std::string& name : hosts_covering(host)) {
+    out.push_back(name + std::string(whole_path.empty() ? "/" : whole_path).append(kExactMark));
+    // A bracket in a request's path must not be taken for the start of a condition.
+    const std::size_t bracket = whole_path.find('[');
+    std::string_view path =
+        bracket == std::string_view::npos ? whole_path : whole_path.substr(0, whole_path.rfind('/', bracket));
     for (; !path.empty(); path = path.substr(0, path.rfind('/'))) out.push_back(name + std::string(path));
     out.push_back(name);
   }
-  out.emplace_back(kAnyHost);
   return out;
 }
 

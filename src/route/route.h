@@ -1,6 +1,12 @@
-// Parses and matches routes. A route is a host with an optional path: "app.example.com", "app.example.com/api",
-// "*.example.com". A parsed route has no characters that are special in HAProxy's files or commands, so it never needs
-// escaping.
+// Parses and matches routes. A route is a host with an optional path, and optional conditions in brackets:
+//
+//   app.example.com/api                 this path, and all paths below it
+//   app.example.com/api[exact]          only this path
+//   app.example.com[x-canary:yes]       only requests with this header
+//   *.example.com, **.example.com       hosts with one more label, or with any number of them
+//   */api                               any host
+//
+// A parsed route has no characters that are special in HAProxy's files or commands, so it never needs escaping.
 //
 // The parse functions return an error message that suggests a fix, or an empty string on success.
 #pragma once
@@ -24,6 +30,9 @@ inline constexpr std::size_t kRoutesMax = 10'000;
 inline constexpr std::size_t kBackendsMax = 1'000;
 /// This route leads to the default backend. It matches every request that no other route matches.
 inline constexpr std::string_view kAnyHost = "*";
+inline constexpr std::string_view kExactMark = "[exact]";
+/// At most this many routes may differ only in their headers, because they share one entry in HAProxy's map.
+inline constexpr std::size_t kHeaderRoutesMax = 16;
 /// The names of the proxy's internal frontends and backends begin with this prefix.
 inline constexpr std::string_view kReservedPrefix = "shoal_";
 
@@ -41,12 +50,17 @@ struct Declaration {
 
   /// Returns how much of kAnnouncedSizeMax the routes and their options take.
   [[nodiscard]] std::size_t announced_size() const;
+  [[nodiscard]] bool empty() const { return routes.empty() && options.pairs().empty(); }
+  /// Returns true if the task must get no requests from a HAProxy that does not apply its options.
+  [[nodiscard]] bool is_protected() const { return options.is_protected(); }
   friend bool operator==(const Declaration&, const Declaration&) = default;
 };
 
+[[nodiscard]] std::string in_lower_case(std::string_view text);
+
 /// Parses a host name or a wildcard such as "*.example.com". `out` is in lower case and has no trailing dot.
 [[nodiscard]] std::string parse_host(std::string_view text, std::string& out);
-/// Parses a route into `out`, dropping any scheme and trailing slash. Rejects kAnyHost.
+/// Parses a route into `out`, dropping any scheme. Only an exact route keeps a trailing slash. Rejects kAnyHost.
 [[nodiscard]] std::string parse_route(std::string_view text, std::string& out);
 /// Returns true if `text` is kAnyHost, or a route in the normalized form that parse_route() produces.
 [[nodiscard]] bool is_route(std::string_view text);
@@ -55,6 +69,21 @@ struct Declaration {
 [[nodiscard]] std::string_view host_of(std::string_view route);
 /// Returns the path with its leading slash, or an empty string if the route has no path.
 [[nodiscard]] std::string_view path_of(std::string_view route);
+[[nodiscard]] bool is_exact(std::string_view route);
+/// Returns the route without its conditions on headers.
+[[nodiscard]] std::string_view without_headers(std::string_view route);
+/// Returns the headers that the route requires, each as "name:VALUE".
+[[nodiscard]] std::vector<std::string> headers_of(std::string_view route);
+/// Returns true if only `shoal proxy` can match the route. The frontend that the manual gives for haproxy.route_map
+/// knows neither conditions, nor routes for any host, nor wildcards for several labels.
+[[nodiscard]] bool needs_proxy(std::string_view route);
+/// Returns true if the path has a segment such as ":id". Web frameworks take that for a parameter, but a route does
+/// not.
+[[nodiscard]] bool has_parameter(std::string_view route);
+/// Returns the name that the route needs a certificate for, or an empty string if the route is for any host.
+[[nodiscard]] std::string_view certificate_host_of(std::string_view route);
+/// Returns the hosts of all routes that can match the requests for `host`, best match first. `host` may be a wildcard.
+[[nodiscard]] std::vector<std::string> hosts_covering(std::string_view host);
 /// Returns "*.example.com" for "app.example.com".
 [[nodiscard]] std::string wildcard_of(std::string_view host);
 /// Returns true if `host` is one of `domains` or a subdomain of one of them.
@@ -66,8 +95,8 @@ struct Declaration {
 [[nodiscard]] Target target_for(std::string_view route, std::string_view backend, const Options& options);
 [[nodiscard]] std::string joined_routes(std::span<const std::string> routes);
 
-/// Returns every route that would match `url`, best match first, in HAProxy's order of precedence. The URL's scheme is
-/// optional.
+/// Returns every route that would match `url`, best match first, in HAProxy's order of precedence. Routes with
+/// conditions on headers are left out. The URL's scheme is optional.
 [[nodiscard]] std::vector<std::string> routes_matching(std::string_view url);
 
 }  // namespace shoal::route

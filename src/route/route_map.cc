@@ -1,26 +1,34 @@
 #include "route/route_map.h"
 
 #include <algorithm>
+#include <optional>
 #include <tuple>
 #include <utility>
 
 #include "base/saved_text.h"
 #include "base/words.h"
+#include "route/percent.h"
 
 namespace shoal::route {
 namespace {
 
 constexpr std::string_view kHeader = "# shoal routes ";
 constexpr std::string_view kFormat = "1";
+constexpr std::string_view kProtectedFormat = "2";
 constexpr std::string_view kAdvice = "# shoal writes this file; see `shoal routes`.\n";
 // Older versions wrote no footer, so a missing one means a loss only in a file with this line.
 constexpr std::string_view kFooterPromise = "# The last line marks the end of the file.\n";
 constexpr std::string_view kFooter = "# end of shoal routes ";
 constexpr std::string_view kEntryMark = "#@ ";
+constexpr std::string_view kDemandMark = "#! ";
 
-/// Ranks a key. If several keys match a request, HAProxy uses the key with the highest rank.
-std::tuple<bool, bool, std::size_t> precedence_of(std::string_view key) {
-  return {!key.starts_with('*'), !key.starts_with("*/"), key.size()};
+/// Ranks a key. If several keys match a request, HAProxy uses the key with the highest rank. The auxiliary keys of
+/// proxy_map.h rank above all others, because a route needs them from its first request to its last.
+std::tuple<bool, bool, bool, bool, std::size_t, std::size_t> precedence_of(std::string_view key) {
+  const bool is_deep = key.starts_with("**");
+  return {key.starts_with(':'),        !key.starts_with('*'),
+          !key.starts_with("*/"),      !is_deep,
+          is_deep ? key.find('/') : 0, key.size()};
 }
 
 std::string map_command(std::string_view verb, std::string_view file, std::string_view key, std::string_view value) {
@@ -30,8 +38,28 @@ std::string map_command(std::string_view verb, std::string_view file, std::strin
   return value.empty() ? out : out.append(" ").append(value);
 }
 
-std::string map_preamble() {
-  return std::string(kHeader).append(kFormat).append("\n").append(kAdvice).append(kFooterPromise);
+std::string map_preamble(std::string_view format) {
+  return std::string(kHeader).append(format).append("\n").append(kAdvice).append(kFooterPromise);
+}
+
+bool has_footer(std::string_view text) {
+  return text.find(std::string(kFooter).append(kFormat)) != std::string_view::npos ||
+         text.find(std::string(kFooter).append(kProtectedFormat)) != std::string_view::npos;
+}
+
+/// The routes are followed by a comma, so that they are a word even if there are none.
+std::string demand_line(const Demands::Saved& demand) {
+  const auto& [backend, declaration] = demand;
+  return backend + " " + percent_encoded(declaration.routes, "-._~/*") + ", " + declaration.options.text() + "\n";
+}
+
+std::optional<Demands::Saved> parse_demand_line(std::string_view line) {
+  const std::string_view backend = take_word(line);
+  std::string_view encoded = take_word(line);
+  const std::optional<std::string> routes =
+      encoded.ends_with(',') ? percent_decoded(take_until(encoded, ',')) : std::nullopt;
+  if (!is_backend_name(backend) || !routes) return std::nullopt;
+  return Demands::Saved(backend, Declaration{*routes, Options::from_text(line)});
 }
 
 /// Records that lines are lost after the entries read so far, and drops the entries that could match the requests of a
@@ -44,13 +72,17 @@ void note_gap(MapFile& file) {
 
 }  // namespace
 
-MapEntries map_entries(const Routes& routes, OptionTable applied) {
+std::string destination_of(std::string_view route, const Target& target) {
+  const std::string_view path = target.options.strips_prefix() ? path_of(route) : "";
+  return target.backend + std::string(path.substr(0, path.find_last_not_of('/') + 1));
+}
+
+MapEntries map_entries(const Routes& routes) {
   MapEntries out;
   for (const auto& [route, target] : routes) {
-    std::string value = target.backend + std::string(target.options.strips_prefix() ? path_of(route) : "");
-    const Options options = target.options.checked(applied);
-    for (std::string_view rest = options.pairs(); !rest.empty();) value.append("&").append(take_word(rest));
-    out.emplace(route + "/", std::move(value));
+    if (needs_proxy(route) || target.options.is_on(kRedirectTo)) continue;
+    out.emplace(route + "/",
+                target.options.is_protected() ? std::string(kClosedBackend) : destination_of(route, target));
   }
   return out;
 }
@@ -61,20 +93,28 @@ std::string map_lines(const MapEntries& entries) {
   return out;
 }
 
-std::string map_file_text(const Routes& routes, const RouteTable& table, OptionTable applied) {
-  std::string out = map_preamble();
-  out += map_lines(map_entries(routes, applied));
-  for (const auto& [route, row] : table.rows()) out.append(kEntryMark).append(entry_line(route, row.entry));
-  return out.append(kFooter).append(kFormat).append("\n");
+std::string map_file_text(const MapEntries& entries, const RouteTable& table, const Demands& demands) {
+  std::string body = map_lines(entries);
+  bool has_protection = false;
+  for (const Demands::Saved& demand : demands.saved()) {
+    body.append(kDemandMark).append(demand_line(demand));
+    has_protection = has_protection || demand.second.is_protected();
+  }
+  for (const auto& [route, row] : table.rows()) {
+    body.append(kEntryMark).append(entry_line(route, row.entry));
+    has_protection = has_protection || row.entry.target.options.is_protected();
+  }
+  const std::string_view format = has_protection ? kProtectedFormat : kFormat;
+  return map_preamble(format).append(body).append(kFooter).append(format).append("\n");
 }
 
 Result<MapFile> parse_map_file(std::string_view bytes) {
   const std::string text = text_from_file(bytes);
-  const std::string preamble = map_preamble();
   const bool has_zeros = text.find('\0') != std::string::npos;
-  const bool is_cut_preamble = preamble.starts_with(text) && !text.empty() && !text.ends_with(kAdvice);
+  const bool is_preamble = map_preamble(kFormat).starts_with(text) || map_preamble(kProtectedFormat).starts_with(text);
+  const bool is_cut_preamble = is_preamble && !text.empty() && !text.ends_with(kAdvice);
   const bool expects_footer = has_zeros || is_cut_preamble || text.find(kFooterPromise) != std::string::npos;
-  const bool is_cut = expects_footer && text.find(std::string(kFooter).append(kFormat)) == std::string::npos;
+  const bool is_cut = expects_footer && !has_footer(text);
   MapFile out;
   bool is_ours = false;
   bool is_header_lost = false;
@@ -88,7 +128,7 @@ Result<MapFile> parse_map_file(std::string_view bytes) {
     if (line.starts_with(kHeader) || line.starts_with(kFooter)) {
       line.remove_prefix(line.starts_with(kHeader) ? kHeader.size() : kFooter.size());
       const std::string_view format = take_word(line);
-      if (format != kFormat && (is_whole || !format.empty())) {
+      if (format != kFormat && format != kProtectedFormat && (is_whole || !format.empty())) {
         return Error{0, "is in a later shoal's format; update shoal, or move it away"};
       }
       is_ours = true;
@@ -97,6 +137,8 @@ Result<MapFile> parse_map_file(std::string_view bytes) {
       is_ours = is_ours || (is_header_lost && entry);
       if (entry) out.entries.push_back(std::move(*entry));
       out.damaged_lines += entry ? 0 : 1;
+    } else if (line.starts_with(kDemandMark) && is_whole) {
+      if (auto demand = parse_demand_line(line.substr(kDemandMark.size()))) out.demands.push_back(std::move(*demand));
     } else if (!line.empty() && !line.starts_with('#') && !is_ours) {
       has_foreign_entries = true;
       if (!is_header_lost) break;

@@ -13,8 +13,12 @@
 //
 // The "#@" lines store the RouteTable. HAProxy skips them as comments, and shoal restores its routes from them alone.
 //
-// Under `shoal proxy`, a value also ends with "&NAME=VALUE" for each other option of the route, so that a single
-// runtime command changes a route together with its options.
+// The "#!" lines store the Demands, each as "BACKEND ROUTES OPTIONS" with percent-encoded routes.
+//
+// A file with a protected route has the format number 2. An older shoal would serve such a route without its
+// protection, and this number makes it refuse to start instead. The formats do not differ otherwise.
+//
+// The entries of `shoal proxy` also hold the routes' options (see proxy_map.h).
 #pragma once
 
 #include <cstddef>
@@ -25,23 +29,30 @@
 #include <vector>
 
 #include "base/result.h"
+#include "route/demands.h"
 #include "route/route_table.h"
 
 namespace shoal::route {
 
 using MapEntries = std::map<std::string, std::string>;
 
-/// Builds the map. `applied` lists the route options that haproxy.cfg implements, and only these are appended to the
-/// values. Leave it empty for a user-written haproxy.cfg, which would mistake the options for part of the backend's
-/// name. The prefix to strip is always included.
-[[nodiscard]] MapEntries map_entries(const Routes& routes, OptionTable applied = {});
+/// A route that must not be served leads to this backend, which does not exist.
+inline constexpr std::string_view kClosedBackend = "shoal_closed";
+
+/// Returns the backend's name, followed by the path prefix to strip, if any.
+[[nodiscard]] std::string destination_of(std::string_view route, const Target& target);
+/// Builds the map for a haproxy.cfg that has no rules for route options. A protected route is closed, and a route that
+/// only redirects is left out.
+[[nodiscard]] MapEntries map_entries(const Routes& routes);
 /// Returns a "KEY VALUE" line for each entry.
 [[nodiscard]] std::string map_lines(const MapEntries& entries);
-[[nodiscard]] std::string map_file_text(const Routes& routes, const RouteTable& table, OptionTable applied = {});
+[[nodiscard]] std::string map_file_text(const MapEntries& entries, const RouteTable& table,
+                                        const Demands& demands = {});
 
 struct MapFile {
   std::vector<std::pair<std::string, Entry>> entries;
   std::size_t damaged_lines = 0;
+  std::vector<Demands::Saved> demands{};
 };
 /// parse_map_file() returns this Error::code if zero bytes have replaced all that would tell who wrote the entries.
 inline constexpr int kUnknownAuthor = -1;

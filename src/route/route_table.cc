@@ -29,6 +29,12 @@ bool Entry::is_newer_than(const Entry& other) const {
   return ours == theirs ? target.options.outranks(other.target.options) : ours > theirs;
 }
 
+std::string maintenance_key(std::string_view backend) { return ":" + std::string(backend); }
+
+bool is_maintenance_key(std::string_view key) { return key.starts_with(':') && is_backend_name(key.substr(1)); }
+
+bool is_table_key(std::string_view key) { return is_maintenance_key(key) || is_route(key); }
+
 std::string to_text(const Entry& entry) {
   std::string out(entry.is_removed() ? kRemovedWord : entry.target.backend);
   out.append(" ").append(std::to_string(entry.since_ms)).append(" ").append(std::to_string(entry.version));
@@ -42,7 +48,12 @@ std::optional<Entry> parse_entry(std::string_view text) {
   if (!take_time(text, entry.since_ms) || !take_time(text, entry.version)) return std::nullopt;
   if (backend == kRemovedWord) return entry;
   if (!is_backend_name(backend) || backend.starts_with(kReservedPrefix)) return std::nullopt;
-  entry.target = {std::string(backend), Options::from_text(text)};
+  const bool strips_prefix = Options::from_text(text).strips_prefix();
+  std::string pairs;
+  for (std::string_view word; !(word = take_word(text)).empty();) {
+    if (word.find('=') != std::string_view::npos) pairs.append(word).append(" ");
+  }
+  entry.target = {std::string(backend), Options(strips_prefix, pairs)};
   return entry;
 }
 
@@ -53,7 +64,7 @@ std::string entry_line(std::string_view route, const Entry& entry) {
 std::optional<std::pair<std::string, Entry>> parse_entry_line(std::string_view line) {
   const std::string_view route = take_word(line);
   const std::optional<Entry> entry = parse_entry(line);
-  if (!entry || !is_route(route)) return std::nullopt;
+  if (!entry || !is_table_key(route)) return std::nullopt;
   return std::pair(std::string(route), *entry);
 }
 
@@ -61,6 +72,8 @@ bool RouteTable::put(std::string_view route, const Entry& entry) {
   const auto known = rows_.find(route);
   const bool was_live = known != rows_.end() && !known->second.entry.is_removed();
   if (!entry.is_removed()) {
+    // A longer entry would not fit into a message to another proxy, and would stop the copying of the whole table.
+    if (route.size() + entry.target.options.pairs().size() > kAnnouncedSizeMax) return false;
     if (!was_live && live() >= kLiveMax) return false;
     if (!is_owner(entry.target.backend) && owners() >= kOwnersMax) return false;
   } else if (known == rows_.end() && removed_.size() >= kRemovedMax &&

@@ -30,6 +30,13 @@ struct Entry {
   friend bool operator==(const Entry&, const Entry&) = default;
 };
 
+/// Returns the key of the entry that exists while a backend is in maintenance. No route has such a name, so older shoal
+/// releases ignore the entry.
+[[nodiscard]] std::string maintenance_key(std::string_view backend);
+[[nodiscard]] bool is_maintenance_key(std::string_view key);
+/// Returns true if `key` is a route or a maintenance key.
+[[nodiscard]] bool is_table_key(std::string_view key);
+
 /// Serializes an entry as "BACKEND SINCE VERSION", followed by the options. BACKEND is "(removed)" for a tombstone.
 [[nodiscard]] std::string to_text(const Entry& entry);
 /// Parses the output of to_text(). Ignores trailing tokens that are not options.
@@ -52,7 +59,7 @@ class RouteTable {
   };
   using Rows = std::map<std::string, Row, std::less<>>;
 
-  /// Inserts or replaces an entry. Returns false, and changes nothing, if the table is full.
+  /// Inserts or replaces an entry. Returns false, and changes nothing, if the table is full or the entry is too long.
   bool put(std::string_view route, const Entry& entry);
   [[nodiscard]] const Entry* find(std::string_view route) const;
   [[nodiscard]] const Rows& rows() const { return rows_; }

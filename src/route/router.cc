@@ -3,29 +3,47 @@
 #include <algorithm>
 #include <tuple>
 
-#include "base/safe_text.h"
-#include "base/words.h"
+#include "route/option_values.h"
 
 namespace shoal::route {
 namespace {
 
-// An error message truncates the route to this length, so that the suggested fix still fits into the response.
-constexpr std::size_t kShownSizeMax = 100;
-
-std::string about(std::string_view route, std::string_view what) {
-  if (route == kAnyHost) return "the default route " + std::string(what);
-  const std::string_view more = route.size() > kShownSizeMax ? "... " : " ";
-  return "the route " + plain_text(route.substr(0, kShownSizeMax)).append(more).append(what);
-}
-
 bool grants(const Router::Grant& verdict, std::string_view route) {
   return std::find(verdict.granted.begin(), verdict.granted.end(), route) != verdict.granted.end();
+}
+
+/// Returns true if a route with a protection of its own has not been granted. A wider route of the same task would get
+/// its requests, without that protection.
+bool lacks_protected_route(const Claims& claims, const Router::Grant& verdict) {
+  return std::any_of(claims.routes.begin(), claims.routes.end(), [&](const ClaimedRoute& one) {
+    return one.options.is_protected() && one.options.protection() != claims.shared.protection() &&
+           !grants(verdict, one.route);
+  });
+}
+
+/// Gives a route with conditions on headers the protection of the route that it narrows, unless it has its own value
+/// for that option. Otherwise a client could avoid a password by sending the header.
+void inherit_protection(Routes& routes) {
+  for (auto& [route, target] : routes) {
+    const std::string_view plain = without_headers(route);
+    if (plain.size() == route.size()) continue;
+    for (const std::string& candidate : routes_matching(std::string(host_of(route)).append(path_of(route)))) {
+      const auto wider = routes.find(candidate);
+      if (wider == routes.end() || candidate == kAnyHost || (is_exact(candidate) && !is_exact(route))) continue;
+      const Options inherited(target.options.strips_prefix(), wider->second.options.protection().pairs());
+      target.options = inherited.overridden_by(target.options);
+      break;
+    }
+  }
 }
 
 }  // namespace
 
 void Router::set_rules(Rules rules) {
   rules_ = std::move(rules);
+  fixed_backends_.clear();
+  for (const auto& [route, target] : rules_.fixed) fixed_backends_.insert(target.backend);
+  retire_all_demands();
   ++rule_changes_;
   must_review_all_ = true;
 }
@@ -53,42 +71,77 @@ std::string Router::guard_of(const std::string& route, const std::string& backen
 }
 
 void Router::set_knowledge(const Knowledge& knowledge) {
-  if (std::exchange(knowledge_, knowledge) != knowledge) has_news_ = true;
+  if (std::exchange(knowledge_, knowledge) == knowledge) return;
+  has_news_ = true;
+  retire_all_demands();
 }
 
 const Router::Grant& Router::set_task(std::int64_t now_ms, TaskId id, Task task) {
   const auto [known, is_new] = tasks_.try_emplace(id);
   Claimant& claimant = known->second;
   if (!is_new && claimant.task == task) return claimant.verdict;
-  if (claimant.task.backend != task.backend) leave_backend(id, claimant.task.backend);
+  if (claimant.task.backend != task.backend) leave_backend(id, claimant);
   if (const auto backend = backends_.find(task.backend); backend != backends_.end()) backend->second.disputes.clear();
   claimant.task = std::move(task);
-  store(now_ms, id, claimant, judge(now_ms, id, claimant.task));
+  claimant.claims = claims_of(claimant.task.declaration);
+  store(now_ms, id, claimant, judge(now_ms, id, claimant));
   return claimant.verdict;
 }
 
 void Router::remove_task(TaskId id) {
   const auto known = tasks_.find(id);
   if (known == tasks_.end()) return;
-  leave_backend(id, known->second.task.backend);
+  leave_backend(id, known->second);
   unsettled_.erase(id);
   tasks_.erase(known);
 }
 
-void Router::leave_backend(TaskId id, const std::string& backend) {
-  const auto known = backends_.find(backend);
-  if (known == backends_.end() || known->second.tasks.erase(id) == 0) return;
+void Router::leave_backend(TaskId id, Claimant& claimant) {
+  const std::optional<Task> task = std::exchange(claimant.counted, std::nullopt);
+  if (!task) return;
+  uncount(*task);
+  const auto known = backends_.find(task->backend);
+  known->second.tasks.erase(id);
   known->second.disputes.clear();
-  if (!known->second.tasks.empty()) return;
-  backends_.erase(known);
-  has_news_ = true;
+  if (known->second.tasks.empty()) {
+    backends_.erase(known);
+    has_news_ = true;
+  }
+  retire_demands(task->backend);
+}
+
+void Router::uncount(const Task& task) {
+  backends_.find(task.backend)->second.ready_tasks -= task.is_ready ? 1 : 0;
+  demands_.release(task.backend, task.declaration);
+}
+
+void Router::retire_demands(const std::string& backend) {
+  const auto known = backends_.find(backend);
+  const bool has_successor = known != backends_.end() && known->second.ready_tasks > 0;
+  const bool is_routed = table_.is_owner(backend) || fixed_backends_.contains(backend);
+  if ((has_successor || !is_routed) && demands_.retire(backend, knowledge_.has_all_tasks)) ++rule_changes_;
+}
+
+void Router::retire_all_demands() {
+  for (const std::string& backend : demands_.backends()) retire_demands(backend);
 }
 
 void Router::store(std::int64_t now_ms, TaskId id, Claimant& claimant, Grant verdict) {
-  if (verdict.is_admitted) {
-    backends_.try_emplace(claimant.task.backend, Backend{{}, now_ms}).first->second.tasks.insert(id);
-  } else {
-    leave_backend(id, claimant.task.backend);
+  const Task& task = claimant.task;
+  const bool was_counted = claimant.counted && claimant.counted->declaration == task.declaration;
+  if (!verdict.is_admitted) {
+    leave_backend(id, claimant);
+  } else if (claimant.counted != task) {
+    Backend& backend = backends_.try_emplace(task.backend, Backend{{}, now_ms}).first->second;
+    backend.tasks.insert(id);
+    backend.ready_tasks += task.is_ready ? 1 : 0;
+    if (demands_.add(task.backend, task.declaration, changes() + 1)) ++rule_changes_;
+    if (const std::optional<Task> before = std::exchange(claimant.counted, task)) uncount(*before);
+    retire_demands(task.backend);
+  }
+  if (verdict.is_admitted && task.declaration.is_protected()) {
+    verdict.protected_from =
+        was_counted ? claimant.verdict.protected_from : demands_.first_change(task.backend, task.declaration);
   }
   if (verdict.waits || verdict.has_pending_options || !verdict.refusal.empty()) {
     unsettled_.insert(id);
@@ -99,7 +152,8 @@ void Router::store(std::int64_t now_ms, TaskId id, Claimant& claimant, Grant ver
 }
 
 bool Router::is_allowed(std::string_view route) const {
-  if (route == kAnyHost) return !rules_.default_backend.empty();
+  if (needs_proxy(route) && !rules_.applies_options) return false;
+  if (host_of(route) == kAnyHost) return !rules_.default_backend.empty();
   return rules_.domains.empty() || is_under(host_of(route), rules_.domains);
 }
 
@@ -109,10 +163,13 @@ bool Router::is_claimed(std::string_view route, const Backend& backend) const {
 }
 
 Router::Claim Router::weigh(std::int64_t now_ms, TaskId id, const std::string& route, const Target& wanted) const {
-  const auto refused = [&route](const std::string& why) { return Claim{Outcome::kRefused, about(route, why)}; };
+  const auto refused = [&route](const std::string& why) { return Claim{Outcome::kRefused, about_route(route, why)}; };
   if (const auto fixed = rules_.fixed.find(route); fixed != rules_.fixed.end()) {
     if (fixed->second.backend == wanted.backend) return {Outcome::kHeld};
     return refused("leads to the backend `" + fixed->second.backend + "` by proxy.routes; change one of the two");
+  }
+  if (!rules_.applies_options && (needs_proxy(route) || wanted.options.is_on(kRedirectTo))) {
+    return refused("needs `shoal proxy`, and a HAProxy with Lua");
   }
   if (!is_allowed(route)) return refused("is not under proxy.domains; add its domain there, or change the route");
   const Entry* const entry = table_.find(route);
@@ -121,9 +178,9 @@ Router::Claim Router::weigh(std::int64_t now_ms, TaskId id, const std::string& r
   const OptionSpec* const conflict = is_own ? wanted.options.conflict_with(entry->target.options) : nullptr;
   if (is_own && conflict == nullptr) return {Outcome::kHeld};
   if (const std::string guard = guard_of(route, wanted.backend); !guard.empty()) {
-    return {Outcome::kGuarded, about(route, "would lose the lines of the backend `" + guard +
-                                                "`; keep that name with --backend, or give `" + wanted.backend +
-                                                "` the same lines in the proxy's settings")};
+    return {Outcome::kGuarded, about_route(route, "would lose the lines of the backend `" + guard +
+                                                      "`; keep that name with --backend, or give `" + wanted.backend +
+                                                      "` the same lines in the proxy's settings")};
   }
   if (is_owned) {
     const std::string& owner = entry->target.backend;
@@ -143,11 +200,27 @@ Router::Claim Router::weigh(std::int64_t now_ms, TaskId id, const std::string& r
     if (may_have_unknown_tasks(now_ms, *entry)) return {Outcome::kWaits, {}, is_own};
   }
   if (!knowledge_.has_peers_routes) return {Outcome::kWaits};
+  if (!is_owned && has_too_many_header_routes(route)) {
+    return refused("exceeds the limit of " + std::to_string(kHeaderRoutesMax) +
+                   " routes that differ only in their headers; remove unused ones with `shoal routes --remove`");
+  }
   const bool lacks_room = (!is_owned && table_.live() >= kRoutesMax) ||
                           (!table_.is_owner(wanted.backend) && table_.owners() >= kBackendsMax);
   if (!lacks_room) return {Outcome::kFree};
   return refused("exceeds the limit of " + std::to_string(kRoutesMax) + " routes and " + std::to_string(kBackendsMax) +
                  " backends; remove unused ones with `shoal routes --remove`");
+}
+
+bool Router::has_too_many_header_routes(const std::string& route) const {
+  const std::string_view plain = without_headers(route);
+  if (plain.size() == route.size()) return false;
+  const std::string start = std::string(plain) + "[";
+  std::size_t count = 0;
+  for (auto row = table_.rows().lower_bound(start); row != table_.rows().end() && row->first.starts_with(start);
+       ++row) {
+    count += !row->second.entry.is_removed() && without_headers(row->first) == plain ? 1 : 0;
+  }
+  return count >= kHeaderRoutesMax;
 }
 
 bool Router::may_have_unknown_tasks(std::int64_t now_ms, const Entry& entry) const {
@@ -164,7 +237,11 @@ bool Router::are_options_wanted(std::int64_t now_ms, const std::string& route, c
   if (backend == backends_.end()) return false;
   const auto declares_them = [&](TaskId id) {
     const Claimant& claimant = tasks_.find(id)->second;
-    return claimant.task.declaration.options.pairs() == pairs && grants(claimant.verdict, route);
+    const auto is_same = [&](const ClaimedRoute& one) { return one.route == route && one.options.pairs() == pairs; };
+    const Claims& claims = claimant.claims;
+    const bool is_declared = route == kAnyHost ? claims.shared.pairs() == pairs
+                                               : std::any_of(claims.routes.begin(), claims.routes.end(), is_same);
+    return is_declared && grants(claimant.verdict, route);
   };
   std::optional<TaskId>& witness = backend->second.disputes[route].witness;
   if (witness && declares_them(*witness)) return true;
@@ -174,9 +251,9 @@ bool Router::are_options_wanted(std::int64_t now_ms, const std::string& route, c
   return found != tasks.end();
 }
 
-bool Router::settle_options(std::int64_t now_ms, const std::string& route, const Task& task) {
+bool Router::settle_options(std::int64_t now_ms, const ClaimedRoute& claimed, const Task& task) {
+  const auto& [route, wanted] = claimed;
   const Entry* const entry = table_.find(route);
-  const Options& wanted = task.declaration.options;
   if (entry == nullptr || entry->target.options.pairs() == wanted.pairs() || rules_.fixed.contains(route)) return true;
   if (!task.is_ready || !knowledge_.has_peers_routes || are_options_wanted(now_ms, route, *entry)) return false;
   // Proxies that see different tasks could overwrite each other's options forever. To break the tie, a proxy that has
@@ -193,44 +270,66 @@ bool Router::settle_options(std::int64_t now_ms, const std::string& route, const
   return true;
 }
 
-Router::Grant Router::judge(std::int64_t now_ms, TaskId id, const Task& task) {
-  Grant out;
+std::string Router::objection_to_task(const Claimant& claimant) const {
+  const Task& task = claimant.task;
   if (task.backend.starts_with(kReservedPrefix) || rules_.reserved.contains(task.backend)) {
-    return {{}, "the proxy uses the name `" + task.backend + "` itself; choose another with --backend", false, false};
+    return "the proxy uses the name `" + task.backend + "` itself; choose another with --backend";
   }
-  std::string wrong_option;
-  static_cast<void>(task.declaration.options.checked(option_table(), &wrong_option));
-  if (!wrong_option.empty()) return {{}, "the route option " + plain_text(wrong_option), false, false};
-  std::vector<std::string> routes;
-  for (std::string_view rest = task.declaration.routes, word; !(word = take_word(rest)).empty();) {
-    const std::string wrong = parse_route(word, routes.emplace_back());
-    if (wrong.empty()) continue;
-    routes.pop_back();
-    if (out.refusal.empty()) out.refusal = about(word, wrong);
+  if (!rules_.applies_options && task.declaration.is_protected()) {
+    return "the route options auth and allow need `shoal proxy`, and a HAProxy with Lua; this HAProxy would serve the "
+           "task without them";
   }
-  if (task.declaration.routes.empty() && task.backend == rules_.default_backend) routes.emplace_back(kAnyHost);
-  const auto target_of = [&task](const std::string& route) {
-    return target_for(route, task.backend, task.declaration.options);
+  return claimant.claims.option_fault;
+}
+
+std::string Router::unknown_auth_of(const Claimant& claimant) const {
+  const auto fault_of = [&](const std::string& route, const Options& declared) -> std::string {
+    const auto fixed = rules_.fixed.find(route);
+    const Options options = fixed == rules_.fixed.end() ? declared : declared.overridden_by(fixed->second.options);
+    for (const std::string& name : options.values_of(kAuth)) {
+      if (name == kOff || rules_.auth_names.contains(name)) continue;
+      return "auth=" + name + " is not in the proxy's setting proxy.auth, so the route answers 503; define it there";
+    }
+    return {};
   };
+  if (!claimant.task.declaration.is_protected()) return {};
+  if (claimant.claims.routes.empty()) return fault_of({}, claimant.claims.shared);
+  for (const auto& [route, options] : claimant.claims.routes) {
+    if (std::string fault = fault_of(route, options); !fault.empty()) return fault;
+  }
+  return {};
+}
+
+Router::Grant Router::judge(std::int64_t now_ms, TaskId id, const Claimant& claimant) {
+  if (std::string objection = objection_to_task(claimant); !objection.empty()) {
+    return {{}, std::move(objection), false, false};
+  }
+  const Task& task = claimant.task;
+  Grant out{{}, claimant.claims.route_fault};
+  std::vector<ClaimedRoute> routes = claimant.claims.routes;
+  if (task.declaration.routes.empty() && task.backend == rules_.default_backend) {
+    routes.push_back({std::string(kAnyHost), claimant.claims.shared});
+  }
+  const auto target_of = [&task](const ClaimedRoute& one) { return target_for(one.route, task.backend, one.options); };
   bool is_barred = false;
-  for (const std::string& route : routes) {
-    const Claim claim = weigh(now_ms, id, route, target_of(route));
+  for (const ClaimedRoute& claimed : routes) {
+    const Claim claim = weigh(now_ms, id, claimed.route, target_of(claimed));
     is_barred = is_barred || claim.bars_task;
     if (claim.outcome != Outcome::kGuarded) continue;
     if (out.guarded.empty()) out.refusal = claim.refusal;
-    out.guarded.push_back(route);
+    out.guarded.push_back(claimed.route);
   }
-  for (const std::string& route : routes) {
-    const Claim claim = weigh(now_ms, id, route, target_of(route));
+  for (const ClaimedRoute& claimed : routes) {
+    const Claim claim = weigh(now_ms, id, claimed.route, target_of(claimed));
     // `guarded` lists the routes that were refused because the task's backend lacks the haproxy.cfg lines that protect
     // them, such as a password check. If there are any, grant no other new route either. It would lead to the same
     // service without that protection.
     if (!out.guarded.empty() && claim.outcome != Outcome::kHeld && !claim.bars_task) continue;
     const bool takes_it = claim.outcome == Outcome::kFree && task.is_ready && !is_barred;
-    if (takes_it) write(now_ms, route, target_of(route));
+    if (takes_it) write(now_ms, claimed.route, target_of(claimed));
     if (takes_it || claim.outcome == Outcome::kHeld) {
-      out.granted.push_back(route);
-      if (!is_barred && !settle_options(now_ms, route, task)) out.has_pending_options = true;
+      out.granted.push_back(claimed.route);
+      if (!is_barred && !settle_options(now_ms, claimed, task)) out.has_pending_options = true;
     } else if (claim.outcome != Outcome::kRefused) {
       out.waits = true;
     } else if (out.refusal.empty() || claim.bars_task) {
@@ -238,6 +337,11 @@ Router::Grant Router::judge(std::int64_t now_ms, TaskId id, const Task& task) {
     }
   }
   out.is_admitted = !is_barred && (out.refusal.empty() || out.waits || !out.granted.empty());
+  if (lacks_protected_route(claimant.claims, out)) out.is_admitted = false;
+  if (out.refusal.empty()) {
+    out.refusal = unknown_auth_of(claimant);
+    out.is_closed = !out.refusal.empty();
+  }
   return out;
 }
 
@@ -272,15 +376,49 @@ void Router::merge(std::int64_t now_ms, std::string_view route, const Entry& the
 
 std::string Router::remove_route(std::int64_t now_ms, std::string_view route) {
   std::string reason = objection_to_removal(route).reason;
-  if (reason.empty()) write(now_ms, route, {});
-  return reason;
+  if (!reason.empty()) return reason;
+  write(now_ms, route, {});
+  retire_all_demands();
+  return {};
+}
+
+std::string Router::set_maintenance(std::int64_t now_ms, std::string_view backend, std::string_view message) {
+  if (!rules_.applies_options) return "the maintenance page needs `shoal proxy`, and a HAProxy with Lua";
+  if (!is_backend_name(backend) || backend.starts_with(kReservedPrefix)) return "that is not the name of a backend";
+  Target target{std::string(backend)};
+  const bool is_blank = message.find_first_not_of(' ') == std::string_view::npos;
+  // A message that is only the word kOff would end the maintenance, so it gets a space.
+  const std::string text =
+      is_blank ? std::string(kDefaultMaintenanceMessage) : std::string(message).append(message == kOff ? " " : "");
+  const std::string wrong = target.options.set(*find_option(kMaintenance), text);
+  if (text.size() > kMaintenanceMessageMax ||
+      target.options.pairs().size() > kMaintenance.size() + 1 + kMaintenanceMessageMax) {
+    return "the message is too long; it may have " + std::to_string(kMaintenanceMessageMax) +
+           " bytes, and each space or special character counts as three";
+  }
+  if (!wrong.empty()) return "the message " + wrong;
+  if (maintenance_of(backend) != text) write(now_ms, maintenance_key(backend), target);
+  return maintenance_of(backend) == text ? "" : "the route table is full; remove routes with `shoal routes --remove`";
+}
+
+std::string Router::end_maintenance(std::int64_t now_ms, std::string_view backend) {
+  if (maintenance_of(backend)) write(now_ms, maintenance_key(backend), {});
+  return {};
+}
+
+std::optional<std::string> Router::maintenance_of(std::string_view backend) const {
+  const Entry* const entry = table_.find(maintenance_key(backend));
+  if (entry == nullptr || !entry->target.options.is_on(kMaintenance)) return std::nullopt;
+  return entry->target.options.value_of(kMaintenance);
 }
 
 Router::Objection Router::objection_to_removal(std::string_view route) const {
-  const auto needed = [route](const std::string& why) { return Objection{about(route, why), true}; };
+  const auto needed = [route](const std::string& why) { return Objection{about_route(route, why), true}; };
   if (rules_.fixed.contains(route)) return needed("is in proxy.routes; remove it there");
   const Entry* const entry = table_.find(route);
-  if (entry == nullptr || entry->is_removed()) return {about(route, "does not exist; `shoal routes` lists all")};
+  if (entry == nullptr || entry->is_removed() || is_maintenance_key(route)) {
+    return {about_route(route, "does not exist; `shoal routes` lists all")};
+  }
   const auto claims = std::count_if(tasks_.begin(), tasks_.end(),
                                     [route](const auto& task) { return grants(task.second.verdict, route); });
   if (claims > 0) return needed("is claimed by " + std::to_string(claims) + " of the running tasks; stop them first");
@@ -305,10 +443,9 @@ std::vector<Router::TaskId> Router::review(std::int64_t now_ms) {
   has_news_ = false;
   std::erase_if(ids, [&](TaskId id) {
     Claimant& claimant = tasks_.find(id)->second;
-    Grant verdict = judge(now_ms, id, claimant.task);
-    if (verdict == claimant.verdict) return true;
-    store(now_ms, id, claimant, std::move(verdict));
-    return false;
+    const Grant before = claimant.verdict;
+    store(now_ms, id, claimant, judge(now_ms, id, claimant));
+    return claimant.verdict == before;
   });
   return ids;
 }
@@ -323,12 +460,36 @@ const Router::Task* Router::admitted_task(TaskId id) const {
   return known != tasks_.end() && known->second.verdict.is_admitted ? &known->second.task : nullptr;
 }
 
+Options Router::options_in_force(const std::string& route, const Target& target, bool is_fixed) const {
+  const std::string& backend = target.backend;
+  Options options = target.options;
+  if (is_fixed) {
+    options = Options(target.options.strips_prefix(), demands_.oldest_for(route, backend).pairs());
+    if (options.is_on(kRedirectTo)) options = Options(options.strips_prefix(), "");
+  } else if (!options.pairs().empty()) {
+    options = options.checked(option_table());
+    if (options.is_on(kRedirectTo)) return options;  // No request for this route reaches a task.
+  }
+  demands_.tighten(route, backend, options);
+  if (is_fixed) options = options.overridden_by(target.options);
+  if (const std::optional<std::string> message = maintenance_of(backend)) options.put(kMaintenance, {*message});
+  return options;
+}
+
 Routes Router::in_force() const {
-  Routes out = rules_.fixed;
+  Routes out;
+  for (const auto& [route, target] : rules_.fixed) {
+    out.emplace_hint(out.end(), route, Target{target.backend, options_in_force(route, target, true)});
+  }
   for (const auto& [route, row] : table_.rows()) {
-    if (!row.entry.is_removed() && is_allowed(route) && !rules_.reserved.contains(row.entry.target.backend)) {
-      out.emplace(route, row.entry.target);
-    }
+    const Target& target = row.entry.target;
+    if (row.entry.is_removed() || is_maintenance_key(route) || rules_.fixed.contains(route)) continue;
+    if (!is_allowed(route) || rules_.reserved.contains(target.backend)) continue;
+    out.emplace(route, Target{target.backend, options_in_force(route, target, false)});
+  }
+  inherit_protection(out);
+  for (auto& [route, target] : out) {
+    if (!target.options.pairs().empty()) target.options = target.options.without_off();
   }
   return out;
 }

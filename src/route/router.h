@@ -14,6 +14,7 @@
 // During a deployment, the tasks of one backend may declare different options for a route. The route keeps its current
 // options as long as any task declares them. A task that declares other options still gets requests. The exception is
 // an option on which all tasks must agree, such as stripping the path prefix: a task that differs there gets none.
+// Protections and limits do not wait for the old tasks. The strictest value applies at once (see demands.h).
 //
 // During a network partition, two proxies may grant one route to different backends. Afterwards the newer entry
 // normally wins. But if a proxy knows that the earlier owner had tasks the whole time, it reissues the earlier entry
@@ -30,6 +31,7 @@
 #include <utility>
 #include <vector>
 
+#include "route/demands.h"
 #include "route/route_table.h"
 
 namespace shoal::route {
@@ -45,6 +47,9 @@ class Router {
     std::string default_backend;
     // Tasks may not join these backends, or any whose name begins with kReservedPrefix.
     std::set<std::string, std::less<>> reserved{};
+    // This is true if haproxy.cfg has the rules for route options, and can match every kind of route (needs_proxy).
+    bool applies_options = false;
+    std::set<std::string, std::less<>> auth_names{};  // The proxy's settings define these values of the option auth.
   };
   /// Maps a backend's name to its custom haproxy.cfg lines.
   using BackendLines = std::map<std::string, std::set<std::string>, std::less<>>;
@@ -62,6 +67,10 @@ class Router {
     // These routes were refused because the task's backend lacks custom lines that protect them.
     std::vector<std::string> guarded{};
     bool has_pending_options = false;  // True if a granted route does not yet have the options that the task declares.
+    bool is_closed = false;            // True if `refusal` is about a granted route, which answers 503 for that reason.
+    // This is the value of changes() from which in_force() has the protection that the task demands. The task must get
+    // no requests until HAProxy has those routes.
+    std::uint64_t protected_from = 0;
     friend bool operator==(const Grant&, const Grant&) = default;
   };
   /// An objection says why a route cannot be removed.
@@ -85,6 +94,9 @@ class Router {
   /// no tasks, because they may not have contacted us yet. A longer wait would delay moving an abandoned route.
   static constexpr std::int64_t kNewOwnerWaitMs = 5000;
 
+  /// A maintenance message may have this many characters, counted after percent-encoding.
+  static constexpr std::size_t kMaintenanceMessageMax = 400;
+
   // In the methods below, `now_ms` is Unix time.
   void set_rules(Rules rules);
   void set_lines(BackendLines lines);
@@ -95,11 +107,19 @@ class Router {
   void remove_task(TaskId id);
   /// Restores an entry that this proxy has saved to disk. Returns false if the table is full.
   bool load(std::string_view route, const Entry& entry) { return table_.put(route, entry); }
+  void load(const Demands::Saved& demand) { demands_.restore(demand); }
   /// Merges an entry received from another proxy.
   void merge(std::int64_t now_ms, std::string_view route, const Entry& theirs);
   /// Removes a route at an operator's request. Returns an error message, or an empty string on success.
   [[nodiscard]] std::string remove_route(std::int64_t now_ms, std::string_view route);
   [[nodiscard]] Objection objection_to_removal(std::string_view route) const;
+
+  /// Makes all routes of the backend answer with the maintenance page. An empty message gives the default one. This
+  /// method and the next return an error message, or an empty string on success.
+  [[nodiscard]] std::string set_maintenance(std::int64_t now_ms, std::string_view backend, std::string_view message);
+  [[nodiscard]] std::string end_maintenance(std::int64_t now_ms, std::string_view backend);
+  /// Returns the message if the backend is in maintenance.
+  [[nodiscard]] std::optional<std::string> maintenance_of(std::string_view backend) const;
 
   /// Re-evaluates the claims whose outcome may have changed. Returns the tasks whose verdict did change.
   [[nodiscard]] std::vector<TaskId> review(std::int64_t now_ms);
@@ -115,6 +135,7 @@ class Router {
   [[nodiscard]] const Grant* verdict(TaskId id) const;
   /// Returns the task if it is known and may receive its backend's requests, and null otherwise.
   [[nodiscard]] const Task* admitted_task(TaskId id) const;
+  /// Returns the routes that HAProxy should have. Their options are valid, and none of them has the value kOff.
   [[nodiscard]] Routes in_force() const;
   /// Returns a counter that increases whenever in_force() or the table changes.
   [[nodiscard]] std::uint64_t changes() const { return table_.changes() + rule_changes_; }
@@ -123,12 +144,16 @@ class Router {
   /// Returns true if the backend `from` has a custom line that `to` lacks.
   [[nodiscard]] bool loses_lines(std::string_view from, std::string_view to) const;
   [[nodiscard]] const RouteTable& table() const { return table_; }
+  [[nodiscard]] const Demands& demands() const { return demands_; }
   [[nodiscard]] const Rules& rules() const { return rules_; }
 
  private:
   struct Claimant {
     Task task;
+    Claims claims;
     Grant verdict;
+    // While the task is admitted, this is the version of it that `backends_` and `demands_` count.
+    std::optional<Task> counted{};
   };
   /// An OptionDispute tracks a route whose current options differ from those that one of its tasks declares.
   struct OptionDispute {
@@ -139,6 +164,7 @@ class Router {
   struct Backend {
     std::set<TaskId> tasks;
     std::int64_t has_tasks_since_ms = 0;
+    std::size_t ready_tasks = 0;
     // The key is the route. The map is cleared whenever the backend's tasks change.
     std::map<std::string, OptionDispute> disputes{};
   };
@@ -162,25 +188,37 @@ class Router {
   [[nodiscard]] Claim weigh(std::int64_t now_ms, TaskId id, const std::string& route, const Target& wanted) const;
   /// Applies the task's options to a route that the task was granted. Returns false if the options cannot be changed
   /// yet, so the call must be retried.
-  [[nodiscard]] bool settle_options(std::int64_t now_ms, const std::string& route, const Task& task);
+  [[nodiscard]] bool settle_options(std::int64_t now_ms, const ClaimedRoute& claimed, const Task& task);
   /// Returns true if the route's backend has, or may have, a task that declares the entry's options.
   [[nodiscard]] bool are_options_wanted(std::int64_t now_ms, const std::string& route, const Entry& entry);
   [[nodiscard]] bool may_have_unknown_tasks(std::int64_t now_ms, const Entry& entry) const;
-  [[nodiscard]] Grant judge(std::int64_t now_ms, TaskId id, const Task& task);
+  [[nodiscard]] bool has_too_many_header_routes(const std::string& route) const;
+  /// Returns why the task may not join its backend, whatever routes it claims, or an empty string.
+  [[nodiscard]] std::string objection_to_task(const Claimant& claimant) const;
+  /// Returns a message if one of the granted routes needs an authentication that the proxy does not define.
+  [[nodiscard]] std::string unknown_auth_of(const Claimant& claimant) const;
+  [[nodiscard]] Grant judge(std::int64_t now_ms, TaskId id, const Claimant& claimant);
   void store(std::int64_t now_ms, TaskId id, Claimant& claimant, Grant verdict);
-  void leave_backend(TaskId id, const std::string& backend);
+  void leave_backend(TaskId id, Claimant& claimant);
+  void uncount(const Task& task);
+  /// Drops the demands of the backend's former tasks, if none of those tasks can get requests any more.
+  void retire_demands(const std::string& backend);
+  void retire_all_demands();
+  [[nodiscard]] Options options_in_force(const std::string& route, const Target& target, bool is_fixed) const;
   void write(std::int64_t now_ms, std::string_view route, const Target& target);
 
   Rules rules_;
   BackendLines lines_;
   Knowledge knowledge_;
   RouteTable table_;
+  Demands demands_;
+  std::set<std::string, std::less<>> fixed_backends_;  // The routes in rules_.fixed lead to these backends.
   std::map<TaskId, Claimant> tasks_;
   std::map<std::string, Backend, std::less<>> backends_;  // Holds only backends that have tasks.
   std::set<TaskId> unsettled_;  // These tasks have a refused or undecided claim, or options that are not applied yet.
   // Records, for each backend, when a peer last reported it as the owner of a route.
   std::map<std::string, std::int64_t, std::less<>> new_owners_ms_;
-  std::uint64_t rule_changes_ = 0;
+  std::uint64_t rule_changes_ = 0;  // This counts the changes of rules_ and demands_.
   bool has_news_ = false;
   bool must_review_all_ = false;
 };

@@ -23,8 +23,37 @@ bool may_get_requests(const sidecar::Core& core, const sidecar::TaskRecord& reco
 
 }  // namespace
 
-bool RouteAdmission::admits(std::int64_t unix_ms, const route::Routes& published, const sidecar::TaskRecord& record,
+bool RouteAdmission::admits(std::int64_t unix_ms, const Published& published, const sidecar::TaskRecord& record,
                             bool is_allowed, bool is_ready) {
+  return routes_admit(unix_ms, published.routes, record, is_allowed, is_ready) && is_cleared(record, published.changes);
+}
+
+bool RouteAdmission::is_cleared(const sidecar::TaskRecord& record, std::uint64_t published_changes) {
+  if (!record.announcement.exists()) return true;
+  Clearance wanted{std::string(record.node.view()), record.announcement->generation.start_id};
+  if (record.is_remembered()) {
+    // The task's protection was saved with the routes before the task entered rotation.
+    if (router_.demands().protects(record.announcement->pool.view())) cleared_[record.index] = std::move(wanted);
+    return true;
+  }
+  const route::Declaration* const declaration = record.announcement->role.has_routes ? declared_.find(record) : nullptr;
+  if (declaration == nullptr || !declaration->is_protected()) return true;
+  const auto known = cleared_.find(record.index);
+  const bool was_cleared = known != cleared_.end() && known->second.node == wanted.node &&
+                           known->second.start_id == wanted.start_id &&
+                           known->second.declaration.value_or(*declaration) == *declaration;
+  const route::Router::Grant* const verdict = router_.verdict(record.index);
+  if (!was_cleared && (verdict == nullptr || published_changes < verdict->protected_from)) {
+    if (verdict != nullptr) unpublished_.insert(record.index);
+    return false;
+  }
+  wanted.declaration = *declaration;
+  cleared_[record.index] = std::move(wanted);
+  return true;
+}
+
+bool RouteAdmission::routes_admit(std::int64_t unix_ms, const route::Routes& published,
+                                  const sidecar::TaskRecord& record, bool is_allowed, bool is_ready) {
   const std::uint32_t id = record.index;
   const bool counts =
       is_allowed && record.announcement.exists() && !record.announcement.has_departed() && !record.is_remembered();
@@ -36,12 +65,15 @@ bool RouteAdmission::admits(std::int64_t unix_ms, const route::Routes& published
   const route::Declaration none;
   const route::Declaration* const declaration = record.announcement->role.has_routes ? declared_.find(record) : &none;
   if (!counts || !record.is_present() || declaration == nullptr) {
+    // A task that is kept out loses its demand, and must be cleared again before it returns.
+    if (!is_allowed) cleared_.erase(id);
     forget(id);
     return declaration != nullptr || !record.is_present();
   }
   const std::string_view backend = record.announcement->pool.view();
   const auto& verdict = router_.set_task(unix_ms, id, {std::string(backend), *declaration, is_ready});
   if (!are_published(published, verdict, backend)) unpublished_.insert(id);
+  if (!verdict.is_admitted) cleared_.erase(id);
   return verdict.is_admitted;
 }
 

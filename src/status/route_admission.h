@@ -3,7 +3,10 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <set>
+#include <string>
 #include <utility>
 
 #include "route/router.h"
@@ -18,9 +21,16 @@ class RouteAdmission {
   RouteAdmission(const sidecar::Core& core, const DeclaredRoutes& declared, route::Router& router)
       : core_(core), declared_(declared), router_(router) {}
 
-  /// Returns true if the task's routes allow it to join its backend. `published` holds the routes that are in HAProxy's
-  /// map. `is_allowed` is true if nothing else keeps the task out, and `is_ready` if it could take requests now.
-  [[nodiscard]] bool admits(std::int64_t unix_ms, const route::Routes& published, const sidecar::TaskRecord& record,
+  /// A Published value says which routes HAProxy's map has.
+  struct Published {
+    const route::Routes& routes;
+    std::uint64_t changes = 0;  // This was route::Router::changes() when the routes were taken from the router.
+  };
+
+  /// Returns true if the task's routes allow it to join its backend. A task with protected routes may join only once
+  /// HAProxy has that protection. `is_allowed` is true if nothing else keeps the task out, and `is_ready` if it could
+  /// take requests now.
+  [[nodiscard]] bool admits(std::int64_t unix_ms, const Published& published, const sidecar::TaskRecord& record,
                             bool is_allowed, bool is_ready);
   /// Returns and clears the set of task records whose routes were missing from HAProxy's map. The next call of `admits`
   /// for a record adds it again if its routes are still missing.
@@ -33,6 +43,19 @@ class RouteAdmission {
   [[nodiscard]] bool release_failed_tasks();
 
  private:
+  /// A Clearance records that HAProxy has had the protection that one run of a task demands. The task then stays in
+  /// rotation while later maps are on their way, and while it stops.
+  struct Clearance {
+    std::string node;
+    std::uint64_t start_id = 0;
+    // This is empty for a task that was restored from the state file, until the task has announced itself again.
+    std::optional<route::Declaration> declaration{};
+  };
+
+  [[nodiscard]] bool routes_admit(std::int64_t unix_ms, const route::Routes& published,
+                                  const sidecar::TaskRecord& record, bool is_allowed, bool is_ready);
+  /// Returns true unless the task demands a protection that HAProxy may lack.
+  [[nodiscard]] bool is_cleared(const sidecar::TaskRecord& record, std::uint64_t published_changes);
   void forget(std::uint32_t record);
 
   const sidecar::Core& core_;
@@ -40,6 +63,7 @@ class RouteAdmission {
   route::Router& router_;
   std::set<std::uint32_t> unpublished_;
   std::set<std::uint32_t> failed_;
+  std::map<std::uint32_t, Clearance> cleared_;  // The key is the index of the task's record.
 };
 
 }  // namespace shoal::status

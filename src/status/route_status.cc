@@ -69,7 +69,9 @@ void RouteReport::amend(const sidecar::TaskRecord& record, const std::optional<B
     return;
   }
   if (!verdict->refusal.empty()) {
-    return lacks_route(Reason::kFix, verdict->refusal, verdict->granted.empty() ? "" : ". It serves its other routes");
+    return lacks_route(
+        Reason::kFix, verdict->refusal,
+        verdict->granted.empty() || verdict->is_closed || !verdict->is_admitted ? "" : ". It serves its other routes");
   }
   if (reload && (standing.proxies_up == 0 ? reload->is_loading : !core.instance(0).has_read())) {
     return sidecar::because(standing, Reason::kNone, "HAProxy is being reloaded");
@@ -77,7 +79,8 @@ void RouteReport::amend(const sidecar::TaskRecord& record, const std::optional<B
   if (standing.proxies_up == 0 || record.reachability.was_unreachable()) return;
   const std::string_view backend = record.announcement->pool.view();
   if (verdict->waits) return lacks_route(Reason::kNone, "its routes wait until the proxy knows that they are free");
-  if (!are_published(published, *verdict, backend)) {
+  // A protected task that has been granted its routes stays unrouted until HAProxy has its protection.
+  if (!are_published(published, *verdict, backend) || (verdict->is_admitted && record.is_unrouted)) {
     if (publish_fault.empty()) return lacks_route(Reason::kNone, "its routes are being added");
     return lacks_route(Reason::kRetry, "its routes cannot be added: ", publish_fault);
   }

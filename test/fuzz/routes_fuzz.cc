@@ -12,7 +12,7 @@
 #include "base/safe_text.h"
 #include "base/words.h"
 #include "input.h"
-#include "route/route_map.h"
+#include "route/proxy_map.h"
 #include "route/url.h"
 #include "target.h"
 
@@ -49,10 +49,16 @@ void take_url(std::string_view line) {
 void take_line(std::string_view line, route::Router::TaskId id, route::Router& router) {
   take_options(line);
   take_url(line);
-  const route::Options options(line.size() % 2 == 0, line);
   SHOAL_ASSERT(route::routes_matching(line).back() == route::kAnyHost);
+  // The words with an equals sign are the task's options, so that valid routes and valid options can meet.
+  std::string routes;
+  std::string pairs;
+  for (std::string_view rest = line, word; !(word = take_word(rest)).empty();) {
+    (word.find('=') == std::string_view::npos ? routes : pairs).append(word).append(" ");
+  }
+  const route::Options options(line.size() % 2 == 0, pairs);
   const route::Router::Grant& verdict =
-      router.set_task(id, id, {"b" + std::to_string(id % 3), {std::string(line), options}, true});
+      router.set_task(id, id, {"b" + std::to_string(id % 3), {routes, options}, true});
   SHOAL_ASSERT(plain_text(verdict.refusal) == verdict.refusal);
   for (const std::string& granted : verdict.granted) {
     SHOAL_ASSERT(route::is_route(granted) && route::is_backend_name(route::backend_name_of(granted)));
@@ -84,14 +90,15 @@ void take_report(Bytes bytes) {
 }
 
 void check_stored(const route::Router& router) {
-  const route::Routes routes = router.in_force();
-  const route::MapFile file = route::parse_map_file(route::map_file_text(routes, router.table())).value();
+  const route::MapEntries entries = route::proxy_map_entries(router.in_force());
+  const route::MapFile file =
+      route::parse_map_file(route::map_file_text(entries, router.table(), router.demands())).value();
   SHOAL_ASSERT(file.damaged_lines == 0 && file.entries.size() == router.table().rows().size());
+  SHOAL_ASSERT(file.demands == router.demands().saved());
   for (const auto& [route, entry] : file.entries) SHOAL_ASSERT(*router.table().find(route) == entry);
-  const std::vector<std::string> commands =
-      route::map_commands("/m", "", route::map_entries(routes, kUnchecked)).value();
+  const std::vector<std::string> commands = route::map_commands("/m", "", entries).value();
   for (const std::string& command : commands) {
-    SHOAL_ASSERT(plain_text(command) == command && command.find_first_of(";\\\"'#$<,") == std::string::npos);
+    SHOAL_ASSERT(plain_text(command) == command && command.find_first_of(";\\\"'#$<") == std::string::npos);
     SHOAL_ASSERT(std::count(command.begin(), command.end(), ' ') == 4);
   }
 }
@@ -102,6 +109,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string text = fuzz::copy_of({data, size});
   take_report({data, size});
   route::Router router;
+  router.set_rules({.applies_options = true});
   router.set_knowledge({true, true});
   if (const Result<route::MapFile> file = route::parse_map_file(text); file.ok()) {
     for (const auto& [route, entry] : file.value().entries) router.load(route, entry);

@@ -12,7 +12,7 @@
 #include "reactor/fs/directory.h"
 #include "reactor/fs/file.h"
 #include "reactor/fs/mounts.h"
-#include "route/route_map.h"
+#include "route/proxy_map.h"
 
 namespace shoal::app {
 
@@ -66,8 +66,15 @@ proxy::ConfigOptions config_options(const config::Config& config) {
 }
 
 route::Router::Rules router_rules(const config::Config& config) {
-  return {config.proxy.domains, config.proxy.routes, config.proxy.is_on ? config.haproxy.backend : "",
-          proxy::own_sections(config.proxy.lines, "frontend")};
+  route::Router::Rules rules{
+      config.proxy.domains, config.proxy.routes, config.proxy.is_on ? config.haproxy.backend : "",
+      proxy::own_sections(config.proxy.lines, "frontend"), config.proxy.is_on && config.proxy.has_lua};
+  for (const auto& [name, scheme] : config.proxy.auth) rules.auth_names.insert(name);
+  return rules;
+}
+
+route::MapEntries map_entries_for(const route::Router::Rules& rules, const route::Routes& routes) {
+  return rules.applies_options ? route::proxy_map_entries(routes) : route::map_entries(routes);
 }
 
 proxy::Backends wanted_backends(const config::Config& config, const proxy::Lines& lines, const route::Routes& routes) {
@@ -95,6 +102,7 @@ Result<std::size_t> load_routes(const config::Config& config, route::Router& rou
   if (!file.ok()) return Error{0, config.haproxy.route_map + " " + file.error().message};
   std::size_t left_out = file.value().damaged_lines;
   for (const auto& [route, entry] : file.value().entries) left_out += router.load(route, entry) ? 0 : 1;
+  for (const route::Demands::Saved& demand : file.value().demands) router.load(demand);
   return left_out;
 }
 

@@ -12,6 +12,7 @@
 #include "base/result.h"
 #include "config/config.h"
 #include "proxy/proxy_config.h"
+#include "route/route_map.h"
 #include "route/router.h"
 
 namespace shoal::app {
@@ -35,6 +36,8 @@ inline constexpr std::size_t kStateFileSizeMax = std::size_t{64} << 20;
 [[nodiscard]] std::string challenge_socket_of(const config::Config& config);
 [[nodiscard]] proxy::ConfigOptions config_options(const config::Config& config);
 [[nodiscard]] route::Router::Rules router_rules(const config::Config& config);
+/// Returns the entries of HAProxy's route map, in the form that haproxy.cfg expects under these rules.
+[[nodiscard]] route::MapEntries map_entries_for(const route::Router::Rules& rules, const route::Routes& routes);
 /// Returns the backends that HAProxy needs, which are all that `config`, `lines` or `routes` refer to.
 [[nodiscard]] proxy::Backends wanted_backends(const config::Config& config, const proxy::Lines& lines,
                                               const route::Routes& routes);

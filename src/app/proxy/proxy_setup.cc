@@ -212,8 +212,9 @@ Result<void> prepare_proxy(const config::Config& config,
   proxy::ConfigOptions options = config_options(config);
   options.default_certificate = saved_default_certificate(files);
   const std::string text = proxy::config_template(options, *lines, wanted_backends(config, *lines, routes));
-  Result<void> saved =
-      update_file(files.route_map, route::map_file_text(routes, router.table(), route::option_table()), kPublicFile);
+  Result<void> saved = update_file(
+      files.route_map, route::map_file_text(map_entries_for(router.rules(), routes), router.table(), router.demands()),
+      kPublicFile);
   if (saved.ok()) saved = update_file(files.good_lines, proxy::to_json(*lines), kPrivateFile);
   if (saved.ok()) saved = update_file(files.config_template, text, kPrivateFile);
   if (saved.ok()) saved = update_closed_mark(files, config.gossip);

@@ -20,32 +20,38 @@ constexpr Duration kSweepInterval = 1min;
 // One update logs at most this many routes at level info, so that it cannot flood the log.
 constexpr std::size_t kRoutesLoggedMax = 100;
 
+/// Lists the options without their values, because a header's value may be a secret.
+std::string option_names(const route::Options& options) {
+  std::string out;
+  for (const route::OptionSpec& option : route::option_table()) {
+    if (options.is_on(option.name)) out.append(out.empty() ? "" : " ").append(option.name);
+  }
+  return out;
+}
+
 }  // namespace
 
 class RouteDesk::Snapshot final : public Publication {
  public:
   Snapshot(const config::Config& config, const route::Router& router, std::shared_ptr<const route::Routes> in_force)
-      : routes(std::move(in_force)),
-        changes(router.changes()),
-        file_(config.haproxy.route_map),
-        table_(router.table()),
-        applied_(config.proxy.is_on ? route::option_table() : route::OptionTable()) {}
+      : routes(std::move(in_force)), changes(router.changes()), file_(config.haproxy.route_map), router_(router) {}
 
   [[nodiscard]] Result<void> save() const override {
-    return update_file(file_, route::map_file_text(*routes, table_, applied_), kPublicFile);
+    return update_file(file_, route::map_file_text(entries(), router_.table(), router_.demands()), kPublicFile);
   }
   [[nodiscard]] std::vector<std::string> queries() const override { return {"show map " + file_}; }
   [[nodiscard]] Result<std::vector<std::string>> commands(std::span<const std::string> replies) const override {
-    return route::map_commands(file_, replies[0], route::map_entries(*routes, applied_));
+    return route::map_commands(file_, replies[0], entries());
   }
 
   const std::shared_ptr<const route::Routes> routes;
   const std::uint64_t changes;
 
  private:
+  [[nodiscard]] route::MapEntries entries() const { return map_entries_for(router_.rules(), *routes); }
+
   const std::string& file_;
-  const route::RouteTable& table_;
-  const route::OptionTable applied_;
+  const route::Router& router_;
 };
 
 RouteDesk::RouteDesk(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
@@ -78,7 +84,9 @@ void RouteDesk::on_declared(status::DeclaredRoutes::Key key, const route::Declar
 
 bool RouteDesk::admits(const sidecar::TaskRecord& record, bool is_allowed, bool is_ready) {
   mixed_.on_tasks_changed();
-  return admission_.admits(reactor::wall_clock_ms(), published_routes(), record, is_allowed, is_ready);
+  const auto* const published = static_cast<const Snapshot*>(publisher_.published());
+  const std::uint64_t changes = published == nullptr ? 0 : published->changes;
+  return admission_.admits(reactor::wall_clock_ms(), {published_routes(), changes}, record, is_allowed, is_ready);
 }
 
 void RouteDesk::amend(const sidecar::TaskRecord& record, announce::Standing& standing) const {
@@ -149,7 +157,8 @@ void RouteDesk::on_published() {
                  {"fix", "copy the lines to the new backend, in the settings of every proxy"}});
     }
     if ((old != before->end() && old->second == target) || ++lines > kRoutesLoggedMax) continue;
-    log_.info("route is in effect", {{"route", route}, {"backend", target.backend}});
+    log_.info("route is in effect",
+              {{"route", route}, {"backend", target.backend}, {"options", option_names(target.options)}});
   }
   for (const auto& [route, target] : *before) {
     if (logged_routes_->contains(route) || ++lines > kRoutesLoggedMax) continue;

@@ -35,7 +35,7 @@ void World::start(Proxy& proxy) {
 }
 
 void World::kill(Proxy& proxy) {
-  proxy.file = route::map_file_text(proxy.process->router.in_force(), proxy.process->router.table());
+  proxy.file = route::map_file_text({}, proxy.process->router.table(), proxy.process->router.demands());
   proxy.process.reset();
   ++proxy.life;
   gossip();

@@ -76,7 +76,7 @@ TEST_CASE("Options take no more of an announcement than they are counted for, an
   const route::Declaration plain{std::string(200, 'r'), route::Options(true, "")};
   const std::string released(as_text(with_routes({}, plain, memory)));
   CHECK(released == "\xfa\x01\xc8\x01" + plain.routes + "\x80\x02\x01");
-  const route::Declaration full{plain.routes, {true, "a=" + std::string(route::Options::kPairsSizeMax - 2, 'x')}};
+  const route::Declaration full{plain.routes, {true, "a=" + std::string(222, 'x')}};
   const Bytes bytes = with_routes({}, full, memory);
   CHECK(decode_announced_routes(bytes) == full);
   CHECK(bytes.size() - released.size() == full.announced_size() - plain.announced_size());

@@ -136,14 +136,4 @@ TEST_CASE("What is read of a damaged file of lines can be stored again, and leav
   }
 }
 
-TEST_CASE("An option's row gives the backends its lines, and both routing frontends set its variable") {
-  constexpr route::OptionSpec kTable[] = {{.name = "limit", .haproxy_lines = "first rule\nsecond rule"}};
-  const std::string text = config_template({.files = Files("/p"), .route_options = kTable}, {}, {});
-  CHECK(text.find("    first rule\n    second rule\n\ndefaults from") != std::string::npos);
-  for (const char* rule : {"set-var(txn.shoal_option_limit) ", "var(txn.shoal_route),field(1,&)"}) {
-    CHECK(text.find(rule) < text.find("frontend shoal_next"));
-    CHECK(text.find(rule, text.find("frontend shoal_reroute")) != std::string::npos);
-  }
-}
-
 }  // namespace shoal::proxy::proxy_config_test

@@ -30,7 +30,7 @@ constexpr OptionSpec kTexts[] = {
 constexpr OptionSpec kNumbers[] = {{"limit", &parse_digits}, {"timeout", &parse_digits}};
 
 std::string any_value(Rng& rng) {
-  std::string value(rng.below(rng.one_in(4) ? 70 : 4), ' ');
+  std::string value(rng.below(rng.one_in(4) ? 1500 : 4), ' ');
   for (char& c : value) c = static_cast<char>(rng.one_in(8) ? 0x80 + rng.below(0x80) : ' ' + rng.below(95));
   return value;
 }
@@ -38,30 +38,37 @@ std::string any_value(Rng& rng) {
 void check_text(const Options& options) {
   CAPTURE(options.text());
   REQUIRE(options.pairs().size() <= Options::kPairsSizeMax);
-  REQUIRE(options.text().find_first_not_of("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~:/%= ") ==
-          std::string::npos);
+  REQUIRE(options.text().find_first_not_of(
+              "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~:/%=*'+, ") == std::string::npos);
   REQUIRE(Options::from_text(options.text()) == options);
   REQUIRE(Options(options.strips_prefix(), options.pairs()) == options);
 }
 
 }  // namespace
 
-TEST_CASE("Each row of the option table has a name of its own that can be sent, a parser and lines") {
+TEST_CASE("Each row of the option table has a name of its own that can be sent, and a parser") {
   for (const OptionSpec& option : option_table()) {
     const std::string name(option.name);
     CAPTURE(name);
     CHECK(find_option(name) == &option);
-    CHECK(Options(true, name + "=true").value_of(name) == "true");
+    CHECK(Options(true, name == kStripPrefix ? "" : name + "=true").value_of(name) == "true");
     CHECK(static_cast<bool>(option.parse));
-    CHECK(test::contains(option.haproxy_lines, name == kStripPrefix ? "txn.shoal_route" : "txn.shoal_option_" + name));
   }
   CHECK(find_option(kStripWord) == nullptr);
 }
 
 TEST_CASE("Options have one text, however they were written") {
   CHECK(Options::from_text(" strip\tb=%2c;  a=%41\r\n").text() == "strip a=A b=%2C%3B");
-  CHECK(Options::from_text("a=1 a=2").text() == "a=1");
-  CHECK(Options::from_text("a b= =c D=1 e=% f=%4 g=%zz h=%-1 i=x%0D%0Ay j=%00 k&l=1").text().empty());
+  CHECK(Options::from_text("a=1 a=2").text() == "a=1,2");
+}
+
+TEST_CASE("A pair that cannot be read counts as a protection, because it may have been one") {
+  const std::string too_long = "a=" + std::string(Options::kPairsSizeMax, 'x');
+  for (const std::string text : {"a", "b=", "=c", "D=1", "e=%", "f=%4", "g=%zz", "h=%-1", "i=x%0D%0Ay", "j=%00",
+                                 "k&l=1", "allow=10.0.0.0/8,,1.2.3.4", "0.auth=a", too_long.c_str()}) {
+    const Options options = Options::from_text(text);
+    CHECK_MESSAGE((options.text() == "require_repair=true" && options.is_protected()), text);
+  }
 }
 
 TEST_CASE("Only a first word `strip` strips the prefix, as in released proxies") {
@@ -107,14 +114,13 @@ TEST_CASE("Any options hold what was last set and survive their text, and a dama
   CHECK((refused > 0 && refused < 300));
 }
 
-TEST_CASE("HAProxy's map has only valid values of the options for which HAProxy has rules") {
-  const Options options(true, "later=1 limit=x timeout=5");
-  const Routes routes = {{"a.com/api", {"api", options}}, {"b.com", {"web", Options(false, "timeout=2 limit=1")}}};
-  CHECK(map_lines(map_entries(routes, kNumbers)) == "a.com/api/ api/api&timeout=5\nb.com/ web&limit=1&timeout=2\n");
-  CHECK(map_lines(map_entries(routes)) == "a.com/api/ api/api\nb.com/ web\n");
+TEST_CASE("Checking options drops unknown and invalid ones, but never a protection") {
   std::string wrong;
-  CHECK(options.checked(kNumbers, &wrong).text() == "timeout=5");
+  CHECK(Options(true, "later=1 limit=x timeout=5").checked(kNumbers, &wrong).text() == "strip timeout=5");
   CHECK(wrong == "limit is not a number");
+  for (const char* text : {"allow=10.0.0.0/33", "auth=a%20b%3B", "2.auth=a,off", "require_later=1"}) {
+    CHECK_MESSAGE(Options(false, text).checked(option_table()).has_unknown_protection(), text);
+  }
 }
 
 TEST_CASE("An entry wins over what a released proxy passes on of it, and their other ties end as they do there") {
@@ -125,10 +131,15 @@ TEST_CASE("An entry wins over what a released proxy passes on of it, and their o
 }
 
 TEST_CASE("The longest entry fits into a page, so it cannot stop the copying of a table") {
-  const Options options(true, "a=" + std::string(Options::kPairsSizeMax - 2, 'x'));
-  REQUIRE(options.pairs().size() == Options::kPairsSizeMax);
-  const Entry entry{{std::string(64, 'b'), options}, INT64_MAX, INT64_MAX};
-  CHECK(entry_line(std::string(kRouteSizeMax, 'r'), entry).size() <= Page::kSizeMax);
+  const std::string route(kRouteSizeMax, 'r');
+  const auto entry_of = [](std::size_t size) {
+    constexpr std::int64_t kLatest = (std::int64_t{1} << 62) - 1;
+    return Entry{{std::string(64, 'b'), Options(true, "a=" + std::string(size - 2, 'x'))}, kLatest, kLatest};
+  };
+  RouteTable table;
+  CHECK_FALSE(table.put(route, entry_of(kAnnouncedSizeMax - kRouteSizeMax + 1)));
+  REQUIRE(table.put(route, entry_of(kAnnouncedSizeMax - kRouteSizeMax)));
+  CHECK(entry_line(route, *table.find(route)).size() <= Page::kSizeMax);
 }
 
 }  // namespace shoal::route::options_test

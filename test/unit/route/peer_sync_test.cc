@@ -75,7 +75,8 @@ Cost cost_of_joining(Router::TaskId services) {
   const Routes routes = pair.asker.router.in_force();
   CHECK(routes.size() == 10 * services);
   CHECK_FALSE(pair.asker.router.has_unsettled());
-  CHECK(parse_map_file(map_file_text(routes, pair.asker.router.table())).value().entries.size() == routes.size());
+  CHECK(parse_map_file(map_file_text(map_entries(routes), pair.asker.router.table())).value().entries.size() ==
+        routes.size());
   CHECK(map_commands("/m", "", map_entries(routes)).value().size() == routes.size());
   return {test::cpu_seconds() - start.seconds, test::allocations() - start.allocations};
 }

@@ -43,7 +43,7 @@ std::string refusal(std::string_view text) {
 std::string text_of(const Routes& routes, const Rows& rows) {
   RouteTable table;
   for (const auto& [route, entry] : rows) table.put(route, entry);
-  return map_file_text(routes, table);
+  return map_file_text(map_entries(routes), table);
 }
 
 /// Formats `map` like HAProxy's response to `show map FILE`.

@@ -1,13 +1,13 @@
-#include "config/duration.h"
+#include "base/duration.h"
 
 #include <algorithm>
 #include <array>
 #include <charconv>
 #include <cstdint>
 
-#include "config/text.h"
+#include "base/ascii.h"
 
-namespace shoal::config {
+namespace shoal {
 namespace {
 
 constexpr std::int64_t kMillisecond = 1'000'000;
@@ -33,15 +33,15 @@ std::string_view take(std::string_view& text, std::string_view letters) {
 
 /// Consumes a number such as "90", "1.5" or "1,5" from the front of `text`, and returns it multiplied by 100.
 std::optional<std::int64_t> take_hundredths(std::string_view& text) {
-  constexpr std::string_view kDigits = "0123456789";
-  const std::string_view whole = take(text, kDigits);
+  constexpr std::string_view kDecimalDigits = "0123456789";
+  const std::string_view whole = take(text, kDecimalDigits);
   std::int64_t number = 0;
   if (std::from_chars(whole.data(), whole.data() + whole.size(), number).ec != std::errc{} || number > kMost / 100)
     return std::nullopt;
   number *= 100;
   if (text.empty() || (text[0] != '.' && text[0] != ',')) return number;
   text.remove_prefix(1);
-  const std::string_view part = take(text, kDigits);
+  const std::string_view part = take(text, kDecimalDigits);
   // We allow at most two decimals, because the separator in "1.500" could be a thousands separator.
   if (part.empty() || part.size() > 2) return std::nullopt;
   const std::int64_t tenths = part[0] - '0';
@@ -50,8 +50,7 @@ std::optional<std::int64_t> take_hundredths(std::string_view& text) {
 
 }  // namespace
 
-std::optional<Duration> parse_duration(std::string_view text) {
-  text = trimmed(text);
+std::optional<Duration> duration_from_text(std::string_view text) {
   if (text == "0") return Duration{};
   std::int64_t total = 0;
   // Units must appear in descending order, so that typos like "1m5h" and "5s5s" are rejected.
@@ -61,7 +60,8 @@ std::optional<Duration> parse_duration(std::string_view text) {
     const auto hundredths = take_hundredths(text);
     if (!hundredths) return std::nullopt;
     (void)take(text, " ");
-    const std::string name = lowered(take(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"));
+    std::string name(take(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"));
+    std::transform(name.begin(), name.end(), name.begin(), ascii_lower);
     (void)take(text, " ");
     const auto is_it = [&name](const Unit& unit) {
       return !name.empty() && std::find(unit.names.begin(), unit.names.end(), name) != unit.names.end();
@@ -90,4 +90,4 @@ std::string duration_text(Duration duration) {
   return out;
 }
 
-}  // namespace shoal::config
+}  // namespace shoal

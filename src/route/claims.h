@@ -1,0 +1,38 @@
+// Works out which routes a task's declaration claims. Some options make routes of their own:
+//
+//   routes   app.example.com/api
+//   options  match=exact redirect_from=www.example.com timeout=5m
+//
+//   claims   app.example.com/api[exact]   timeout=5m
+//            www.example.com/api[exact]   redirect_to=app.example.com
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "route/route.h"
+
+namespace shoal::route {
+
+struct ClaimedRoute {
+  std::string route;
+  Options options;  // These options are valid, and apply to this one route.
+};
+
+struct Claims {
+  std::vector<ClaimedRoute> routes;
+  Options shared;  // The service has these options for all its routes.
+  // If an option is invalid, this says why. `routes` is then empty, because the option may have been a protection.
+  std::string option_fault{};
+  std::string route_fault{};  // If a route is invalid, this says why. The other routes are claimed all the same.
+};
+
+[[nodiscard]] Claims claims_of(const Declaration& declaration);
+/// Appends to `out` the route that a user has written as `text`, narrowed by the options match and match_header,
+/// followed by the routes that redirect to it. Returns an error message, or an empty string on success.
+[[nodiscard]] std::string add_claims(std::string_view text, const Options& options, std::vector<ClaimedRoute>& out);
+/// Returns "the route ROUTE WHAT" for a message. The route is shortened, and need not be valid.
+[[nodiscard]] std::string about_route(std::string_view route, std::string_view what);
+
+}  // namespace shoal::route

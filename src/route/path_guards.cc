@@ -1,0 +1,107 @@
+#include "route/path_guards.h"
+
+#include <algorithm>
+#include <set>
+#include <vector>
+
+#include "base/hash.h"
+#include "base/words.h"
+#include "route/percent.h"
+
+namespace shoal::route {
+namespace {
+
+// A path may be decoded once by a framework, again by its router, and again by careless code.
+constexpr int kDecodingRounds = 3;
+
+/// Drops what servers ignore in a segment: parameters after ";" (Java), and white space and final dots (Windows).
+std::string_view essence_of_segment(std::string_view segment) {
+  segment = segment.substr(0, segment.find(';'));
+  const auto is_blank = [](char c) { return static_cast<unsigned char>(c) <= ' '; };
+  while (!segment.empty() && is_blank(segment.front())) segment.remove_prefix(1);
+  while (!segment.empty() && (is_blank(segment.back()) || segment.back() == '.')) segment.remove_suffix(1);
+  return segment;
+}
+
+std::string canonical_key(std::string_view route) {
+  return std::string(host_of(route)).append(canonical_path(path_of(route))).append(is_exact(route) ? "/?" : "/");
+}
+
+}  // namespace
+
+std::string canonical_path(std::string_view path) {
+  std::string text(path);
+  for (int round = 0; round < kDecodingRounds; ++round) text = leniently_decoded(text);
+  text = in_lower_case(text.substr(0, text.find_first_of(std::string_view("?#\0", 3))));
+  std::string out;
+  for (std::string_view rest = text; !rest.empty();) {
+    const std::string_view segment = essence_of_segment(take_word(rest, "/\\"));
+    if (!segment.empty()) out.append("/").append(percent_encoded(segment));
+  }
+  return out;
+}
+
+std::string protection_id(const Options& options) {
+  if (!options.is_protected()) return {};
+  const Options protection = options.protection();
+  return std::to_string(hash64(as_bytes(protection.text())));
+}
+
+void PathGuards::Neighbourhood::add(const Neighbourhood& other) {
+  if (other.protection.empty()) return;
+  has_several_protections = has_several_protections || other.has_several_protections ||
+                            (!protection.empty() && protection != other.protection);
+  needs_every_path_checked = needs_every_path_checked || other.needs_every_path_checked;
+  protection = other.protection;
+}
+
+PathGuards::PathGuards(const Routes& routes) : routes_(routes) {
+  std::map<std::string_view, Neighbourhood> own;
+  bool has_protection = false;
+  for (const auto& [route, target] : routes) {
+    const std::string id = protection_id(target.options);
+    has_protection = has_protection || !id.empty();
+    const bool is_odd = !id.empty() && (is_exact(route) || canonical_path(path_of(route)) != path_of(route));
+    own[host_of(route)].add({id, false, is_odd});
+  }
+  if (!has_protection) return;
+  for (const auto& [host, unused] : own) {
+    // A request for this host may also take the routes of a wildcard, unless a route of the host covers all paths.
+    std::vector<std::string_view> competing;
+    Neighbourhood all;
+    for (const std::string& wider : hosts_covering(host)) {
+      const auto found = own.find(wider);
+      if (found == own.end()) continue;
+      competing.push_back(found->first);
+      all.add(found->second);
+      if (routes.contains(wider)) break;
+    }
+    if (all.protection.empty()) continue;
+    for (const std::string_view one : competing) by_host_[one].add(all);
+  }
+}
+
+std::string PathGuards::check_of(std::string_view route, const Options& options) const {
+  const auto found = by_host_.find(host_of(route));
+  if (found == by_host_.end() || options.is_on(kRedirectTo)) return {};
+  const Neighbourhood& near = found->second;
+  const std::string id = protection_id(options);
+  if (!near.has_several_protections && near.protection == id) return {};
+  std::string out = near.needs_every_path_checked ? "always:" : "odd:";
+  return out.append(host_of(route)).append(":" + std::to_string(canonical_key(route).size()) + ":").append(id);
+}
+
+void PathGuards::add_entries(MapEntries& out) const {
+  for (const auto& [route, target] : routes_) {
+    // A client can leave a header out, so a route that requires one protects no path.
+    if (without_headers(route) != route) continue;
+    const std::string id = protection_id(target.options);
+    if (id.empty()) continue;
+    const std::string key = canonical_key(route);
+    const std::string length = std::to_string(key.size()) + ":";
+    const auto [entry, is_new] = out.emplace(":path:" + key, length + id);
+    if (!is_new && entry->second != length + id) entry->second = length + "several";
+  }
+}
+
+}  // namespace shoal::route

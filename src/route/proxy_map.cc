@@ -1,0 +1,151 @@
+#include "route/proxy_map.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <utility>
+
+#include "base/endpoint.h"
+#include "base/hash.h"
+#include "base/words.h"
+#include "route/path_guards.h"
+#include "route/percent.h"
+
+namespace shoal::route {
+namespace {
+
+constexpr std::size_t kBitsPerDigit = 4;
+
+std::string key_in_map(std::string_view route) {
+  return std::string(host_of(route)).append(path_of(route)).append(is_exact(route) ? "/?" : "/");
+}
+
+/// Returns the prefixes of hex digits that the range's addresses begin with. If the range ends within a digit, each
+/// possible value of that digit gives one prefix.
+std::vector<std::string> hex_prefixes(const Cidr& range) {
+  constexpr std::string_view kHexDigits = "0123456789ABCDEF";
+  const Bytes raw = range.addr.raw();
+  const auto digit_at = [raw](std::size_t i) -> std::size_t { return i % 2 == 0 ? raw[i / 2] / 16 : raw[i / 2] % 16; };
+  std::string whole;
+  while (whole.size() < range.bits / kBitsPerDigit) whole += kHexDigits[digit_at(whole.size())];
+  if (range.bits % kBitsPerDigit == 0) return {whole};
+  const std::size_t choices = std::size_t{1} << (kBitsPerDigit - range.bits % kBitsPerDigit);
+  const std::size_t first = digit_at(whole.size()) / choices * choices;
+  std::vector<std::string> out;
+  out.reserve(choices);
+  for (std::size_t digit = first; digit < first + choices; ++digit) out.push_back(whole + kHexDigits[digit]);
+  return out;
+}
+
+class ProxyMap {
+ public:
+  explicit ProxyMap(const Routes& routes) : routes_(routes), path_guards_(routes) {}
+
+  MapEntries build() && {
+    add_guards();
+    path_guards_.add_entries(out_);
+    std::map<std::string, std::vector<const Routes::value_type*>> by_key;
+    bool has_deep_wildcard = false;
+    for (const Routes::value_type& row : routes_) {
+      by_key[key_in_map(row.first)].push_back(&row);
+      has_deep_wildcard = has_deep_wildcard || row.first.starts_with("**");
+    }
+    // Only routes.lua can match a wildcard for several labels. Such a route ranks above the routes for any host, so
+    // every request that gets as far as those is passed to the script.
+    if (has_deep_wildcard) by_key.try_emplace(key_in_map(kAnyHost));
+    for (auto& [key, rows] : by_key) {
+      const bool is_plain = rows.size() == 1 && without_headers(rows[0]->first) == rows[0]->first;
+      const bool needs_script = !is_plain || (has_deep_wildcard && key.starts_with("*/"));
+      out_[key] = needs_script ? choice_between(key, std::move(rows)) : value_of(rows[0]->first, rows[0]->second);
+    }
+    return std::move(out_);
+  }
+
+ private:
+  /// A request can wait for a server for some seconds after its route has been checked. If the first protected task of
+  /// its backend arrives meanwhile, the request must not reach that task. The guard lets the backend notice this.
+  void add_guards() {
+    std::map<std::string_view, std::uint64_t> hashes;
+    for (const auto& [route, target] : routes_) {
+      const std::string id = protection_id(target.options);
+      if (id.empty()) continue;
+      std::uint64_t& hash = hashes[target.backend];
+      const std::string protected_route = std::string(route).append(" ").append(id);
+      hash = hash64(as_bytes(protected_route), hash);
+    }
+    for (const auto& [backend, hash] : hashes) out_[guard_key(backend)] = std::to_string(hash);
+  }
+
+  static std::string guard_key(std::string_view backend) { return std::string(":guard:").append(backend).append("/"); }
+
+  std::string choice_between(const std::string& key, std::vector<const Routes::value_type*> rows) {
+    std::stable_sort(rows.begin(), rows.end(), [](const auto* a, const auto* b) {
+      return headers_of(a->first).size() > headers_of(b->first).size();
+    });
+    // The tables of two proxies can merge into more routes than either has granted, and proxy.routes adds its own.
+    constexpr std::size_t kValueSizeMax = 24'000;
+    std::string out = "&?" + std::to_string(key.size());
+    for (const Routes::value_type* row : rows) {
+      std::string headers;
+      for (const std::string& header : headers_of(row->first)) {
+        headers.append(headers.empty() ? "" : ",").append(percent_encoded(header, "-._~:"));
+      }
+      out.append("|").append(headers.empty() ? "-" : headers).append("|").append(value_of(row->first, row->second));
+    }
+    // HAProxy would refuse a longer command, and with it all later changes of the map.
+    return out.size() <= kValueSizeMax ? out : std::string(kClosedBackend);
+  }
+
+  /// Adds the entries for a list of address ranges, and returns the list's id.
+  std::string add_ranges(std::string_view backend, const Options& options) {
+    const std::string ranges = options.value_of(kAllow);
+    std::string id = std::string(backend).append("/").append(std::to_string(hash64(as_bytes(ranges))));
+    for (const std::string& text : options.values_of(kAllow)) {
+      const std::optional<Cidr> range = Cidr::parse(text);
+      if (!range) continue;
+      const std::string start = ":allow:" + id + "/" + std::to_string(2 * range->addr.raw().size()) + "/";
+      for (const std::string& prefix : hex_prefixes(*range)) out_[start + prefix] = "1";
+    }
+    return id;
+  }
+
+  /// Returns the text that the option's rules get as @value, or an empty string if the rules need not run.
+  std::string option_text(const OptionSpec& option, std::string_view route, const Target& target) {
+    const Values values = target.options.values_of(option.name);
+    if (values.empty() || option.name == kStripPrefix) return {};
+    if (option.name == kAllow) return add_ranges(target.backend, target.options);
+    if (option.name == kAddSlash) return is_exact(route) ? "" : percent_encoded(path_of(route));
+    if (option.name == kPlainHttp) out_[":plain/"] = "1";
+    if (option.for_haproxy != nullptr) return option.for_haproxy(values);
+    std::string out;
+    for (const std::string& value : values) out.append(out.empty() ? "" : ",").append(percent_encoded(value, "-._~:/"));
+    return out;
+  }
+
+  std::string value_of(std::string_view route, const Target& target) {
+    if (target.options.has_unknown_protection()) return std::string(kClosedBackend);
+    std::string options;
+    const auto add = [&options](std::string_view name, std::string_view text) {
+      if (!text.empty()) options.append(name).append("=").append(text).append("&");
+    };
+    if (!target.options.pairs().empty()) {
+      for (const OptionSpec& option : option_table()) add(option.name, option_text(option, route, target));
+    }
+    add("path_check", path_guards_.check_of(route, target.options));
+    if (const auto guard = out_.find(guard_key(target.backend)); guard != out_.end()) add("guard", guard->second);
+    const std::string destination = destination_of(route, target);
+    return options.empty() ? destination : "&" + destination + "&" + options;
+  }
+
+  const Routes& routes_;
+  const PathGuards path_guards_;
+  MapEntries out_;
+};
+
+}  // namespace
+
+MapEntries proxy_map_entries(const Routes& routes) { return ProxyMap(routes).build(); }
+
+}  // namespace shoal::route

@@ -1,0 +1,33 @@
+// Converts routes with their options into the map of `shoal proxy`. The rules in proxy/route_rules.cc and the script
+// proxy/routes.lua read it. It extends the map that route_map.h describes:
+//
+//   shop.example.com/          shop
+//   app.example.com/api/       &api/api&max_body=1024&timeout=300000&
+//   app.example.com/login/?    login
+//   app.example.com/           &?16|x-canary:yes|canary|-|web
+//
+// HAProxy looks up the request's host and path, followed by "/?". The key of an exact route ends with that question
+// mark.
+//
+// The value of a route with options begins with "&", so that one test sends all other requests past the rules for
+// options. The haproxy.cfg of an older release takes such a value for an unknown backend, and answers 503.
+//
+// A value that begins with "&?" makes routes.lua choose the route. It has the length of its key, and then the required
+// headers and the value of each route with that key, best match first.
+//
+// A host cannot contain a colon, so no request can match the auxiliary keys:
+//
+//   :allow:ID/DIGITS/HEX   The option allow=ID admits the addresses of that many hex digits that begin with HEX.
+//   :guard:BACKEND/        The value changes with the protection of the backend's routes, and is their option `guard`.
+//   :path:…                See path_guards.h.
+//   :plain/                Some route has the option plain_http.
+#pragma once
+
+#include "route/route_map.h"
+
+namespace shoal::route {
+
+/// `routes` is a result of Router::in_force().
+[[nodiscard]] MapEntries proxy_map_entries(const Routes& routes);
+
+}  // namespace shoal::route
