@@ -147,6 +147,11 @@ core.register_action("shoal_await_reload", { "http-req" }, function(txn)
   while has_to_wait(txn, nil, function() return false end) and now_ms() - begun < 3 * LONGEST_MS do core.msleep(20) end
 end)
 
+-- For `shoal proxy`: its setting proxy.error_pages may have a page for the 502 below.
+local page_file = os.getenv("SHOAL_502_PAGE") and io.open(os.getenv("SHOAL_502_PAGE"))
+local page_502 = page_file and page_file:read("a") or ""
+if page_file then page_file:close() end
+
 -- Waits for the response to a request that must not be sent again, and answers 502 if the worker closes its connection
 -- instead. The rule leaves out the first delivery of an idempotent request, which `retry-on` may repeat:
 --
@@ -172,6 +177,8 @@ core.register_action("shoal_last_try", { "tcp-res" }, function(txn)
   -- HAProxy itself handles a client that has left, and `timeout server`, which it measures with a clock of its own.
   local timeout = txn.f:cur_server_timeout() or 0
   if not txn.req:may_recv() or (timeout > 0 and now_ms() - begun >= 0.95 * timeout) then return act.CONTINUE end
-  local headers = { ["content-type"] = { "text/plain" }, ["cache-control"] = { "no-cache" } }
-  txn:done(txn:reply({ status = 502, headers = headers, body = "The server did not answer.\n" }))
+  local kind, body = "text/plain", "The server did not answer.\n"
+  if page_502 ~= "" then kind, body = "text/html; charset=utf-8", page_502 end
+  local headers = { ["content-type"] = { kind }, ["cache-control"] = { "no-cache" } }
+  txn:done(txn:reply({ status = 502, headers = headers, body = body }))
 end)

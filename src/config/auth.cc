@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <charconv>
-#include <set>
 #include <utility>
 
 #include "base/saved_text.h"
@@ -44,8 +43,12 @@ std::string read_user(std::string_view text, std::vector<AuthUser>& out) {
     return "has a hash of " + name +
            " that would stall HAProxy; use a bcrypt cost of at most 10, as `htpasswd -B` does";
   }
-  out.push_back({name, hash});
-  return out.size() <= kAuthUsersMax ? "" : "has more than " + std::to_string(kAuthUsersMax) + " users";
+  if (out.size() == kAuthUsersMax) return "has more than " + std::to_string(kAuthUsersMax) + " users";
+  // HAProxy warns of a name that is listed twice. As in Apache, the first password counts.
+  const bool is_known =
+      std::any_of(out.begin(), out.end(), [&name](const AuthUser& user) { return user.name == name; });
+  if (!is_known) out.push_back({name, hash});
+  return {};
 }
 
 std::string read_basic(std::string_view words, AuthScheme& out) {
@@ -136,14 +139,14 @@ std::int64_t hashing_microseconds(std::string_view hash) {
 std::string read_htpasswd(std::string_view text, std::vector<AuthUser>& out) {
   const std::string saved = text_from_file(text);
   std::size_t number = 0;
+  std::string first_fault;
   for (const std::string_view line : split(saved, '\n')) {
     ++number;
     if (trimmed(line).empty() || trimmed(line).starts_with('#')) continue;
-    if (const std::string wrong = read_user(trimmed(line), out); !wrong.empty()) {
-      return "line " + std::to_string(number) + " " + wrong;
-    }
+    const std::string wrong = read_user(trimmed(line), out);
+    if (!wrong.empty() && first_fault.empty()) first_fault = "line " + std::to_string(number) + " " + wrong;
   }
-  return {};
+  return first_fault;
 }
 
 std::string set_auth(const Setting& /*setting*/, const Words& words, const Destination& to) {

@@ -20,7 +20,7 @@ namespace shoal::config {
 
 inline constexpr std::size_t kAuthUsersMax = 10'000;
 
-/// Parses the lines of an htpasswd file, and appends its users to `out`.
+/// Parses the lines of an htpasswd file, and appends its valid users to `out`. Reports the first invalid line.
 [[nodiscard]] std::string read_htpasswd(std::string_view text, std::vector<AuthUser>& out);
 /// Estimates for how many microseconds HAProxy is busy when it compares a password with this hash.
 [[nodiscard]] std::int64_t hashing_microseconds(std::string_view hash);

@@ -281,6 +281,7 @@ enum class Ca : std::uint8_t { kOff, kLocal };
 struct AuthUser {
   std::string name;
   std::string hash;  // The password's hash is in the format of crypt(3).
+  friend bool operator==(const AuthUser&, const AuthUser&) = default;
 };
 
 /// An AuthServer decides by its answer to a request's headers whether the request may pass.
@@ -289,10 +290,12 @@ struct AuthServer {
   std::string host;
   std::uint16_t port = 0;
   bool uses_tls = false;
+  bool needs_dns = false;  // This is no setting: app/proxy/proxy_inputs finds it out.
   std::string ca_file;               // If this is empty, the system's authorities are trusted.
   std::string target;                // This is the path and query of the request to the server.
   std::vector<std::string> headers;  // These headers of the server's answer are copied into the client's request.
   std::string sign_in;               // If this is set, a 401 becomes a redirect to it, followed by the client's URL.
+  friend bool operator==(const AuthServer&, const AuthServer&) = default;
 };
 
 /// An AuthScheme is one name of proxy.auth. It has either a server, or users for basic authentication.
@@ -300,6 +303,7 @@ struct AuthScheme {
   std::optional<AuthServer> server;
   std::vector<AuthUser> users;
   std::string users_file;  // app/proxy/proxy_inputs reads this file's users into `users`.
+  friend bool operator==(const AuthScheme&, const AuthScheme&) = default;
 };
 using AuthSchemes = std::map<std::string, AuthScheme, std::less<>>;
 

@@ -9,6 +9,12 @@
 #include "haproxy/advice/request_rules.h"
 #include "haproxy/advice/retry_guard.h"
 #include "haproxy/advice/shipped_rules.h"
+#include "haproxy/words.h"
+#include "proxy/auth_rules.h"
+#include "proxy/config_lines.h"
+#include "proxy/detours.h"
+#include "proxy/error_pages.h"
+#include "proxy/route_rules.h"
 
 namespace shoal::proxy {
 namespace {
@@ -17,9 +23,7 @@ using haproxy::kCameFromOld;
 using haproxy::kGoesToNext;
 using haproxy::kHasRoom;
 
-constexpr std::string_view kIsReplaced = "{ stopping } { var(proc.shoal_replaced) -m found }";
 constexpr std::string_view kIsRouted = "{ var(txn.shoal_route) -m found }";
-constexpr std::string_view kIsGrpc = "{ req.hdr(content-type) -m beg application/grpc }";
 constexpr std::string_view kReadHost = "http-request set-var(txn.shoal_host) req.fhdr(host),lower,field(1,:),rtrim(.)";
 constexpr std::string_view kToWildcard = "var(txn.shoal_host),regsub(^[^.]+,*)";
 
@@ -91,47 +95,51 @@ std::size_t start_of_switching_rules(std::string_view lines) {
   return lines.size();
 }
 
-class ConfigText {
+/// Returns true if one of the lines begins with one of the space-separated `keywords`.
+bool has_keyword(std::string_view lines, std::string_view keywords) {
+  while (!lines.empty()) {
+    std::string_view line = take_until(lines, '\n');
+    if (haproxy::is_one_of(take_word(line), keywords)) return true;
+  }
+  return false;
+}
+
+/// Returns the user's lines for all backends, followed by those for this one.
+std::string lines_of_backend(const Lines& lines, std::string_view name) {
+  const std::string_view shared = lines_for(lines, "backend");
+  const std::string_view own = lines_for(lines, std::string(kOneBackend).append(name));
+  return std::string(shared).append(shared.empty() ? "" : "\n").append(own);
+}
+
+class ConfigText : private ConfigLines {
  public:
   ConfigText(const ConfigOptions& options, const Lines& lines) : options_(options), lines_(lines) {}
 
   std::string write(const Backends& backends) && {
-    out_ = "# Written by `shoal proxy`, which overwrites it. To add lines, see proxy.lines in docs/proxy.md.\n";
+    unindented({"# Written by `shoal proxy`, which overwrites it. To add lines, see proxy.lines in docs/proxy.md."});
     write_global();
     write_defaults();
     write_public_frontend();
     write_hand_over();
     write_own_backends();
+    rules_.write_sections();
+    if (options_.has_lua)
+      write_detours(options_, has_keyword(lines_for(lines_, "frontend"), "log log-format no capture"), *this);
     if (const std::string_view sections = lines_for(lines_, "sections"); !sections.empty()) {
-      out_.append("\n# proxy.lines.sections\n").append(sections).append("\n");
+      section({"# proxy.lines.sections\n", sections});
     }
     Backends written = own_sections(lines_, "backend");
     written.merge(own_sections(lines_, "listen"));
     for (const std::string& backend : backends) {
       if (!written.contains(backend)) write_backend(backend);
     }
-    return std::move(out_);
+    return take_text();
   }
 
  private:
-  using Parts = std::initializer_list<std::string_view>;
-
-  void section(Parts parts) {
-    out_ += '\n';
-    for (const std::string_view part : parts) out_ += part;
-    out_ += '\n';
-  }
-  void line(Parts parts) {
-    out_ += "    ";
-    for (const std::string_view part : parts) out_ += part;
-    out_ += '\n';
-  }
-  void lines(Parts all) {
-    for (const std::string_view one : all) line({one});
-  }
   void user_lines(std::string_view text) {
     if (!text.empty()) line({"# Yours:"});
-    while (!text.empty()) line({take_until(text, '\n')});
+    block(text);
   }
 
   [[nodiscard]] bool user_mentions(std::string_view word) const {
@@ -145,15 +153,17 @@ class ConfigText {
     lines({"stats timeout 1h", "stats maxconn 20",
            "fd-hard-limit 65536   # maxconn follows from it, or from `ulimit -Hn`.",
            "noreuseport           # A port that is taken is an error.",
-           "hard-stop-after 24h   # Websockets outlive the reload for another service.",
-           "tune.bufsize 65536    # A request's or a response's headers have to fit.", "tune.http.maxhdr 500",
+           "hard-stop-after 24h   # Websockets outlive the reload for another service.", "tune.http.maxhdr 500",
            "tune.h2.max-concurrent-streams 250"});
+    write_buffer_sizes();
     lines({".if version_atleast(3.4)", "tune.bufsize.small 4096   # The copy of a usual request fits.", ".endif"});
     if (options_.has_lua) {
       lines({".if version_atleast(3.1)", "tune.lua.bool-sample-conversion normal", ".endif"});
+      line({"setenv SHOAL_502_PAGE ", has_page("502") ? files_.pages.at("502") : "/dev/null"});
       line({"lua-load ", files_.hold_script});
       if (options_.answers_challenges) line({"lua-load ", files_.challenge_script});
     }
+    rules_.write_global();
     // By default HAProxy loads all system CAs for its built-in HTTP client, which takes most of the time of a reload.
     // The generated configuration does not use that client.
     if (options_.has_tls && lines_.empty() && !options_.is_for_editing) {
@@ -162,6 +172,17 @@ class ConfigText {
     line({haproxy::kSteeringLine, " int(0)"});
     user_lines(lines_for(lines_, "global"));
   }
+
+  /// A request's body may fill the buffer up to the reserve tune.maxrewrite, so the headers that the proxy adds must
+  /// fit into that reserve. HAProxy's default is 1 kB.
+  void write_buffer_sizes() {
+    const bool adds_tokens = copies_auth_headers(options_.inputs.auth);
+    line({"tune.bufsize ", adds_tokens ? "77824" : "65536", "    # A request's or a response's headers have to fit."});
+    if (!mentions(lines_for(lines_, "global"), "tune.bufsize"))
+      line({"tune.maxrewrite ", adds_tokens ? "16384" : "4096"});
+  }
+
+  [[nodiscard]] bool has_page(std::string_view name) const { return options_.inputs.pages.contains(name); }
 
   void write_defaults() {
     section({"defaults shoal_common"});
@@ -181,6 +202,11 @@ class ConfigText {
     lines({"option abortonclose", "option clitcpka", "clitcpka-idle 30s", "clitcpka-intvl 10s", "clitcpka-cnt 3",
            "option srvtcpka", "srvtcpka-idle 2s", "srvtcpka-intvl 1s", "srvtcpka-cnt 8"});
     lines({"retries 3", "option redispatch 1", "option idle-close-on-response"});
+    for (const std::string_view status : kErrorPageNames) {
+      if (!has_page(status)) continue;
+      line({"http-error status ", status, R"( content-type "text/html; charset=utf-8" file )",
+            files_.pages.at(std::string(status)), " hdr Cache-Control no-cache"});
+    }
     user_lines(lines_for(lines_, "defaults"));
 
     section({"# The retries, the hold and the hand-over are explained in docs/haproxy.md.\n",
@@ -190,19 +216,19 @@ class ConfigText {
     lines({".if !version_atleast(3.4)", haproxy::kUploadGuard, ".endif"});
     if (user_mentions("timeout")) line({"http-request set-timeout server 1h if ", kIsGrpc});
     if (options_.has_lua) {
-      line({"http-request lua.shoal_hold if ", haproxy::kIsEmpty, " ", kHasRoom, " || ", haproxy::kIsFilling, " ",
-            kHasRoom});
+      constexpr std::string_view kNoteWait = " { bool(true),set-var(txn.shoal_is_late) -m found }";
+      line({"http-request lua.shoal_hold if ", haproxy::kIsEmpty, " ", kHasRoom, kNoteWait, " || ", haproxy::kIsFilling,
+            " ", kHasRoom, kNoteWait});
     }
+    rules_.write_connection_rules();
     line({"http-request set-var(txn.shoal_next) be_name if ", haproxy::kIsStale});
-    line({"http-request set-header Shoal-Backend %[be_name] if ", kGoesToNext});
+    line({"http-request set-header Shoal-Backend %[be_name]%[", kShortOptions, "] if ", kGoesToNext});
     line({"http-request del-header Shoal-Cookie if ", kGoesToNext});
     line({"http-request disable-l7-retry if ", kGoesToNext});
     for (const std::string_view stage : {"http-request", "http-response", "http-after-response"}) {
       line({stage, " allow if ", kCameFromOld});
     }
-    for (const route::OptionSpec& option : options_.route_options) {
-      for (std::string_view rest = option.rules.backend; !rest.empty();) line({take_until(rest, '\n')});
-    }
+    rules_.write_backend_rules();
     section({"defaults from shoal_common"});
   }
 
@@ -256,8 +282,11 @@ class ConfigText {
     section({"frontend shoal_www"});
     write_binds(options_.http, "");
     write_https_binds();
-    if (options_.has_access_log) lines({"log stdout format raw daemon info", "option httplog", "option dontlognull"});
-    if (options_.has_access_log) line({"capture request header Host len 255"});
+    if (options_.has_access_log) block(kAccessLogLines);
+    for (const Cidr& range : options_.trusted) {
+      line({"acl shoal_trusted src ", to_text(range.addr).view(), "/", std::to_string(range.bits)});
+    }
+    if (options_.expects_proxy_protocol) line({"tcp-request connection expect-proxy layer4 if shoal_trusted"});
     line({"http-request deny status 400 if { req.fhdr(host) -m sub / }"});
     line({"http-request set-uri %[pathq] if { url_beg -i http } { fc_http_major 1 } { path_beg / }"});
     if (options_.answers_challenges) write_challenge_rules();
@@ -265,17 +294,20 @@ class ConfigText {
     if (options_.http && options_.https) write_redirect();
     const std::string_view own = lines_for(lines_, "frontend");
     const std::size_t switching = start_of_switching_rules(own);
+    const std::string_view last_lines = own.substr(switching);
+    rules_.write_response_rules();
     user_lines(own.substr(0, switching));
     write_lookup();
+    // The rules for options end a request's rules early, so all of the user's must come before them.
+    const bool has_late_rules = has_keyword(last_lines, "http-request");
+    if (!has_late_rules) rules_.write_request_rules(!last_lines.empty());
     if (takes_all_challenges()) line({"use_backend shoal_challenges if shoal_challenge"});
-    user_lines(own.substr(switching));
+    user_lines(last_lines);
+    if (has_late_rules) rules_.write_request_rules(true);
     write_switch();
   }
 
   void write_forwarded_headers() {
-    for (const Cidr& range : options_.trusted) {
-      line({"acl shoal_trusted src ", to_text(range.addr).view(), "/", std::to_string(range.bits)});
-    }
     const bool has_trusted = !options_.trusted.empty();
     line({"# With underscores too: CGI and its heirs cannot tell them from dashes."});
     line({"http-request del-header '^(x[-_]forwarded[-_]|x[-_]real[-_]ip$|forwarded$)' -m reg",
@@ -306,9 +338,14 @@ class ConfigText {
     line({kReadHost, " unless { ssl_fc }"});
     line({"acl shoal_has_certificate var(txn.shoal_host),map_str(", files_.https_map, ") -m found"});
     line({"acl shoal_has_certificate ", kToWildcard, ",map_str(", files_.https_map, ") -m found"});
+    if (options_.has_lua) {
+      line({"http-request lua.shoal_find_plain_route if shoal_has_certificate !{ req.hdr(x-forwarded-proto) -i https }",
+            " { str(:plain/),map_beg(", files_.route_map, ") -m found }"});
+    }
     const auto redirect = [this](std::string_view port, std::string_view condition) {
       line({"http-request redirect code 308 location https://%[var(txn.shoal_host)]", port,
             "%[pathq] if shoal_has_certificate !{ req.hdr(x-forwarded-proto) -i https }", condition,
+            " !{ var(txn.shoal_stays_plain) -m found }",
             options_.answers_challenges ? " !{ var(txn.shoal_token) -m found }" : ""});
     };
     // Redirect to our non-standard HTTPS port only if the Host header has a port. Otherwise the client connected to
@@ -324,27 +361,16 @@ class ConfigText {
     line({kReadHost});
     line({"http-request set-var(txn.shoal_path) path"});
     for (const std::string_view host : Parts{"var(txn.shoal_host)", kToWildcard, "str(*)"}) {
-      line({"http-request set-var(txn.shoal_route) ", host, ",concat(,txn.shoal_path,/),map_beg(", files_.route_map,
+      line({"http-request set-var(txn.shoal_route) ", host, ",concat(,txn.shoal_path,/?),map_beg(", files_.route_map,
             ") unless ", kIsRouted});
     }
-    write_option_variables();
-  }
-
-  /// A value in the route map ends with the route's options, each as "&NAME=VALUE" (see route/route_map.h). This writes
-  /// rules that move each option into its own HAProxy variable.
-  void write_option_variables() {
-    bool has_any = false;
-    for (const route::OptionSpec& option : options_.route_options) {
-      if (option.name == route::kStripPrefix) continue;
-      has_any = true;
-      line({"http-request set-var(txn.shoal_option_", option.name, ") var(txn.shoal_route),regsub(^.*&", option.name,
-            "=,),field(1,&),url_dec if { var(txn.shoal_route) -m sub &", option.name, "= }"});
-    }
-    if (has_any) line({"http-request set-var(txn.shoal_route) var(txn.shoal_route),field(1,&)"});
   }
 
   void write_switch() {
-    line({"use_backend shoal_successor if ", kIsReplaced});
+    // A request whose options have been applied stays in this process, or the next one would apply them again.
+    line({"use_backend shoal_successor if ", kIsReplaced, " !{ var(txn.shoal_options) -m found }"});
+    rules_.write_switches();
+    if (options_.has_lua) write_detour_switches(*this);
     line({"use_backend shoal_unrouted unless ", kIsRouted});
     line({"use_backend %[var(txn.shoal_route),field(1,/)]"});
     line({"default_backend shoal_successor"});
@@ -354,16 +380,20 @@ class ConfigText {
     section(
         {"# Gets the requests that a replaced process has routed, and has no server for.\n", "frontend shoal_next"});
     line({"bind unix@", files_.hand_over_socket, " mode 600 accept-proxy"});
-    lines({"http-request set-var(txn.shoal_backend) req.hdr(Shoal-Backend)", "http-request del-header Shoal-Backend",
+    lines({"http-request set-var(txn.shoal_options) req.fhdr(Shoal-Backend)",
+           "http-request set-var(txn.shoal_backend) req.hdr(Shoal-Backend),field(1,&)",
+           "http-request set-var(txn.shoal_is_late) bool(true)", "http-request del-header Shoal-Backend",
            "http-request set-header Cookie %[req.fhdr(Shoal-Cookie)] if { req.fhdr(Shoal-Cookie) -m found }",
            "http-request del-header Shoal-Cookie",
-           "http-request return status 503 unless { var(txn.shoal_backend),nbsrv -m found }",
+           "http-request return status 503 default-errorfiles unless { var(txn.shoal_backend),nbsrv -m found }",
            ".if version_atleast(3.4)", "force-be-switch if TRUE", ".endif", "use_backend %[var(txn.shoal_backend)]"});
 
     section({"# Gets those that it has not routed: its map is no longer updated.\n", "frontend shoal_reroute"});
     line({"bind unix@", files_.reroute_socket, " mode 600 accept-proxy"});
     line({"timeout client 1h"});
+    rules_.write_response_rules();
     write_lookup();
+    rules_.write_request_rules(false);
     write_switch();
   }
 
@@ -372,13 +402,15 @@ class ConfigText {
              "backend shoal_successor"});
     line({"timeout server 1h"});
     if (options_.has_lua) line({"http-request lua.shoal_await_reload if !{ stopping } ", kHasRoom});
-    line({"http-request return status 503 unless ", kIsReplaced});
+    line({"http-request return status 503 default-errorfiles unless ", kIsReplaced});
     line({"use-server grpc if ", kIsGrpc});
     line({"server http unix@", files_.reroute_socket, " send-proxy-v2 no-check no-ssl"});
     line({"server grpc unix@", files_.reroute_socket, " send-proxy-v2 no-check no-ssl proto h2 weight 0"});
 
     section({"backend shoal_unrouted"});
-    line({R"(http-request return status 404 content-type text/plain string "No route for this host and path.\n")"});
+    line({"http-request return status 404 ",
+          has_page("404") ? "default-errorfiles"
+                          : R"(content-type text/plain string "No route for this host and path.\n")"});
     if (!takes_all_challenges()) return;
     section({"backend shoal_challenges"});
     line({"http-request return status 404 unless METH_GET { path_reg ^", kChallengePath, "[A-Za-z0-9_-]+$ }"});
@@ -387,11 +419,13 @@ class ConfigText {
 
   void write_backend(const std::string& name) {
     section({"backend ", name, " from shoal_service"});
-    const std::string own = std::string(lines_for(lines_, "backend")) + "\n" +
-                            std::string(lines_for(lines_, std::string(kOneBackend) + name));
+    const std::string own = lines_of_backend(lines_, name);
+    const std::string all = std::string(lines_for(lines_, "defaults")).append("\n").append(own);
     write_delivery_limit(own);
-    user_lines(own.substr(own.starts_with('\n') ? 1 : 0));
-    if (mentions(own, "cookie") || mentions(lines_for(lines_, "defaults"), "cookie")) {
+    user_lines(own);
+    if (!has_own_persistence(lines_, name)) {
+      rules_.write_cookie(name, has_keyword(all, "dynamic-cookie-key"));
+    } else if (mentions(all, "cookie")) {
       // Shoal-Cookie carries a copy of the cookies when a request is forwarded to the new HAProxy process after a
       // reload. The copy can double the size of the headers, so it is made only if they fill less than half of
       // tune.bufsize.
@@ -413,7 +447,7 @@ class ConfigText {
   const bool allows_last_try_ = options_.has_lua && !excludes_last_try(lines_for(lines_, "defaults")) &&
                                 !excludes_last_try(lines_for(lines_, "frontend")) &&
                                 !excludes_last_try(lines_for(lines_, "sections"));
-  std::string out_;
+  RouteRules rules_{options_, *this};
 };
 
 }  // namespace
@@ -424,7 +458,9 @@ Files::Files(const std::string& directory)
       good_lines(directory + "/lines.json"),
       hold_script(directory + "/hold.lua"),
       challenge_script(directory + "/challenge.lua"),
+      routes_script(directory + "/routes.lua"),
       route_map(directory + "/routes.map"),
+      logins_map(directory + "/logins.map"),
       https_map(directory + "/https.map"),
       crt_list(directory + "/crt.list"),
       default_list(directory + "/default.list"),
@@ -435,8 +471,33 @@ Files::Files(const std::string& directory)
       hand_over_socket(directory + "/handover.sock"),
       reroute_socket(directory + "/reroute.sock"),
       challenge_socket(directory + "/acme.sock"),
+      auth_socket(directory + "/auth.sock"),
+      detour_socket(directory + "/detour.sock"),
       lock(directory + "/lock"),
-      closed_mark(directory + "/gossip-closed") {}
+      closed_mark(directory + "/gossip-closed") {
+  const auto add_page = [&](std::string_view name) {
+    pages.emplace(name, std::string(directory).append("/page-").append(name).append(".html"));
+  };
+  std::for_each(kErrorPageNames.begin(), kErrorPageNames.end(), add_page);
+  add_page(kMaintenancePageName);
+}
+
+std::map<std::string, std::string> side_files(const ConfigOptions& options) {
+  std::map<std::string, std::string> out = {{options.files.logins_map, logins_map_text(options.inputs.auth)}};
+  for (const auto& [name, path] : options.files.pages) {
+    const auto page = options.inputs.pages.find(name);
+    const bool is_given = page != options.inputs.pages.end();
+    if (name == kMaintenancePageName) out[path] = maintenance_format(is_given ? std::string_view(page->second) : "");
+    if (name != kMaintenancePageName && is_given) out[path] = page->second;
+  }
+  return out;
+}
+
+bool has_own_persistence(const Lines& lines, std::string_view backend) {
+  constexpr std::string_view kKeywords = "cookie stick ignore-persist force-persist";
+  return has_keyword(lines_for(lines, "defaults"), kKeywords) ||
+         has_keyword(lines_of_backend(lines, backend), kKeywords);
+}
 
 std::string_view challenge_script_text() { return kChallengeScript; }
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/endpoint.h"
-#include "route/option_table.h"
+#include "config/config.h"
 
 namespace shoal::proxy {
 
@@ -24,7 +24,11 @@ struct Files {
   std::string good_lines;  // This file saves the last version of the user's `Lines` that HAProxy accepted.
   std::string hold_script;
   std::string challenge_script;
+  std::string routes_script;
   std::string route_map;
+  std::string logins_map;  // This map file lists the users of proxy.auth. HAProxy adds their logins in its memory.
+  // These are the copies of the pages in proxy.error_pages, by their names in error_pages.h.
+  std::map<std::string, std::string> pages;
   std::string https_map;  // This map file lists the hosts that have a certificate.
   std::string crt_list;
   std::string default_list;        // This crt-list names the certificate for clients that send no SNI.
@@ -35,6 +39,8 @@ struct Files {
   std::string hand_over_socket;
   std::string reroute_socket;
   std::string challenge_socket;
+  std::string auth_socket;
+  std::string detour_socket;
   std::string lock;
   // This empty file exists if the last `shoal proxy` in this directory had its gossip closed to strangers (encrypted,
   // loopback-only or disabled). A successor started with --replace then refuses settings that would leave gossip open.
@@ -58,6 +64,18 @@ inline constexpr std::string_view kChallengePath = "/.well-known/acme-challenge/
 /// Returns the Lua script with which HAProxy asks the sidecar whether an ACME challenge is one of the proxy's own.
 [[nodiscard]] std::string_view challenge_script_text();
 
+/// The name of the cookie of a sticky route begins with this.
+inline constexpr std::string_view kStickyCookiePrefix = "shoal_";
+
+using Backends = std::set<std::string, std::less<>>;
+
+/// Inputs holds what the proxy has read from the user's files (see app/proxy/proxy_inputs.h).
+struct Inputs {
+  config::AuthSchemes auth{};
+  std::map<std::string, std::string, std::less<>> pages{};  // This has the HTML for names in error_pages.h.
+  friend bool operator==(const Inputs&, const Inputs&) = default;
+};
+
 struct ConfigOptions {
   Files files;
   // HAProxy listens on these endpoints. An endpoint without an IP address means all interfaces.
@@ -73,10 +91,14 @@ struct ConfigOptions {
   // This is the path of the certificate in files.default_list. If it is empty, that list is not used, and HAProxy
   // refuses clients that send no SNI or an unknown one.
   std::string default_certificate{};
-  route::OptionTable route_options = route::option_table();
+  bool expects_proxy_protocol = false;
+  Inputs inputs{};
 };
 
-using Backends = std::set<std::string, std::less<>>;
+/// Returns the contents of the files that the template refers to and that depend on `options`, by their paths.
+[[nodiscard]] std::map<std::string, std::string> side_files(const ConfigOptions& options);
+/// Returns true if the user's lines give the backend a persistence of their own, so that `sticky` has no effect there.
+[[nodiscard]] bool has_own_persistence(const Lines& lines, std::string_view backend);
 /// Returns the template. No section is generated for a backend that the user has defined in `lines`.
 [[nodiscard]] std::string config_template(const ConfigOptions& options, const Lines& lines, const Backends& backends);
 

@@ -8,7 +8,7 @@ namespace {
 using Form = OptionSpec::Form;
 
 // The rules of `allow`, `auth`, `plain_http`, `sticky` and `compress` depend on the proxy's settings, so
-// proxy/route_rules.cc writes them. A row's place in this table still says when its check runs.
+// files in src/proxy write them. A row's place in this table still says when its check runs.
 constexpr OptionSpec kRouteOptions[] = {
     {.name = kStripPrefix,
      .parse = &parse_boolean,

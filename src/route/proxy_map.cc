@@ -78,7 +78,7 @@ class ProxyMap {
     for (const auto& [backend, hash] : hashes) out_[guard_key(backend)] = std::to_string(hash);
   }
 
-  static std::string guard_key(std::string_view backend) { return std::string(":guard:").append(backend).append("/"); }
+  static std::string guard_key(std::string_view backend) { return std::string(backend).append(":guard/"); }
 
   std::string choice_between(const std::string& key, std::vector<const Routes::value_type*> rows) {
     std::stable_sort(rows.begin(), rows.end(), [](const auto* a, const auto* b) {

@@ -18,7 +18,7 @@
 // A host cannot contain a colon, so no request can match the auxiliary keys:
 //
 //   :allow:ID/DIGITS/HEX   The option allow=ID admits the addresses of that many hex digits that begin with HEX.
-//   :guard:BACKEND/        The value changes with the protection of the backend's routes, and is their option `guard`.
+//   BACKEND:guard/         The value changes with the protection of the backend's routes, and is their option `guard`.
 //   :path:…                See path_guards.h.
 //   :plain/                Some route has the option plain_http.
 #pragma once

@@ -26,9 +26,9 @@ constexpr std::string_view kDemandMark = "#! ";
 /// proxy_map.h rank above all others, because a route needs them from its first request to its last.
 std::tuple<bool, bool, bool, bool, std::size_t, std::size_t> precedence_of(std::string_view key) {
   const bool is_deep = key.starts_with("**");
-  return {key.starts_with(':'),        !key.starts_with('*'),
-          !key.starts_with("*/"),      !is_deep,
-          is_deep ? key.find('/') : 0, key.size()};
+  return {key.find(':') < key.find('/'), !key.starts_with('*'),
+          !key.starts_with("*/"),        !is_deep,
+          is_deep ? key.find('/') : 0,   key.size()};
 }
 
 std::string map_command(std::string_view verb, std::string_view file, std::string_view key, std::string_view value) {

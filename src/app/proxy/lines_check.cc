@@ -7,12 +7,20 @@
 #include "config/text.h"
 #include "haproxy/config/config_template.h"
 #include "proxy/haproxy_variables.h"
+#include "proxy/route_rules.h"
 
 namespace shoal::app {
 
-void LinesCheck::start(const proxy::Lines& lines, const proxy::Backends& backends, Done done) {
+void LinesCheck::start(const proxy::Lines& lines, const proxy::Backends& backends, const proxy::Inputs& inputs,
+                       Done done) {
   files_ = {};
-  proxy::ConfigOptions options = config_options(config_);
+  proxy::ConfigOptions options = config_options(config_, inputs);
+  const std::map<std::string, std::string> side_files = proxy::side_files(options);
+  options.files.logins_map = files_.add(options.files.logins_map, "");
+  for (auto& [name, path] : options.files.pages) {
+    if (const auto page = side_files.find(path); page != side_files.end()) path = files_.add(path, page->second);
+  }
+  options.files.routes_script = files_.add(options.files.routes_script, proxy::routes_script_text());
   options.files.hold_script = files_.add(options.files.hold_script, hold_script_text());
   options.files.challenge_script = files_.add(options.files.challenge_script, proxy::challenge_script_text());
   for (std::string* file : {&options.files.route_map, &options.files.https_map, &options.files.crt_list}) {

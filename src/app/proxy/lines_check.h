@@ -21,7 +21,7 @@ class LinesCheck {
   LinesCheck(reactor::Loop& loop, const config::Config& config) : config_(config), command_(loop) {}
 
   /// Calls `done` once, asynchronously. REQUIRES: no check is running.
-  void start(const proxy::Lines& lines, const proxy::Backends& backends, Done done);
+  void start(const proxy::Lines& lines, const proxy::Backends& backends, const proxy::Inputs& inputs, Done done);
   void stop() { command_.stop(); }
 
  private:

@@ -3,7 +3,7 @@
 app_proxy_sources = files('acme_dir.cc', 'acme_holdings.cc', 'https_report.cc', 'lego_run.cc',
   'acme_orders.cc', 'certificate_files.cc', 'certificate_scan.cc', 'certificate_store.cc',
   'challenge_server.cc',
-  'cli_session.cc', 'https_service.cc', 'lines_check.cc', 'proxy_files.cc', 'proxy_reloads.cc',
+  'cli_session.cc', 'https_service.cc', 'lines_check.cc', 'proxy_files.cc', 'proxy_inputs.cc', 'proxy_reloads.cc',
   'proxy_setup.cc', 'publisher.cc', 'route_desk.cc', 'route_peers.cc', 'routing.cc')
 app_proxy_sources += files('damaged_files.cc', 'withheld_variables.cc')
 app_proxy_sources += files('mixed_backend_watch.cc')

@@ -9,6 +9,7 @@
 #include "app/haproxy/haproxy_program.h"
 #include "base/hash.h"
 #include "proxy/certificate_list.h"
+#include "proxy/route_rules.h"
 #include "reactor/fs/directory.h"
 #include "reactor/fs/file.h"
 #include "reactor/fs/mounts.h"
@@ -22,8 +23,16 @@ Result<void> update_file(const std::string& path, std::string_view text, mode_t 
 }
 
 Result<void> save_scripts(const proxy::Files& files) {
-  const Result<void> saved = update_file(files.hold_script, hold_script_text(), kPublicFile);
+  Result<void> saved = update_file(files.hold_script, hold_script_text(), kPublicFile);
+  if (saved.ok()) saved = update_file(files.routes_script, proxy::routes_script_text(), kPublicFile);
   return saved.ok() ? update_file(files.challenge_script, proxy::challenge_script_text(), kPublicFile) : saved;
+}
+
+Result<void> save_side_files(const proxy::ConfigOptions& options) {
+  for (const auto& [path, text] : proxy::side_files(options)) {
+    if (Result<void> saved = update_file(path, text, kPrivateFile); !saved.ok()) return saved;
+  }
+  return {};
 }
 
 std::vector<std::string> certificates_in(const std::string& list_file) {
@@ -50,7 +59,7 @@ std::string challenge_socket_of(const config::Config& config) {
   return is_ours ? local + "/" + std::to_string(hash64(as_bytes(dir))) + ".sock" : proxy::Files(dir).challenge_socket;
 }
 
-proxy::ConfigOptions config_options(const config::Config& config) {
+proxy::ConfigOptions config_options(const config::Config& config, const proxy::Inputs& inputs) {
   const config::Proxy& settings = config.proxy;
   proxy::Files files(settings.dir);
   files.challenge_socket = challenge_socket_of(config);
@@ -62,7 +71,9 @@ proxy::ConfigOptions config_options(const config::Config& config) {
           .has_lua = settings.has_lua,
           .has_tls = settings.has_tls,
           .has_access_log = settings.access_log,
-          .answers_challenges = !config.acme.email.empty()};
+          .answers_challenges = !config.acme.email.empty(),
+          .expects_proxy_protocol = settings.expects_proxy_protocol,
+          .inputs = inputs};
 }
 
 route::Router::Rules router_rules(const config::Config& config) {
@@ -81,6 +92,9 @@ proxy::Backends wanted_backends(const config::Config& config, const proxy::Lines
   proxy::Backends backends(config.haproxy.backends.begin(), config.haproxy.backends.end());
   backends.insert(config.haproxy.backend);
   for (const auto& [route, target] : routes) backends.insert(target.backend);
+  for (const auto& [name, scheme] : config.proxy.auth) {
+    if (scheme.server && !scheme.server->backend.empty()) backends.insert(scheme.server->backend);
+  }
   for (const auto& [place, text] : lines) {
     if (place.starts_with(proxy::kOneBackend)) backends.insert(place.substr(proxy::kOneBackend.size()));
   }

@@ -26,6 +26,8 @@ inline constexpr std::size_t kStateFileSizeMax = std::size_t{64} << 20;
 [[nodiscard]] Result<void> update_file(const std::string& path, std::string_view text, mode_t mode);
 /// Writes the Lua scripts that haproxy.cfg loads.
 [[nodiscard]] Result<void> save_scripts(const proxy::Files& files);
+/// Writes the other files that the template for these options refers to, such as error pages.
+[[nodiscard]] Result<void> save_side_files(const proxy::ConfigOptions& options);
 /// Returns the certificate paths in a crt-list file, or none if the file cannot be read.
 [[nodiscard]] std::vector<std::string> certificates_in(const std::string& list_file);
 /// Returns the path of the certificate in files.default_list, or an empty string.
@@ -34,7 +36,7 @@ inline constexpr std::size_t kStateFileSizeMax = std::size_t{64} << 20;
 /// Returns the path of the socket on which HAProxy forwards ACME challenges to the sidecar. May create the socket's
 /// directory.
 [[nodiscard]] std::string challenge_socket_of(const config::Config& config);
-[[nodiscard]] proxy::ConfigOptions config_options(const config::Config& config);
+[[nodiscard]] proxy::ConfigOptions config_options(const config::Config& config, const proxy::Inputs& inputs);
 [[nodiscard]] route::Router::Rules router_rules(const config::Config& config);
 /// Returns the entries of HAProxy's route map, in the form that haproxy.cfg expects under these rules.
 [[nodiscard]] route::MapEntries map_entries_for(const route::Router::Rules& rules, const route::Routes& routes);

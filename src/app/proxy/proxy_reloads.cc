@@ -59,6 +59,7 @@ ProxyReloads::ProxyReloads(reactor::Loop& loop, const config::Config& config, Lo
       reload_(loop, config.haproxy, log, core),
       timer_(loop, [] {}),
       lines_(last_good_lines(files_).value_or(proxy::Lines())),
+      read_(read_proxy_inputs(config.proxy)),
       must_check_lines_(lines_ != config.proxy.lines),
       compare_at_(loop.now() + 1s) {
   writing_.set_path(files_.config_template);
@@ -78,6 +79,10 @@ void ProxyReloads::set_routes(const route::Routes& routes) {
 
 void ProxyReloads::on_hangup() {
   must_check_lines_ = is_reply_owed_ = true;
+  // A user who was removed must lose access even if proxy.lines turn out to be wrong.
+  const proxy::Inputs before = std::exchange(read_, read_proxy_inputs(config_.proxy)).inputs;
+  is_forced_ = is_forced_ || before != read_.inputs;
+  backends_.merge(wanted_backends(config_, lines_, {}));
   disk_retry_.reset();
   reload_.reloader().reset_backoff(loop_.now());
 }
@@ -140,7 +145,7 @@ void ProxyReloads::check_lines() {
   must_check_lines_ = false;
   proxy::Backends backends = wanted_backends(config_, config_.proxy.lines, {});
   backends.insert(routed_.begin(), routed_.end());
-  lines_check_.start(config_.proxy.lines, backends,
+  lines_check_.start(config_.proxy.lines, backends, read_.inputs,
                      [this, lines = config_.proxy.lines, backends](const std::string& fault) {
                        stage_ = Stage::kIdle;
                        lines_fault_ = fault;
@@ -156,7 +161,7 @@ void ProxyReloads::check_lines() {
 
 void ProxyReloads::write_template() {
   if (certificates_ != nullptr) written_default_ = certificates_->default_file();
-  proxy::ConfigOptions options = config_options(config_);
+  proxy::ConfigOptions options = config_options(config_, read_.inputs);
   options.default_certificate = written_default_;
   const std::string text = proxy::config_template(options, lines_, backends_);
   must_write_ = false;
@@ -169,6 +174,7 @@ void ProxyReloads::write_template() {
     Result<void> saved = update_file(files_.good_lines, proxy::to_json(lines_), kPrivateFile);
     // Restore the Lua scripts in case they were deleted.
     if (saved.ok()) saved = save_scripts(files_);
+    if (saved.ok()) saved = save_side_files(options);
     if (saved.ok() && certificates_ != nullptr) saved = prepare_certificates_for_reload(files_, *certificates_);
     if (saved.ok()) saved = update_file(files_.config_template, text, kPrivateFile);
     if (saved.ok() && written_default_.empty()) remove_unused_default_list(files_);
@@ -234,6 +240,10 @@ void ProxyReloads::add_blockers(admin::Blockers& out) const {
   if (!lines_fault_.empty()) {
     add_blocker(out, admin::kCauseTemplate, "proxy.lines", "proxy.lines are not in effect: " + lines_fault_,
                 "the last good ones stay", "correct them, then send SIGHUP", false);
+  }
+  for (const InputFault& fault : read_.faults) {
+    add_blocker(out, admin::kCauseTemplate, fault.setting, fault.text, fault.effect, "correct it, then send SIGHUP",
+                false);
   }
   if (!disk_fault_.empty()) {
     add_blocker(out, admin::kCauseConfigFile, files_.config_template, disk_fault_, kNoNewService,

@@ -20,6 +20,7 @@
 #include "app/haproxy/haproxy_reload.h"
 #include "app/proxy/cli_session.h"
 #include "app/proxy/lines_check.h"
+#include "app/proxy/proxy_inputs.h"
 #include "base/retry_state.h"
 #include "proxy/certificate_list.h"
 #include "reactor/process/background_job.h"
@@ -35,8 +36,8 @@ class ProxyReloads {
   void set_routes(const route::Routes& routes);
   /// Reloads HAProxy if the default certificate has changed. Each later reload first restores the list's lost files.
   void set_certificates(std::shared_ptr<const proxy::CertificateList> list) { certificates_ = std::move(list); }
-  /// Handles SIGHUP: validates proxy.lines, and reloads HAProxy if they are valid. Then signals the parent process,
-  /// which supervises HAProxy, that it need not reload HAProxy itself.
+  /// Handles SIGHUP: reads the users and error pages again, validates proxy.lines, and reloads HAProxy. Then signals
+  /// the parent process, which supervises HAProxy, that it need not reload HAProxy itself.
   void on_hangup();
   /// Forces a reload, for a change to HAProxy's files that cannot be applied through the runtime socket.
   void request_reload() { is_forced_ = true; }
@@ -92,6 +93,7 @@ class ProxyReloads {
   Stage stage_ = Stage::kIdle;
   proxy::Lines lines_;
   std::string lines_fault_;
+  ReadInputs read_;
   proxy::Backends routed_;    // Holds the backends named by routes, or by settings other than proxy.lines.
   proxy::Backends backends_;  // Holds `routed_` plus the backends named in proxy.lines.
   // Holds the backends in the written template. An unneeded backend stays until the template is next written.

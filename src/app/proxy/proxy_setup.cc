@@ -10,6 +10,7 @@
 #include "app/proxy/lines_check.h"
 #include "app/proxy/local_authority.h"
 #include "app/proxy/proxy_files.h"
+#include "app/proxy/proxy_inputs.h"
 #include "app/proxy/withheld_variables.h"
 #include "config/exit_codes.h"
 #include "config/proxy.h"
@@ -39,16 +40,17 @@ Error directory_error(const Error& error, std::string_view setting) {
           error.message + "; set " + std::string(setting) + " to a directory that this user can write"};
 }
 
-std::string fault_of_lines(const config::Config& config, const route::Routes& routes) {
+std::string fault_of_lines(const config::Config& config, const route::Routes& routes, const proxy::Inputs& inputs) {
   if (config.proxy.lines.empty()) return {};
   reactor::Loop loop;
   const reactor::Reaper reaper(loop);
   LinesCheck check(loop, config);
   std::string out;
-  check.start(config.proxy.lines, wanted_backends(config, config.proxy.lines, routes), [&](const std::string& fault) {
-    out = fault;
-    loop.stop();
-  });
+  check.start(config.proxy.lines, wanted_backends(config, config.proxy.lines, routes), inputs,
+              [&](const std::string& fault) {
+                out = fault;
+                loop.stop();
+              });
   loop.run();
   return out.empty() ? out : "proxy.lines: " + out;
 }
@@ -205,17 +207,19 @@ Result<void> prepare_proxy(const config::Config& config,
   }
   const route::Routes routes = router.in_force();
   // If HAProxy rejects proxy.lines, start with the last lines that worked. The sidecar reports the error later.
-  const std::string fault = fault_of_lines(config, routes);
+  const proxy::Inputs inputs = read_proxy_inputs(config.proxy).inputs;
+  const std::string fault = fault_of_lines(config, routes, inputs);
   const std::optional<proxy::Lines> lines = fault.empty() ? config.proxy.lines : last_good_lines(files);
   if (!lines) return Error{config::kExitBadSettings, fault};
   if (Result<void> prepared = prepare_certificates(config); !prepared.ok()) return prepared;
-  proxy::ConfigOptions options = config_options(config);
+  proxy::ConfigOptions options = config_options(config, inputs);
   options.default_certificate = saved_default_certificate(files);
   const std::string text = proxy::config_template(options, *lines, wanted_backends(config, *lines, routes));
   Result<void> saved = update_file(
       files.route_map, route::map_file_text(map_entries_for(router.rules(), routes), router.table(), router.demands()),
       kPublicFile);
   if (saved.ok()) saved = update_file(files.good_lines, proxy::to_json(*lines), kPrivateFile);
+  if (saved.ok()) saved = save_side_files(options);
   if (saved.ok()) saved = update_file(files.config_template, text, kPrivateFile);
   if (saved.ok()) saved = update_closed_mark(files, config.gossip);
   return saved.ok() ? saved : directory_error(saved.error(), "proxy.dir");
@@ -244,15 +248,17 @@ std::vector<std::string> port_problems(const config::Config& config) {
 
 Result<std::string> proxy_config_text(const config::Config& config) {
   const proxy::Files files(config.proxy.dir);
-  if (!reactor::owner_of(files.challenge_script)) static_cast<void>(make_proxy_directories(config));
+  if (!reactor::owner_of(files.routes_script)) static_cast<void>(make_proxy_directories(config));
   route::Router router;
   if (const auto loaded = load_routes(config, router); !loaded.ok())
     return Error{kExitUnavailable, loaded.error().message};
   const route::Routes routes = router.in_force();
-  if (const std::string fault = fault_of_lines(config, routes); !fault.empty())
+  const proxy::Inputs inputs = read_proxy_inputs(config.proxy).inputs;
+  if (const std::string fault = fault_of_lines(config, routes, inputs); !fault.empty())
     return Error{config::kExitBadSettings, fault};
-  proxy::ConfigOptions options = config_options(config);
+  proxy::ConfigOptions options = config_options(config, inputs);
   options.is_for_editing = true;
+  if (!reactor::owner_of(files.logins_map)) static_cast<void>(save_side_files(options));
   return proxy::config_template(options, config.proxy.lines, wanted_backends(config, config.proxy.lines, routes));
 }
 
@@ -263,13 +269,16 @@ void check_proxy(config::Loaded& loaded) {
   if (const Result<void> possible = LocalAuthority::check(config); !possible.ok()) {
     loaded.errors.push_back({{}, "proxy.ca", possible.error().message});
   }
+  const ReadInputs read = read_proxy_inputs(config.proxy);
+  for (const InputFault& fault : read.faults)
+    loaded.errors.push_back({{}, fault.setting, fault.setting + ": " + fault.text});
   if (const Result<void> found = find_haproxy(config); !found.ok()) {
     return loaded.warnings.push_back({{}, "role", found.error().message});
   }
   route::Router router;
   // The check works without the saved routes, which may be unreadable because another user owns the file.
   static_cast<void>(load_routes(config, router));
-  if (std::string fault = fault_of_lines(config, router.in_force()); !fault.empty()) {
+  if (std::string fault = fault_of_lines(config, router.in_force(), read.inputs); !fault.empty()) {
     loaded.errors.push_back({{}, "proxy.lines", std::move(fault)});
   }
 }

@@ -1,0 +1,125 @@
+#include "proxy/auth_rules.h"
+
+#include <algorithm>
+#include <cstdint>
+
+#include "config/auth.h"
+#include "route/percent.h"
+
+namespace shoal::proxy {
+namespace {
+
+std::string needs_scheme(const std::string& name) { return "{ var(txn.shoal_auth) -m sub :" + name + ": }"; }
+
+std::string authority_of(const config::AuthServer& server) {
+  if (!server.backend.empty()) return server.backend.substr(0, server.backend.find(':'));
+  const bool is_usual_port = server.port == (server.uses_tls ? 443 : 80);
+  return is_usual_port ? server.host : server.host + ":" + std::to_string(server.port);
+}
+
+/// Hashing a password takes milliseconds, during which HAProxy's thread serves nobody. So a login that has succeeded is
+/// remembered until the next reload, and the other requests take turns.
+void write_basic_check(const std::string& name, const config::AuthScheme& scheme, const ConfigOptions& options,
+                       ConfigLines& out) {
+  const std::string needs = " if " + needs_scheme(name);
+  const std::string& logins = options.files.logins_map;
+  const std::string challenge = "http-request auth realm " + name + needs;
+  const std::string pass = "http-request set-var(txn.shoal_auth) var(txn.shoal_auth),regsub(:" + name + ":,:)" + needs;
+  std::int64_t slowest = 0;
+  for (const config::AuthUser& user : scheme.users)
+    slowest = std::max(slowest, config::hashing_microseconds(user.hash));
+
+  // The converter sha2 is missing from a HAProxy without TLS.
+  if (options.has_tls) {
+    out.line({"http-request set-var(txn.shoal_user) http_auth_user", needs});
+    out.line({"http-request set-var(txn.shoal_login) http_auth_pass,concat(:", name, ":,txn.shoal_user),sha2(256),hex",
+              needs});
+    out.line({pass, " { var(txn.shoal_login),map_str(", logins, ") -m found }"});
+  }
+  out.line({challenge, " !{ http_auth_user,concat(:", name, "),map_str(", logins, ") -m found }"});
+  out.line({"http-request lua.shoal_await_turn ", std::to_string(slowest), needs});
+  out.line({"http-request deny deny_status 429", needs, " !{ var(txn.shoal_has_turn) -m found }"});
+  out.line({challenge, " !{ http_auth(shoal_users_", name, ") }"});
+  if (options.has_tls) out.line({"http-request set-map(", logins, ") %[var(txn.shoal_login)] 1", needs});
+  out.line({pass});
+}
+
+void write_forward_check(const std::string& name, const config::AuthServer& server, const ConfigOptions& options,
+                         ConfigLines& out) {
+  const auto encoded = [](std::string_view text) { return "," + route::percent_encoded(text, "-._~:/?="); };
+  std::string headers;
+  for (const std::string& header : server.headers) headers.append(headers.empty() ? "" : " ").append(header);
+  out.line({"http-request lua.shoal_forward_auth unix@", options.files.auth_socket, " ", name,
+            encoded(authority_of(server)), encoded(server.target), encoded(headers), encoded(server.sign_in), " if ",
+            needs_scheme(name)});
+}
+
+void write_server_backend(const std::string& name, const config::AuthServer& server, ConfigLines& out) {
+  out.section({"backend shoal_auth_", name});
+  out.lines({"timeout server 10s", "http-reuse always", "retry-on conn-failure empty-response"});
+  const bool is_name = !IpAddress::parse(server.host);
+  std::string words = is_name ? " init-addr last,libc,none" : "";
+  if (is_name && server.needs_dns) words += " resolvers shoal_dns resolve-prefer ipv4";
+  if (server.uses_tls) {
+    words += " ssl verify required ca-file " + (server.ca_file.empty() ? "@system-ca" : server.ca_file);
+    words += is_name ? " sni str(" + server.host + ")" : "";
+  }
+  out.line({"server auth ", server.host, ":", std::to_string(server.port), " no-check",
+            server.uses_tls ? "" : " no-ssl", words});
+}
+
+}  // namespace
+
+void write_auth_checks(const ConfigOptions& options, ConfigLines& out) {
+  for (const auto& [name, scheme] : options.inputs.auth) {
+    scheme.server ? write_forward_check(name, *scheme.server, options, out)
+                  : write_basic_check(name, scheme, options, out);
+  }
+  out.line({"http-request deny deny_status 503 if { var(txn.shoal_auth) -m len 2: }"});
+}
+
+void write_auth_sections(const ConfigOptions& options, ConfigLines& out) {
+  std::vector<std::string> switches;
+  bool needs_dns = false;
+  for (const auto& [name, scheme] : options.inputs.auth) {
+    if (!scheme.server) {
+      out.section({"userlist shoal_users_", name});
+      for (const config::AuthUser& user : scheme.users) out.line({"user ", user.name, " password '", user.hash, "'"});
+      continue;
+    }
+    const config::AuthServer& server = *scheme.server;
+    const std::string backend = server.backend.empty() ? "shoal_auth_" + name : server.backend;
+    switches.push_back(std::string("use_backend ")
+                           .append(backend)
+                           .append(" if { var(txn.shoal_scheme) -m str ")
+                           .append(name)
+                           .append(" }"));
+    if (server.backend.empty()) write_server_backend(name, server, out);
+    needs_dns = needs_dns || server.needs_dns;
+  }
+  if (needs_dns) {
+    out.section({"resolvers shoal_dns"});
+    out.lines({"parse-resolv-conf", "accepted_payload_size 8192"});
+  }
+  if (switches.empty()) return;
+  out.section({"# Gets the questions that routes.lua has for authentication servers.\n", "frontend shoal_auth"});
+  out.line({"bind unix@", options.files.auth_socket, " mode 600"});
+  out.lines({"http-request set-var(txn.shoal_scheme) req.hdr(Shoal-Auth)", "http-request del-header Shoal-Auth"});
+  for (const std::string& rule : switches) out.line({rule});
+  out.line({"default_backend shoal_closed"});
+}
+
+std::string logins_map_text(const config::AuthSchemes& schemes) {
+  std::string out;
+  for (const auto& [name, scheme] : schemes) {
+    for (const config::AuthUser& user : scheme.users) out.append(user.name).append(":").append(name).append(" 1\n");
+  }
+  return out;
+}
+
+bool copies_auth_headers(const config::AuthSchemes& schemes) {
+  return std::any_of(schemes.begin(), schemes.end(),
+                     [](const auto& one) { return one.second.server && !one.second.server->headers.empty(); });
+}
+
+}  // namespace shoal::proxy

@@ -1,0 +1,24 @@
+// Writes the parts of the proxy's haproxy.cfg that implement the route option `auth`.
+//
+// The variable txn.shoal_auth lists the names that a request has yet to pass, as in ":sso:staff:". The rules of each
+// name in proxy.auth remove that name once the request has passed. The last rule refuses a request if any name is left.
+// So a name that this configuration does not know closes the route, and so does a script that fails.
+#pragma once
+
+#include <string>
+
+#include "proxy/config_lines.h"
+#include "proxy/proxy_config.h"
+
+namespace shoal::proxy {
+
+/// Writes the frontend rules that check the names in txn.shoal_auth.
+void write_auth_checks(const ConfigOptions& options, ConfigLines& out);
+/// Writes the lists of users, and the frontend and backends through which routes.lua asks authentication servers.
+void write_auth_sections(const ConfigOptions& options, ConfigLines& out);
+/// Returns the first contents of Files::logins_map, which are the names of all users.
+[[nodiscard]] std::string logins_map_text(const config::AuthSchemes& schemes);
+/// Returns true if an authentication server may add headers, such as a token of some kilobytes, to requests.
+[[nodiscard]] bool copies_auth_headers(const config::AuthSchemes& schemes);
+
+}  // namespace shoal::proxy

@@ -1,0 +1,76 @@
+#include "proxy/detours.h"
+
+#include <string_view>
+
+#include "haproxy/advice/request_rules.h"
+#include "proxy/route_rules.h"
+
+namespace shoal::proxy {
+namespace {
+
+// Event streams are missing from this list on purpose: HAProxy 2.6 holds back the end of a compressed event.
+constexpr std::string_view kCompressedTypes =
+    "text/html text/plain text/css text/csv text/javascript text/markdown text/xml application/javascript "
+    "application/json application/ld+json application/manifest+json application/problem+json application/wasm "
+    "application/xml application/atom+xml application/rss+xml application/xhtml+xml image/svg+xml font/otf font/ttf";
+
+/// Writes what both detours have in common. The route's backend has the real timeouts and retries.
+void write_way_back(const ConfigOptions& options, ConfigLines& out) {
+  out.lines({"timeout server 24d", "retries 0", ".if !version_atleast(3.4)", haproxy::kUploadGuard, ".endif"});
+  out.line({"http-request set-header Shoal-Route %[", kShortOptions, "]&via=%[be_name]"});
+  out.line({"server http unix@", options.files.detour_socket, " send-proxy-v2 no-check no-ssl"});
+}
+
+}  // namespace
+
+void write_detour_switches(ConfigLines& out) {
+  constexpr std::string_view kIsLimited = "{ var(txn.shoal_max_body) -m found }";
+  // In HTTP/2, no header says whether a request without a length has a body.
+  out.line({"use_backend shoal_metered if ", kIsLimited, " { req.hdr(transfer-encoding) -m found } || ", kIsLimited,
+            " { fc_http_major ge 2 } !METH_GET !{ req.hdr(content-length) -m found }"});
+  // Each request on a detour counts twice against maxconn, so those that stay open for long do not take it.
+  out.line({"use_backend shoal_compressed if ", has_option(route::kCompress),
+            " { req.hdr(accept-encoding) -m sub gzip }",
+            " !{ req.hdr(upgrade) -m found } !{ req.hdr(accept) -m beg text/event-stream } !", kIsGrpc,
+            " !{ stopping } { be_conn(shoal_compressed) lt 1000 }"});
+}
+
+void write_detours(const ConfigOptions& options, bool has_own_log, ConfigLines& out) {
+  // The log of shoal_detour names the request's real backend and server.
+  const bool logs_inside = options.has_access_log && !has_own_log;
+
+  out.section({"# Applies max_body to the bodies whose length is not known in advance.\n", "backend shoal_metered"});
+  out.lines(
+      {"filter lua.shoal_meter",
+       R"(http-error status 400 content-type text/plain string "The request's body is too large or malformed.\n")",
+       "http-after-response set-status 413 if { var(txn.shoal_is_too_large) -m found }"});
+  write_way_back(options, out);
+  out.line({"use-server grpc if ", kIsGrpc});
+  out.line({"server grpc unix@", options.files.detour_socket, " send-proxy-v2 no-check no-ssl proto h2 weight 0"});
+
+  out.section({"backend shoal_compressed"});
+  out.line({"compression algo gzip"});
+  out.line({"compression type ", kCompressedTypes});
+  if (logs_inside) out.line({"http-request set-log-level silent"});
+  out.line({"http-after-response del-header Content-Encoding if { res.hdr(content-encoding) -m str shoal-none }"});
+  write_way_back(options, out);
+
+  out.section({"frontend shoal_detour"});
+  out.line({"bind unix@", options.files.detour_socket, " mode 600 accept-proxy"});
+  if (logs_inside) out.block(kAccessLogLines);
+  out.lines({"http-request set-var(txn.shoal_options) req.fhdr(Shoal-Route)", "http-request del-header Shoal-Route",
+             "http-request set-var(txn.shoal_route) var(txn.shoal_options),field(2,&)",
+             "http-request set-var(txn.shoal_path) path", "http-request set-var(txn.shoal_is_late) bool(true)",
+             "acl shoal_is_compressed var(txn.shoal_options) -m end &via=shoal_compressed"});
+  if (logs_inside) out.line({"http-request set-log-level silent unless shoal_is_compressed"});
+  out.lines({"# This mark prevents compression, which would make small responses larger and hold back streamed text.",
+             "acl shoal_is_small res.hdr_val(content-length) lt 512",
+             "acl shoal_may_stream res.hdr(content-type) -m beg text/plain application/jsonl application/json-seq",
+             "acl shoal_is_unencoded res.hdr_cnt(content-encoding) eq 0",
+             "http-after-response set-header Content-Encoding shoal-none if shoal_is_compressed shoal_is_unencoded "
+             "shoal_is_small || shoal_is_compressed shoal_is_unencoded shoal_may_stream "
+             "!{ res.hdr(content-length) -m found }",
+             "use_backend %[var(txn.shoal_route),field(1,/)]", "default_backend shoal_closed"});
+}
+
+}  // namespace shoal::proxy

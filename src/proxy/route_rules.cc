@@ -1,0 +1,183 @@
+#include "proxy/route_rules.h"
+
+#include <algorithm>
+
+#include "base/hash.h"
+#include "haproxy/advice/shipped_rules.h"
+#include "proxy/auth_rules.h"
+#include "proxy/error_pages.h"
+#include "route/route_map.h"
+
+namespace shoal::proxy {
+namespace {
+
+// A client's address is sought behind at most this many trusted proxies.
+constexpr int kTrustedHopsMax = 4;
+
+void replace_each(std::string& text, std::string_view mark, std::string_view replacement) {
+  for (std::size_t at = text.find(mark); at != std::string::npos; at = text.find(mark, at + replacement.size())) {
+    text.replace(at, mark.size(), replacement);
+  }
+}
+
+}  // namespace
+
+std::string has_option(std::string_view name) {
+  return "{ var(txn.shoal_options) -m sub &" + std::string(name) + "= }";
+}
+
+std::string option_value(std::string_view name) {
+  return "var(txn.shoal_options),regsub(^.*&" + std::string(name) + "=,),field(1,&)";
+}
+
+void RouteRules::write_rules_of(std::string_view option, std::string_view rules) {
+  std::string text(rules);
+  replace_each(text, "@has", has_option(option));
+  replace_each(text, "@value", option_value(option));
+  out_.block(text);
+}
+
+void RouteRules::write_global() {
+  if (!options_.has_lua) return;
+  out_.line({"setenv SHOAL_ROUTE_MAP ", options_.files.route_map});
+  // With a copy of the script for each thread, requests do not wait for HAProxy's one lock on Lua.
+  out_.line({"lua-load-per-thread ", options_.files.routes_script});
+}
+
+void RouteRules::write_request_rules(bool may_divert) {
+  if (!options_.has_lua) return;
+  constexpr std::string_view kSkipPlain = "http-request allow unless { var(txn.shoal_route) -m beg & }";
+  out_.lines({"# The remaining http-request rules are for routes with options.", kSkipPlain,
+              "http-request lua.shoal_choose_route if { var(txn.shoal_route) -m beg &? }", kSkipPlain,
+              "http-request set-var(txn.shoal_options) var(txn.shoal_route)",
+              "http-request set-var(txn.shoal_route) var(txn.shoal_options),field(2,&)",
+              "http-request deny deny_status 503 if { var(txn.shoal_route) -m beg ? }"});
+  // The user's own lines may keep a request in this process, so then it must pass the checks here too.
+  if (!may_divert) write_passing_on();
+  write_path_check();
+  write_client_address();
+  for (const route::OptionSpec& option : route::option_table()) write_check(option);
+  if (may_divert) write_passing_on();
+  for (const route::OptionSpec& option : route::option_table()) write_rules_of(option.name, option.rules.change);
+}
+
+void RouteRules::write_passing_on() {
+  out_.line({"# A request that goes to the next process gets its options there."});
+  out_.line({"http-request unset-var(txn.shoal_options) if ", kIsReplaced,
+             " || !{ var(txn.shoal_route),field(1,/),nbsrv -m found }"});
+  out_.line({"http-request allow unless { var(txn.shoal_options) -m found }"});
+}
+
+void RouteRules::write_path_check() {
+  write_rules_of("path_check",
+                 "# Another spelling of a path must not get around the protection of a neighbouring route.\n"
+                 "acl shoal_is_odd var(txn.shoal_path,-) -m reg '^[^/]|[^a-z0-9/._~-]|//|/[.]|[.](/|$)'\n"
+                 "acl shoal_is_odd var(txn.shoal_options) -m sub &path_check=always\n"
+                 "http-request set-var(txn.shoal_path_check) @value if @has shoal_is_odd\n"
+                 "http-request lua.shoal_check_path if { var(txn.shoal_path_check) -m found }\n"
+                 "http-request deny deny_status 400 if { var(txn.shoal_path_check) -m found }");
+}
+
+/// Sets txn.shoal_client to the last address on the request's way that is not in proxy.trusted. Earlier addresses in
+/// X-Forwarded-For are the client's own claims. The proxy has already appended the connection's address to that header.
+void RouteRules::write_client_address() {
+  const bool asks_servers = std::any_of(options_.inputs.auth.begin(), options_.inputs.auth.end(),
+                                        [](const auto& one) { return one.second.server.has_value(); });
+  out_.line({"http-request set-var(txn.shoal_client) src,concat() if ", has_option(route::kAllow),
+             asks_servers ? " || " + has_option(route::kAuth) : ""});
+  if (options_.trusted.empty()) return;
+  for (const Cidr& range : options_.trusted) {
+    out_.line({"acl shoal_is_balancer var(txn.shoal_client) -m ip ", to_text(range.addr).view(), "/",
+               std::to_string(range.bits)});
+  }
+  for (int hop = 1; hop <= kTrustedHopsMax; ++hop) {
+    // Some load balancers write the client's port after its address.
+    out_.line({"http-request set-var(txn.shoal_client) 'req.hdr(X-Forwarded-For,-", std::to_string(hop + 1),
+               R"re(),regsub("^([0-9.]+):[0-9]+$|^[[](.*)[]](:[0-9]+)?$",\1\2)' if shoal_is_balancer)re"});
+  }
+}
+
+void RouteRules::write_check(const route::OptionSpec& option) {
+  const std::string_view name = option.name;
+  write_rules_of(name, option.rules.check);
+  if (name == route::kRedirectTo) write_rules_of(name, "http-request allow if @has");
+  if (name == route::kAllow) {
+    write_rules_of(name,
+                   "http-request set-var(txn.shoal_address) var(txn.shoal_client),ipmask(32,128),hex,"
+                   "regsub(^00000000000000000000FFFF,) if @has\n"
+                   "http-request set-var-fmt(txn.shoal_range) "
+                   ":allow:%[@value]/%[var(txn.shoal_address),length]/%[var(txn.shoal_address)] if @has\n"
+                   "http-request deny deny_status 403 if @has !{ var(txn.shoal_range),map_beg(" +
+                       options_.files.route_map + ") -m found }");
+  }
+  if (name == route::kMaintenance) {
+    write_rules_of(name, "http-request set-var(txn.shoal_message) @value,url_dec if @has");
+    out_.line({R"(http-request return status 503 content-type "text/html; charset=utf-8" lf-file )",
+               options_.files.pages.at(std::string(kMaintenancePageName)),
+               " hdr Retry-After 60 hdr Cache-Control no-store", " if { var(txn.shoal_message) -m found }"});
+  }
+  if (name == route::kAuth) {
+    write_rules_of(name, "http-request set-var(txn.shoal_auth) @value if @has");
+    write_auth_checks(options_, out_);
+  }
+}
+
+void RouteRules::write_response_rules() {
+  if (!options_.has_lua) return;
+  out_.line({"http-response lua.shoal_response_headers if { var(txn.shoal_changes_response) -m found }"});
+}
+
+void RouteRules::write_switches() {
+  if (!options_.has_lua) return;
+  write_rules_of(route::kRedirectTo, "use_backend shoal_redirect if @has");
+}
+
+void RouteRules::write_connection_rules() {
+  if (!options_.has_lua) return;
+  out_.line(
+      {"# The backend's protection may have changed while the request waited, or since an old process checked it."});
+  out_.line({"http-request deny deny_status 503 if { var(txn.shoal_is_late) -m found }",
+             " { be_name,concat(:guard/),map_beg(", options_.files.route_map, "),set-var(txn.shoal_guard) -m found }",
+             " !{ ", option_value("guard"), ",strcmp(txn.shoal_guard) eq 0 }"});
+  for (const route::OptionSpec& option : route::option_table()) write_rules_of(option.name, option.rules.connection);
+}
+
+void RouteRules::write_backend_rules() {
+  for (const route::OptionSpec& option : route::option_table()) write_rules_of(option.name, option.rules.backend);
+}
+
+/// A dynamic cookie's value follows from the server's address and the key, so it is the same on every proxy and after
+/// every reload. Each backend has its own cookie, because several may serve one host.
+void RouteRules::write_cookie(std::string_view backend, bool has_own_key) {
+  if (!options_.has_lua) return;
+  constexpr std::uint64_t kNames = 100'000'000;
+  const std::string name = std::string(kStickyCookiePrefix) + std::to_string(hash64(as_bytes(backend)) % kNames);
+  out_.line({"cookie ", name, " insert nocache httponly dynamic"});
+  if (!has_own_key) out_.line({"dynamic-cookie-key ", name});
+  out_.line({"ignore-persist if !", has_option(route::kSticky), " || ", haproxy::kIsStale});
+}
+
+void RouteRules::write_sections() {
+  out_.section({"backend ", route::kClosedBackend});
+  out_.line({"http-request deny deny_status 503"});
+  if (!options_.has_lua) return;
+  write_redirect_backend();
+  write_auth_sections(options_, out_);
+}
+
+void RouteRules::write_redirect_backend() {
+  out_.section({"backend shoal_redirect"});
+  out_.lines(
+      {"http-request set-var(txn.shoal_scheme) str(http)",
+       "http-request set-var(txn.shoal_scheme) str(https) if { req.hdr(x-forwarded-proto) -i https }",
+       "http-request set-var(txn.shoal_port) req.fhdr(host),regsub(^.*:,:) if { req.fhdr(host) -m reg :[0-9]+$ }"});
+  const std::string location =
+      " location %[var(txn.shoal_scheme)]://%[" + option_value(route::kRedirectTo) + "]%[var(txn.shoal_port)]%[pathq]";
+  for (const std::string_view status : {"301", "302", "303", "307"}) {
+    out_.line({"http-request redirect code ", status, location, " if { var(txn.shoal_options) -m sub &",
+               route::kRedirectStatus, "=", status, " }"});
+  }
+  out_.line({"http-request redirect code 308", location});
+}
+
+}  // namespace shoal::proxy

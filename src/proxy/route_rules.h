@@ -1,0 +1,62 @@
+// RouteRules writes the parts of the proxy's haproxy.cfg that implement route options. The rules are the same for all
+// routes. They read the options from the route's value in the map (route/proxy_map.h), which the variable
+// txn.shoal_options holds. If HAProxy lacks Lua, only strip_prefix is implemented.
+//
+// The checks run in the frontend, so that they also protect the backends that users define themselves.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "proxy/config_lines.h"
+#include "proxy/proxy_config.h"
+
+namespace shoal::proxy {
+
+/// This condition holds in a HAProxy process that a reload has replaced. Its map is no longer updated.
+inline constexpr std::string_view kIsReplaced = "{ stopping } { var(proc.shoal_replaced) -m found }";
+inline constexpr std::string_view kIsGrpc = "{ req.hdr(content-type) -m beg application/grpc }";
+/// This expression gives the options that a backend needs. It leaves out the headers, which may be long.
+inline constexpr std::string_view kShortOptions = "var(txn.shoal_options),regsub(&re[a-z]+_header=[^&]*,,g)";
+inline constexpr std::string_view kAccessLogLines =
+    "log stdout format raw daemon info\noption httplog\noption dontlognull\ncapture request header Host len 255";
+
+/// Returns the condition that the request's route has the option.
+[[nodiscard]] std::string has_option(std::string_view name);
+/// Returns the expression for the option's value in the request's route.
+[[nodiscard]] std::string option_value(std::string_view name);
+/// Returns the embedded script proxy/routes.lua.
+[[nodiscard]] std::string_view routes_script_text();
+
+class RouteRules {
+ public:
+  /// Both arguments must outlive this object.
+  RouteRules(const ConfigOptions& options, ConfigLines& out) : options_(options), out_(out) {}
+
+  void write_global();
+  /// Writes the rules that follow a frontend's lookup of the route. `may_divert` is true if the frontend has the user's
+  /// own `use_backend` lines.
+  void write_request_rules(bool may_divert);
+  void write_response_rules();
+  /// Writes the `use_backend` line for routes that only redirect.
+  void write_switches();
+  /// Writes the backend rules that must precede the hand-over to the next HAProxy process.
+  void write_connection_rules();
+  void write_backend_rules();
+  void write_cookie(std::string_view backend, bool has_own_key);
+  void write_sections();
+
+ private:
+  /// Writes the lines of an option's row, with @has and @value filled in.
+  void write_rules_of(std::string_view option, std::string_view rules);
+  void write_check(const route::OptionSpec& option);
+  void write_passing_on();
+  void write_path_check();
+  void write_client_address();
+  void write_redirect_backend();
+
+  const ConfigOptions& options_;
+  ConfigLines& out_;
+};
+
+}  // namespace shoal::proxy

@@ -1,0 +1,344 @@
+-- Written by `shoal proxy`, which overwrites it.
+--
+-- This script does the parts of route options that HAProxy's rules cannot do without a reload. Requests on routes without
+-- options do not run it. The formats of the map are explained in shoal's src/route/proxy_map.h.
+--
+-- If an action fails, HAProxy goes on with the next rule. So an action that protects a route records its consent in a
+-- variable, and a later rule refuses the request without that consent.
+
+local routes = Map.new(os.getenv("SHOAL_ROUTE_MAP"), Map._beg)
+
+local function from_hex(digits) return string.char(tonumber(digits, 16)) end
+local function to_escape(character) return string.format("%%%02X", character:byte()) end
+local function decoded(text) return (text:gsub("%%(%x%x)", from_hex)) end
+local function encoded(text) return (text:gsub("[^A-Za-z0-9._~-]", to_escape)) end
+
+-- Returns a table that remembers the results of `compute`. It forgets them all now and then, because routes come and go.
+local function remembering(compute)
+  local count = 0
+  return setmetatable({}, { __index = function(known, key)
+    count = count + 1
+    if count > 20000 then
+      for old in pairs(known) do known[old] = nil end
+      count = 1
+    end
+    known[key] = compute(key)
+    return known[key]
+  end })
+end
+
+-- Registers an action that always lets HAProxy continue. An action that returns nothing would get the result of the Lua
+-- action before it.
+local function action(name, stage, arguments, run)
+  core.register_action(name, { stage }, function(...)
+    run(...)
+    return act.CONTINUE
+  end, arguments)
+end
+
+local function answer(txn, status, body)
+  local headers = { ["content-type"] = { "text/plain" }, ["cache-control"] = { "no-cache" } }
+  txn:done(txn:reply({ status = status, headers = headers, body = body }))
+end
+
+-- ## Choosing a route
+
+-- Returns the hosts of the routes that can match `host`, best match first. No valid name is longer than 253 bytes.
+local function hosts_covering(host)
+  local hosts = { host, (host:gsub("^[^.]+", "*")) }
+  for dot in host:sub(-254):gmatch("()%.") do hosts[#hosts + 1] = "**" .. host:sub(-254):sub(dot) end
+  hosts[#hosts + 1] = "*"
+  return hosts
+end
+
+local choices = remembering(function(value)
+  local choice = { key_length = tonumber(value:match("^&%?(%d+)")) }
+  for conditions, route in value:gmatch("|([^|]+)|([^|]+)") do
+    local headers = {}
+    for name, wanted in conditions:gmatch("([^,:]+):([^,]+)") do headers[#headers + 1] = { name, decoded(wanted) } end
+    choice[#choice + 1] = { headers = headers, route = route }
+  end
+  return choice
+end)
+
+local function has_headers(txn, headers)
+  for _, header in ipairs(headers) do
+    if txn.f:req_fhdr(header[1]) ~= header[2] then return false end
+  end
+  return true
+end
+
+-- Returns the map's value for the request's route, or nil.
+local function find_route(txn, host, path)
+  for _, candidate in ipairs(hosts_covering(host)) do
+    local subject = candidate .. path .. "/?"
+    local value = routes:lookup(subject)
+    while value do
+      if value:sub(1, 2) ~= "&?" then return value end
+      local choice = choices[value]
+      for _, one in ipairs(choice) do
+        if has_headers(txn, one.headers) then return one.route end
+      end
+      subject = subject:sub(1, choice.key_length - 1)
+      value = routes:lookup(subject)
+    end
+  end
+end
+
+action("shoal_choose_route", "http-req", 0, function(txn)
+  local route = find_route(txn, txn:get_var("txn.shoal_host") or "", txn:get_var("txn.shoal_path") or "")
+  if route then txn:set_var("txn.shoal_route", route) else txn:unset_var("txn.shoal_route") end
+end)
+
+action("shoal_find_plain_route", "http-req", 0, function(txn)
+  local route = find_route(txn, txn:get_var("txn.shoal_host") or "", txn.sf:path())
+  if route and route:find("&plain_http=", 1, true) then txn:set_var("txn.shoal_stays_plain", true) end
+end)
+
+-- ## Other spellings of a protected path (src/route/path_guards.h)
+
+-- Returns the simplest path that a web server might take `path` for. Returns nil if servers could disagree about that,
+-- as they do about the segment that ".." removes. route::canonical_path must give the same result.
+local function canonical_path(path)
+  for _ = 1, 3 do path = decoded(path) end
+  if path:find("%%%x%x") then return nil end
+  local segments, has_ended = {}, false
+  for segment in path:lower():gmatch("[^/\\]+") do
+    local kept = segment:match("^[^?#\0]*")
+    -- This finds the end with a loop, because a pattern would take quadratic time on a long run of dots.
+    local essence = kept:match("^[\1- ]*([^;]*)")
+    local last = #essence
+    while last > 0 and (essence:byte(last) <= 32 or essence:byte(last) == 46) do last = last - 1 end
+    if last == 0 and essence:find("..", 1, true) then return nil end
+    if last > 0 and not has_ended then segments[#segments + 1] = "/" .. encoded(essence:sub(1, last)) end
+    has_ended = has_ended or #kept < #segment
+  end
+  return table.concat(segments)
+end
+
+local function may_pass(txn, check)
+  local own_host, own_length, own_protection = check:match("^%a+:([^:]+):(%d+):(%d*)$")
+  local path = txn:get_var("txn.shoal_path")
+  if not path then return txn.sf:url() == "*" end
+  path = canonical_path(path)
+  if not path then return false end
+  for _, host in ipairs(hosts_covering(txn:get_var("txn.shoal_host") or "")) do
+    local subject = host .. path .. "/?"
+    local value = routes:lookup(":path:" .. subject)
+    while value do
+      local length, protection = value:match("^(%d+):(%w+)$")
+      if host == own_host and tonumber(length) <= tonumber(own_length) then break end
+      if protection ~= own_protection then return false end
+      subject = subject:sub(1, tonumber(length) - 1)
+      value = routes:lookup(":path:" .. subject)
+    end
+    if host == own_host then break end
+  end
+  return true
+end
+
+action("shoal_check_path", "http-req", 0, function(txn)
+  if may_pass(txn, txn:get_var("txn.shoal_path_check")) then txn:unset_var("txn.shoal_path_check") end
+end)
+
+-- ## Headers
+
+-- Returns a table that has, for the options of a route, its list of changes of one kind.
+local function header_changes(option)
+  return remembering(function(options)
+    local changes = {}
+    for element in (options:match("&" .. option .. "=([^&]*)") or ""):gmatch("[^,]+") do
+      local plus, name, value = decoded(element):match("^(%+?)([^:]+):(.*)$")
+      changes[#changes + 1] = { name = name:lower(), value = value, adds = plus ~= "" }
+    end
+    return changes
+  end)
+end
+
+local request_changes, response_changes = header_changes("request_header"), header_changes("response_header")
+
+-- CGI and its heirs cannot tell an underscore in a header's name from a dash, so this removes both spellings.
+local function remove_request_header(txn, name, all_names)
+  txn.http:req_del_header(name)
+  if not (all_names:find("_", 1, true) or name:find("_", 1, true)) then return end
+  for other in all_names:gmatch("[^,]+") do
+    if other:gsub("_", "-") == name:gsub("_", "-") then txn.http:req_del_header(other) end
+  end
+end
+
+local function change_request(txn)
+  local all_names = txn.sf:req_hdr_names()
+  for _, change in ipairs(request_changes[txn:get_var("txn.shoal_options")]) do
+    if change.name == "host" then
+      txn.http:req_set_header("host", change.value)
+    else
+      if not change.adds then remove_request_header(txn, change.name, all_names) end
+      if change.value ~= "" then txn.http:req_add_header(change.name, change.value) end
+    end
+  end
+end
+
+action("shoal_request_headers", "http-req", 0, function(txn)
+  if not pcall(change_request, txn) then answer(txn, 431, "The request's headers are too large.\n") end
+end)
+
+action("shoal_response_headers", "http-res", 0, function(txn)
+  for _, change in ipairs(response_changes[txn:get_var("txn.shoal_options") or ""]) do
+    if not change.adds then txn.http:res_del_header(change.name) end
+    if change.value ~= "" then txn.http:res_add_header(change.name, change.value) end
+  end
+  for cookie in (txn:get_var("txn.shoal_cookies") or ""):gmatch("[^\n]+") do
+    txn.http:res_add_header("set-cookie", cookie)
+  end
+end)
+
+-- ## Bodies without a length
+
+local Meter = { id = "shoal_meter", flags = filter.FLT_CFG_FL_HTX }
+Meter.__index = Meter
+
+function Meter:new() return setmetatable({}, Meter) end
+
+function Meter:start_analyze(txn, channel)
+  if channel:is_resp() then return end
+  self.room = tonumber(txn:get_var("txn.shoal_max_body"))
+  filter.register_data_filter(self, channel)
+end
+
+-- After an error, HAProxy aborts the request to the worker, and answers 400. A rule turns that into 413.
+function Meter:http_payload(txn, message)
+  local size = message:input()
+  self.room = self.room - size
+  if self.room >= 0 then return size end
+  txn:set_var("txn.shoal_is_too_large", true)
+  return filter.ERROR
+end
+
+core.register_filter("shoal_meter", Meter, function(meter) return meter end)
+
+-- ## Authentication
+
+local HASHING_SHARE = 0.25 -- A thread spends at most this part of its time on passwords, and serves others in the rest.
+local LONGEST_TURN_MS = 2000
+local next_turn_ms = 0
+
+-- Makes a request wait for its turn to have its password hashed, which takes about `microseconds`.
+action("shoal_await_turn", "http-req", 1, function(txn, microseconds)
+  local clock = core.now()
+  local now = clock.sec * 1000 + clock.usec // 1000
+  local wait = math.max(next_turn_ms - now, 0)
+  -- A much longer wait can only mean that the system's clock was set back.
+  if wait > 2 * LONGEST_TURN_MS then wait = 0 end
+  if wait > LONGEST_TURN_MS then return end
+  next_turn_ms = now + wait + math.ceil(tonumber(microseconds) / 1000 / HASHING_SHARE)
+  if wait > 0 then core.msleep(wait) end
+  txn:set_var("txn.shoal_has_turn", true)
+end)
+
+local function set_of(words)
+  local set = {}
+  for word in words:gmatch("%S+") do set[word] = true end
+  return set
+end
+
+local HOP_HEADERS = "connection keep-alive proxy-connection te trailer transfer-encoding upgrade content-length "
+local NOT_RELAYED = set_of(HOP_HEADERS)
+local NOT_COPIED = set_of(HOP_HEADERS .. "host expect accept-encoding shoal-auth x-forwarded-host x-forwarded-method " ..
+  "x-forwarded-uri x-original-url x-original-uri x-original-method")
+local ANSWER_SIZE_MAX = 48000 -- The answer must fit into one of HAProxy's buffers.
+
+local function dashed(name) return (name:lower():gsub("_", "-")) end
+
+local function original_url(txn)
+  local scheme = txn.sf:req_fhdr("x-forwarded-proto"):lower() == "https" and "https" or "http"
+  return scheme .. "://" .. txn.sf:req_fhdr("host") .. txn.sf:pathq()
+end
+
+local function question_for(txn, server)
+  local method, uri, client = txn.sf:method(), txn.sf:pathq(), txn:get_var("txn.shoal_client")
+  local lines = { "GET " .. server.target .. " HTTP/1.1", "host: " .. server.host, "connection: close",
+    "shoal-auth: " .. server.name, "x-forwarded-host: " .. txn.sf:req_fhdr("host"), "x-forwarded-method: " .. method,
+    "x-forwarded-uri: " .. uri, "x-original-url: " .. original_url(txn), "x-original-uri: " .. uri,
+    "x-original-method: " .. method, "x-forwarded-for: " .. client, "x-real-ip: " .. client }
+  for name, value in txn.sf:req_hdrs():gmatch("([^:\r\n]+): ([^\r\n]*)") do
+    local plain = dashed(name)
+    if not (NOT_COPIED[plain] or server.identity[plain] or plain == "x-forwarded-for" or plain == "x-real-ip") then
+      lines[#lines + 1] = name .. ": " .. value
+    end
+  end
+  return table.concat(lines, "\r\n") .. "\r\n\r\n"
+end
+
+local function unchunked(text)
+  local parts, at = {}, 1
+  while true do
+    local digits, start = text:match("^(%x+)[^\n]*\n()", at)
+    local size = digits and tonumber(digits, 16) or 0
+    if size <= 0 then return table.concat(parts) end
+    parts[#parts + 1] = text:sub(start, start + size - 1)
+    at = start + size + 2
+  end
+end
+
+-- Asks the authentication server through the frontend shoal_auth. Returns its status, headers and body, or nil.
+local function ask(address, question)
+  local socket = core.tcp()
+  socket:settimeout(15)
+  local text = socket:connect(address) and socket:send(question) and socket:receive(ANSWER_SIZE_MAX) or ""
+  socket:close()
+  local status, head, body
+  repeat
+    status, head, body = (body or text):match("^HTTP/1%.%d (%d%d%d)[^\r]*(.-)\r\n\r\n(.*)$")
+  until not status or status >= "200"
+  if not status then return nil end
+  local headers = {}
+  for name, value in head:gmatch("\r\n([^:]+): ?([^\r]*)") do
+    headers[name:lower()] = headers[name:lower()] or {}
+    table.insert(headers[name:lower()], value)
+  end
+  if #text >= ANSWER_SIZE_MAX then body = "" end
+  return tonumber(status), headers, headers["transfer-encoding"] and unchunked(body) or body
+end
+
+local function admit(txn, server, headers)
+  local all_names = txn.sf:req_hdr_names()
+  for _, name in ipairs(server.headers) do
+    remove_request_header(txn, name, all_names)
+    for _, value in ipairs(headers[name] or {}) do txn.http:req_add_header(name, value) end
+  end
+  -- The server may have renewed the client's session.
+  if headers["set-cookie"] then
+    local earlier = txn:get_var("txn.shoal_cookies") or ""
+    txn:set_var("txn.shoal_cookies", earlier .. "\n" .. table.concat(headers["set-cookie"], "\n"))
+    txn:set_var("txn.shoal_changes_response", true)
+  end
+  local pending = txn:get_var("txn.shoal_auth")
+  local first, last = pending:find(":" .. server.name .. ":", 1, true)
+  txn:set_var("txn.shoal_auth", pending:sub(1, first) .. pending:sub(last + 1))
+end
+
+-- A server's description is "NAME,HOST,TARGET,HEADERS,SIGN-IN". Each part is percent-encoded.
+local servers = remembering(function(description)
+  local name, host, target, headers, sign_in = description:match("^(.-),(.-),(.-),(.-),(.*)$")
+  local server = { name = name, host = decoded(host), target = decoded(target), sign_in = decoded(sign_in), headers = {},
+    identity = {} }
+  for header in decoded(headers):lower():gmatch("%S+") do
+    table.insert(server.headers, header)
+    server.identity[dashed(header)] = true
+  end
+  return server
+end)
+
+action("shoal_forward_auth", "http-req", 2, function(txn, address, description)
+  local server = servers[description]
+  local status, headers, body = ask(address, question_for(txn, server))
+  if not status or status >= 500 then return end
+  if status < 300 then return admit(txn, server, headers) end
+  for name in pairs(NOT_RELAYED) do headers[name] = nil end
+  if status == 401 and server.sign_in ~= "" then
+    local location = server.sign_in .. (server.sign_in:sub(-1) == "=" and encoded(original_url(txn)) or "")
+    status, body = 302, ""
+    headers = { location = { location }, ["cache-control"] = { "no-store" }, ["set-cookie"] = headers["set-cookie"] }
+  end
+  txn:done(txn:reply({ status = status, headers = headers, body = txn.sf:method() ~= "HEAD" and body or "" }))
+end)
