@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "config/auth.h"
+#include "haproxy/advice/retry_guard.h"
 #include "route/percent.h"
 
 namespace shoal::proxy {
@@ -56,7 +57,7 @@ void write_forward_check(const std::string& name, const config::AuthServer& serv
 
 void write_server_backend(const std::string& name, const config::AuthServer& server, ConfigLines& out) {
   out.section({"backend shoal_auth_", name});
-  out.lines({"timeout server 10s", "http-reuse always", "retry-on conn-failure empty-response"});
+  out.lines({"timeout server 10s", "http-reuse always", "retry-on conn-failure empty-response", haproxy::kRetryGuard});
   const bool is_name = !IpAddress::parse(server.host);
   std::string words = is_name ? " init-addr last,libc,none" : "";
   if (is_name && server.needs_dns) words += " resolvers shoal_dns resolve-prefer ipv4";

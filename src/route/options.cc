@@ -248,10 +248,12 @@ bool Options::has_unknown_protection() const {
 Options Options::checked(OptionTable table, std::string* wrong) const {
   Pairs out;
   for (const auto& [name, values] : decoded()) {
-    if (is_unknown_protection(name)) out.emplace(name, values);
     const auto is_named = [&name = name](const OptionSpec& row) { return row.name == without_route_number(name); };
     const auto option = std::find_if(table.begin(), table.end(), is_named);
-    if (option == table.end()) continue;
+    if (option == table.end()) {
+      out.emplace(name, values);
+      continue;
+    }
     Values valid;
     std::string fault = values.size() > 1 && !option->is_list() ? "has several values" : "";
     for (std::size_t i = 0; i < values.size() && fault.empty(); ++i) fault = add_elements(*option, values[i], valid);

@@ -73,9 +73,8 @@ class Options {
   [[nodiscard]] bool is_protected() const { return !pairs().empty() && !protection().pairs().empty(); }
   /// Returns true if one of the pairs is a protection that this release cannot apply.
   [[nodiscard]] bool has_unknown_protection() const;
-  /// Returns a copy with only the options that are in `table` and have valid values, and with the unknown protections.
-  /// If a value is invalid and `wrong` is not null, `*wrong` receives an error message. An invalid protection becomes
-  /// kUnreadable.
+  /// Returns a copy in which the options of `table` have their normal form. An invalid option is dropped, or becomes
+  /// kUnreadable if it is a protection. `*wrong` then receives an error message, unless `wrong` is null.
   [[nodiscard]] Options checked(OptionTable table, std::string* wrong = nullptr) const;
   /// Returns a copy without the pairs whose value is kOff.
   [[nodiscard]] Options without_off() const;

@@ -12,13 +12,10 @@ bool grants(const Router::Grant& verdict, std::string_view route) {
   return std::find(verdict.granted.begin(), verdict.granted.end(), route) != verdict.granted.end();
 }
 
-/// Returns true if a route with a protection of its own has not been granted. A wider route of the same task would get
-/// its requests, without that protection.
-bool lacks_protected_route(const Claims& claims, const Router::Grant& verdict) {
-  return std::any_of(claims.routes.begin(), claims.routes.end(), [&](const ClaimedRoute& one) {
-    return one.options.is_protected() && one.options.protection() != claims.shared.protection() &&
-           !grants(verdict, one.route);
-  });
+/// Returns true if the route has a protection that the service's other routes lack. Until such a route is granted, a
+/// wider route of the same task would get its requests without that protection.
+bool has_own_protection(const ClaimedRoute& claimed, const Claims& claims) {
+  return claimed.options.is_protected() && claimed.options.protection() != claims.shared.protection();
 }
 
 /// Gives a route with conditions on headers the protection of the route that it narrows, unless it has its own value
@@ -29,7 +26,9 @@ void inherit_protection(Routes& routes) {
     if (plain.size() == route.size()) continue;
     for (const std::string& candidate : routes_matching(std::string(host_of(route)).append(path_of(route)))) {
       const auto wider = routes.find(candidate);
-      if (wider == routes.end() || candidate == kAnyHost || (is_exact(candidate) && !is_exact(route))) continue;
+      if (wider == routes.end() || (is_exact(candidate) && !is_exact(route))) continue;
+      // The default route is no part of the service of a named host.
+      if (candidate == kAnyHost && host_of(route) != kAnyHost) break;
       const Options inherited(target.options.strips_prefix(), wider->second.options.protection().pairs());
       target.options = inherited.overridden_by(target.options);
       break;
@@ -325,7 +324,9 @@ Router::Grant Router::judge(std::int64_t now_ms, TaskId id, const Claimant& clai
     // them, such as a password check. If there are any, grant no other new route either. It would lead to the same
     // service without that protection.
     if (!out.guarded.empty() && claim.outcome != Outcome::kHeld && !claim.bars_task) continue;
-    const bool takes_it = claim.outcome == Outcome::kFree && task.is_ready && !is_barred;
+    // A task is verified only once it is admitted, so it cannot wait with a route that its admission depends on.
+    const bool is_essential = has_own_protection(claimed, claimant.claims);
+    const bool takes_it = claim.outcome == Outcome::kFree && (task.is_ready || is_essential) && !is_barred;
     if (takes_it) write(now_ms, claimed.route, target_of(claimed));
     if (takes_it || claim.outcome == Outcome::kHeld) {
       out.granted.push_back(claimed.route);
@@ -337,7 +338,9 @@ Router::Grant Router::judge(std::int64_t now_ms, TaskId id, const Claimant& clai
     }
   }
   out.is_admitted = !is_barred && (out.refusal.empty() || out.waits || !out.granted.empty());
-  if (lacks_protected_route(claimant.claims, out)) out.is_admitted = false;
+  for (const ClaimedRoute& claimed : routes) {
+    if (has_own_protection(claimed, claimant.claims) && !grants(out, claimed.route)) out.is_admitted = false;
+  }
   if (out.refusal.empty()) {
     out.refusal = unknown_auth_of(claimant);
     out.is_closed = !out.refusal.empty();

@@ -31,9 +31,9 @@ std::string example_text() {
 /// Some settings exclude others: gossip's two for keys, task.service what [task] says of its only one, task.attach a
 /// command, and task.route etcd with plain addresses.
 using Starts = std::vector<std::string>;
-const Starts kAlmostAll = {"#keyring_file = ", "#service = ", "#attach = ", "#route = "};
-const Starts kAttached = {"#keyring_file = ", "#service = ", "#command = ", "#route = "};
-const Starts kWithKeyring = {"#key = ", "#service = ", "#attach = ", "#route = "};
+const Starts kAlmostAll = {"#keyring_file = ", "#service = ", "#attach = ", "#route = ", "#route_option = "};
+const Starts kAttached = {"#keyring_file = ", "#service = ", "#command = ", "#route = ", "#route_option = "};
+const Starts kWithKeyring = {"#key = ", "#service = ", "#attach = ", "#route = ", "#route_option = "};
 const Starts kWithRoute = {"#keyring_file = ", "#service = ", "#attach = ", "#endpoints = "};
 const Starts kWithServices = [] {
   Starts starts = {"#keyring_file = ", "#endpoints = ", "#attach = "};
@@ -108,7 +108,7 @@ TEST_CASE("the example mentions every setting with its default or what holds wit
     const Given* value = nullptr;
     const Loaded& loaded = setting.key == "gossip.keyring_file" ? with_keyring
                            : setting.key == "task.service"      ? with_services
-                           : setting.key == "task.route"        ? with_route
+                           : setting.key.starts_with("task.route")        ? with_route
                            : setting.key == "task.attach"       ? attached
                                                                 : with_key;
     for (const Given& one : loaded.values) {

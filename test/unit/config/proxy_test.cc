@@ -138,7 +138,7 @@ TEST_CASE("a bad value of a proxy is answered with its setting, the value and th
       {R"(proxy.domains = ["https://example.com"])", "write the host alone"},
       {R"(proxy.domains = ["*"])", "write *.example.com"},
       {R"(proxy.routes = ["a.com"])", R"(write it as "app.example.com/api api")"},
-      {R"(proxy.routes = ["a.com web stripped"])", "is not a route and a backend"},
+      {R"(proxy.routes = ["a.com web stripped"])", "there is no option \"stripped\""},
       {R"(proxy.routes = ["a.com/* web"])", "a route covers all below it"},
       {R"(proxy.routes = ["a.com we/b"])", "is not a valid backend name"},
       {R"(proxy.routes = ["a.com shoal_next"])", "choose another name"},

@@ -51,7 +51,7 @@ TEST_CASE("Only the proxy's own challenges skip the user's rules, unless HAProxy
   ConfigOptions options{.files = Files("/state"), .http = Endpoint{{}, 80}, .answers_challenges = true};
   const std::string text = config_template(options, {{"frontend", "http-request deny if TRUE"}}, {});
   CHECK(text.find("var(txn.shoal_answer)") < text.find("http-request deny if TRUE"));
-  CHECK_FALSE(contains(section(text, "frontend shoal_www"), "http-request allow"));
+  CHECK_FALSE(contains(section(text, "frontend shoal_www"), "http-request allow if shoal_challenge"));
   CHECK(contains(std::string(challenge_script_text()), "txn.shoal_answer"));
   options.has_lua = false;
   CHECK(contains(config_template(options, {}, {}), "use_backend shoal_challenges if shoal_challenge"));

@@ -114,9 +114,9 @@ TEST_CASE("Any options hold what was last set and survive their text, and a dama
   CHECK((refused > 0 && refused < 300));
 }
 
-TEST_CASE("Checking options drops unknown and invalid ones, but never a protection") {
+TEST_CASE("Checking options drops invalid ones, but never a protection") {
   std::string wrong;
-  CHECK(Options(true, "later=1 limit=x timeout=5").checked(kNumbers, &wrong).text() == "strip timeout=5");
+  CHECK(Options(true, "later=1 limit=x timeout=5").checked(kNumbers, &wrong).text() == "strip later=1 timeout=5");
   CHECK(wrong == "limit is not a number");
   for (const char* text : {"allow=10.0.0.0/33", "auth=a%20b%3B", "2.auth=a,off", "require_later=1"}) {
     CHECK_MESSAGE(Options(false, text).checked(option_table()).has_unknown_protection(), text);

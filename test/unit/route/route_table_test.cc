@@ -37,7 +37,7 @@ TEST_CASE("Any entry is read as it was written, and what is read of a damaged on
     const std::string line = entry_line(row.first, row.second);
     REQUIRE(parse_entry_line(line) == row);
     if (const auto read = parse_entry_line(test::damaged(rng, line))) {
-      REQUIRE(is_route(read->first));
+      REQUIRE(is_table_key(read->first));
       REQUIRE((read->second.is_removed() || is_backend_name(read->second.target.backend)));
       REQUIRE(parse_entry_line(entry_line(read->first, read->second)) == read);
     }

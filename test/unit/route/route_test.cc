@@ -38,8 +38,12 @@ TEST_CASE("What is no route is told with what to write") {
   const std::pair<std::string_view, std::string_view> rows[] = {
       {"", "has no host; write it as app.example.com"},
       {"/api", "has no host"},
-      {"*", "write *.example.com"},
-      {"*/api", "write *.example.com"},
+      {"*", "*/PATH for any host"},
+      {"***.example.com", "write *.example.com"},
+      {"example.com[x-a]", "neither [exact] nor [NAME:VALUE]"},
+      {"example.com[x-a:]", "neither [exact] nor [NAME:VALUE]"},
+      {"example.com[x-a:%0A]", "neither [exact] nor [NAME:VALUE]"},
+      {"example.com[exact]/a", "neither [exact] nor [NAME:VALUE]"},
       {"app*.example.com", "write *.example.com"},
       {"*.*.example.com", "write *.example.com"},
       {"app.example.com:8080", "write the host alone"},
@@ -67,6 +71,19 @@ TEST_CASE("What is no route is told with what to write") {
   }
 }
 
+TEST_CASE("A route's conditions have one spelling, and only an exact route keeps its final slash") {
+  CHECK(parsed("A.com/x/[X-B: 1 2][exact][x-a:/]") == "a.com/x/[exact][x-a:%2F][x-b:1%202]");
+  CHECK(parsed("a.com[exact]") == "a.com/[exact]");
+  CHECK(parsed("a.com/x/[a:1][a:1]") == "a.com/x[a:1]");
+  CHECK(parsed("*[a:1]") == "*[a:1]");
+  CHECK(parsed("**.A.com/x/") == "**.a.com/x");
+  const std::string_view route = "**.a.com/x/[exact][x-a:%2F][x-b:1]";
+  CHECK((host_of(route) == "**.a.com" && path_of(route) == "/x/" && certificate_host_of(route) == "*.a.com"));
+  CHECK(without_headers(route) == "**.a.com/x/[exact]");
+  CHECK(headers_of(route) == std::vector<std::string>{"x-a:/", "x-b:1"});
+  CHECK(backend_name_of("a.com[a:1]") != backend_name_of("a.com[a:2]"));
+}
+
 TEST_CASE("A label has 63 characters, a host 253, a route 255") {
   const std::string label(63, 'a');
   CHECK(is_route(label + ".com"));
@@ -79,7 +96,7 @@ TEST_CASE("A label has 63 characters, a host 253, a route 255") {
 }
 
 TEST_CASE("A parsed route or host has no character that means something to HAProxy, a shell or lego") {
-  constexpr std::string_view kMeaningful = " ;\\\"'`#$<>&|,()[]{}!?^";
+  constexpr std::string_view kMeaningful = " ;\\\"'`#$<>&|,(){}!?^";
   const auto is_inert = [&](char c) { return c > ' ' && c < 0x7f && kMeaningful.find(c) == std::string_view::npos; };
   Rng rng(1);
   std::size_t taken = 0;
@@ -94,13 +111,14 @@ TEST_CASE("A parsed route or host has no character that means something to HAPro
     ++taken;
     REQUIRE(std::all_of(route.begin(), route.end(), is_inert));
     REQUIRE(std::string_view("-./@%").find(route[0]) == std::string_view::npos);
-    REQUIRE(route.find('*', 1) == std::string::npos);
+    REQUIRE(route.find('*', 2) == std::string::npos);
     REQUIRE(is_route(route));
     REQUIRE(is_backend_name(backend_name_of(route)));
+    const std::string_view name = certificate_host_of(route);
     std::string host;
-    REQUIRE(parse_host(host_of(route), host) == "");
-    REQUIRE((host == host_of(route) && !contains(host, "..")));
-    REQUIRE(parse_host(route, host).empty() == path_of(route).empty());
+    REQUIRE((name.empty() || parse_host(name, host).empty()));
+    REQUIRE((host == name && !contains(host, "..")));
+    REQUIRE(parse_host(route, host).empty() == (route == name));
   }
   CHECK(taken > 3000);
 }
@@ -136,16 +154,14 @@ TEST_CASE("Tasks of different releases give the backend of an unusual route the 
 }
 
 TEST_CASE("A URL is matched without its scheme, port, query and the case of its host") {
-  const std::vector<std::string> expected = {"a.example.com/Api/x",
-                                             "a.example.com/Api",
-                                             "a.example.com",
-                                             "*.example.com/Api/x",
-                                             "*.example.com/Api",
-                                             "*.example.com",
-                                             "*"};
+  std::vector<std::string> expected;
+  for (const std::string host : {"a.example.com", "*.example.com", "**.example.com", "**.com", "*"}) {
+    for (const char* path : {"/Api/x[exact]", "/Api/x", "/Api", ""}) expected.push_back(host + path);
+  }
   CHECK(routes_matching("a.example.com/Api/x") == expected);
   CHECK(routes_matching("HTTPS://A.Example.com.:8443/Api/x?next=/a/b#top") == expected);
-  CHECK(routes_matching("a.example.com?x=/api").front() == "a.example.com");
+  CHECK(routes_matching("a.example.com?x=/api").front() == "a.example.com/[exact]");
+  CHECK(routes_matching("a.example.com/x/y[exact]").at(1) == "a.example.com/x");
 }
 
 TEST_CASE("A URL takes the route that HAProxy finds in the map") {
@@ -163,7 +179,7 @@ TEST_CASE("A URL takes the route that HAProxy finds in the map") {
 }
 
 TEST_CASE("Any URL has a bounded list of routes, which ends with the default one") {
-  CHECK(routes_matching("a.example.com" + std::string(100'000, '/')).size() <= 2 * (kRouteSizeMax + 2) + 1);
+  CHECK(routes_matching("a.example.com" + std::string(100'000, '/')).size() <= 5 * (kRouteSizeMax + 3));
   Rng rng(4);
   for (int round = 0; round < 5000; ++round) {
     const std::string url = test::damaged(rng, "http://a.example.com:80/api/v1?x#y");

@@ -1,0 +1,174 @@
+// Tests which options the router puts in force, and how they appear in the proxy's map and in its file.
+#include <doctest/doctest.h>
+
+#include <map>
+#include <string>
+
+#include "base/rng.h"
+#include "route/path_guards.h"
+#include "route/proxy_map.h"
+#include "route/router.h"
+#include "support/texts.h"
+
+namespace shoal::route::protection_test {
+namespace {
+
+using test::contains;
+
+struct Proxy {
+  Proxy() {
+    set_fixed({});
+    router.set_knowledge({true, true});
+  }
+
+  void set_fixed(Routes fixed) {
+    router.set_rules(
+        {.fixed = std::move(fixed), .default_backend = "shoal", .applies_options = true, .auth_names = {"a", "b"}});
+  }
+  Router::Grant claim(Router::TaskId id, const std::string& routes, std::string_view pairs,
+                      const std::string& backend = "web") {
+    return router.set_task(++now_ms, id, {backend, {routes, Options(false, pairs)}, true});
+  }
+  void stop(Router::TaskId id) {
+    router.remove_task(id);
+    static_cast<void>(router.review(++now_ms));
+  }
+  [[nodiscard]] std::string options_of(const std::string& route) const {
+    return router.in_force().at(route).options.text();
+  }
+  [[nodiscard]] MapEntries map() const { return proxy_map_entries(router.in_force()); }
+  [[nodiscard]] std::string file() const { return map_file_text(map(), router.table(), router.demands()); }
+  /// Replaces the router by one that has only the file, and has not heard from any task.
+  void restart() {
+    const MapFile saved = parse_map_file(file()).value();
+    const Routes fixed = router.rules().fixed;
+    router = Router();
+    set_fixed(fixed);
+    for (const auto& [route, entry] : saved.entries) router.load(route, entry);
+    for (const Demands::Saved& demand : saved.demands) router.load(demand);
+    router.set_knowledge({true, false, now_ms});
+  }
+
+  Router router;
+  std::int64_t now_ms = 1000;
+};
+
+}  // namespace
+
+TEST_CASE_FIXTURE(Proxy, "The stricter value applies at once, and other options wait for the old tasks") {
+  claim(1, "a.com", "auth=a max_body=1M timeout=1s");
+  claim(2, "a.com", "allow=10.0.0.0/8 auth=b max_body=2M sticky=true timeout=2s");
+  claim(3, "a.com", "auth=off");
+  CHECK(options_of("a.com") == "allow=10.0.0.0/8 auth=a,b max_body=1M sticky=true timeout=1s");
+  stop(1);
+  stop(3);
+  CHECK(options_of("a.com") == "allow=10.0.0.0/8 auth=b max_body=2M sticky=true timeout=2s");
+}
+
+TEST_CASE_FIXTURE(Proxy, "An entry from another proxy cannot take a task's protection away") {
+  claim(1, "a.com", "auth=a");
+  Entry stripped = *router.table().find("a.com");
+  stripped.target.options = {};
+  stripped.version += 1000;
+  router.merge(now_ms, "a.com", stripped);
+  CHECK(options_of("a.com") == "auth=a");
+}
+
+TEST_CASE_FIXTURE(Proxy, "A route from the settings keeps its tasks' protection until a successor is ready") {
+  set_fixed({{"a.com", {"web", Options(false, "timeout=1s")}}, {"b.com", {"web", Options(false, "auth=off")}}});
+  claim(1, "", "auth=a timeout=2s sticky=true");
+  CHECK((options_of("a.com") == "auth=a sticky=true timeout=1s" && options_of("b.com") == "sticky=true timeout=2s"));
+  stop(1);
+  restart();
+  claim(2, "", "");
+  CHECK(contains(options_of("a.com"), "auth=a"));
+  router.set_knowledge({true, true});
+  CHECK(options_of("a.com") == "timeout=1s");
+  CHECK(file().starts_with("# shoal routes 1\n"));
+}
+
+TEST_CASE_FIXTURE(
+    Proxy, "Whatever tasks come and go, each route to a task has that task's protection from protected_from on") {
+  constexpr std::array<const char*, 4> kRoutes = {"a.com", "a.com b.com", "b.com a.com/x", ""};
+  constexpr std::array<const char*, 5> kPairs = {"", "auth=a", "auth=b timeout=1s", "timeout=2s", "auth=off"};
+  set_fixed({{"fixed.com", {"web"}}});
+  Rng rng(1);
+  std::map<Router::TaskId, std::string> running;
+  std::map<std::uint64_t, Routes> history;
+  for (int step = 0; step < 600; ++step) {
+    const auto id = static_cast<Router::TaskId>(rng.below(4));
+    const char* const pairs = kPairs.at(rng.below(kPairs.size()));
+    running.erase(id);
+    stop(id);
+    if (rng.one_in(8)) static_cast<void>(router.remove_route(++now_ms, "b.com"));
+    if (rng.one_in(2) && claim(id, kRoutes.at(rng.below(kRoutes.size())), pairs).is_admitted) {
+      running[id] = Options(false, pairs).protection().value_of(kAuth);
+    }
+    history[router.changes()] = router.in_force();
+    for (const auto& [task, name] : running) {
+      if (name.empty()) continue;
+      for (auto past = history.lower_bound(router.verdict(task)->protected_from); past != history.end(); ++past) {
+        for (const auto& [route, target] : past->second) REQUIRE(contains(target.options.value_of(kAuth), name));
+      }
+    }
+  }
+}
+
+TEST_CASE_FIXTURE(Proxy, "A protection that this proxy cannot apply keeps the task out, or closes the route") {
+  for (const char* pairs : {"allow=nonsense", "auth", "require_later=1", "match=exact"}) {
+    CHECK_FALSE_MESSAGE(claim(1, std::string_view(pairs) == "match=exact" ? "" : "a.com", pairs).is_admitted, pairs);
+  }
+  CHECK(claim(1, "a.com", "later=1").is_admitted);
+  CHECK(claim(2, "b.com", "auth=c", "other").is_closed);
+  router.merge(now_ms, "c.com", {{"third", Options(false, "require_later=1")}, 1, 1});
+  CHECK(map().at("c.com/") == kClosedBackend);
+  CHECK(map_lines(map_entries(router.in_force())) == "a.com/ web\nb.com/ shoal_closed\nc.com/ shoal_closed\n");
+  CHECK(file().starts_with("# shoal routes 2\n"));
+
+  router.set_rules({});
+  CHECK(contains(claim(3, "d.com", "allow=10.0.0.0/8", "fourth").refusal, "need `shoal proxy`"));
+  CHECK(contains(claim(4, "*/x", "", "fifth").refusal, "needs `shoal proxy`"));
+}
+
+TEST_CASE_FIXTURE(Proxy, "Options make routes of their own, and a task cannot set shoal's internal options") {
+  CHECK(
+      claim(1, "a.com/x/ b.com/y", "match=exact redirect_from=c.com maintenance=hello redirect_to=evil.com").granted ==
+      std::vector<std::string>{"a.com/x/[exact]", "b.com/y[exact]", "c.com/x/[exact]"});
+  CHECK(map_lines(map()) == "a.com/x//? web\nb.com/y/? web\nc.com/x//? &web&redirect_to=a.com&\n");
+  for (Router::TaskId id = 0; id <= kHeaderRoutesMax; ++id) {
+    const Router::Grant verdict = claim(10 + id, "a.com", "match_header=X-A:" + std::to_string(id), "canary");
+    CHECK(contains(verdict.refusal, "differ only in their headers") == (id == kHeaderRoutesMax));
+  }
+}
+
+TEST_CASE_FIXTURE(Proxy, "Maintenance covers a backend's later routes, survives a restart, and is no route") {
+  REQUIRE(router.set_maintenance(now_ms, "web", "<b>5% & more").empty());
+  claim(1, "a.com", "");
+  restart();
+  CHECK(map_lines(map()) == "a.com/ &web&maintenance=%26%2360%3Bb%26%2362%3B5%25%20%26%2338%3B%20more&\n");
+  CHECK_FALSE(router.remove_route(now_ms, ":web").empty());
+  CHECK(contains(router.set_maintenance(now_ms, "web", std::string(Router::kMaintenanceMessageMax + 1, 'x')),
+                 "too long"));
+  REQUIRE(
+      router.set_maintenance(now_ms, std::string(64, 'b'), std::string(Router::kMaintenanceMessageMax, 'x')).empty());
+  REQUIRE(router.end_maintenance(now_ms, "web").empty());
+  CHECK(map_lines(map()) == "a.com/ web\n");
+}
+
+TEST_CASE_FIXTURE(Proxy, "Only routes that compete with a differently protected one have their paths checked") {
+  claim(1, "a.com/admin *.w.com/admin closed.com", "auth=a", "admin");
+  claim(2, "a.com b.com whole.w.com part.w.com/x", "");
+  claim(3, "", "", "shoal");
+  std::string checked;
+  for (const auto& [key, value] : map()) checked += contains(value, "&path_check=") ? key + " " : "";
+  CHECK(checked == "*/ a.com/ part.w.com/x/ ");
+}
+
+TEST_CASE("A canonical path is what any web server might make of a path") {
+  for (const char* path : {"//admin/", "/%2561DMIN", "/./admin;x", "/\\admin. ", "/admin%3f/x", "/%20admin%00x"}) {
+    CHECK_MESSAGE(canonical_path(path) == "/admin", path);
+  }
+  CHECK(canonical_path("/Caf%c3%a9/a:b") == "/caf%C3%A9/a%3Ab");
+}
+
+}  // namespace shoal::route::protection_test
