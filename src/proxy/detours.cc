@@ -14,6 +14,10 @@ constexpr std::string_view kCompressedTypes =
     "application/json application/ld+json application/manifest+json application/problem+json application/wasm "
     "application/xml application/atom+xml application/rss+xml application/xhtml+xml image/svg+xml font/otf font/ttf";
 
+constexpr std::string_view kMeterFilter = "filter lua.shoal_meter";
+// HAProxy accepts bytes above 127 in a URL only over HTTP/2.
+constexpr std::string_view kHasOddUrl = "{ url -m reg [^!-~] }";
+
 /// Writes what both detours have in common. The route's backend has the real timeouts and retries.
 void write_way_back(const ConfigOptions& options, ConfigLines& out) {
   out.lines({"timeout server 24d", "retries 0", ".if !version_atleast(3.4)", haproxy::kUploadGuard, ".endif"});
@@ -31,22 +35,27 @@ void write_detour_switches(ConfigLines& out) {
   // Each request on a detour counts twice against maxconn, so those that stay open for long do not take it.
   out.line({"use_backend shoal_compressed if ", has_option(route::kCompress),
             " { req.hdr(accept-encoding) -m sub gzip }",
-            " !{ req.hdr(upgrade) -m found } !{ req.hdr(accept) -m beg text/event-stream } !", kIsGrpc,
-            " !{ stopping } { be_conn(shoal_compressed) lt 1000 }"});
+            " !{ req.hdr(upgrade) -m found } !{ req.hdr(accept) -m beg text/event-stream } !", kIsGrpc, " !",
+            kHasOddUrl, " !{ stopping } { be_conn(shoal_compressed) lt 1000 }"});
 }
 
-void write_detours(const ConfigOptions& options, bool has_own_log, ConfigLines& out) {
+void write_detours(const ConfigOptions& options, const DetourSurroundings& around, ConfigLines& out) {
   // The log of shoal_detour names the request's real backend and server.
-  const bool logs_inside = options.has_access_log && !has_own_log;
+  const bool logs_inside = options.has_access_log && !around.has_own_log;
 
   out.section({"# Applies max_body to the bodies whose length is not known in advance.\n", "backend shoal_metered"});
+  if (around.shares_lua) {
+    // HAProxy fixed several races between threads in Lua filters in March 2024, during the development of 3.0.
+    out.lines({".if version_atleast(3.0)", kMeterFilter, ".else", "http-request return status 411", ".endif"});
+  } else {
+    out.line({kMeterFilter});
+  }
   out.lines(
-      {"filter lua.shoal_meter",
-       R"(http-error status 400 content-type text/plain string "The request's body is too large or malformed.\n")",
+      {R"(http-error status 400 content-type text/plain string "The request's body is too large or malformed.\n")",
        "http-after-response set-status 413 if { var(txn.shoal_is_too_large) -m found }"});
   write_way_back(options, out);
-  out.line({"use-server grpc if ", kIsGrpc});
-  out.line({"server grpc unix@", options.files.detour_socket, " send-proxy-v2 no-check no-ssl proto h2 weight 0"});
+  out.line({"use-server h2 if ", kIsGrpc, " || ", kHasOddUrl});
+  out.line({"server h2 unix@", options.files.detour_socket, " send-proxy-v2 no-check no-ssl proto h2 weight 0"});
 
   out.section({"backend shoal_compressed"});
   out.line({"compression algo gzip"});

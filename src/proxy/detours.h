@@ -13,9 +13,13 @@
 
 namespace shoal::proxy {
 
+struct DetourSurroundings {
+  bool has_own_log = false;  // True if the user's lines change the access log of the public frontend.
+  bool shares_lua = false;   // True if HAProxy's threads share one copy of the Lua scripts.
+};
+
 /// Writes a frontend's `use_backend` lines for the requests that need a filter.
 void write_detour_switches(ConfigLines& out);
-/// Writes the sections. `has_own_log` is true if the user's lines change the access log of the public frontend.
-void write_detours(const ConfigOptions& options, bool has_own_log, ConfigLines& out);
+void write_detours(const ConfigOptions& options, const DetourSurroundings& around, ConfigLines& out);
 
 }  // namespace shoal::proxy

@@ -123,8 +123,8 @@ class ConfigText : private ConfigLines {
     write_hand_over();
     write_own_backends();
     rules_.write_sections();
-    if (options_.has_lua)
-      write_detours(options_, has_keyword(lines_for(lines_, "frontend"), "log log-format no capture"), *this);
+    const bool has_own_log = has_keyword(lines_for(lines_, "frontend"), "log log-format no capture");
+    if (options_.has_lua) write_detours(options_, {has_own_log, shares_lua_}, *this);
     if (const std::string_view sections = lines_for(lines_, "sections"); !sections.empty()) {
       section({"# proxy.lines.sections\n", sections});
     }
@@ -160,10 +160,12 @@ class ConfigText : private ConfigLines {
     if (options_.has_lua) {
       lines({".if version_atleast(3.1)", "tune.lua.bool-sample-conversion normal", ".endif"});
       line({"setenv SHOAL_502_PAGE ", has_page("502") ? files_.pages.at("502") : "/dev/null"});
-      line({"lua-load ", files_.hold_script});
-      if (options_.answers_challenges) line({"lua-load ", files_.challenge_script});
+      line({"setenv SHOAL_ROUTE_MAP ", files_.route_map});
+      const std::string_view load = shares_lua_ ? "lua-load " : "lua-load-per-thread ";
+      line({load, files_.hold_script});
+      line({load, files_.routes_script});
+      if (options_.answers_challenges) line({load, files_.challenge_script});
     }
-    rules_.write_global();
     // By default HAProxy loads all system CAs for its built-in HTTP client, which takes most of the time of a reload.
     // The generated configuration does not use that client.
     if (options_.has_tls && lines_.empty() && !options_.is_for_editing) {
@@ -447,6 +449,9 @@ class ConfigText : private ConfigLines {
   const bool allows_last_try_ = options_.has_lua && !excludes_last_try(lines_for(lines_, "defaults")) &&
                                 !excludes_last_try(lines_for(lines_, "frontend")) &&
                                 !excludes_last_try(lines_for(lines_, "sections"));
+  // With a copy of the scripts for each thread, requests do not wait for HAProxy's one lock on Lua. But HAProxy 2.6
+  // cannot run both kinds of script for one request, so ours must be shared if the user's are, or may be after editing.
+  const bool shares_lua_ = options_.is_for_editing || has_keyword(lines_for(lines_, "global"), "lua-load");
   RouteRules rules_{options_, *this};
 };
 

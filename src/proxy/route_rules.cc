@@ -37,13 +37,6 @@ void RouteRules::write_rules_of(std::string_view option, std::string_view rules)
   out_.block(text);
 }
 
-void RouteRules::write_global() {
-  if (!options_.has_lua) return;
-  out_.line({"setenv SHOAL_ROUTE_MAP ", options_.files.route_map});
-  // With a copy of the script for each thread, requests do not wait for HAProxy's one lock on Lua.
-  out_.line({"lua-load-per-thread ", options_.files.routes_script});
-}
-
 void RouteRules::write_request_rules(bool may_divert) {
   if (!options_.has_lua) return;
   constexpr std::string_view kSkipPlain = "http-request allow unless { var(txn.shoal_route) -m beg & }";

@@ -33,7 +33,6 @@ class RouteRules {
   /// Both arguments must outlive this object.
   RouteRules(const ConfigOptions& options, ConfigLines& out) : options_(options), out_(out) {}
 
-  void write_global();
   /// Writes the rules that follow a frontend's lookup of the route. `may_divert` is true if the frontend has the user's
   /// own `use_backend` lines.
   void write_request_rules(bool may_divert);

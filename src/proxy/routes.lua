@@ -116,13 +116,19 @@ local function canonical_path(path)
   return table.concat(segments)
 end
 
+local function has_protected_route(hosts)
+  for _, host in ipairs(hosts) do
+    if routes:lookup(":protected:" .. host .. "/") then return true end
+  end
+end
+
 local function may_pass(txn, check)
   local own_host, own_length, own_protection = check:match("^%a+:([^:]+):(%d+):(%d*)$")
+  local hosts = hosts_covering(txn:get_var("txn.shoal_host") or "")
   local path = txn:get_var("txn.shoal_path")
-  if not path then return txn.sf:url() == "*" end
-  path = canonical_path(path)
-  if not path then return false end
-  for _, host in ipairs(hosts_covering(txn:get_var("txn.shoal_host") or "")) do
+  path = path and canonical_path(path)
+  if not path then return txn.sf:url() == "*" or not has_protected_route(hosts) end
+  for _, host in ipairs(hosts) do
     local subject = host .. path .. "/?"
     local value = routes:lookup(":path:" .. subject)
     while value do
@@ -208,7 +214,8 @@ end
 -- After an error, HAProxy aborts the request to the worker, and answers 400. A rule turns that into 413.
 function Meter:http_payload(txn, message)
   local size = message:input()
-  self.room = self.room - size
+  -- The size may include trailers and the mark of the body's end, so a body near the limit is measured itself.
+  self.room = self.room - (size > self.room and #(message:body() or "") or size)
   if self.room >= 0 then return size end
   txn:set_var("txn.shoal_is_too_large", true)
   return filter.ERROR

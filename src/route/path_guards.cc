@@ -93,10 +93,11 @@ std::string PathGuards::check_of(std::string_view route, const Options& options)
 
 void PathGuards::add_entries(MapEntries& out) const {
   for (const auto& [route, target] : routes_) {
-    // A client can leave a header out, so a route that requires one protects no path.
-    if (without_headers(route) != route) continue;
     const std::string id = protection_id(target.options);
     if (id.empty()) continue;
+    out[":protected:" + std::string(host_of(route)) + "/"] = "1";
+    // A client can leave a header out, so a route that requires one protects no path.
+    if (without_headers(route) != route) continue;
     const std::string key = canonical_key(route);
     const std::string length = std::to_string(key.size()) + ":";
     const auto [entry, is_new] = out.emplace(":path:" + key, length + id);

@@ -32,7 +32,7 @@ class PathGuards {
   /// is "WHEN:HOST:LENGTH:PROTECTION". WHEN is "always", or "odd" if only unusual paths need the check. LENGTH is that
   /// of the route's canonical key.
   [[nodiscard]] std::string check_of(std::string_view route, const Options& options) const;
-  /// Adds the entry ":path:HOST/CANONICAL-PATH/ LENGTH:PROTECTION" for each protected route that checks may look up.
+  /// Adds the entries ":protected:HOST/ 1" and ":path:HOST/CANONICAL-PATH/ LENGTH:PROTECTION" for each protected route.
   void add_entries(MapEntries& out) const;
 
  private:

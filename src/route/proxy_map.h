@@ -19,7 +19,7 @@
 //
 //   :allow:ID/DIGITS/HEX   The option allow=ID admits the addresses of that many hex digits that begin with HEX.
 //   BACKEND:guard/         The value changes with the protection of the backend's routes, and is their option `guard`.
-//   :path:…                See path_guards.h.
+//   :path:…, :protected:…  See path_guards.h.
 //   :plain/                Some route has the option plain_http.
 #pragma once
 
