@@ -214,9 +214,11 @@ end
 -- After an error, HAProxy aborts the request to the worker, and answers 400. A rule turns that into 413.
 function Meter:http_payload(txn, message)
   local size = message:input()
-  -- The size may include trailers and the mark of the body's end, so a body near the limit is measured itself.
-  self.room = self.room - (size > self.room and #(message:body() or "") or size)
-  if self.room >= 0 then return size end
+  -- The size may include trailers and the mark of the body's end, so at the limit we look for one more byte of data.
+  if size <= self.room or #(message:body(0, self.room + 1) or "") <= self.room then
+    self.room = math.max(self.room - size, 0)
+    return size
+  end
   txn:set_var("txn.shoal_is_too_large", true)
   return filter.ERROR
 end
