@@ -28,6 +28,7 @@ constexpr std::array kRoutineMessages = {
     RoutineMessage{"Proxy ", " stopped (cumulated conns: "},
     RoutineMessage{"Former worker ", " exited with code 0 "},
     RoutineMessage{kMasterStops},
+    RoutineMessage{"Lua filter 'shoal_meter'", "a request's body exceeds max_body"},
     RoutineMessage{"", "New server registered."},
     RoutineMessage{"", "Server deleted."},
     RoutineMessage{"Server ", " (leaving forced "},

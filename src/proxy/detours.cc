@@ -46,10 +46,11 @@ void write_detours(const ConfigOptions& options, const DetourSurroundings& aroun
   out.section({"# Applies max_body to the bodies whose length is not known in advance.\n", "backend shoal_metered"});
   if (around.shares_lua) {
     // HAProxy fixed several races between threads in Lua filters in March 2024, during the development of 3.0.
-    out.lines({".if version_atleast(3.0)", kMeterFilter, ".else", "http-request return status 411", ".endif"});
+    out.lines({".if version_atleast(3.0)", kMeterFilter, ".endif"});
   } else {
     out.line({kMeterFilter});
   }
+  out.line({"http-request return status 411 unless { var(txn.shoal_is_metered) -m found }"});
   out.lines(
       {R"(http-error status 400 content-type text/plain string "The request's body is too large or malformed.\n")",
        "http-after-response set-status 413 if { var(txn.shoal_is_too_large) -m found }"});

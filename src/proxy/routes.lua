@@ -27,13 +27,10 @@ local function remembering(compute)
   end })
 end
 
--- Registers an action that always lets HAProxy continue. An action that returns nothing would get the result of the Lua
--- action before it.
-local function action(name, stage, arguments, run)
-  core.register_action(name, { stage }, function(...)
-    run(...)
-    return act.CONTINUE
-  end, arguments)
+-- HAProxy leaves an action's result on the request's Lua stack. The next action gets that result if it returns none itself,
+-- and a filter is silently skipped. So the actions for requests return nothing, and the one for responses has a result.
+local function action(name, arguments, run)
+  core.register_action(name, { "http-req" }, function(...) run(...) end, arguments)
 end
 
 local function answer(txn, status, body)
@@ -85,12 +82,12 @@ local function find_route(txn, host, path)
   end
 end
 
-action("shoal_choose_route", "http-req", 0, function(txn)
+action("shoal_choose_route", 0, function(txn)
   local route = find_route(txn, txn:get_var("txn.shoal_host") or "", txn:get_var("txn.shoal_path") or "")
   if route then txn:set_var("txn.shoal_route", route) else txn:unset_var("txn.shoal_route") end
 end)
 
-action("shoal_find_plain_route", "http-req", 0, function(txn)
+action("shoal_find_plain_route", 0, function(txn)
   local route = find_route(txn, txn:get_var("txn.shoal_host") or "", txn.sf:path())
   if route and route:find("&plain_http=", 1, true) then txn:set_var("txn.shoal_stays_plain", true) end
 end)
@@ -143,7 +140,7 @@ local function may_pass(txn, check)
   return true
 end
 
-action("shoal_check_path", "http-req", 0, function(txn)
+action("shoal_check_path", 0, function(txn)
   if may_pass(txn, txn:get_var("txn.shoal_path_check")) then txn:unset_var("txn.shoal_path_check") end
 end)
 
@@ -184,11 +181,11 @@ local function change_request(txn)
   end
 end
 
-action("shoal_request_headers", "http-req", 0, function(txn)
+action("shoal_request_headers", 0, function(txn)
   if not pcall(change_request, txn) then answer(txn, 431, "The request's headers are too large.\n") end
 end)
 
-action("shoal_response_headers", "http-res", 0, function(txn)
+core.register_action("shoal_response_headers", { "http-res" }, function(txn)
   for _, change in ipairs(response_changes[txn:get_var("txn.shoal_options") or ""]) do
     if not change.adds then txn.http:res_del_header(change.name) end
     if change.value ~= "" then txn.http:res_add_header(change.name, change.value) end
@@ -196,6 +193,7 @@ action("shoal_response_headers", "http-res", 0, function(txn)
   for cookie in (txn:get_var("txn.shoal_cookies") or ""):gmatch("[^\n]+") do
     txn.http:res_add_header("set-cookie", cookie)
   end
+  return act.CONTINUE
 end)
 
 -- ## Bodies without a length
@@ -209,18 +207,18 @@ function Meter:start_analyze(txn, channel)
   if channel:is_resp() then return end
   self.room = tonumber(txn:get_var("txn.shoal_max_body"))
   filter.register_data_filter(self, channel)
+  txn:set_var("txn.shoal_is_metered", true)
 end
 
--- After an error, HAProxy aborts the request to the worker, and answers 400. A rule turns that into 413.
+-- Only an error stops the body reliably: HAProxy ignores the result filter.ERROR here, and 2.6 calls the filter again with
+-- a wrong size after txn:done. HAProxy then aborts the request to the worker and answers 400, which a rule turns into 413.
 function Meter:http_payload(txn, message)
   local size = message:input()
-  -- The size may include trailers and the mark of the body's end, so at the limit we look for one more byte of data.
-  if size <= self.room or #(message:body(0, self.room + 1) or "") <= self.room then
-    self.room = math.max(self.room - size, 0)
-    return size
-  end
+  self.room = self.room - size
+  -- The mark of the body's end counts as one byte.
+  if self.room >= (message:eom() and -1 or 0) then return size end
   txn:set_var("txn.shoal_is_too_large", true)
-  return filter.ERROR
+  error("a request's body exceeds max_body", 0)
 end
 
 core.register_filter("shoal_meter", Meter, function(meter) return meter end)
@@ -232,7 +230,7 @@ local LONGEST_TURN_MS = 2000
 local next_turn_ms = 0
 
 -- Makes a request wait for its turn to have its password hashed, which takes about `microseconds`.
-action("shoal_await_turn", "http-req", 1, function(txn, microseconds)
+action("shoal_await_turn", 1, function(txn, microseconds)
   local clock = core.now()
   local now = clock.sec * 1000 + clock.usec // 1000
   local wait = math.max(next_turn_ms - now, 0)
@@ -338,7 +336,7 @@ local servers = remembering(function(description)
   return server
 end)
 
-action("shoal_forward_auth", "http-req", 2, function(txn, address, description)
+action("shoal_forward_auth", 2, function(txn, address, description)
   local server = servers[description]
   local status, headers, body = ask(address, question_for(txn, server))
   if not status or status >= 500 then return end

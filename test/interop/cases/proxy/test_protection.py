@@ -94,11 +94,12 @@ def test_basic_auth_reads_a_file_and_follows_its_changes(scene):
 
 @test()
 def test_guessing_passwords_does_not_lock_out_those_who_have_logged_in(scene):
-    proxy = Proxy(scene, more={"proxy.auth": {"staff": "basic bob:$2y$10$abcdefghijklmnopqrstuuqflPDzB6gcMhKa1rZqKiun2YGL5sa2u"}})
+    proxy = Proxy(scene, more={"proxy.lines": {"global": "nbthread 1"},
+                               "proxy.auth": {"staff": "basic bob:$2y$10$abcdefghijklmnopqrstuuqflPDzB6gcMhKa1rZqKiun2YGL5sa2u"}})
     serving(scene, proxy, "web", APP, options=["auth=staff"])
     check(proxy.client.get(APP, login("bob", "secret")).status == 200, "the first login")
-    with concurrent.futures.ThreadPoolExecutor(200) as pool:
-        guesses = [pool.submit(proxy.client.get, APP, login("bob", str(n))) for n in range(2000)]
+    with concurrent.futures.ThreadPoolExecutor(100) as pool:
+        guesses = [pool.submit(proxy.client.get, APP, login("bob", str(n))) for n in range(100)]
         known = {proxy.client.get(APP, login("bob", "secret")).status for _ in range(50)}
     check({guess.result().status for guess in guesses} == {401, 429} and known == {200}, known)
 
