@@ -73,11 +73,22 @@ std::string undo_defaults(const ServerWords& defaults) {
   return out;
 }
 
+/// Returns true if a hand-over needs no copy of the cookie. HAProxy leaves an inserted cookie in the request unless it
+/// is `indirect`, and with the `ignore-persist` rule the old process leaves the response alone too.
+bool hands_cookie_over(const ConfigReview& review, const ConfigSection& section, const ConfigLine& cookie) {
+  if (!is_one_of("insert", cookie.text(2)) || is_one_of("indirect", cookie.text(2))) return false;
+  const std::string alternative = concat({" || ", kIsStale});
+  const auto rules = review.config.find_all(section, "ignore-persist if");
+  return std::any_of(rules.begin(), rules.end(),
+                     [&alternative](const ConfigLine* rule) { return rule->text(2).ends_with(alternative); });
+}
+
 /// Returns the places where a request can leave the `http-request` rules without an up-to-date copy of its cookies in
 /// the header Shoal-Cookie. Each element is an `allow` rule, or null for the end of the rules.
 std::vector<const ConfigLine*> exits_without_cookies(const ConfigReview& review, const ConfigSection& section) {
   std::vector<const ConfigLine*> exits;
-  if (review.config.find(section, "cookie") == nullptr) return exits;
+  const ConfigLine* const cookie = review.config.find(section, "cookie");
+  if (cookie == nullptr || hands_cookie_over(review, section, *cookie)) return exits;
   bool is_copied = false;
   for (const ConfigLine* line : review.lines_of(section)) {
     if (stage_of(*line) != Stage::kRequest) continue;
