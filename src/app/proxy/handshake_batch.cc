@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "app/common/system_roots.h"
+#include "config/private_ranges.h"
 #include "proxy/handshake_book.h"
 #include "proxy/proxy_config.h"
 #include "reactor/fs/file.h"
@@ -18,19 +19,26 @@ constexpr Duration kOwnHandshakeTimeout = 3s;
 
 class OwnHttpsLink final : public proxy::HandshakeLink {
  public:
-  explicit OwnHttpsLink(const Endpoint& https) : to_(https) {
+  explicit OwnHttpsLink(const config::Proxy& settings) : settings_(settings), to_(settings.https.value_or(Endpoint())) {
     if (to_.addr.empty() || to_.addr.is_unspecified()) {
       to_.addr = IpAddress::parse(to_.addr.empty() || to_.addr.is_v4() ? "127.0.0.1" : "::1").value_or(to_.addr);
     }
   }
 
-  bool connect() override { return stream_.connect(to_, kOwnHandshakeTimeout); }
+  bool connect() override {
+    if (!stream_.connect(to_, kOwnHandshakeTimeout)) return false;
+    const bool needs_header =
+        settings_.expects_proxy_protocol && config::is_in(settings_.trusted, stream_.local_address());
+    // "UNKNOWN" tells HAProxy to use the connection's own addresses.
+    return !needs_header || stream_.send(as_bytes(std::string_view("PROXY UNKNOWN\r\n")));
+  }
   void send(Bytes bytes) override { stream_.send(bytes); }
   std::size_t receive(MutableBytes to) override { return stream_.receive(to); }
   [[nodiscard]] bool has_timed_out() const override { return stream_.has_timed_out(); }
   [[nodiscard]] Duration age() const { return stream_.age(); }
 
  private:
+  const config::Proxy& settings_;
   Endpoint to_;
   reactor::BlockingStream stream_;
 };
@@ -63,7 +71,7 @@ std::string HandshakeBatch::run(const config::Config& config, const std::vector<
   if (config.proxy.ca == config::Ca::kLocal) {
     add_roots_of(proxy::Files(config.proxy.dir).local_ca + "/root.crt", options.roots);
   }
-  OwnHttpsLink link(config.proxy.https.value_or(Endpoint()));
+  OwnHttpsLink link(config.proxy);
   proxy::HandshakeJudge judge(std::move(options), link);
   for (const proxy::HandshakeRequest& request : requests) {
     judge.check(request, reactor::wall_clock_ms()).pack(out);

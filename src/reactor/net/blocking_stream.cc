@@ -44,6 +44,8 @@ std::size_t BlockingStream::receive(MutableBytes to) {
   return 0;
 }
 
+IpAddress BlockingStream::local_address() const { return bound_endpoint(fd_.get()).addr; }
+
 bool BlockingStream::wait_for(short events) {
   for (Duration left{}; (left = deadline_ - age()) > Duration{};) {
     pollfd wanted{fd_.get(), events, 0};

@@ -20,6 +20,8 @@ class BlockingStream {
   bool send(Bytes bytes);
   /// Returns 0 if the connection has ended or failed, or if the time is up.
   [[nodiscard]] std::size_t receive(MutableBytes to);
+  /// Returns the address from which the connection was made.
+  [[nodiscard]] IpAddress local_address() const;
   [[nodiscard]] bool has_timed_out() const { return has_timed_out_; }
   /// Returns the time since this object was created.
   [[nodiscard]] Duration age() const { return std::chrono::steady_clock::now() - created_at_; }
