@@ -27,6 +27,7 @@ struct ApiRequest {
   std::string_view body;
   // For /v1/events, `from` is the number of the first log event to return (?from=NUMBER), or 0 if absent.
   std::uint64_t from = 0;
+  bool is_public = false;  // True if the request has come through http.bind, which has no authentication.
 
   /// Parses the body. REQUIRES: the endpoint's `check_body` validates the body as this same type.
   template <typename Request>

@@ -24,6 +24,7 @@
 
 #include "admin/api.h"
 #include "admin/certificates.h"
+#include "admin/maintenance.h"
 #include "admin/renewal.h"
 #include "admin/route_list.h"
 #include "admin/shares.h"
@@ -114,6 +115,10 @@ inline constexpr auto kEndpoints = std::to_array<ApiEndpoint>({
      .needs = Needs::kStartedNode,
      .check_body = check_as<ReportsRequest>,
      .without_handler = kKeepsNoRoutes},
+    {.method = Method::kPost,
+     .path = "/v1/maintenance",
+     .needs = Needs::kStartedNode,
+     .check_body = check_as<MaintenanceRequest>},
     {.method = Method::kGet,
      .path = "/v1/certificates",
      .needs = Needs::kStartedNode,

@@ -14,6 +14,7 @@ admin_sources = files(
   'http_client.cc',
   'http_head.cc',
   'http_request.cc',
+  'maintenance.cc',
   'output_lines.cc',
   'renewal.cc',
   'route_list.cc',

@@ -9,6 +9,20 @@ void visit(V& v, RouteRemoval& x) {
   v("route", x.route);
 }
 
+std::optional<std::string_view> RouteRow::option(std::string_view name) const {
+  for (const std::string_view word : options) {
+    if (word.starts_with(name) && word.substr(name.size()).starts_with('=')) return word.substr(name.size() + 1);
+  }
+  return std::nullopt;
+}
+
+void RouteRow::hide_header_values() {
+  for (std::string& word : options) {
+    const std::size_t colon = word.starts_with("request_header=") ? word.find(':') : std::string::npos;
+    if (colon < word.size() - 1) word.replace(colon + 1, std::string::npos, " (hidden)");
+  }
+}
+
 std::string to_json(const RouteList& list) { return rows_json("routes", list.routes); }
 
 bool from_json(std::string_view text, RouteList& out) { return read_rows_json(text, "routes", out.routes); }

@@ -23,6 +23,16 @@ struct RouteRow {
   // If clients cannot use HTTPS for the route's host, these give the state as in `shoal certificates`, and the reason.
   std::optional<std::string> certificate_state{};
   std::optional<std::string> certificate_fault{};
+  std::vector<std::string> options{};  // Each option has the form NAME=VALUE. A name may occur several times.
+  bool ignores_options = false;        // True if this HAProxy cannot apply `options`.
+  std::optional<std::string> maintenance_message{};  // This is set while the backend is in maintenance.
+  // If the options make HAProxy answer all requests with 503, this gives the reason and the fix.
+  std::optional<std::string> fault{};
+
+  /// Returns the option's first value, or nullopt if the route lacks the option.
+  [[nodiscard]] std::optional<std::string_view> option(std::string_view name) const;
+  /// Replaces the values of the option request_header, because such a header often carries a secret to the workers.
+  void hide_header_values();
 };
 
 /// RouteList is the response to GET /v1/routes.
@@ -51,6 +61,9 @@ struct RouteLookup {
   std::optional<RouteRow> route{};
   std::vector<std::string> nearest{};  // If no route matches, this lists the most similar routes.
   std::vector<RouteClaim> claims{};    // These routes would match the request if they were granted.
+  // These routes would take the request instead of `route`, if it had the headers that their names give.
+  std::vector<RouteRow> header_routes{};
+  bool is_path_ambiguous = false;  // True if the path gets 400, because it may be another spelling of a protected one.
   std::string default_backend{};
   bool is_haproxy_gone = false;
   // True if the setting proxy.domains forbids tasks to request routes for the requested host.
@@ -87,6 +100,8 @@ void visit(V& v, RouteLookup& x) {
   v("route", x.route);
   v("nearest", x.nearest);
   v("claims", x.claims);
+  v("header_routes", x.header_routes);
+  v("is_path_ambiguous", x.is_path_ambiguous);
   v("default_backend", x.default_backend);
   v("is_haproxy_gone", x.is_haproxy_gone);
   v("is_outside_domains", x.is_outside_domains);
@@ -116,6 +131,10 @@ void visit(V& v, RouteRow& x) {
   v("certificate_expires_ms", x.certificate_expires_ms);
   v("certificate_state", x.certificate_state);
   v("certificate_fault", x.certificate_fault);
+  v("options", x.options);
+  v("ignores_options", x.ignores_options);
+  v("maintenance_message", x.maintenance_message);
+  v("fault", x.fault);
 }
 
 [[nodiscard]] std::string to_json(const RouteList& list);

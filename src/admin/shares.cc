@@ -45,6 +45,7 @@ void visit(V& v, BackendShares& x) {
   v("waits_for", x.waits_for);
   v("algorithm", x.algorithm);
   v("has_cookie", x.has_cookie);
+  v("is_in_maintenance", x.is_in_maintenance);
   v("is_counted", x.is_counted);
   v("counting_id", x.counting_id);
   v("sides", x.sides);

@@ -86,6 +86,7 @@ struct BackendShares {
   std::vector<std::string> warnings{};  // These describe problems after a rollback, as "PROBLEM; FIX".
   // `rollout` is set only in GET /v1/shares, and only while the rollout command keeps polling.
   std::optional<RolloutProgress> rollout{};
+  std::optional<bool> is_in_maintenance{};  // This is set only if it is true.
 };
 
 struct SidecarShares {

@@ -13,18 +13,23 @@ namespace {
 
 struct MergedRoute {
   RouteRow row;
-  std::size_t agreeing = 1;  // This counts the proxies that agree on the route's backend and strip_prefix.
+  std::size_t agreeing = 1;  // This counts the proxies that agree on the route's backend and options.
 };
 
+auto terms_of(const RouteRow& row) {
+  return std::tie(row.backend, row.strip_prefix, row.options, row.maintenance_message);
+}
+
 void merge_row(MergedRoute& merged, RouteRow row) {
-  if (row.backend == merged.row.backend && row.strip_prefix == merged.row.strip_prefix) ++merged.agreeing;
+  if (terms_of(row) == terms_of(merged.row)) ++merged.agreeing;
   std::optional<std::int64_t> expires = merged.row.certificate_expires_ms;
   if (row.certificate_expires_ms && (!expires || *row.certificate_expires_ms < *expires)) {
     expires = row.certificate_expires_ms;
   }
   const RouteRow& faulty = row.certificate_fault ? row : merged.row;
   auto fault = std::pair(faulty.certificate_state, faulty.certificate_fault);
-  const bool is_worse = row.state == RouteState::kUnavailable || row.state == RouteState::kHeld;
+  const bool is_worse =
+      row.state == RouteState::kUnavailable || row.state == RouteState::kHeld || row.state == RouteState::kMaintenance;
   if (row.tasks > merged.row.tasks || (row.tasks == merged.row.tasks && is_worse)) merged.row = std::move(row);
   merged.row.certificate_expires_ms = expires;
   std::tie(merged.row.certificate_state, merged.row.certificate_fault) = std::move(fault);
@@ -50,6 +55,7 @@ void visit(V& v, SidecarReport& x) {
   v("findings", x.findings);
   v("failed_sidecars", x.failed_sidecars);
   v("lookup", x.lookup);
+  v("maintenance", x.maintenance);
 }
 
 template <typename V>

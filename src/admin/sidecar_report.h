@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "admin/findings.h"
+#include "admin/maintenance.h"
 #include "admin/route_list.h"
 
 namespace shoal::admin {
@@ -20,6 +21,7 @@ inline constexpr std::string_view kAskRoutes = "routes";
 inline constexpr std::string_view kAskRoute = "route:";     // Asks for the route, and whether it may be removed.
 inline constexpr std::string_view kAskRemoval = "remove:";  // Asks to remove the route and return its RouteRow.
 inline constexpr std::string_view kAskLookup = "lookup:";   // Asks where a request for the host and path would go.
+inline constexpr std::string_view kAskMaintenance = "maintenance:";  // admin/maintenance.h has what follows.
 // A question may have at most this many bytes on the wire, which is enough for the longest route.
 inline constexpr std::size_t kQuestionSizeMax = 300;
 
@@ -39,7 +41,7 @@ struct SidecarReport {
 
   bool keeps_routes = false;
   std::vector<RouteRow> routes{};
-  std::string refusal{};  // This explains why the sidecar refuses to remove the route.
+  std::string refusal{};  // This explains why the sidecar refuses to remove the route, or to change a maintenance.
   // True if the settings or a task (an application instance) still declare the route, so no proxy should remove it.
   bool needs_route = false;
   std::vector<Finding> findings{};
@@ -48,9 +50,10 @@ struct SidecarReport {
   /// 30 s, so only members that knew the node earlier still know that it was a sidecar.
   std::vector<FailedSidecar> failed_sidecars{};
   std::optional<RouteLookup> lookup{};
+  std::optional<MaintenanceReport> maintenance{};
 };
 
-/// ClusterReport is the response to POST /v1/reports.
+/// ClusterReport is the response to POST /v1/reports and POST /v1/maintenance.
 struct ClusterReport {
   std::vector<SidecarReport> sidecars;  // The sidecars are sorted by name.
   std::string etcd_error{};             // This explains why the sidecars could not be queried through etcd.

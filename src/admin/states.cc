@@ -45,7 +45,8 @@ std::span<const std::string_view> words_of(ServiceState) {
 }
 
 std::span<const std::string_view> words_of(RouteState) {
-  static constexpr std::string_view kWords[] = {"active", "empty", "adding", "removing", "unavailable", "held"};
+  static constexpr std::string_view kWords[] = {"active",      "empty", "adding",     "removing",
+                                                "unavailable", "held",  "maintenance"};
   static_assert(std::size(kWords) == static_cast<std::size_t>(RouteState::kUnknown));
   return kWords;
 }

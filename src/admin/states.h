@@ -71,8 +71,9 @@ enum class RouteState : std::uint8_t {
   kEmpty,        // The route's backend has no task, so HAProxy responds with 503.
   kAdding,       // HAProxy does not have the route yet.
   kRemoving,     // The route was removed, but HAProxy still has it.
-  kUnavailable,  // The route's backend has tasks, but none is in rotation.
+  kUnavailable,  // The route's backend has tasks but none is in rotation, or the route's protection cannot work.
   kHeld,         // Requests go only to failing servers, which stay in rotation because too few would remain otherwise.
+  kMaintenance,  // An operator has put the backend into maintenance, so HAProxy responds with a page and 503.
   kUnknown,
 };
 

@@ -14,11 +14,12 @@ namespace {
 
 /// Starts the observer, which queries a cluster without joining it. The observer is needed if the command line names a
 /// cluster, or if the settings name a cluster and no shoal runs on this host.
-Observer::Failure observe_if_needed(const cli::Command& command, config::Loaded& loaded, Observer& observer) {
-  if (command.scope != cli::Scope::kCluster) return {};
-  if (names_cluster(loaded)) return observer.start(loaded, command.reach);
+Observer::Failure observe_if_needed(const cli::Invocation& invocation, config::Loaded& loaded, Observer& observer) {
+  if (invocation.command->scope != cli::Scope::kCluster) return {};
+  const cli::Reach reach = invocation.reach.value_or(invocation.command->reach);
+  if (names_cluster(loaded)) return observer.start(loaded, reach);
   if (!falls_back_to_cluster(loaded)) return {};
-  Observer::Failure failure = observer.start(loaded, command.reach);
+  Observer::Failure failure = observer.start(loaded, reach);
   if (failure.exit_code == 0) return {};
   // Report first that no shoal runs on this host, and then why the cluster could not be queried.
   if (const auto none = choose_control_socket(loaded, true).failure) {
@@ -42,7 +43,7 @@ int CommandContext::with_client(const std::function<cli::Outcome(const ControlCl
   if (!loaded.errors.empty()) return fail_with(loaded);
   for (const std::string& note : notes) print_problem("", "note: " + note);
   Observer observer;
-  const Observer::Failure failure = observe_if_needed(*invocation_.command, loaded, observer);
+  const Observer::Failure failure = observe_if_needed(invocation_, loaded, observer);
   if (failure.exit_code != 0) {
     print_errors(failure.errors);
     return failure.exit_code;

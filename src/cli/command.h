@@ -120,7 +120,8 @@ struct Invocation {
   std::vector<config::Given> flags;  // Each setting that was given as a flag has one entry, even if it was repeated.
   std::vector<std::string> operands;
   std::vector<std::string> program;  // These are the arguments after `--`; see `Operands::takes_program`.
-  std::any options;                  // This holds the command's own struct; see `options_in`.
+  std::optional<Reach> reach;  // If the operands call for another reach than the command's, `Operands::read` sets it.
+  std::any options;            // This holds the command's own struct; see `options_in`.
 };
 
 /// Returns the command's options, and creates them with their defaults on first use.

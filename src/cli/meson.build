@@ -16,6 +16,7 @@ cli_sources = files(
   'findings_text.cc',
   'flag_values.cc',
   'help.cc',
+  'maintenance_verdict.cc',
   'member_views.cc',
   'outcome.cc',
   'renew_rotation.cc',

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/safe_text.h"
+#include "cli/maintenance_verdict.h"
 #include "cli/share_answer.h"
 
 namespace shoal::cli {
@@ -20,6 +21,10 @@ void keep_once(std::vector<std::string>& texts, std::string text) {
 void RolloutNotes::on_look(const admin::ShareAnswer& answer, const share::RolloutLook& look) {
   for (const admin::SidecarShares& sidecar : answer.sidecars) {
     if (backend_at(sidecar, command_.backend) != nullptr) keep_once(sidecars_, sidecar.name);
+  }
+  if (is_in_maintenance(answer, command_.backend)) {
+    keep_once(notes_,
+              "warning: " + maintenance_note(command_.backend) + "; until then, no request tests the new tasks");
   }
   if (look.is_applied && look.sidecars[0].new_side.healthy > 0) fleet_.new_tasks = look.sidecars[0].new_side.healthy;
 }

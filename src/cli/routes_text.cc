@@ -15,6 +15,15 @@
 namespace shoal::cli {
 namespace {
 
+std::string options_cell(const admin::RouteRow& row) {
+  std::string out;
+  for (const std::string& option : row.options) {
+    const bool has_space = option.find(' ') != std::string::npos;
+    out.append(out.empty() ? "" : " ").append(has_space ? "'" + option + "'" : option);
+  }
+  return out.empty() ? "-" : plain_text(out) + (row.ignores_options ? " (not applied)" : "");
+}
+
 std::string routes_text(const admin::RouteList& list) {
   constexpr std::size_t kDateSize = 10;
   std::vector<std::vector<std::string>> rows = {{"ROUTE", "BACKEND", "TASKS", "STATE", "FROM", "CERTIFICATE"}};
@@ -26,7 +35,31 @@ std::string routes_text(const admin::RouteList& list) {
                     : row.certificate_state     ? plain_text(*row.certificate_state)
                                                 : "until " + std::string(until.view().substr(0, kDateSize))});
   }
+  const auto has_options = [](const admin::RouteRow& row) { return !row.options.empty(); };
+  if (std::any_of(list.routes.begin(), list.routes.end(), has_options)) {
+    rows.front().emplace_back("OPTIONS");
+    for (std::size_t i = 0; i < list.routes.size(); ++i) rows[i + 1].push_back(options_cell(list.routes[i]));
+  }
   return columns(rows);
+}
+
+/// Adds to `out` the route that the URL takes, and to `notes` the better routes that need a header. `subject` may also
+/// be the name of a route with conditions.
+void find_route_of(const std::string& subject, const admin::RouteList& list, admin::RouteList& out,
+                   std::vector<std::string>& notes) {
+  std::string name;
+  if (route::parse_route(subject, name).empty() && name.ends_with(']')) {
+    if (const admin::RouteRow* const row = find_row(list, name)) return out.routes.push_back(*row);
+  }
+  route::Url url;
+  const bool is_url = route::parse_url(subject, url).empty();
+  for (const std::string& route : route::routes_matching(is_url ? url.host + url.path : subject)) {
+    for (const admin::RouteRow& row : list.routes) {
+      if (!row.route.starts_with(route) || route::without_headers(row.route) != route) continue;
+      row.route == route ? out.routes.push_back(row) : notes.push_back("note: " + plain_text(header_route_note(row)));
+    }
+    if (!out.routes.empty()) return;
+  }
 }
 
 }  // namespace
@@ -37,18 +70,23 @@ const admin::RouteRow* find_row(const admin::RouteList& list, std::string_view r
   return found == list.routes.end() ? nullptr : &*found;
 }
 
+std::string header_route_note(const admin::RouteRow& row) {
+  std::string headers;
+  for (std::string header : route::headers_of(row.route)) {
+    headers.append(headers.empty() ? "`" : " and `").append(header.insert(header.find(':') + 1, " ")).append("`");
+  }
+  return "a request with " + headers + " takes the route " + row.route + " to the backend " + row.backend;
+}
+
 Outcome show_routes(const RoutesOptions& command, bool json, admin::RouteList list) {
   Outcome out;
   if (!command.subject.empty()) {
-    route::Url url;
-    const bool is_url = route::parse_url(command.subject, url).empty();
     admin::RouteList taken;
-    for (const std::string& route : route::routes_matching(is_url ? url.host + url.path : command.subject)) {
-      const admin::RouteRow* const row = taken.routes.empty() ? find_row(list, route) : nullptr;
-      if (row != nullptr) taken.routes.push_back(*row);
+    find_route_of(command.subject, list, taken, out.errors);
+    if (taken.routes.empty()) {
+      out.exit_code = kExitFailed;
+      out.errors.emplace_back("no route matches; the proxy answers 404, and `shoal explain URL` says why");
     }
-    if (taken.routes.empty())
-      out = failed(kExitFailed, "no route matches; the proxy answers 404, and `shoal explain URL` says why");
     list = std::move(taken);
   }
   if (json || out.exit_code == 0) out.out = json ? to_json(list) + "\n" : routes_text(list);

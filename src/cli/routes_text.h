@@ -22,6 +22,9 @@ struct RoutesOptions {
 /// Returns null if the list lacks the route.
 [[nodiscard]] const admin::RouteRow* find_row(const admin::RouteList& list, std::string_view route);
 
+/// Says which requests take a route that has conditions on headers.
+[[nodiscard]] std::string header_route_note(const admin::RouteRow& row);
+
 /// Lists all routes or, if the command names a URL, only the route that matches the URL.
 [[nodiscard]] Outcome show_routes(const RoutesOptions& command, bool json, admin::RouteList list);
 /// `successor` is the backend whose waiting task has taken the route, or is empty.

@@ -5,6 +5,7 @@
 
 #include "base/json.h"
 #include "cli/control_text.h"
+#include "cli/maintenance_verdict.h"
 
 namespace shoal::cli {
 namespace {
@@ -104,6 +105,7 @@ void fill_sum(BackendSum& sum, const admin::ShareAnswer& answer, std::vector<std
       continue;
     }
     add_sidecar(sum, *shares);
+    if (shares->is_in_maintenance) add_note(notes, maintenance_note(newest.backend));
     if (!shares->waits_for.empty()) add_note(notes, prefix + sidecar.name + ": " + shares->waits_for);
     for (const std::string& note : shares->notes) add_note(notes, prefix + note);
   }

@@ -8,6 +8,9 @@ namespace shoal::cli {
 namespace {
 
 std::string url_headline(const UrlVerdict& verdict) {
+  if (verdict.result == UrlResult::kRedirected) {
+    return "is redirected (" + std::to_string(verdict.status) + ") to " + plain_text(verdict.location);
+  }
   if (verdict.status != 0) return "gets " + std::to_string(verdict.status);
   switch (verdict.result) {
     case UrlResult::kServed: return "is served";
@@ -16,7 +19,11 @@ std::string url_headline(const UrlVerdict& verdict) {
     case UrlResult::kHeld: return "reaches a task that is stopping or failing";
     case UrlResult::kAdding: return "is not served yet";
     case UrlResult::kNoCertificate: return "fails in the TLS handshake";
+    case UrlResult::kRedirected:
     case UrlResult::kStarting:
+    case UrlResult::kMaintenance:
+    case UrlResult::kClosed:
+    case UrlResult::kAmbiguous:
     case UrlResult::kUnavailable:
     case UrlResult::kEmpty:
     case UrlResult::kRefused:
@@ -42,6 +49,7 @@ std::string url_verdict_json(const UrlVerdict& verdict) {
   if (!verdict.redirect.empty()) json.text("redirect", verdict.redirect);
   json.text("result", to_text(verdict.result));
   if (verdict.status != 0) json.number("status", verdict.status);
+  if (!verdict.location.empty()) json.text("location", verdict.location);
   json.text("reason", verdict.reason);
   json.text("fix", verdict.fix);
   json.members_of(admin::to_json(taken));
@@ -69,6 +77,7 @@ std::string url_verdict_text(const UrlVerdict& verdict, Format format) {
   if (verdict.route) {
     add_line("route", verdict.route->route + (verdict.route->strip_prefix ? ", whose path is stripped" : ""));
     add_line("backend", verdict.route->backend);
+    for (const std::string& option : verdict.route->options) add_line("option", option);
   }
   for (const std::string& route : verdict.nearest) add_line("nearest", route);
   for (std::size_t i = 0; i < verdict.servers.size() && i < kTasksShown; ++i) {

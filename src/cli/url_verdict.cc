@@ -1,9 +1,12 @@
 #include "cli/url_verdict.h"
 
+#include <algorithm>
+#include <charconv>
 #include <utility>
 
 #include "base/words.h"
 #include "cli/control_text.h"
+#include "cli/routes_text.h"
 #include "cli/task_choice.h"
 #include "route/route.h"
 
@@ -25,6 +28,8 @@ class UrlJudge {
     out_.route = lookup_.route;
     out_.nearest = lookup_.nearest;
     lookup_.route ? judge_backend(*lookup_.route) : judge_missing_route();
+    if (lookup_.route) judge_options(*lookup_.route);
+    for (const admin::RouteRow& row : lookup_.header_routes) out_.notes.push_back(header_route_note(row));
     add_claims();
     add_unannounced_tasks();
     if (lookup_.is_challenge) {
@@ -46,6 +51,7 @@ class UrlJudge {
     if (lookup_.has_own_rules) {
       out_.notes.emplace_back("your own lines have rules for requests, which may change the answer");
     }
+    if (out_.result == UrlResult::kRedirected) out_.location = location();
     return std::move(out_);
   }
 
@@ -119,6 +125,68 @@ class UrlJudge {
     judge_idle_backend(row);
   }
 
+  /// Returns the value of an option that HAProxy applies to this request.
+  [[nodiscard]] std::optional<std::string_view> option(std::string_view name) const {
+    return lookup_.route && !lookup_.route->ignores_options ? lookup_.route->option(name) : std::nullopt;
+  }
+
+  /// Is like conclude(), for an answer that keeps the request from reaching a fault that was found before.
+  void intercept(UrlResult result, int status, std::string_view reason, std::string_view fix) {
+    if (out_.status != 0) out_.notes.push_back("besides, " + out_.reason);
+    conclude(result, status, reason, fix);
+  }
+
+  /// Goes through the options in the reverse order of their rules, which is that of route::option_table().
+  void judge_options(const admin::RouteRow& row) {
+    if (row.state == admin::RouteState::kAdding) return;
+    if (row.fault)
+      intercept(UrlResult::kClosed, 503, *row.fault, "do what the reason says; until then it stays closed");
+    if (row.ignores_options && !row.fault) {
+      out_.notes.emplace_back(
+          "this HAProxy applies neither options nor a maintenance; that needs `shoal proxy` and Lua");
+    }
+    if (const auto names = option(route::kAuth); names && !row.fault) {
+      out_.notes.push_back("a client must pass the authentication " + std::string(*names) +
+                           ", or it gets 401 or the answer of the authentication server");
+    }
+    if (row.state == admin::RouteState::kMaintenance) {
+      intercept(UrlResult::kMaintenance, 503,
+                "an operator has put the route's backend into maintenance, with the message: " +
+                    row.maintenance_message.value_or(""),
+                "end that with `shoal ready --backend " + row.backend + "`");
+    }
+    if (option(route::kAddSlash) && url_.path == route::path_of(row.route) && !url_.path.ends_with('/')) {
+      intercept(UrlResult::kRedirected, 308, "the route has the option add_slash", "");
+    }
+    if (const auto ranges = option(route::kAllow)) {
+      out_.notes.push_back("a client whose address is not in " + std::string(*ranges) + " gets 403");
+    }
+    if (const auto host = option(route::kRedirectTo)) {
+      int status = 308;
+      const std::string_view written = option(route::kRedirectStatus).value_or("");
+      std::from_chars(written.begin(), written.end(), status);
+      out_.servers.clear();
+      conclude(UrlResult::kRedirected, status, "a route of " + std::string(*host) + " has this host in redirect_from",
+               "");
+    }
+    if (lookup_.is_path_ambiguous) {
+      intercept(UrlResult::kAmbiguous, 400, "a worker might read this path as that of a route with another protection",
+                "write the path as that route does, without dot segments, double slashes or needless escapes");
+    }
+  }
+
+  [[nodiscard]] std::string location() const {
+    route::Url target = url_;
+    target.scheme = uses_https() ? "https" : "http";
+    if (!out_.redirect.empty()) static_cast<void>(route::parse_url(out_.redirect, target));
+    if (const auto host = option(route::kRedirectTo)) {
+      target.host = *host;
+    } else {
+      target.path += '/';
+    }
+    return target.text();
+  }
+
   void judge_idle_backend(const admin::RouteRow& row) {
     std::size_t tasks = 0;
     std::size_t by_hand = 0;
@@ -150,8 +218,21 @@ class UrlJudge {
     if (!route::parse_host(url_.host, host).empty()) fix = "start a task without a route, which gets all other hosts";
     if (lookup_.nearest.empty()) return conclude(UrlResult::kNoRoute, 404, "the proxy has no route at all", fix);
     const std::string_view nearest = route::host_of(lookup_.nearest.front());
-    const bool has_host = nearest == url_.host || nearest == route::wildcard_of(url_.host);
-    if (!has_host && nearest.starts_with('*')) out_.notes.emplace_back("a wildcard stands for exactly one label");
+    const std::vector<std::string> hosts = route::hosts_covering(url_.host);
+    const bool has_host = nearest != route::kAnyHost && std::find(hosts.begin(), hosts.end(), nearest) != hosts.end();
+    if (!has_host && nearest.starts_with("*.")) {
+      out_.notes.emplace_back("a wildcard stands for exactly one label, unless you write it as **");
+    }
+    if (!lookup_.header_routes.empty()) {
+      return conclude(UrlResult::kNoRoute, 404, "the routes for this URL are only for requests with certain headers",
+                      "send those headers, or " + fix);
+    }
+    if (has_host && route::is_exact(lookup_.nearest.front())) {
+      out_.notes.emplace_back("an exact route matches only its own path, in which a final slash counts");
+    }
+    if (has_host && route::has_parameter(lookup_.nearest.front())) {
+      out_.notes.emplace_back("a route has no parameters, so a segment that begins with a colon matches only itself");
+    }
     conclude(UrlResult::kNoRoute, 404,
              has_host ? "the host has routes only for other paths; a path matches in whole segments, and case counts"
                       : "no route has this host",
@@ -232,6 +313,7 @@ class UrlJudge {
     }
     if (!is_https) {
       if (!lookup_.has_certificate || lookup_.is_challenge || lookup_.is_routed_challenge) return;
+      if (option(route::kPlainHttp)) return;
       route::Url target = url_;
       target.scheme = "https";
       // The proxy puts its HTTPS port into the redirect only if that port is not 443 and the request's Host header has
@@ -257,9 +339,9 @@ class UrlJudge {
 }  // namespace
 
 std::string_view to_text(UrlResult result) {
-  static constexpr std::string_view kWords[] = {"served",  "own_lines", "challenge",      "held",
-                                                "adding",  "starting",  "unavailable",    "empty",
-                                                "refused", "no_route",  "no_certificate", "not_listening"};
+  static constexpr std::string_view kWords[] = {
+      "served",      "own_lines", "challenge", "redirected", "held",    "adding",   "starting",       "maintenance",
+      "unavailable", "empty",     "closed",    "ambiguous",  "refused", "no_route", "no_certificate", "not_listening"};
   static_assert(std::size(kWords) == static_cast<std::size_t>(UrlResult::kNotListening) + 1);
   return kWords[static_cast<std::size_t>(result)];
 }

@@ -21,11 +21,15 @@ enum class UrlResult : std::uint8_t {
   kServed,
   kOwnLines,
   kChallenge,
+  kRedirected,
   kHeld,
   kAdding,
   kStarting,
+  kMaintenance,
   kUnavailable,
   kEmpty,
+  kClosed,
+  kAmbiguous,
   kRefused,
   kNoRoute,
   kNoCertificate,
@@ -41,13 +45,14 @@ struct UrlVerdict {
   // redirected request.
   std::string redirect{};
   UrlResult result = UrlResult::kServed;
-  int status = 0;  // This is 404 or 503 if the proxy itself responds with that status, and 0 otherwise.
+  int status = 0;  // This is the status with which the proxy itself responds, or 0 if it does not.
   std::string reason{};
   std::string fix{};
   std::optional<admin::RouteRow> route{};
   std::vector<std::string> nearest{};
   std::vector<admin::Server> servers{};  // These are the servers of the route's backend.
   std::vector<std::string> notes{};
+  std::string location{};  // For kRedirected, this is the URL to which an option of the route sends the client.
 };
 
 /// `lookup` and `servers` must come from the same proxy. `members` is needed because a task that has never been ready

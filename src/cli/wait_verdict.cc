@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "admin/maintenance.h"
 #include "cli/control_text.h"
 #include "cli/task_choice.h"
 
@@ -54,6 +55,9 @@ class WaitJudge {
     out_.summary =
         std::to_string(out_.tasks) + tasks +
         (wants_serving ? " serving or on standby, " + std::to_string(goal_.count) + " wanted" : " still active");
+    if (goal_.kind == WaitGoal::Kind::kIdle && out_.holds) {
+      out_.summary = "no request is in flight" + choice_text({}, goal_.backend);
+    }
     return std::move(out_);
   }
 
@@ -90,7 +94,9 @@ class WaitJudge {
         // When we wait for tasks to go away, a server with unknown tags counts as a match, to be safe.
         const bool has_tags = server.tags ? has_all_tags(*server.tags, goal_.tags)
                                           : goal_.tags.empty() || goal_.kind != WaitGoal::Kind::kServing;
-        if (has_tags && is_named(name)) tasks_[name].push_back({&sidecar, &server});
+        if (!has_tags || !is_named(name)) continue;
+        tasks_[name].push_back({&sidecar, &server});
+        if (server.reason.starts_with(admin::kBackendIsInMaintenance)) out_.in_maintenance.insert(server.pool);
       }
     }
   }
@@ -154,7 +160,8 @@ class WaitJudge {
   bool is_left_over(const std::string& name, const std::vector<Row>& rows) {
     bool is_left = false;
     for (const Row& row : rows) {
-      if (is_out_and_idle(*row.server)) continue;
+      const bool is_idle = row.server->requests_now.value_or(0) == 0;
+      if (goal_.kind == WaitGoal::Kind::kIdle ? is_idle : is_out_and_idle(*row.server)) continue;
       is_left = true;
       const bool is_guess = !goal_.tags.empty() && !row.server->tags;
       miss(name + " at " + row.sidecar->name,

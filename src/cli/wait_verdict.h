@@ -17,6 +17,7 @@ struct WaitGoal {
     kServing,  // At every sidecar, at least `count` tasks are serving or on standby (healthy, but given no requests).
     kGone,     // No task is in rotation, about to enter it, on standby, or handling a request.
     kEnded,    // The condition of kGone is met, and the tasks have also left the cluster.
+    kIdle,     // No task is handling a request, although tasks may be in rotation.
   };
   Kind kind = Kind::kServing;
   std::uint32_t count = 0;
@@ -48,6 +49,7 @@ struct WaitVerdict {
   // These backends have a task that is not serving at some sidecar. A sidecar that lacks the backend need not be waited
   // for, so the caller should record such sidecars in ClusterLook::absent_backends and call judge_wait() again.
   std::set<std::string> backends;
+  std::set<std::string> in_maintenance{};  // These backends of the selected tasks are in maintenance.
 };
 
 [[nodiscard]] WaitVerdict judge_wait(const WaitGoal& goal, const ClusterLook& look);

@@ -1,8 +1,12 @@
 # The status library computes what a sidecar or a task reports about itself. It does no I/O.
 status_sources = files(
   'declared_routes.cc',
+  'maintenance_report.cc',
+  'path_ambiguity.cc',
   'route_admission.cc',
+  'route_findings.cc',
   'route_lookup.cc',
+  'route_options.cc',
   'route_status.cc',
   'server_list.cc',
   'server_status.cc',

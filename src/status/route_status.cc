@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "sidecar/table/explain.h"
+#include "status/route_options.h"
 
 namespace shoal::status {
 namespace {
@@ -68,6 +69,8 @@ void RouteReport::amend(const sidecar::TaskRecord& record, const std::optional<B
     if (record.is_unrouted) lacks_route(Reason::kRetry, "the sidecar has no room for this task's routes yet");
     return;
   }
+  // A task with a refused route is told that it is in rotation nowhere, even if it serves its other routes. Its
+  // readiness follows from that count, and a deployment must not replace tasks that have all their routes with it.
   if (!verdict->refusal.empty()) {
     return lacks_route(
         Reason::kFix, verdict->refusal,
@@ -119,6 +122,7 @@ admin::RouteList RouteReport::list(const route::Routes& fixed,
     if (!wanted.contains(route)) state = admin::RouteState::kRemoving;
     out.routes.push_back({route, target.backend, target.options.strips_prefix(),
                           fixed.contains(route) ? "settings" : "tasks", state, tasks});
+    describe_options(target.options, router.rules(), out.routes.back());
   }
   return out;
 }

@@ -3,15 +3,16 @@
 #include "app/cli/control_exchange.h"
 #include "app/common/process.h"
 #include "app/control/control_server.h"
+#include "base/backoff.h"
 #include "base/safe_text.h"
 
 namespace shoal::app {
+namespace {
 
-Result<admin::ClusterReport> ask_sidecars(const std::string& observer_socket, std::string_view question) {
-  // Wait longer than the control server's own timeout, so that we receive its error response.
-  const Result<cli::ControlReply> reply =
-      ask_control(observer_socket, "/v1/reports", to_json(admin::ReportsRequest{std::string(question)}), 0,
-                  ControlServer::kAnswerMost + 3s);
+// This exceeds the control server's own timeout, so that we receive its error response.
+constexpr Duration kReportsWait = ControlServer::kAnswerMost + 3s;
+
+Result<admin::ClusterReport> report_in(const Result<cli::ControlReply>& reply) {
   if (!reply.ok()) return Error{exit_code_without_reply(reply.error()), reply.error().message};
   admin::ClusterReport report;
   if (reply.value().status != 200 || !from_json(reply.value().body, report)) {
@@ -20,6 +21,27 @@ Result<admin::ClusterReport> ask_sidecars(const std::string& observer_socket, st
   }
   if (report.sidecars.empty() && !report.etcd_error.empty()) return Error{kExitUnavailable, report.etcd_error};
   return report;
+}
+
+}  // namespace
+
+Result<admin::ClusterReport> ask_sidecars(const std::string& observer_socket, std::string_view question) {
+  const std::string body = to_json(admin::ReportsRequest{std::string(question)});
+  return report_in(ask_control(observer_socket, "/v1/reports", body, 0, kReportsWait));
+}
+
+Result<admin::ClusterReport> ask_about_maintenance(const std::string& socket,
+                                                   const admin::MaintenanceRequest& request) {
+  const Instant deadline = time_now() + kReportsWait;
+  for (DoublingWait pause(10ms, 200ms);; pause_command(pause.take())) {
+    const Result<cli::ControlReply> reply = ask_control(socket, "/v1/maintenance", to_json(request), 0, kReportsWait);
+    if (reply.ok() && reply.value().status == 404) {
+      return Error{cli::kExitFailed,
+                   "the running shoal is too old for the maintenance of a backend; name a member with --join"};
+    }
+    // The member responds with 503 while it is starting, or is relaying another command.
+    if (!reply.ok() || reply.value().status != 503 || time_now() >= deadline) return report_in(reply);
+  }
 }
 
 }  // namespace shoal::app

@@ -20,7 +20,10 @@ std::optional<cli::Outcome> ask_for_consent(const cli::SteerOptions& command, co
                                             const std::vector<std::string>& tasks) {
   if (!may_need_consent(command)) return std::nullopt;
   const std::string question = cli::consent_question(command, servers, tasks);
-  if (question.empty()) return std::nullopt;
+  return question.empty() ? std::nullopt : ask_to_proceed(question);
+}
+
+std::optional<cli::Outcome> ask_to_proceed(const std::string& question) {
   const std::string answer = config::lowered(config::trimmed(reactor::ask_at_terminal(question, kConsentWait)));
   if (answer == "y" || answer == "yes") return std::nullopt;
   return cli::failed(cli::kExitFailed, "nothing was changed; --yes skips this question");

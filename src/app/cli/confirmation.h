@@ -21,4 +21,7 @@ namespace shoal::app {
                                                           const std::vector<admin::Server>& servers,
                                                           const std::vector<std::string>& tasks);
 
+/// Asks the question at the terminal. Returns nullopt if the user agrees, and a failed outcome otherwise.
+[[nodiscard]] std::optional<cli::Outcome> ask_to_proceed(const std::string& question);
+
 }  // namespace shoal::app

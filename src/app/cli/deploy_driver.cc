@@ -17,6 +17,7 @@
 #include "base/backoff.h"
 #include "base/safe_text.h"
 #include "cli/deployment.h"
+#include "cli/maintenance_verdict.h"
 #include "cli/member_views.h"
 #include "cli/renew_text.h"
 #include "cli/share_report.h"
@@ -243,6 +244,7 @@ class DeployDriver {
             "listen on $PORT, or use `shoal renew --backend " +
                 options_.backend + "`"});
     }
+    if (cli::is_in_maintenance(last_.shares, options_.backend)) tell({"note", cli::maintenance_note(options_.backend)});
     const std::string message = end.message + "; " + cli::serving_text(deployment_.serving());
     if (json_ || end.exit_code == 0) tell({"end", message}, end.result);
     return end.exit_code == 0 ? cli::Outcome() : cli::failed(end.exit_code, plain_text(message));

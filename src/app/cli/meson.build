@@ -10,6 +10,7 @@ app_cli_sources = files(
   'ejection_report.cc',
   'host_status.cc',
   'local_tasks.cc',
+  'maintenance_driver.cc',
   'output.cc',
   'reload_driver.cc',
   'renew_driver.cc',

@@ -132,7 +132,7 @@ cli::Outcome run_routes_in_cluster(const cli::RoutesOptions& command, bool json,
   if (const std::vector<std::string>& disputed = report->disputed; !disputed.empty()) {
     out.errors.push_back("warning: the proxies disagree about " + plain_text(disputed.front()) +
                          (disputed.size() > 1 ? " and " + std::to_string(disputed.size() - 1) + " more" : "") +
-                         "; if that lasts, give them the same proxy.routes and proxy.domains");
+                         "; if that lasts, give them the same proxy.routes, proxy.domains and version of shoal");
   }
   cli::name_unasked(report.value(), "warning: this list is without ", out);
   return out;

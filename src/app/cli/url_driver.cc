@@ -55,6 +55,9 @@ UrlAnswer ask_all_proxies(const route::Url& url, const std::string& socket) {
     cli::UrlVerdict verdict = cli::judge_url(url, *proxy.lookup, servers, look.value().members);
     std::string summary(to_text(verdict.result));
     if (verdict.route) summary += " (backend " + verdict.route->backend + ")";
+    for (const std::string& option : verdict.route ? verdict.route->options : std::vector<std::string>()) {
+      summary.append(" ").append(option);
+    }
     if (first.empty()) first = summary;
     differ = differ || summary != first;
     each.append("; ").append(proxy.name).append(": ").append(summary);

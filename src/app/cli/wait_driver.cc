@@ -10,6 +10,7 @@
 #include "app/common/process.h"
 #include "cli/control_text.h"
 #include "cli/exit_watch.h"
+#include "cli/maintenance_verdict.h"
 #include "cli/task_choice.h"
 #include "config/duration.h"
 #include "config/text.h"
@@ -219,6 +220,9 @@ void wait_for_goal(Duration timeout, const config::Loaded& loaded, const std::st
   json.end_array();
   for (const std::string& name : wait.failed_sidecars()) {
     out.errors.push_back("warning: the sidecar " + plain_text(name) + " has failed, so its HAProxy was not checked");
+  }
+  for (const std::string& backend : verdict.in_maintenance) {
+    if (goal.kind == cli::WaitGoal::Kind::kServing) out.errors.push_back("note: " + cli::maintenance_note(backend));
   }
   if (verdict.holds) {
     if (goal.kind == cli::WaitGoal::Kind::kGone && !goal.tags.empty() && !wait.has_seen_tags()) {

@@ -17,12 +17,14 @@ namespace shoal::app::routes_command {
 inline constexpr std::string_view kHelp =
     "Usage: shoal routes [URL] [-o json]\n"
     "       shoal routes --remove ROUTE\n\n"
-    "Lists the routes of the proxy on this host, with their backends, tasks and certificates. With a URL,\n"
-    "shows the route that it takes, and exits 1 if there is none. With --join, it asks all proxies.\n\n"
+    "Lists the routes of the proxy on this host, with their backends, tasks, certificates and options.\n"
+    "With a URL, shows the route that it takes, and exits 1 if there is none. With --join, it asks all\n"
+    "proxies.\n\n"
     "Examples:\n"
     "  shoal routes\n"
     "  shoal routes app.example.com/api/users\n"
-    "  shoal routes --remove old.example.com\n\n"
+    "  shoal routes --remove old.example.com\n"
+    "  shoal routes --remove 'app.example.com[x-canary:yes]'\n\n"
     "Flags:\n"
     "  --remove                  Remove a route that no task claims any more, from all proxies. Its\n"
     "                            requests then go to the next shorter route.\n\n";
@@ -33,6 +35,7 @@ inline constexpr std::string_view kDetails =
     "  held                      Only stopping or failing tasks get its requests.\n"
     "  unavailable               It has tasks, but none is in rotation. `shoal explain URL` says why.\n"
     "  empty                     It has no task.\n"
+    "  maintenance               Its requests get a page with 503, until `shoal ready --backend BACKEND`.\n"
     "  adding, removing          HAProxy does not have the change yet.\n\n";
 
 using Options = cli::RoutesOptions;

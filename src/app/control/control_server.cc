@@ -111,7 +111,7 @@ Result<void> ControlServer::open_http(const Endpoint& where) {
   impl.http = std::make_unique<HttpServer>(
       impl.loop, impl.log,
       [&impl](const admin::ApiEndpoint& endpoint, std::uint64_t from, std::uint64_t ref) {
-        impl.api.dispatch(endpoint, {.from = from}, admin::ApiReply(impl, ref));
+        impl.api.dispatch(endpoint, {.from = from, .is_public = true}, admin::ApiReply(impl, ref));
       },
       [&impl] { return ++impl.last_ref; });
   return impl.http->listen(where);

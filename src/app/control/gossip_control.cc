@@ -49,6 +49,7 @@ GossipControl::GossipControl(reactor::Loop& loop, const config::Config& config, 
       servers_api_(loop, config, gossip, queries_, desk_, servers_teller_, shares_, api_),
       steer_api_(loop, config, gossip, queries_, view, servers_api_, std::move(steer_self), api_),
       renew_api_(config, gossip, queries_, api_),
+      maintenance_api_(loop, gossip, report_teller_, shares_, api_),
       stalls_(loop, log) {
   using admin::ApiReply;
   using admin::ApiRequest;

@@ -6,6 +6,7 @@
 
 #include "admin/event_ring.h"
 #include "app/control/control_server.h"
+#include "app/control/maintenance_api.h"
 #include "app/control/query_client.h"
 #include "app/control/renew_api.h"
 #include "app/control/report_teller.h"
@@ -35,13 +36,15 @@ class GossipControl {
   void close() { server_.close(); }
   /// As GossipHandler::on_response; false when the answer is not to a question of this class.
   [[nodiscard]] bool on_response(std::uint64_t token, std::string_view from, Bytes payload) {
-    return queries_.on_response(token, from, payload) || shares_.on_response(token, from, payload);
+    return queries_.on_response(token, from, payload) || shares_.on_response(token, from, payload) ||
+           maintenance_api_.on_response(token, from, payload);
   }
   /// As GossipHandler::on_query; false when the query is the role's own.
   [[nodiscard]] bool on_query(std::uint64_t ref, const serf::QueryEvent& query);
   [[nodiscard]] ShareDesk& shares() { return shares_; }
   [[nodiscard]] ServersTeller& servers_teller() { return servers_teller_; }
   [[nodiscard]] ReportTeller& report_teller() { return report_teller_; }
+  [[nodiscard]] ReportSurvey& report_survey() { return maintenance_api_.survey(); }
   [[nodiscard]] RenewApi& renewals() { return renew_api_; }
   [[nodiscard]] admin::ApiDispatcher& api() { return api_; }
 
@@ -68,6 +71,7 @@ class GossipControl {
   ServersApi servers_api_;
   SteerApi steer_api_;
   RenewApi renew_api_;
+  MaintenanceApi maintenance_api_;
   StallReport stalls_;
 };
 

@@ -17,6 +17,11 @@ constexpr Duration kReportKeptFor = 5s;
 constexpr std::size_t kReportsWaitingMax = 32;
 constexpr std::size_t kReportsKeptMax = 128;
 
+/// The settings of a proxy are not known to the cluster, whereas the options that tasks declare are.
+void hide_secrets_of_settings(admin::RouteRow& row) {
+  if (row.source == "settings") row.hide_header_values();
+}
+
 }  // namespace
 
 std::string pack_report(const admin::SidecarReport& report) {
@@ -94,16 +99,24 @@ admin::SidecarReport ReportTeller::report_routes(std::string_view question, std:
   const bool removes = question.starts_with(admin::kAskRemoval);
   const bool is_about_one = removes || question.starts_with(admin::kAskRoute);
   const bool looks_up = question.starts_with(admin::kAskLookup);
-  if (!is_about_one && !looks_up && question != admin::kAskRoutes)
+  const std::optional<admin::MaintenanceRequest> maintenance = admin::parse_maintenance_question(question);
+  if (!is_about_one && !looks_up && !maintenance && question != admin::kAskRoutes)
     return {{}, "its version of shoal is too old for this question"};
   admin::SidecarReport report;
   if (routes_ == nullptr) return report;
   report.keeps_routes = true;
+  if (maintenance) {
+    routes_->change_maintenance(*maintenance, from, report);
+    return report;
+  }
   if (looks_up) {
     report.lookup = routes_->look_up(question.substr(admin::kAskLookup.size()));
+    if (report.lookup->route) hide_secrets_of_settings(*report.lookup->route);
+    std::for_each(report.lookup->header_routes.begin(), report.lookup->header_routes.end(), hide_secrets_of_settings);
     return report;
   }
   report.routes = routes_->list().routes;
+  std::for_each(report.routes.begin(), report.routes.end(), hide_secrets_of_settings);
   if (!is_about_one) return report;
   const std::string_view route = question.substr(question.find(':') + 1);
   std::erase_if(report.routes, [route](const admin::RouteRow& row) { return row.route != route; });

@@ -1,7 +1,7 @@
 // ReportTeller runs in a sidecar (the shoal process beside HAProxy), and responds to the commands `shoal routes`,
-// `explain` and `doctor` when they are run outside the cluster. It builds a report on the first request, and caches the
-// report while the command fetches it in parts, by gossip or through etcd. Retries are served from the cache, so a
-// request to remove a route is executed only once.
+// `explain`, `doctor` and `maint` when they are run on another host. It builds a report on the first request, and
+// caches the report while the command fetches it in parts, by gossip or through etcd. Retries are served from the
+// cache, so a request to remove a route is executed only once.
 #pragma once
 
 #include <cstddef>
@@ -34,6 +34,10 @@ class RouteOwner {
   [[nodiscard]] virtual std::string remove_route(std::string_view route) = 0;
   /// Returns the reason, if any, why `remove_route` would fail. Does not remove the route.
   [[nodiscard]] virtual route::Router::Objection objection_to_removal(std::string_view route) const = 0;
+  /// Carries out the request's wish, if it has one, and sets `maintenance` and `refusal` in `out`. `from` identifies
+  /// the client in the log.
+  virtual void change_maintenance(const admin::MaintenanceRequest& request, std::string_view from,
+                                  admin::SidecarReport& out) = 0;
 
  protected:
   ~RouteOwner() = default;
@@ -53,6 +57,8 @@ class ReportTeller {
   void prepare(const announce::ReportRequest& request, std::string_view from, bool is_trusted,
                std::function<void()> done);
   [[nodiscard]] announce::ReportPart part(const announce::ReportRequest& request, std::size_t bytes_max);
+  /// Answers any question except kAskFindings at once, without the cache.
+  [[nodiscard]] admin::SidecarReport report_routes(std::string_view question, std::string_view from);
   void on_findings(std::vector<admin::Finding> findings, std::vector<admin::FailedSidecar> failed_sidecars);
 
  private:
@@ -70,7 +76,6 @@ class ReportTeller {
 
   void advance();
   void arm_timer();
-  [[nodiscard]] admin::SidecarReport report_routes(std::string_view question, std::string_view from);
   /// Gives `report` to every waiting request that asked `question`.
   void deliver(std::string_view question, const admin::SidecarReport& report);
   void keep(std::uint64_t report, Text text);

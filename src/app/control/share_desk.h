@@ -48,6 +48,15 @@ class RuleStore {
   /// within 3 s, or immediately if the store is busy and skips the update.
   virtual void tell_rollout(const admin::ShareRequest& request, std::function<void()> done) = 0;
 
+  struct Replies {
+    std::string error;  // On failure, this gives the reason and the fix.
+    std::vector<std::pair<std::string, std::optional<std::string>>> sidecars;  // These are names and their answers.
+  };
+  /// Sends a request for a part of a report to all sidecars except those in `skipped`. Calls `done` once,
+  /// asynchronously, within 3 s.
+  virtual void ask_for_reports(std::string request, std::vector<std::string> skipped,
+                               std::function<void(const Replies&)> done) = 0;
+
  protected:
   ~RuleStore() = default;
 };

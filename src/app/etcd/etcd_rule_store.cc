@@ -81,6 +81,15 @@ void EtcdRuleStore::tell_rollout(const admin::ShareRequest& request, std::functi
         [done = std::move(done)](const etcd::Survey::Result&) { done(); });
 }
 
+void EtcdRuleStore::ask_for_reports(std::string request, std::vector<std::string> skipped,
+                                    std::function<void(const Replies&)> done) {
+  ask_each(std::move(request), std::move(skipped), [done = std::move(done)](const Answers& answers) {
+    Replies replies{answers.error, {}};
+    for (const auto& [name, answer] : answers.sidecars) replies.sidecars.emplace_back(name, answer);
+    done(replies);
+  });
+}
+
 void EtcdRuleStore::ask_each(std::string question, std::vector<std::string> skipped,
                              std::function<void(const Answers&)> done) {
   begin({std::move(question), std::nullopt, std::move(skipped)},

@@ -47,6 +47,8 @@ class EtcdRuleStore final : public RuleStore {
   void ask(std::string_view backend, const share::VersionedRule* rule, std::function<void(Result)> done) override;
   void ask_servers(std::vector<std::string> skipped, std::function<void(Lists)> done) override;
   void tell_rollout(const admin::ShareRequest& request, std::function<void()> done) override;
+  void ask_for_reports(std::string request, std::vector<std::string> skipped,
+                       std::function<void(const Replies&)> done) override;
 
   struct Answers {
     std::string error;  // If the sidecars could not be queried, this gives the reason and the fix.

@@ -10,7 +10,6 @@
 #include "app/etcd/etcd_link.h"
 #include "app/etcd/etcd_rule_store.h"
 #include "app/gossip/gossip_driver.h"
-#include "app/observer/report_survey.h"
 #include "base/safe_text.h"
 #include "config/values.h"
 #include "reactor/process/helper_process.h"
@@ -63,14 +62,14 @@ class ObserverApp final : private GossipHandler, private GossipListener {
         parent_(loop_, [this] { end(); }),
         gossip_(loop_, config, log_, *this),
         control_(loop_, config, log_, gossip_, view_, [](const announce::Steering&) { return "this is not a task"; }),
-        reports_(loop_, gossip_),
         timer_(loop_, [this] { on_timer(); }) {
     gossip_.observe();
     gossip_.set_listener(this);
     control_.api().handle("/v1/reports", [this](const admin::ApiRequest& request, admin::ApiReply reply) {
       const auto done = [reply](const admin::ClusterReport& report) { reply.json(to_json(report)); };
-      if (reports_.is_busy()) return done({{}, "the last question to the sidecars is still open; try again"});
-      reports_.begin(request.body_as<admin::ReportsRequest>().question, store_.get(), done);
+      if (control_.report_survey().is_busy())
+        return done({{}, "the last question to the sidecars is still open; try again"});
+      control_.report_survey().begin(request.body_as<admin::ReportsRequest>().question, store_.get(), done);
     });
     loop_.at_end_of_turn([this] { advance(); });
   }
@@ -194,7 +193,7 @@ class ObserverApp final : private GossipHandler, private GossipListener {
     control_.shares().on_member(event.name, member);
   }
   void on_response(std::uint64_t token, std::string_view from, Bytes payload) override {
-    static_cast<void>(reports_.on_response(token, from, payload) || control_.on_response(token, from, payload));
+    static_cast<void>(control_.on_response(token, from, payload));
   }
   void on_ask_failed(std::uint64_t) override {}  // The query is retried when it times out.
   void on_left() override {}
@@ -219,7 +218,6 @@ class ObserverApp final : private GossipHandler, private GossipListener {
   GossipControl control_;
   std::unique_ptr<EtcdLink> etcd_;  // This is null unless etcd is configured.
   std::unique_ptr<EtcdRuleStore> store_;
-  ReportSurvey reports_;
   reactor::Timer timer_;
   Phase phase_ = Phase::kReadingMembers;
   Instant since_{};

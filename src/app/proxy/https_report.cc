@@ -10,10 +10,11 @@
 
 namespace shoal::app {
 
-HttpsReport::HttpsReport(const Parts& parts, std::set<std::string> hosts)
+HttpsReport::HttpsReport(const Parts& parts, std::set<std::string> hosts, std::set<std::string> plain_hosts)
     : parts_(parts),
       now_ms_(reactor::wall_clock_ms()),
       hosts_(std::move(hosts)),
+      plain_hosts_(std::move(plain_hosts)),
       orders_(parts.orders == nullptr ? diagnosis::OrderReport() : parts.orders->report()) {
   for (const auto& [id, source] : parts.store.sources()) file_of_copy_[source.copy] = source.file;
   if (parts.published == nullptr) return;
@@ -59,10 +60,10 @@ admin::CertificateTable HttpsReport::table() const {
 
 void HttpsReport::amend(admin::RouteList& out) const {
   for (admin::RouteRow& route : out.routes) {
-    const std::string host(route::host_of(route.route));
+    const std::string host(route::certificate_host_of(route.route));
     admin::CertificateRow row = row_of(host);
     route.certificate_expires_ms = row.expires_ms;
-    if (!row.fails_clients() || !hosts_.contains(host)) continue;
+    if (!row.fails_clients() || !hosts_.contains(host) || does_without(row)) continue;
     route.certificate_state = row.state.text();
     route.certificate_fault = std::move(row.fault);
   }
@@ -93,7 +94,8 @@ bool HttpsReport::is_retired(const CertificateStore::Source& source) const {
 void HttpsReport::find_trouble(std::vector<admin::Finding>& out) const {
   find_in_settings(out);
   std::vector<admin::Finding> found;
-  const admin::CertificateTable all = table();
+  admin::CertificateTable all = table();
+  std::erase_if(all.certificates, [this](const admin::CertificateRow& row) { return does_without(row); });
   find_in_files(all.certificates, found);
   diagnosis::add_host_findings(all.certificates, orders_, config_, found);
   diagnosis::shorten_findings(found);
@@ -158,8 +160,10 @@ void HttpsReport::measure(admin::Exposition& out) const {
   out.value(refused);
   out.gauge("shoal_certificate_hosts_refused",
             "Routed hosts whose certificate is missing, or fails a client's checks.");
-  out.value(static_cast<std::uint64_t>(
-      std::count_if(hosts_.begin(), hosts_.end(), [this](const auto& host) { return row_of(host).fails_clients(); })));
+  out.value(static_cast<std::uint64_t>(std::count_if(hosts_.begin(), hosts_.end(), [this](const std::string& host) {
+    const admin::CertificateRow row = row_of(host);
+    return row.fails_clients() && !does_without(row);
+  })));
   if (parts_.orders == nullptr) return;
   out.counter("shoal_acme_orders_total", "Certificates that this proxy has ordered, by result.");
   out.value({{"result", "issued"}}, parts_.orders->succeeded());

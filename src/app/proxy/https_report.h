@@ -28,8 +28,8 @@ class HttpsReport {
     const LocalAuthority* local_authority;  // This is null unless proxy.ca is "local".
   };
 
-  /// `hosts` are the routed hosts.
-  HttpsReport(const Parts& parts, std::set<std::string> hosts);
+  /// `hosts` are the routed hosts. `plain_hosts` are those of them whose routes all have the option plain_http.
+  HttpsReport(const Parts& parts, std::set<std::string> hosts, std::set<std::string> plain_hosts);
 
   [[nodiscard]] admin::CertificateRow row_of(const std::string& host) const;
   /// Returns a row for each routed host and each of acme.wildcards, and for each certificate that serves none of them.
@@ -44,6 +44,10 @@ class HttpsReport {
   void measure(admin::Exposition& out) const;
 
  private:
+  /// Returns true if the host has no certificate, and needs none because all its routes serve plain HTTP.
+  [[nodiscard]] bool does_without(const admin::CertificateRow& row) const {
+    return row.state == admin::CertificateState::kMissing && plain_hosts_.contains(row.host);
+  }
   /// Returns true if the proxy has obtained the certificate by itself, for a host that it has stopped serving. Such a
   /// certificate is left to expire.
   [[nodiscard]] bool is_retired(const CertificateStore::Source& source) const;
@@ -54,6 +58,7 @@ class HttpsReport {
   const config::Config& config_ = parts_.config;
   const std::int64_t now_ms_;
   const std::set<std::string> hosts_;
+  const std::set<std::string> plain_hosts_;
   const diagnosis::OrderReport orders_;
   std::map<std::string_view, std::string_view> file_of_copy_;
   std::set<std::string> used_copies_;  // HAProxy serves these copies for the routed hosts.

@@ -111,10 +111,11 @@ std::set<std::string> HttpsService::orderable_hosts() const {
   return hosts;
 }
 
-HttpsReport HttpsService::report() const {
+HttpsReport HttpsService::report(std::set<std::string> plain_hosts) const {
   return {{config_, store_, publisher_.published(), handshakes_, orders_ ? &*orders_ : nullptr,
            local_authority_ ? &*local_authority_ : nullptr},
-          routed_hosts_()};
+          routed_hosts_(),
+          std::move(plain_hosts)};
 }
 
 std::string HttpsService::served_copy(const std::string& host) const {

@@ -33,7 +33,8 @@ class HttpsService {
 
   /// Repeats the handshakes, and calls `done` within a moment.
   void check_now(std::function<void()> done);
-  [[nodiscard]] HttpsReport report() const;
+  /// `plain_hosts` are the hosts for which a missing certificate is no fault.
+  [[nodiscard]] HttpsReport report(std::set<std::string> plain_hosts = {}) const;
   void add_blockers(admin::Blockers& out) const { publisher_.add_blockers(out); }
 
  private:

@@ -9,6 +9,8 @@
 #include "haproxy/words.h"
 #include "proxy/acme.h"
 #include "reactor/system.h"
+#include "status/maintenance_report.h"
+#include "status/route_findings.h"
 
 namespace shoal::app {
 namespace {
@@ -24,6 +26,11 @@ bool may_divert_requests(const proxy::Lines& lines, const std::string& backend) 
     }
   }
   return false;
+}
+
+bool is_own_backend(const proxy::Lines& lines, const std::string& backend) {
+  return proxy::own_sections(lines, "backend").contains(backend) ||
+         proxy::own_sections(lines, "listen").contains(backend);
 }
 
 }  // namespace
@@ -102,18 +109,30 @@ sidecar::OwnReload Routing::reload_stage() const {
   return reloads_ != nullptr && reloads_->is_reload_due() ? sidecar::OwnReload::kDue : sidecar::OwnReload::kNone;
 }
 
-std::set<std::string> Routing::served_hosts() const {
+std::set<std::string> Routing::served_hosts(bool needs_https) const {
   std::set<std::string> hosts;
   for (const auto& [route, target] : desk_->routes()) {
-    const std::string_view host = route::host_of(route);
+    const std::string_view host = route::certificate_host_of(route);
     const bool is_served = config_.proxy.routes.contains(route) || router_.tasks_of(target.backend) > 0;
-    if (is_served && host != route::kAnyHost) hosts.emplace(host);
+    if (is_served && !host.empty() && !(needs_https && target.options.is_on(route::kPlainHttp))) hosts.emplace(host);
   }
   return hosts;
 }
 
+HttpsReport Routing::https_report() const {
+  std::set<std::string> plain_hosts = served_hosts();
+  for (const std::string& host : served_hosts(true)) plain_hosts.erase(host);
+  return https_->report(std::move(plain_hosts));
+}
+
 void Routing::handle_requests(admin::ApiDispatcher& api) {
-  api.handle("/v1/routes", [this](const admin::ApiRequest&, admin::ApiReply reply) { reply.json(to_json(list())); });
+  api.handle("/v1/routes", [this](const admin::ApiRequest& request, admin::ApiReply reply) {
+    admin::RouteList all = list();
+    for (admin::RouteRow& row : all.routes) {
+      if (request.is_public) row.hide_header_values();
+    }
+    reply.json(to_json(all));
+  });
   api.handle("/v1/routes/lookup", [this](const admin::ApiRequest& request, admin::ApiReply reply) {
     reply.json(to_json(look_up(request.body_as<admin::ReportsRequest>().question)));
   });
@@ -126,7 +145,7 @@ void Routing::handle_requests(admin::ApiDispatcher& api) {
 
 admin::RouteList Routing::list() const {
   admin::RouteList out = desk_->list();
-  if (https_ != nullptr) https_->report().amend(out);
+  if (https_ != nullptr) https_report().amend(out);
   return out;
 }
 
@@ -134,8 +153,7 @@ admin::RouteLookup Routing::look_up(std::string_view host_and_path) const {
   admin::RouteLookup out = desk_->look_up(host_and_path, list());
   if (reloads_ == nullptr) return out;
   const std::string backend = out.route ? out.route->backend : "";
-  out.is_own_backend = proxy::own_sections(reloads_->lines(), "backend").contains(backend) ||
-                       proxy::own_sections(reloads_->lines(), "listen").contains(backend);
+  out.is_own_backend = is_own_backend(reloads_->lines(), backend);
   out.has_own_rules = may_divert_requests(reloads_->lines(), backend);
   if (const std::string_view path = route::path_of(host_and_path);
       !config_.acme.email.empty() && path.starts_with(proxy::kChallengePath)) {
@@ -150,6 +168,48 @@ std::string Routing::remove_route(std::string_view route) {
   return router_.remove_route(reactor::wall_clock_ms(), route);
 }
 
+void Routing::change_maintenance(const admin::MaintenanceRequest& request, std::string_view from,
+                                 admin::SidecarReport& out) {
+  if (!request.wish.empty()) out.refusal = grant_wish(request, from);
+  admin::MaintenanceReport report = status::report_maintenance(router_, desk_->list(), request.backend);
+  report.needs_no_task = reloads_ != nullptr && is_own_backend(reloads_->lines(), request.backend);
+  out.maintenance = std::move(report);
+}
+
+std::string Routing::grant_wish(const admin::MaintenanceRequest& request, std::string_view from) {
+  // A request stays in etcd for some seconds, so a proxy that starts may read one that a later command has undone. The
+  // version shows that, but only once the proxy has the entries of the others.
+  if (!has_caught_up()) return "it has just started, or its HAProxy has no routes yet; try again";
+  const std::int64_t version = status::maintenance_version(router_, request.backend);
+  if (version > request.after) return {};
+  const bool begins = request.wish == "maint";
+  std::string wrong = begins ? router_.set_maintenance(reactor::wall_clock_ms(), request.backend, request.message)
+                             : router_.end_maintenance(reactor::wall_clock_ms(), request.backend);
+  if (status::maintenance_version(router_, request.backend) == version) return wrong;
+  if (begins) {
+    log_.info("a command puts a backend into maintenance",
+              {{"backend", request.backend}, {"message", request.message}, {"from", from}});
+  } else {
+    log_.info("a command ends a backend's maintenance", {{"backend", request.backend}, {"from", from}});
+  }
+  loop_.post([] {});  // Wake the event loop again, because poll() may already have run in this iteration.
+  return wrong;
+}
+
+void Routing::amend(std::vector<admin::Server>& servers) const { status::note_maintenance(router_, servers); }
+
+void Routing::amend(admin::BackendShares& shares) const {
+  if (status::shows_maintenance_page(router_, shares.backend)) shares.is_in_maintenance = true;
+  if (reloads_ == nullptr || !shares.has_cookie) return;
+  // Each generated backend has a `cookie` line, but HAProxy applies it only to routes with the option sticky.
+  const auto is_sticky = [&shares](const auto& route) {
+    return route.second.backend == shares.backend && route.second.options.is_on(route::kSticky);
+  };
+  shares.has_cookie = is_own_backend(reloads_->lines(), shares.backend) ||
+                      proxy::has_own_persistence(reloads_->lines(), shares.backend) ||
+                      std::any_of(desk_->routes().begin(), desk_->routes().end(), is_sticky);
+}
+
 void Routing::add_blockers(admin::Blockers& out) const {
   desk_->add_blockers(out);
   if (reloads_ != nullptr) reloads_->add_blockers(out);
@@ -161,23 +221,15 @@ void Routing::prepare_findings(const std::function<void()>& done) {
 }
 
 void Routing::find_trouble(std::vector<admin::Finding>& out) const {
-  const admin::RouteList all = desk_->list();
-  const auto is_empty = [](const admin::RouteRow& row) { return row.state == admin::RouteState::kEmpty; };
-  if (const auto first = std::find_if(all.routes.begin(), all.routes.end(), is_empty); first != all.routes.end()) {
-    const auto more = std::count_if(first + 1, all.routes.end(), is_empty);
-    out.push_back({first->route,
-                   "the route has no task" + (more > 0 ? ", nor have " + std::to_string(more) + " more" : ""),
-                   "its requests get 503", "start its tasks, or remove it with `shoal routes --remove`",
-                   admin::kWarning, first->backend});
-  }
+  status::add_route_findings(desk_->list(), proxy::own_sections(config_.proxy.lines, "backend"), out);
   desk_->mixed_backends().find_trouble(out);
   if (reloads_ != nullptr && has_caught_up()) tables_.find_trouble(out);
-  if (https_ != nullptr) https_->report().find_trouble(out);
+  if (https_ != nullptr) https_report().find_trouble(out);
 }
 
 void Routing::measure(admin::Exposition& out) const {
   const admin::RouteList all = desk_->list();
-  out.gauge("shoal_routes", "Routes by state; an empty or unavailable one answers 503.");
+  out.gauge("shoal_routes", "Routes by state; one that is empty, unavailable or in maintenance answers 503.");
   for (const admin::RouteState state : admin::known_values<admin::RouteState>()) {
     const auto has_it = [state](const admin::RouteRow& row) { return row.state == state; };
     out.value({{"state", word_of(state)}},
@@ -185,7 +237,7 @@ void Routing::measure(admin::Exposition& out) const {
   }
   out.gauge("shoal_route_tasks_refused", "Tasks with a route that is refused.");
   out.value(desk_->refused_tasks());
-  if (https_ != nullptr) https_->report().measure(out);
+  if (https_ != nullptr) https_report().measure(out);
 }
 
 }  // namespace shoal::app

@@ -9,6 +9,8 @@
 #include <vector>
 
 #include "admin/api_dispatcher.h"
+#include "admin/servers.h"
+#include "admin/shares.h"
 #include "app/control/report_teller.h"
 #include "app/proxy/https_service.h"
 #include "app/proxy/proxy_reloads.h"
@@ -54,6 +56,11 @@ class Routing final : public RouteOwner {
   [[nodiscard]] route::Router::Objection objection_to_removal(std::string_view route) const override {
     return router_.objection_to_removal(route);
   }
+  void change_maintenance(const admin::MaintenanceRequest& request, std::string_view from,
+                          admin::SidecarReport& out) override;
+  // The next two methods add to the sidecar's reports what only the routes can tell.
+  void amend(std::vector<admin::Server>& servers) const;
+  void amend(admin::BackendShares& shares) const;
   void add_blockers(admin::Blockers& out) const;
   /// Repeats the handshakes that the findings about certificates rest on, and then calls `done`.
   void prepare_findings(const std::function<void()>& done);
@@ -62,7 +69,11 @@ class Routing final : public RouteOwner {
 
  private:
   void on_announcement(std::string_view node, Bytes payload);
-  [[nodiscard]] std::set<std::string> served_hosts() const;
+  /// Returns the names that need a certificate. With `needs_https`, routes with the option plain_http do not count.
+  [[nodiscard]] std::set<std::string> served_hosts(bool needs_https = false) const;
+  [[nodiscard]] HttpsReport https_report() const;
+  /// Returns an error message, or an empty string on success.
+  [[nodiscard]] std::string grant_wish(const admin::MaintenanceRequest& request, std::string_view from);
 
   reactor::Loop& loop_;
   const config::Config& config_;

@@ -94,7 +94,9 @@ std::vector<admin::Server> SidecarView::servers(Instant now) const {
     const bool has_known_tags = row.task != nullptr && tags_.find(*row.task, "role").has_value();
     if (has_known_tags) row.tags = tags_.of(*row.task);
   }
-  return {rows.begin(), rows.end()};
+  std::vector<admin::Server> out(rows.begin(), rows.end());
+  if (routing_ != nullptr) routing_->amend(out);
+  return out;
 }
 
 std::string_view SidecarView::doubt_about_servers(Instant now) const {
@@ -109,6 +111,7 @@ std::vector<admin::BackendShares> SidecarView::shares(Instant now, std::string_v
     file.why_without_shares = writer_.why_without_shares(name);
     admin::BackendShares& shares = out.emplace_back(status::report_shares(now, *core_, file, name, start_id_));
     shares.is_from_settings = !shares.rule.empty() && shares_.is_from_settings(name);
+    if (routing_ != nullptr) routing_->amend(shares);
   };
   if (!backend.empty()) add(backend);
   for (const sidecar::BackendRule& rule : core_->shares().all()) {

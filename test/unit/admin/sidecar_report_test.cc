@@ -24,6 +24,23 @@ RouteRow row_of(std::string route, std::string backend, std::uint32_t tasks = 0)
 
 }  // namespace
 
+TEST_CASE("Proxies disagree about a route if its options or its maintenance differ") {
+  ClusterReport report{{proxy_with({row_of("a.test", "a"), row_of("b.test", "b"), row_of("c.test", "c")})}};
+  report.sidecars.push_back(report.sidecars.front());
+  report.sidecars[1].routes[0].options = {"auth=staff"};
+  report.sidecars[1].routes[2].maintenance_message = "Soon";
+  merge_routes(report);
+  CHECK(report.disputed == std::vector<std::string>{"a.test", "c.test"});
+}
+
+TEST_CASE("Only the values of request headers are hidden") {
+  RouteRow row = row_of("a.test", "a");
+  row.options = {"request_header=X-Key:a:b", "request_header=X-Gone:", "response_header=X-A:b"};
+  row.hide_header_values();
+  CHECK(row.options ==
+        std::vector<std::string>{"request_header=X-Key: (hidden)", "request_header=X-Gone:", "response_header=X-A:b"});
+}
+
 TEST_CASE("The routes of several proxies become one list, and their differences are named") {
   ClusterReport report{{proxy_with({row_of("b.test", "b"), row_of("c.test", "c"), row_of("d.test", "d")}),
                         {"plain sidecar"},

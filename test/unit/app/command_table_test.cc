@@ -307,7 +307,7 @@ TEST_CASE("drain, maint and ready take several names or tags, and can wait") {
       options<steer_command::Options>({"ready", "--tag", "version=v1", "--tag=zone=a*", "--backend", "web"});
   CHECK(tagged.tags == std::vector<std::string>{"version=v1", "zone=a*"});
   CHECK((tagged.names.empty() && tagged.backend == "web"));
-  CHECK(says({"drain", "--backend", "web"}, "name a task"));
+  CHECK(says({"drain", "--backend", "web"}, "drain needs names or --tag"));
   CHECK(says({"drain", "a", "--tag", "version=v1"}, "not both"));
   CHECK(says({"drain", "a", ""}, "empty"));
   CHECK(says({"maint", "--tag", "version="}, "has no value"));

@@ -8,6 +8,7 @@ unit_cli_sources = files(
   'event_text_test.cc',
   'explanation_test.cc',
   'findings_test.cc',
+  'maintenance_verdict_test.cc',
   'renew_test.cc',
   'rollout_test.cc',
   'certificates_text_test.cc',

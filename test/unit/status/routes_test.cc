@@ -21,7 +21,7 @@ struct Proxy : sidecar::Harness, sidecar::RouteJudge {
   virtual ~Proxy() = default;
 
   bool admits(const sidecar::TaskRecord& record, bool is_allowed, bool is_ready) override {
-    return admission.admits(1000, published, record, is_allowed, is_ready);
+    return admission.admits(1000, {published}, record, is_allowed, is_ready);
   }
   void amend(const sidecar::TaskRecord& record, announce::Standing& answer) const override {
     report().amend(record, reload, answer);

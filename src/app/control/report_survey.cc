@@ -1,11 +1,10 @@
-#include "app/observer/report_survey.h"
+#include "app/control/report_survey.h"
 
 #include <array>
 #include <utility>
 #include <vector>
 
 #include "announce/rule_codec.h"
-#include "app/control/report_teller.h"
 #include "app/control/rule_exchanges.h"
 #include "reactor/system.h"
 
@@ -34,10 +33,10 @@ admin::SidecarReport silence(std::string error) { return {{}, std::move(error), 
 
 }  // namespace
 
-ReportSurvey::ReportSurvey(reactor::Loop& loop, GossipDriver& gossip)
-    : loop_(loop), gossip_(gossip), queries_(loop, gossip, kReportQueriesMax, kReportsLane) {}
+ReportSurvey::ReportSurvey(reactor::Loop& loop, GossipDriver& gossip, ReportTeller& own)
+    : loop_(loop), gossip_(gossip), own_(own), queries_(loop, gossip, kReportQueriesMax, kReportsLane) {}
 
-void ReportSurvey::begin(std::string_view question, EtcdRuleStore* store, Done done) {
+void ReportSurvey::begin(std::string_view question, RuleStore* store, Done done) {
   request_ = {std::string(question), reactor::entropy_u64(), 0};
   store_ = store;
   done_ = std::move(done);
@@ -57,7 +56,9 @@ void ReportSurvey::list_members() {
     if (member.status != serf::Status::kAlive && !has_failed) continue;
     Fetch& fetch = fetches_[std::string(member.name.view())];
     fetch.address = member.endpoint();
-    if (has_failed) {
+    if (member.name == gossip_.name()) {
+      fetch.result = own_.report_routes(request_.question, "the control socket");
+    } else if (has_failed) {
       fetch.result = silence(admin::kSidecarHasFailed);
     } else if (!knows_rules(member)) {
       fetch.result = {{}, kTooOldForReports};
@@ -100,11 +101,11 @@ void ReportSurvey::ask_through_etcd(std::uint32_t offset) {
     if (!has_missed_gossip && fetch.etcd_offset != offset) skipped.push_back(name);
   }
   awaits_etcd_ = true;
-  store_->ask_each(to_text(announce::ReportRequest{request_.question, request_.report, offset}), std::move(skipped),
-                   [this](const EtcdRuleStore::Answers& answers) { on_etcd_answers(answers); });
+  store_->ask_for_reports(to_text(announce::ReportRequest{request_.question, request_.report, offset}),
+                          std::move(skipped), [this](const RuleStore::Replies& answers) { on_etcd_answers(answers); });
 }
 
-void ReportSurvey::on_etcd_answers(const EtcdRuleStore::Answers& answers) {
+void ReportSurvey::on_etcd_answers(const RuleStore::Replies& answers) {
   awaits_etcd_ = false;
   etcd_error_ = answers.error;
   const bool is_first_round = etcd_rounds_++ == 0;

@@ -1,5 +1,5 @@
-// ReportSurvey collects a report from every sidecar (the shoal process beside HAProxy) in the cluster, for `shoal
-// routes` or `shoal doctor`. It fetches each report in parts, by gossip or through etcd. The sidecar's side of the
+// ReportSurvey collects a report from every sidecar (the shoal process beside HAProxy) in the cluster, for commands
+// such as `shoal routes`. It fetches each report in parts, by gossip or through etcd. The sidecar's side of the
 // protocol is in app/control/report_teller.h.
 #pragma once
 
@@ -14,7 +14,8 @@
 #include "admin/sidecar_report.h"
 #include "announce/report_codec.h"
 #include "app/control/query_client.h"
-#include "app/etcd/etcd_rule_store.h"
+#include "app/control/report_teller.h"
+#include "app/control/share_desk.h"
 #include "app/gossip/gossip_driver.h"
 #include "reactor/loop.h"
 
@@ -24,14 +25,14 @@ class ReportSurvey {
  public:
   using Done = std::function<void(const admin::ClusterReport&)>;
 
-  /// `loop` and `gossip` must outlive this object.
-  ReportSurvey(reactor::Loop& loop, GossipDriver& gossip);
+  /// `own` answers for this node if it is a sidecar. All arguments must outlive this object.
+  ReportSurvey(reactor::Loop& loop, GossipDriver& gossip, ReportTeller& own);
 
   [[nodiscard]] bool is_busy() const { return done_ != nullptr; }
   /// Calls `done` once, with an entry for every sidecar, including sidecars that time out or whose version is too old.
   /// `store` is null if etcd is not configured.
-  /// REQUIRES: !is_busy().
-  void begin(std::string_view question, EtcdRuleStore* store, Done done);
+  /// REQUIRES: !is_busy(), and the question is not kAskFindings if this node is a sidecar.
+  void begin(std::string_view question, RuleStore* store, Done done);
   [[nodiscard]] bool on_response(std::uint64_t token, std::string_view from, Bytes payload) {
     return queries_.on_response(token, from, payload);
   }
@@ -48,14 +49,15 @@ class ReportSurvey {
   void list_members();
   void ask_by_gossip();
   void ask_through_etcd(std::uint32_t offset);
-  void on_etcd_answers(const EtcdRuleStore::Answers& answers);
+  void on_etcd_answers(const RuleStore::Replies& answers);
   static void take_part(Fetch& fetch, std::uint32_t offset, const std::optional<announce::ReportPart>& part);
   void finish_if_done();
 
   reactor::Loop& loop_;
   GossipDriver& gossip_;
+  ReportTeller& own_;
   QueryClient queries_;
-  EtcdRuleStore* store_ = nullptr;
+  RuleStore* store_ = nullptr;
   announce::ReportRequest request_;
   Done done_;
   Instant deadline_ = kNever;

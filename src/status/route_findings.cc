@@ -1,0 +1,95 @@
+#include "status/route_findings.h"
+
+#include <algorithm>
+
+#include "route/route.h"
+
+namespace shoal::status {
+namespace {
+
+using admin::RouteRow;
+
+/// RouteGroup holds the routes that have one problem.
+class RouteGroup {
+ public:
+  template <typename Test>
+  RouteGroup(const admin::RouteList& all, Test has_problem) {
+    for (const RouteRow& row : all.routes) {
+      if (row.state != admin::RouteState::kRemoving && has_problem(row) && count_++ == 0) first_ = &row;
+    }
+  }
+
+  /// Returns null if no route has the problem.
+  [[nodiscard]] const RouteRow* first() const { return first_; }
+  [[nodiscard]] std::size_t others() const { return count_ - 1; }
+  /// REQUIRES: first() is not null.
+  [[nodiscard]] admin::Finding finding(std::string seen, std::string matters, std::string fix,
+                                       admin::Severity severity = admin::kWarning) const {
+    if (others() > 0) seen += " (and " + std::to_string(others()) + " more like it)";
+    return {first_->route, std::move(seen), std::move(matters), std::move(fix), severity, first_->backend};
+  }
+
+ private:
+  const RouteRow* first_ = nullptr;
+  std::size_t count_ = 0;
+};
+
+/// Returns the route's options that work through lines in a generated backend, separated by commas.
+std::string backend_options_of(const RouteRow& row) {
+  std::string out = row.strip_prefix ? "strip_prefix" : "";
+  for (const std::string_view name : {route::kCompress, route::kSticky, route::kTimeout}) {
+    if (row.option(name)) out.append(out.empty() ? "" : ", ").append(name);
+  }
+  return out;
+}
+
+void add_maintenance_findings(const admin::RouteList& all, std::vector<admin::Finding>& out) {
+  std::set<std::string_view> told;
+  for (const RouteRow& row : all.routes) {
+    if (row.state != admin::RouteState::kMaintenance || !told.insert(row.backend).second) continue;
+    admin::Finding& finding = out.emplace_back(admin::intended_finding(
+        "the backend " + row.backend, "an operator has put it into maintenance", "its requests get 503"));
+    finding.fix = "end that with `shoal ready --backend " + row.backend + "`";
+    finding.backend = row.backend;
+  }
+}
+
+}  // namespace
+
+void add_route_findings(const admin::RouteList& all, const std::set<std::string, std::less<>>& own_backends,
+                        std::vector<admin::Finding>& out) {
+  const RouteGroup empty(all, [](const RouteRow& row) { return row.state == admin::RouteState::kEmpty; });
+  if (const RouteRow* const row = empty.first()) {
+    const std::string more = empty.others() > 0 ? ", nor have " + std::to_string(empty.others()) + " more" : "";
+    out.push_back({row->route, "the route has no task" + more, "its requests get 503",
+                   "start its tasks, or remove it with `shoal routes --remove`", admin::kWarning, row->backend});
+  }
+  const RouteGroup locked(all, [](const RouteRow& row) { return row.fault.has_value(); });
+  if (const RouteRow* const row = locked.first()) {
+    out.push_back(locked.finding(row->fault.value_or(""), "its requests get 503", "", admin::kError));
+  }
+  const RouteGroup literal(all, [](const RouteRow& row) { return route::has_parameter(row.route); });
+  if (literal.first() != nullptr) {
+    out.push_back(literal.finding("the route looks like a pattern, but shoal compares paths literally",
+                                  "the requests that it is meant for do not match it",
+                                  "end the route before the parameter, because a route covers all paths below it"));
+  }
+  const RouteGroup ignored(all, [](const RouteRow& row) { return row.ignores_options && !row.fault; });
+  if (ignored.first() != nullptr) {
+    out.push_back(ignored.finding(
+        std::string("the route has ") + (ignored.first()->options.empty() ? "a maintenance page" : "options") +
+            ", which this HAProxy cannot apply",
+        "its requests go to the tasks unchanged", "use `shoal proxy`, with a HAProxy that has Lua"));
+  }
+  const RouteGroup own(all, [&own_backends](const RouteRow& row) {
+    return own_backends.contains(row.backend) && !backend_options_of(row).empty();
+  });
+  if (const RouteRow* const row = own.first()) {
+    out.push_back(own.finding("the route has " + backend_options_of(*row) + ", but leads to a backend of your own",
+                              "that has no effect, because shoal adds no lines to such a backend",
+                              "write the HAProxy lines for it in proxy.lines.sections, and remove it from the route"));
+  }
+  add_maintenance_findings(all, out);
+}
+
+}  // namespace shoal::status

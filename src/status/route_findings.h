@@ -1,0 +1,19 @@
+// Reports problems with routes and their options as findings of `shoal doctor`.
+#pragma once
+
+#include <functional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "admin/findings.h"
+#include "admin/route_list.h"
+
+namespace shoal::status {
+
+/// `own_backends` are the backends that the user has defined in proxy.lines.sections. Routes with the same problem
+/// share one finding, because a proxy may have thousands of routes.
+void add_route_findings(const admin::RouteList& all, const std::set<std::string, std::less<>>& own_backends,
+                        std::vector<admin::Finding>& out);
+
+}  // namespace shoal::status
