@@ -198,6 +198,17 @@ def test_the_page_shows_a_proxys_routes_with_those_in_trouble_first(scene):
     check(browser.errors() == [], f"errors: {browser.errors()}")
 
 
+@test()
+def test_the_page_shows_options_and_a_maintenance(scene):
+    proxy = Proxy(scene)
+    serving_task(scene, proxy, "web", "app.example.com", route_option=["timeout=5m", "request_header=X-Key: hunter2"])
+    browser = browser_at(scene, proxy.metrics_port)
+    proxy.command("maint", "--backend", "app.example.com", "--yes", "--message", "<b>Soon</b>")
+    wait_shown(browser, "app.example.com", "in maintenance", "<b>Soon</b>", "timeout=5m", "X-Key: (hidden)")
+    check_readable(browser, "page-maintenance", "Routes of app.example.com", 1)
+    check(browser.errors() == [], f"errors: {browser.errors()}")
+
+
 def start_rollout(scene, proxy, route, source=None):
     """Starts two tasks, and runs `shoal rollout` through one, so that the proxy learns of the rollout indirectly."""
     tasks = [routed_task(scene, [] if source else proxy, f"shop-{version}-ip-10-0-113-27.eu-west-1.compute.internal",

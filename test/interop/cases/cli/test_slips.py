@@ -7,6 +7,7 @@ import termios
 
 from rig import POOL, check, etcd, test, wait_until
 from rig.cli.commands import ask, asking, run
+from rig.proxy.proxy import Proxy, serving_task
 
 
 def at_terminal(member, line, answer):
@@ -86,6 +87,15 @@ def test_a_command_at_a_terminal_asks_before_it_empties_a_backend_or_reaches_sev
         services.restore()
     code, shown = ask(services.sidecar, "drain", "--tag", "version=v2")
     check(code == 0 and "several backends" in shown and len(services.taken_out()) == 3, f"a script gets: {shown}")
+
+
+@test(seconds=60)
+def test_a_command_at_a_terminal_asks_before_a_maintenance(scene):
+    proxy = Proxy(scene)
+    serving_task(scene, proxy, "web", "app.test")
+    for answer, wanted in (("n\n", (1, "web")), ("y\n", (0, 503))):
+        code, shown = at_terminal(proxy, "maint --backend app.test", answer)
+        check("with 503? [y/N]" in shown and (code, proxy.client.who("app.test")) == wanted, f"{code}: {shown}")
 
 
 @test(seconds=60)
