@@ -6,6 +6,7 @@
 #include "base/backoff.h"
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/joined.h"
 
 namespace shoal::announce {
 namespace {
@@ -48,6 +49,17 @@ void explain_unknown_backup(bool is_shoal, AnnounceAnswer& answer) {
   answer.reason = Reason::kRetry;
   answer.reason_text = ReasonText(is_shoal ? "the sidecar is too old for task.backup, and adds no server; update it"
                                            : "the sidecar is not shoal, and may ignore task.backup; replace it");
+}
+
+std::string_view guard_of(const BackendRole& role) {
+  return role.is_protected ? "the route options auth and allow" : "task.protocol = \"https\"";
+}
+
+/// An older sidecar refuses the state "guarded" without knowing what it means.
+void explain_unknown_guard(const BackendRole& role, AnnounceAnswer& answer) {
+  if (!answer.is_state_unknown) return;
+  answer.reason_text =
+      joined<ReasonText>("the sidecar is too old for ", guard_of(role), ", and adds no server; update it");
 }
 
 }  // namespace
@@ -267,6 +279,14 @@ std::size_t Announcer::push_pulls_under_way(Instant now) const {
 }
 
 void Announcer::ask(Instant now, Sidecar& sidecar, AnnouncerOutbox& out) {
+  // A sidecar that is not shoal may add a server whatever the state says, so it must not learn a guarded task's port.
+  if (options_.role.is_guarded() && !sidecar.is_shoal && statement_ != Statement::kDeparting) {
+    AnnounceAnswer refusal;
+    refusal.reason = Reason::kFix;
+    refusal.reason_text = joined<ReasonText>("the sidecar is not shoal, and would ignore ", guard_of(options_.role),
+                                             ", so the task does not announce itself to it; replace it");
+    return on_announce_answer(now, sidecar, refusal, out);
+  }
   const Route route = route_of(sidecar);
   if (route == Route::kPushPullThenUdp && push_pulls_under_way(now) >= kPushPullsMax) {
     sidecar.next_try = now + rng_.jittered(kPushPullBusyWait);
@@ -388,7 +408,11 @@ void Announcer::on_response(Instant now, std::uint64_t token, std::string_view f
       return;
     }
     sidecar->unanswered = 0;
-    if (options_.role.is_backup && is_ready()) explain_unknown_backup(sidecar->is_shoal, *answer);
+    if (options_.role.is_guarded()) {
+      explain_unknown_guard(options_.role, *answer);
+    } else if (options_.role.is_backup && is_ready()) {
+      explain_unknown_backup(sidecar->is_shoal, *answer);
+    }
     on_announce_answer(now, *sidecar, *answer, out);
     follow_move(now, *sidecar, *answer);
   }
@@ -514,6 +538,8 @@ void Announcer::on_solicit(Instant now, std::uint64_t query_ref, std::string_vie
     ++counters_.solicits_malformed;
     return;
   }
+  // Only a sidecar that is not shoal asks without a nonce. It must not learn a guarded task's port.
+  if (options_.role.is_guarded() && solicitation->nonce == 0) return;
   Announcement answer = what_;
   answer.nonce = solicitation->nonce;
   out.add(AnswerSolicit{query_ref, out.encode(answer)});

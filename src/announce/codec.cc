@@ -42,15 +42,21 @@ constexpr Word kWords[] = {
 /// "ready" of a backup. A sidecar that does not know backups must not make an active server of it.
 constexpr std::string_view kReadyBackup = "backup";
 
-TaskState state_of(std::string_view text) {
-  if (text == kReadyBackup) return TaskState::kReady;
+/// "ready" of a task that is protected or speaks TLS. A sidecar that knows neither must not send it requests.
+constexpr std::string_view kReadyGuarded = "guarded";
+
+TaskState state_of(std::string_view text, const BackendRole& role) {
+  // A task that is guarded for no reason that we know needs something that only a later version does.
+  if (text == kReadyBackup || (text == kReadyGuarded && role.is_guarded())) return TaskState::kReady;
   for (const Word& word : kWords) {
     if (word.text == text) return word.state;
   }
   return TaskState::kUnknown;
 }
 
-std::string_view text_of(TaskState state) {
+std::string_view text_of(TaskState state, const BackendRole& role) {
+  if (state == TaskState::kReady && role.is_guarded()) return kReadyGuarded;
+  if (state == TaskState::kReady && role.is_backup) return kReadyBackup;
   for (const Word& word : kWords) {
     if (word.state == state) return word.text;
   }
@@ -157,11 +163,15 @@ Bytes encode(const Announcement& message, MutableBytes memory) {
   shoal_v1_AnnounceRequest raw = shoal_v1_AnnounceRequest_init_zero;
   raw.port = message.port;
   set_text(raw.backend, message.pool);
-  const bool is_ready_backup = message.role.is_backup && message.state == TaskState::kReady;
-  set_text(raw.state, is_ready_backup ? kReadyBackup : text_of(message.state));
+  set_text(raw.state, text_of(message.state, message.role));
   raw.backup = message.role.is_backup;
   raw.alternative = message.role.is_alternative;
-  raw.has_routes = message.role.has_routes;
+  // An older proxy refuses a task that has the flag `has_routes` but no routes. Only a protected task wants that.
+  raw.has_options = message.role.has_only_options && !message.role.is_protected;
+  raw.has_routes = message.role.has_routes && !raw.has_options;
+  // The longest announcement has no room for this beside the longest state, in which no sidecar serves the task.
+  raw.is_protected = message.role.is_protected && message.state != TaskState::kDeparting;
+  raw.tls = message.role.speaks_tls;
   raw.http2 = message.role.speaks_http2;
   raw.warm_up_seconds = message.role.warm_up.seconds;
   raw.worker_id = message.role.warm_up.worker_id;
@@ -189,12 +199,18 @@ std::optional<Announcement> decode_announcement(Bytes payload) {
   Announcement out;
   out.port = static_cast<std::uint16_t>(raw.port);
   if (!read_pool(raw.backend, out.pool)) return std::nullopt;
-  out.state = state_of(text_in(raw.state));
   out.weight = static_cast<std::uint16_t>(raw.weight == 0 ? kWeightDefault : raw.weight);
   out.generation = {raw.start_id, raw.seq};
   out.nonce = raw.nonce;
   out.has_moved = raw.has_moved;
-  out.role = {raw.backup || text_in(raw.state) == kReadyBackup, raw.alternative, raw.has_routes, raw.http2};
+  out.role = {.is_backup = raw.backup || text_in(raw.state) == kReadyBackup,
+              .is_alternative = raw.alternative,
+              .has_routes = raw.has_routes || raw.has_options || raw.is_protected,
+              .speaks_http2 = raw.http2 && !raw.tls,
+              .has_only_options = raw.has_options && !raw.is_protected,
+              .is_protected = raw.is_protected,
+              .speaks_tls = raw.tls};
+  out.state = state_of(text_in(raw.state), out.role);
   out.role.warm_up = {static_cast<std::uint16_t>(std::min<std::uint32_t>(raw.warm_up_seconds, WarmUp::kSecondsMax)),
                       static_cast<std::uint16_t>(raw.worker_id % WarmUp::kWorkerIds)};
   out.further = raw.further;

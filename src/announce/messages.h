@@ -44,9 +44,15 @@ enum class WorkerKind : std::uint8_t { kUnknown, kChild, kAttached };
 struct BackendRole {
   bool is_backup = false;       // task.backup
   bool is_alternative = false;  // The backend is among health.any_of.
-  bool has_routes = false;      // Its announcement or key has routes, which a sidecar keeps elsewhere, if at all.
+  bool has_routes = false;      // Its announcement or key has routes or their options, which are kept elsewhere.
   bool speaks_http2 = false;    // task.protocol
   WarmUp warm_up{};
+  bool has_only_options = false;  // `has_routes` is true for options alone, which older proxies cannot take.
+  bool is_protected = false;      // The routes have `auth` or `allow`, so only a proxy that enforces them may serve it.
+  bool speaks_tls = false;        // task.protocol
+
+  /// Returns true if a sidecar that ignored this role would do harm by sending the task requests.
+  [[nodiscard]] bool is_guarded() const { return is_protected || speaks_tls; }
   friend bool operator==(const BackendRole&, const BackendRole&) = default;
 };
 

@@ -8,6 +8,8 @@ namespace shoal::announce {
 static_assert(shoal_v1_RoutesResponse_size <= kPayloadBytesMax);
 static_assert(sizeof(shoal_v1_RoutesResponse{}.entries) == route::Page::kSizeMax + 1);
 static_assert(sizeof(shoal_v1_AnnouncedRoutes{}.routes) == route::kAnnouncedSizeMax + 1);
+static_assert(sizeof(shoal_v1_AnnouncedRoutes{}.protected_routes) == route::kAnnouncedSizeMax + 1);
+static_assert(sizeof(shoal_v1_AnnouncedRoutes{}.options) == route::kAnnouncedSizeMax + 1);
 
 Bytes encode(const route::PageRequest& message, MutableBytes memory) {
   const shoal_v1_RoutesRequest raw{message.table, message.after, message.has_news};
@@ -22,8 +24,8 @@ Bytes encode(const route::Page& message, MutableBytes memory) {
 
 Bytes with_routes(Bytes announcement, const route::Declaration& routes, MutableBytes memory) {
   SHOAL_ASSERT(routes.announced_size() <= route::kAnnouncedSizeMax);
-  shoal_v1_AnnouncedRoutes raw{{}, routes.options.strips_prefix(), {}};
-  routes.routes.copy(raw.routes, sizeof raw.routes - 1);
+  shoal_v1_AnnouncedRoutes raw{{}, routes.options.strips_prefix(), {}, {}};
+  routes.routes.copy(routes.is_protected() ? raw.protected_routes : raw.routes, route::kAnnouncedSizeMax);
   routes.options.pairs().copy(raw.options, sizeof raw.options - 1);
   return append_message(announcement, memory, shoal_v1_AnnouncedRoutes_fields, &raw);
 }
@@ -42,8 +44,11 @@ std::optional<route::Page> decode_routes_page(Bytes payload) {
 
 std::optional<route::Declaration> decode_announced_routes(Bytes announcement) {
   shoal_v1_AnnouncedRoutes raw{};
-  if (!read_message(announcement, shoal_v1_AnnouncedRoutes_fields, &raw) || raw.routes[0] == '\0') return std::nullopt;
-  return route::Declaration{raw.routes, route::Options(raw.strip_prefix, raw.options)};
+  if (!read_message(announcement, shoal_v1_AnnouncedRoutes_fields, &raw)) return std::nullopt;
+  route::Declaration declaration{raw.protected_routes[0] != '\0' ? raw.protected_routes : raw.routes,
+                                 route::Options(raw.strip_prefix, raw.options)};
+  if (declaration.empty()) return std::nullopt;
+  return declaration;
 }
 
 }  // namespace shoal::announce

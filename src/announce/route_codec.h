@@ -23,7 +23,7 @@ inline constexpr std::string_view kRoutesQuery = "routes";
 
 [[nodiscard]] std::optional<route::PageRequest> decode_routes_request(Bytes payload);
 [[nodiscard]] std::optional<route::Page> decode_routes_page(Bytes payload);
-/// Returns nullopt if the announcement is malformed or has no routes.
+/// Returns nullopt if the announcement is malformed, or has neither routes nor options.
 [[nodiscard]] std::optional<route::Declaration> decode_announced_routes(Bytes announcement);
 
 }  // namespace shoal::announce

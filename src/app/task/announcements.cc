@@ -13,9 +13,14 @@ static_assert(config::kTaskBackendsMax <= announce::AnnouncerSet::kBackendsMax);
 std::vector<announce::AnnouncerSet::Target> announce_targets(const config::Config& config) {
   std::vector<announce::AnnouncerSet::Target> targets;
   for (const config::TaskBackend& backend : backends_of(config.task)) {
-    const announce::BackendRole role{backend.is_backup, config::is_alternative(config.health, backend.pool),
-                                     !backend.routes.routes.empty(),
-                                     config.task.services[backend.service].speaks_http2()};
+    const config::Service& service = config.task.services[backend.service];
+    const announce::BackendRole role{.is_backup = backend.is_backup,
+                                     .is_alternative = config::is_alternative(config.health, backend.pool),
+                                     .has_routes = !backend.routes.empty(),
+                                     .speaks_http2 = service.speaks_http2(),
+                                     .has_only_options = !backend.routes.empty() && backend.routes.routes.empty(),
+                                     .is_protected = backend.routes.is_protected(),
+                                     .speaks_tls = service.speaks_tls()};
     targets.push_back({backend.service, backend.pool, role});
   }
   return targets;
@@ -41,7 +46,7 @@ void Announcements::on_sidecar(std::string_view name, const Endpoint& where, Mem
 
 Bytes Announcements::completed(Bytes announcement, std::string_view backend, MutableBytes memory) const {
   for (const config::TaskBackend& one : declared_) {
-    if (one.pool != backend || one.routes.routes.empty()) continue;
+    if (one.pool != backend || one.routes.empty()) continue;
     announcement = announce::with_routes(announcement, one.routes, memory);
   }
   if (rules_ == nullptr || rules_->all().empty()) return announcement;

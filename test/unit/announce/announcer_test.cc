@@ -916,4 +916,28 @@ TEST_CASE("a task takes back its wish for a longer hold with a newer departure")
   CHECK((planned.holds_requests && !failed.holds_requests && planned.generation < failed.generation));
 }
 
+TEST_CASE("A protected task tells its port to no sidecar but shoal, and explains an older one's refusal") {
+  Trace t({.start_id = kStart, .role = {.has_routes = true, .is_protected = true}});
+  t.sidecar("go", MemberStatus::kAlive, false);
+  t.sidecar("old", MemberStatus::kAlive, true, 2);
+  t.announcer.set_ready(t.now, web(), t.out);
+  t.drain();
+  const Sent only = t.take_one();
+  CHECK(only.sidecar == "old");
+  CHECK(t.take().starts_with("refused go: the sidecar is not shoal, and would ignore the route options"));
+
+  std::array<std::uint8_t, kPayloadBytesMax> memory;
+  const Bytes refusal = encode(no(Reason::kRetry, "the sidecar is too old to know the announced state"), memory);
+  t.announcer.on_response(t.now, only.token, "old", refusal, t.out);
+  t.drain();
+  CHECK(t.take().starts_with("refused old: the sidecar is too old for the route options auth and allow"));
+
+  t.announcer.on_solicit(t.now, 1, "go", {}, t.out);
+  t.drain();
+  CHECK(t.solicited.empty());
+  t.announcer.on_solicit(t.now, 2, "old", encode(Solicitation{7}, memory), t.out);
+  t.drain();
+  CHECK(t.solicited.size() == 1);
+}
+
 }  // namespace shoal::announce::announcer_test

@@ -108,4 +108,48 @@ TEST_CASE("A damaged payload gives routes within the limits, or none") {
   }
 }
 
+TEST_CASE("A guarded task is ready by a word that older sidecars do not know, also as a backup") {
+  Memory memory;
+  for (const BackendRole role : {BackendRole{.has_routes = true, .is_protected = true}, BackendRole{.speaks_tls = true},
+                                 BackendRole{.is_backup = true, .speaks_tls = true}}) {
+    const Bytes bytes = encode(Announcement{.port = 8080, .role = role}, memory);
+    CHECK(as_text(bytes).find("\x1a\x07guarded") != std::string_view::npos);
+    CHECK(decode_announcement(bytes).value().state == TaskState::kReady);
+    CHECK(decode_announcement(bytes).value().role == role);
+  }
+  CHECK(decode_announcement(as_bytes("\x08\x50\x1a\x07guarded")).value().state == TaskState::kUnknown);
+}
+
+TEST_CASE("Options travel without routes, and an older proxy is promised routes only if they protect the task") {
+  constexpr std::string_view kHasRoutes = "\xb8\x01\x01";
+  for (const bool is_protected : {false, true}) {
+    Memory memory;
+    const route::Declaration options{"", route::Options(false, is_protected ? "auth=staff" : "sticky=true")};
+    const BackendRole role{.has_routes = true, .has_only_options = true, .is_protected = is_protected};
+    const Bytes bytes = with_routes(encode(Announcement{.port = 8080, .role = role}, memory), options, memory);
+    CHECK(decode_announced_routes(bytes) == options);
+    CHECK(decode_announcement(bytes).value().role.has_routes);
+    CHECK((as_text(bytes).find(kHasRoutes) != std::string_view::npos) == is_protected);
+  }
+}
+
+TEST_CASE("The longest protected announcement fits in every state, and an older proxy finds no routes in it") {
+  route::Declaration routes{"", route::Options(true, "auth=" + std::string(130, 'a'))};
+  routes.routes.assign(route::kAnnouncedSizeMax - routes.announced_size(), 'r');
+  share::RulePage page;
+  page.digest = kLargest;
+  Announcement said = longest_answer_to_solicit();
+  said.further = false;  // Only a task's first backend answers a solicit.
+  said.role.is_protected = true;
+  for (const TaskState state : {TaskState::kReady, TaskState::kUnready, TaskState::kDeparting}) {
+    Memory memory;
+    said.state = state;
+    const Bytes all = with_rules(with_routes(encode(said, memory), routes, memory), page, memory);
+    CHECK(decode_announced_routes(all) == routes);
+    CHECK(decode_announcement(all).value().role.is_protected == (state != TaskState::kDeparting));
+  }
+  Memory memory;
+  CHECK(as_text(with_routes({}, routes, memory)).find("\xfa\x01") == std::string_view::npos);  // This is field 31.
+}
+
 }  // namespace shoal::announce::route_codec_test
