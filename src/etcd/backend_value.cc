@@ -52,10 +52,9 @@ std::string read_address(std::string_view text, Endpoint& out) {
   return {};
 }
 
-std::string read_state(JsonReader& json, BackendValue& out) {
-  std::string state;
-  if (!json.text(state) || (state != "ready" && state != "draining" && state != "backup")) {
-    return "has a \"state\" that is neither \"ready\" nor \"draining\" nor \"backup\"";
+std::string read_state(JsonReader& json, std::string& state, BackendValue& out) {
+  if (!json.text(state) || (state != "ready" && state != "draining" && state != "backup" && state != "guarded")) {
+    return "has a \"state\" that is neither \"ready\" nor \"draining\" nor \"backup\" nor \"guarded\"";
   }
   out.draining = state == "draining";
   out.is_backup = out.is_backup || state == "backup";
@@ -118,6 +117,21 @@ std::string read_texts(JsonReader json) {
   return out;
 }
 
+/// Reads a string of percent-encoded pairs, or an array of plain "NAME=VALUE" strings. Null stands for no options.
+/// Any other type counts as a protection that no proxy can apply, because its writer may have meant to protect the
+/// server. An error would not do, because a sidecar keeps the server of a key's last valid value.
+void read_route_options(JsonReader json, route::Options& options) {
+  std::string text;
+  bool is_text = false;
+  if (JsonReader single = json; single.scalar(text, is_text) && (is_text || text == "null")) {
+    if (is_text) options = route::Options(options.strips_prefix(), text);
+    return;
+  }
+  std::vector<std::string> words;
+  if (!json.array([&] { json.text(words.emplace_back()); })) words = {std::string(route::kUnreadable) + "=true"};
+  options = route::Options::from_plain_words(options.strips_prefix(), words);
+}
+
 /// Reads an unsigned integer and caps it at `most`. Returns 0 for any other value.
 std::uint16_t read_number_up_to(JsonReader json, std::uint16_t most) {
   std::uint32_t value = 0;
@@ -128,6 +142,7 @@ std::string read_json(std::string_view text, BackendValue& out) {
   JsonReader json(text);
   std::string wrong;  // We report only the first error.
   bool has_address = false;
+  std::string state;
   route::Options& options = out.routes.options;
   json.object([&](std::string_view key) {
     std::string problem;
@@ -141,15 +156,16 @@ std::string read_json(std::string_view text, BackendValue& out) {
     } else if (key == "weight") {
       problem = read_weight(json, out.weight);
     } else if (key == "state") {
-      problem = read_state(json, out);
+      problem = read_state(json, state, out);
     } else {
       if (key == "tags") read_tags(json, out.tags);
       if (key == "backup" && is_json_true(json)) out.is_backup = true;
       if (key == "alternative") out.is_alternative = is_json_true(json);
       if (key == "routes") out.routes.routes = read_texts(json);
       if (key == "strip_prefix") options = route::Options(is_json_true(json), options.pairs());
-      if (key == "route_options") options = route::Options(options.strips_prefix(), read_texts(json));
+      if (key == "route_options") read_route_options(json, options);
       if (key == "protocol") out.speaks_http2 = read_texts(json) == "h2";
+      if (key == "protocol") out.speaks_tls = read_texts(json) == "https";
       if (key == "warm_up_seconds") out.warm_up.seconds = read_number_up_to(json, WarmUp::kSecondsMax);
       if (key == "worker_id") out.warm_up.worker_id = read_number_up_to(json, WarmUp::kWorkerIds - 1);
       json.skip();
@@ -158,6 +174,9 @@ std::string read_json(std::string_view text, BackendValue& out) {
   });
   if (!wrong.empty()) return wrong;
   if (!json.at_end()) return "is not valid JSON";
+  if (state == "guarded" && !out.is_guarded()) {
+    return "has the \"state\" \"guarded\", but neither the \"protocol\" \"https\" nor the route option auth or allow";
+  }
   return has_address ? std::string() : "has no \"address\" in its JSON; write {\"address\": \"10.0.3.7:8080\"}";
 }
 
@@ -188,7 +207,8 @@ std::string json_text(const BackendValue& value) {
   json.text("address", to_text(value.place));
   if (!value.pool.empty()) json.text("backend", value.pool);
   json.number("weight", value.weight);
-  json.text("state", value.draining ? "draining" : value.is_backup ? "backup" : "ready");
+  const std::string_view ready = value.is_guarded() ? "guarded" : value.is_backup ? "backup" : "ready";
+  json.text("state", value.draining ? "draining" : ready);
   if (value.is_backup) json.boolean("backup", true);
   if (value.is_alternative) json.boolean("alternative", true);
   if (!value.routes.routes.empty()) {
@@ -200,6 +220,7 @@ std::string json_text(const BackendValue& value) {
   if (value.routes.options.strips_prefix()) json.boolean("strip_prefix", true);
   if (const std::string_view pairs = value.routes.options.pairs(); !pairs.empty()) json.text("route_options", pairs);
   if (value.speaks_http2) json.text("protocol", "h2");
+  if (value.speaks_tls) json.text("protocol", "https");
   if (value.warm_up.seconds > 0) {
     json.number("warm_up_seconds", value.warm_up.seconds);
     json.number("worker_id", value.warm_up.worker_id);

@@ -3,11 +3,14 @@
 //
 //   {"address": "10.0.3.7:41233", "backend": "web", "weight": 100, "state": "ready", "tags": {"version": "v2"}}
 //
-// `state` is "ready", "draining" or "backup". Unknown fields are ignored. Malformed "tags" are ignored too, because
-// other programs use that field with other types.
+// `state` is "ready", "draining", "backup" or "guarded". Unknown fields are ignored. Malformed "tags" are ignored too,
+// because other programs use that field with other types.
 //
 // For a backup server we write "backup": true, and also the state "backup" instead of "ready". Older sidecars reject
 // that state, which keeps them from using the backup as a normal server. When parsing, either field marks a backup.
+//
+// Likewise, a server that speaks TLS or whose routes are protected has the state "guarded", because older sidecars
+// would ignore its "protocol" and "route_options". When parsing, those two fields count whatever the state is.
 #pragma once
 
 #include <cstddef>
@@ -44,6 +47,9 @@ struct BackendValue {
   route::Declaration routes{};
   bool speaks_http2 = false;  // In JSON this is written as "protocol": "h2".
   WarmUp warm_up{};           // In JSON this is written as "warm_up_seconds": 30, "worker_id": 7.
+  bool speaks_tls = false;    // In JSON this is written as "protocol": "https".
+
+  [[nodiscard]] bool is_guarded() const { return speaks_tls || routes.is_protected(); }
 };
 
 /// Returns true if `text` contains only characters that HAProxy allows in names.

@@ -29,6 +29,7 @@ ServiceKey::ServiceKey(const Options& options, Calls& calls, Rng rng, Instant no
   value_.is_alternative = options.is_alternative;
   value_.routes = options.routes;
   value_.speaks_http2 = options.speaks_http2;
+  value_.speaks_tls = options.speaks_tls;
 }
 
 void ServiceKey::set_ready(Instant now, const IpAddress& host, std::uint16_t port, std::uint16_t weight,

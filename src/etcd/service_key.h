@@ -82,6 +82,7 @@ class ServiceKey {
     bool is_alternative = false;
     route::Declaration routes{};
     bool speaks_http2 = false;
+    bool speaks_tls = false;
   };
   /// `calls` must outlive this object.
   ServiceKey(const Options& options, Calls& calls, Rng rng, Instant now);

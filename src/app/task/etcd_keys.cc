@@ -30,7 +30,8 @@ Result<void> EtcdKeys::open(ShareDesk& desk) {
                                       .is_backup = backend.is_backup,
                                       .is_alternative = config::is_alternative(config_.health, backend.pool),
                                       .routes = backend.routes,
-                                      .speaks_http2 = config_.task.services[backend.service].speaks_http2()};
+                                      .speaks_http2 = config_.task.services[backend.service].speaks_http2(),
+                                      .speaks_tls = config_.task.services[backend.service].speaks_tls()};
     if (!keys_.empty()) options.key += "." + (backend.pool.empty() ? std::string("default") : backend.pool);
     keys_.push_back(std::make_unique<EtcdRegistrar>(loop_, log_, *link_, options, rng_.fork()));
   }

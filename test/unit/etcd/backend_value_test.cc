@@ -159,7 +159,7 @@ TEST_CASE("an empty route is not taken for no route, which would be the default 
 
 TEST_CASE("A route's further options are one text beside strip_prefix") {
   BackendValue value;
-  REQUIRE(read_backend_value(R"({"route_options": "b=2 a=1 ;", "strip_prefix": true, "address": "10.0.3.7:80"})", value)
+  REQUIRE(read_backend_value(R"({"route_options": "b=2 a=1", "strip_prefix": true, "address": "10.0.3.7:80"})", value)
               .empty());
   CHECK(value.routes.options.text() == "strip a=1 b=2");
   CHECK(says(json_text(value), R"("strip_prefix":true,"route_options":"a=1 b=2")"));
@@ -172,6 +172,29 @@ TEST_CASE("A warm-up is read and written, and a key with an unusable one is stil
   REQUIRE(read_backend_value(R"({"warm_up_seconds": "x", "worker_id": -1, "address": "10.0.3.7:80"})", value).empty());
   CHECK(value.warm_up == WarmUp{});
   CHECK_FALSE(says(json_text(value), "warm_up"));
+}
+
+TEST_CASE("A protected or TLS server has a state that older sidecars refuse, until it drains") {
+  const auto with = [](const std::string& fields) { return read(R"({"address": "10.0.3.7:80", )" + fields + "}"); };
+  for (const std::string guard : {R"("route_options": "auth=staff")", R"("protocol": "https")"}) {
+    CHECK(says(with(guard + R"(, "state": "ready")"), R"("state":"guarded")"));
+    CHECK(says(with(guard + R"(, "state": "backup")"), R"("state":"guarded","backup":true)"));
+    CHECK(says(with(guard + R"(, "state": "draining")"), R"("state":"draining")"));
+    CHECK(read(with(guard)) == with(guard));
+  }
+  CHECK(says(with(R"("route_options": "sticky=true")"), R"("state":"ready")"));
+  CHECK(says(with(R"("state": "guarded")"), "but neither"));
+}
+
+TEST_CASE("Route options may be an array of plain words, and any other type counts as a protection") {
+  const auto with = [](const std::string& options) {
+    return read(R"({"address": "10.0.3.7:80", "strip_prefix": true, "route_options": )" + options + "}");
+  };
+  CHECK(says(with(R"(["b=x y%", "a=1"])"), R"("strip_prefix":true,"route_options":"a=1 b=x%20y%25")"));
+  for (const char* none : {"[]", "null", R"("")"}) CHECK(with(none).ends_with(R"("strip_prefix":true})"));
+  for (const char* wrong : {R"({"auth": "staff"})", R"(["auth=staff", 1])", R"([["auth=staff"]])", "true", "7"}) {
+    CHECK(says(with(wrong), R"("state":"guarded","strip_prefix":true,"route_options":"require_repair=true")"));
+  }
 }
 
 }  // namespace shoal::etcd::backend_value_test
