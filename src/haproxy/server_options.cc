@@ -43,10 +43,14 @@ std::string_view objection_to(std::string_view text) {
   return words > kWordsMax || bytes > kBytesMax ? "server options are longer than 1024 bytes or 48 words" : "";
 }
 
+bool checks_own_port(const ServerWords& words) {
+  return words.has("check") && !words.has("port") && !words.has("addr");
+}
+
 /// The check of a `server` line connects as its requests do, unless it has a port or address of its own. That of an
 /// added server has to be told to.
 void make_check_connect_like_requests(ServerWords& words) {
-  if (!words.has("check") || words.has("port") || words.has("addr")) return;
+  if (!checks_own_port(words)) return;
   if (words.has("ssl") && words.find_setting("check-ssl") == nullptr) words.set({"check-ssl", {}});
   const auto sends_proxy = [](const ServerWord& word) { return word.keyword.starts_with("send-proxy"); };
   if (std::any_of(words.all().begin(), words.all().end(), sends_proxy)) words.set({"check-send-proxy", {}});
@@ -76,10 +80,26 @@ ServerWords built_in_beside(ServerWords built_in, const ServerWords& operators) 
   return built_in;
 }
 
+bool mentions_verification(const ServerWords& words) {
+  return words.has("verify") || words.has("ca-file") || words.has("verifyhost");
+}
+
+std::string missing_tls_words(const ServerWords& words) {
+  return std::string(words.has("ssl") ? "" : " ssl") + (mentions_verification(words) ? "" : " verify none");
+}
+
+bool ServerOptions::has_room_for_tls() const {
+  // The usual limit leaves room for `proto h2`, which a server with TLS does not get.
+  const auto spaces = [](std::string_view text) { return std::count(text.begin(), text.end(), ' '); };
+  return static_cast<std::size_t>(1 + spaces(text()) + spaces(tls_text())) <= kWordsMax + 2;
+}
+
 ServerOptions::ServerOptions(const ServerWords& words, bool are_built_in)
     : line_text_(words.text()), are_built_in_(are_built_in), has_check_(words.has("check")) {
   ServerWords added = words;
   make_check_connect_like_requests(added);
+  const bool lacks_check_ssl = checks_own_port(added) && added.find_setting("check-ssl") == nullptr;
+  SHOAL_ASSERT(tls_text_.assign(missing_tls_words(added) + (lacks_check_ssl ? " check-ssl" : "")));
   for (const ServerWord& word : added.all()) {
     if (word.use() == ServerKeyword::Use::kNotNeeded) continue;
     SHOAL_ASSERT((text_.empty() || text_.append(" ")) && text_.append(word.text()));

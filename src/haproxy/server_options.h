@@ -20,6 +20,12 @@ namespace shoal::haproxy {
 /// `observe layer7` allows ten errors, but only five beside shoal's `error-limit 5`.
 [[nodiscard]] ServerWords built_in_beside(ServerWords built_in, const ServerWords& operators);
 
+/// Returns true if the words say whether or how HAProxy verifies a server's certificate.
+[[nodiscard]] bool mentions_verification(const ServerWords& words);
+/// Returns what a `server` line with these words lacks for a worker that speaks TLS, with a space before each word. A
+/// worker's certificate rarely names its changing address, so it is verified only if the operator has asked for that.
+[[nodiscard]] std::string missing_tls_words(const ServerWords& words);
+
 class ServerOptions {
  public:
   ServerOptions() = default;  // No options, no check.
@@ -36,6 +42,10 @@ class ServerOptions {
   [[nodiscard]] const std::string& line_text() const { return line_text_; }
   /// For `add server`. Single spaces between words, none at the ends.
   [[nodiscard]] std::string_view text() const { return text_.view(); }
+  /// Returns what `add server` needs after text() for a worker that speaks TLS, with a space before each word.
+  [[nodiscard]] std::string_view tls_text() const { return tls_text_.view(); }
+  /// Returns false if tls_text() would make the command so long that HAProxy 2.6 drops its last words.
+  [[nodiscard]] bool has_room_for_tls() const;
   /// One of the words is `check`: such a server needs `enable health`.
   [[nodiscard]] bool has_check() const { return has_check_; }
   /// HAProxy's check of such a server is made at least so often.
@@ -55,6 +65,7 @@ class ServerOptions {
 
   std::string line_text_;
   FixedString<1056> text_;  // With room for what is added to the longest options.
+  FixedString<31> tls_text_{" ssl verify none"};
   bool are_built_in_ = false;
   bool has_check_ = false;
   Duration inter_ = 2s;  // HAProxy's default.

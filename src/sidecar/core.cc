@@ -196,9 +196,11 @@ void Core::fact_changed(Instant now, std::uint32_t index) {
   shared_.changes.statuses.insert(index);
   shared_.shares.on_task_heard(now, record);
   if (shared_.shares.is_active()) shared_.shares.assign_group(record, false);
+  record.lacks_protection = shared_.routes == nullptr && record.announcement->role.is_protected;
   if (shared_.routes != nullptr) judge_routes(record);
   const Candidate task = candidate(record);
-  const bool is_refused = task.cause == Cause::kNotAllowed && task.intent == Intent::kRemove && !record.is_unrouted;
+  const bool is_refused = task.cause == Cause::kNotAllowed && task.intent == Intent::kRemove && !record.is_unrouted &&
+                          !record.lacks_protection;
   if (!std::exchange(record.is_refused, is_refused) && is_refused) ++shared_.changes.counts.members_refused;
   verify(now, record, task);
   if (record.membership.status() == MemberStatus::kReaped && record.membership.is_known())

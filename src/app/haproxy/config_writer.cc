@@ -323,10 +323,13 @@ std::string ConfigWriter::why_without_shares(std::string_view backend) const {
 }
 
 std::vector<haproxy::FileServer> ConfigWriter::wanted_servers() {
+  if (core_ != nullptr) return sidecar::file_servers(loop_.now(), *core_, sync_->file_servers());
   // Before HAProxy's first start, trust a file that shoal wrote, even if it lists no servers. Use the state file only
   // if there is no such file.
-  if (core_ == nullptr) return sync_->last_good() ? sync_->file_servers() : last_pool();
-  return sidecar::file_servers(loop_.now(), *core_, sync_->file_servers());
+  std::vector<haproxy::FileServer> servers = sync_->last_good() ? sync_->file_servers() : last_pool();
+  // The routes that protected a server may have been lost since, so the server waits for the running sidecar.
+  std::erase_if(servers, [](const haproxy::FileServer& server) { return server.is_protected; });
+  return servers;
 }
 
 std::vector<haproxy::FileServer> ConfigWriter::last_pool() const {

@@ -43,7 +43,13 @@ sidecar::KeyValue key_value(const etcd::BackendValue& value) {
   out.place = value.place;
   out.pool = announce::PoolName(value.pool.view());
   out.weight = value.weight;
-  out.role = {value.is_backup, value.is_alternative, !value.routes.routes.empty(), value.speaks_http2, value.warm_up};
+  out.role = {.is_backup = value.is_backup,
+              .is_alternative = value.is_alternative,
+              .has_routes = !value.routes.empty(),
+              .speaks_http2 = value.speaks_http2,
+              .warm_up = value.warm_up,
+              .is_protected = value.routes.is_protected(),
+              .speaks_tls = value.speaks_tls};
   out.draining = value.draining || value.weight == 0;  // A server with weight 0 gets no new requests either.
   return out;
 }
@@ -101,7 +107,7 @@ void EtcdSource::start(const sidecar::Core& core, GossipControl& control, Routin
   routing_ = routing;
   for (std::uint32_t i = 0; i < core.registry().size(); ++i) {
     const sidecar::TaskRecord& fact = core.registry()[i];
-    if (fact.used && fact.by_key) facts_.remember(fact.node, fact.endpoint());
+    if (fact.used && fact.by_key) facts_.remember(fact.node, fact.endpoint(), fact.announcement->role.speaks_tls);
   }
   watcher_ = std::make_unique<etcd::Watcher>(watcher_options(config_), link_.calls(), rng_.fork(), loop_.now());
   link_.start();

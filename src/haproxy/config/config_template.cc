@@ -12,6 +12,7 @@
 
 #include "haproxy/backup_name.h"
 #include "haproxy/server_id.h"
+#include "haproxy/server_options.h"
 
 namespace shoal::haproxy {
 namespace {
@@ -79,7 +80,12 @@ bool read_number(const std::string& text, T& out) {
   return error == std::errc{} && end == text.data() + text.size();
 }
 
+// The line of a server that is protected or speaks TLS ends with these comments, in this order.
+constexpr std::string_view kProtectedNote = " # protected";
+constexpr std::string_view kTlsNote = " # https";
+
 /// Parses a line in the format that render() writes: `server NAME ADDRESS id N weight N [disabled] [proto h2] ...`.
+/// If the line ends with one of the comments above, `weight` comes before `id`.
 std::optional<FileServer> read_server(std::string_view line, const BackendName& pool, std::string_view prefix) {
   if (take_word(line) != "server") return std::nullopt;
   const auto name = ServerName::parse(take_word(line));
@@ -87,8 +93,21 @@ std::optional<FileServer> read_server(std::string_view line, const BackendName& 
   std::uint32_t id = 0;
   FileServer out;
   if (!name || !address || name->view().substr(0, prefix.size()) != prefix) return std::nullopt;
-  if (take_word(line) != "id" || !read_number(take_word(line), id)) return std::nullopt;
-  if (take_word(line) != "weight" || !read_number(take_word(line), out.weight)) return std::nullopt;
+  const auto take_note = [&line](std::string_view note) {
+    line = trimmed(line);
+    if (!line.ends_with(note)) return false;
+    line.remove_suffix(note.size());
+    return true;
+  };
+  const auto take_number = [&line](std::string_view keyword, auto& number) {
+    return take_word(line) == keyword && read_number(take_word(line), number);
+  };
+  out.speaks_tls = take_note(kTlsNote);
+  out.is_protected = take_note(kProtectedNote);
+  const bool has_numbers = out.speaks_tls || out.is_protected
+                               ? take_number("weight", out.weight) && take_number("id", id)
+                               : take_number("id", id) && take_number("weight", out.weight);
+  if (!has_numbers) return std::nullopt;
   std::string word = take_word(line);
   out.is_disabled = word == "disabled";
   if (out.is_disabled) word = take_word(line);
@@ -106,6 +125,34 @@ std::string replaced(std::string text, std::string_view placeholder, std::string
   }
   return text;
 }
+
+/// Follows the `default-server` lines of a file, to tell whether a server inherits how to verify certificates.
+class InheritedVerification {
+ public:
+  /// `rest` is what follows the section's keyword: [NAME] [from DEFAULTS].
+  void begin_section(std::string_view keyword, std::string_view rest) {
+    if (in_defaults_) of_defaults_[defaults_] = of_last_defaults_ = is_set_;
+    in_defaults_ = keyword == "defaults";
+    is_set_ = !in_defaults_ && of_last_defaults_;
+    defaults_ = take_word(rest);
+    if (defaults_ == "from" || take_word(rest) == "from") is_set_ = of_defaults_[take_word(rest)];
+  }
+  void on_default_server(std::string_view rest) {
+    ServerWords words;
+    for (std::string word = take_word(rest); !word.empty() && word[0] != '#'; word = take_word(rest)) {
+      words.set({word, {}});
+    }
+    is_set_ = is_set_ || mentions_verification(words);
+  }
+  [[nodiscard]] bool is_set() const { return is_set_; }
+
+ private:
+  std::unordered_map<std::string, bool> of_defaults_;
+  std::string defaults_;  // This is the present section's name.
+  bool in_defaults_ = false;
+  bool of_last_defaults_ = false;
+  bool is_set_ = false;
+};
 
 Error fault(std::size_t line, const std::string& what) {
   return Error{0, "line " + std::to_string(line) + ": " + what};
@@ -129,6 +176,7 @@ Result<ConfigTemplate> ConfigTemplate::parse(std::string_view bytes, std::string
   bool is_below_marker = false;
   std::vector<std::size_t> marker_lines;
   std::size_t near_miss = 0;
+  InheritedVerification verification;
   for (std::size_t begin = 0, number = 1; begin < text.size(); ++number) {
     const std::size_t end = text.find('\n', begin) + 1;
     const std::string_view line = std::string_view(text).substr(begin, end - begin);
@@ -148,7 +196,10 @@ Result<ConfigTemplate> ConfigTemplate::parse(std::string_view bytes, std::string
       const std::string first = take_word(rest);
       if (begins_section(first)) {
         section = first;
+        verification.begin_section(section, rest);
         name = take_word(rest);
+      } else if (first == "default-server") {
+        verification.on_default_server(rest);
       } else if (trimmed(line).substr(0, 1) == "#" && line.find("shoal:") != std::string_view::npos) {
         near_miss = number;
       }
@@ -173,6 +224,7 @@ Result<ConfigTemplate> ConfigTemplate::parse(std::string_view bytes, std::string
     marker.end = marker.resume = end;
     marker.indent = line.substr(0, line.find_first_not_of(" \t"));
     marker.words = *words;
+    marker.inherits_verification = verification.is_set();
     marker.line_end = line.size() > 1 && line[line.size() - 2] == '\r' ? "\r\n" : "\n";
     marker_lines.push_back(number);
     is_below_marker = true;
@@ -184,6 +236,30 @@ Result<ConfigTemplate> ConfigTemplate::parse(std::string_view bytes, std::string
 
 bool ConfigTemplate::has_pool(std::string_view pool) const {
   return std::any_of(markers_.begin(), markers_.end(), [pool](const Marker& m) { return m.pool == pool; });
+}
+
+std::string ConfigTemplate::server_line(const FileServer& server, std::uint32_t id, std::string_view options,
+                                        const Marker& marker) {
+  std::string line = marker.indent + "server ";
+  line.append(server.name.view()).append(" ").append(to_text(server.address).view());
+  const std::string id_words = " id " + std::to_string(id), weight_words = " weight " + std::to_string(server.weight);
+  // An older shoal copies the servers that it finds into its own file, where they would lack their protection or TLS.
+  // It does not recognize a line with the weight first.
+  line += server.speaks_tls || server.is_protected ? weight_words + id_words : id_words + weight_words;
+  if (server.is_disabled) line += " disabled";
+  if (server.speaks_http2) line += " proto h2";
+  if (!options.empty()) line.append(" ").append(options);
+  const std::string own = replaced(replaced(marker.words, "{name}", server.name.view()), "{id}", std::to_string(id));
+  if (server.speaks_tls) {
+    ServerWords words(std::string(options) + ' ' + own);
+    if (marker.inherits_verification) words.set({"verify", {}});
+    line += missing_tls_words(words);
+  }
+  if (is_backup_name(server.name.view())) line += " backup";
+  if (!own.empty()) line.append(" ").append(own);
+  if (server.is_protected) line += kProtectedNote;
+  if (server.speaks_tls) line += kTlsNote;
+  return line + marker.line_end;
 }
 
 RenderedConfig ConfigTemplate::render(std::vector<FileServer> servers, const OptionsOf& options) const {
@@ -214,21 +290,7 @@ RenderedConfig ConfigTemplate::render(std::vector<FileServer> servers, const Opt
       while (!ids.emplace(free_id.value(), server->address).second) {
         free_id.on_taken(same_place(ids[free_id.value()], server->address));
       }
-      const std::uint32_t id = free_id.value();
-      out.text += marker.indent + "server ";
-      out.text += server->name.view();
-      out.text += ' ';
-      out.text += to_text(server->address).view();
-      out.text += " id " + std::to_string(id) + " weight " + std::to_string(server->weight);
-      if (server->is_disabled) out.text += " disabled";
-      if (server->speaks_http2) out.text += " proto h2";
-      const std::string own =
-          replaced(replaced(marker.words, "{name}", server->name.view()), "{id}", std::to_string(id));
-      const std::string backup = is_backup_name(server->name.view()) ? "backup" : "";
-      for (const std::string& more : {std::string(words), backup, own}) {
-        if (!more.empty()) (out.text += ' ') += more;
-      }
-      out.text += marker.line_end;
+      out.text += server_line(*server, free_id.value(), words, marker);
       out.lines.push_back(line - 1);
     }
     line += static_cast<std::uint32_t>(std::count(text_.begin() + static_cast<std::ptrdiff_t>(marker.end),

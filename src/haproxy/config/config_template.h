@@ -33,6 +33,8 @@ struct FileServer {
   std::uint16_t weight = 0;
   bool is_disabled = false;  // A disabled server starts in maintenance.
   bool speaks_http2 = false;
+  bool speaks_tls = false;
+  bool is_protected = false;  // The routes of the server's task have the option `auth` or `allow`.
   friend bool operator==(const FileServer& a, const FileServer& b) = default;
 };
 
@@ -68,8 +70,12 @@ class ConfigTemplate {
     std::size_t resume = 0;  // This is the offset just past the previously generated `server` lines.
     std::string indent;
     std::string words;
+    bool inherits_verification = false;  // A `default-server` line says how to verify certificates.
     std::string line_end;
   };
+  [[nodiscard]] static std::string server_line(const FileServer& server, std::uint32_t id, std::string_view options,
+                                               const Marker& marker);
+
   std::string text_;
   std::vector<Marker> markers_;
   std::vector<FileServer> found_;

@@ -75,6 +75,11 @@ void put_options(ByteWriter& out, const Command& command) {
   }
 }
 
+void put_tls(ByteWriter& out, const ServerOptions& options) {
+  if (!options.has_room_for_tls()) return out.fail();
+  out.put(options.tls_text());
+}
+
 void put_add(ByteWriter& out, const Command& command) {
   if (!is_place(command.address) || command.options == nullptr) return out.fail();
   out.put("add server ");
@@ -93,6 +98,7 @@ void put_add(ByteWriter& out, const Command& command) {
     out.put(command.default_options);
   }
   put_options(out, command);
+  if (command.speaks_tls) put_tls(out, *command.options);
   if (is_backup_name(command.server.view())) out.put(" backup");
   if (command.speaks_http2) out.put(" proto h2");
   if (command.init_down) out.put(" init-state down");
@@ -490,6 +496,7 @@ bool ServerStateReader::next(ServerRow& row) {
               parse_number(column[6], row.admin) && parse_number(column[7], row.weight) &&
               parse_number(column[8], row.configured_weight) && parse_number(column[18], row.address.port);
     row.unchanged_sec = number_or_zero(column[9]);
+    row.uses_tls = column[20] == "1";
     read_check_columns(column, row);
     if (ok && column[4] != "-") {
       const auto addr = IpAddress::parse(column[4]);

@@ -114,6 +114,7 @@ struct Command {
   std::uint32_t maxconn = 0;              // kSetMaxconn
   std::uint32_t id = 0;                   // kAddServer (0 = HAProxy's choice), kShowStat
   bool speaks_http2 = false;              // kAddServer: `proto h2`.
+  bool speaks_tls = false;                // kAddServer: ServerOptions::tls_text().
   bool init_down = false;                 // kAddServer: `init-state down`, from HAProxy 3.1 on.
   bool omit_check = false;                // kAddServer: the options without their word `check`.
   bool omit_slowstart = false;            // kAddServer: the options without `slowstart` and its time.
@@ -198,6 +199,7 @@ struct ServerRow {
   bool has_passed_check = false;    // The last one.
   bool has_failed_check = false;    // The last one that has ended.
   bool checks_elsewhere = false;    // At another port than the server's.
+  bool uses_tls = false;            // It has the option `ssl`.
   CheckKind check_kind = CheckKind::kUnknown;
   CheckReach check_reach = CheckReach::kUnknown;
 };

@@ -58,6 +58,10 @@ std::optional<FileServer> line_of(Instant now, const Core& core, const Server& s
   // gets requests again when the operator re-enables it.
   if (state.has_mark() && task != nullptr) line.weight = task->announcement->weight;
   line.speaks_http2 = server.speaks_http2 || (task == nullptr && present != nullptr && present->speaks_http2);
+  // A departure does not describe the task, and may be all that a restarted sidecar has heard of it.
+  const bool trusts_line = present != nullptr && (task == nullptr || task->departs());
+  line.speaks_tls = server.speaks_tls || (trusts_line && present->speaks_tls);
+  line.is_protected = server.is_protected || (trusts_line && present->is_protected);
   return line;
 }
 

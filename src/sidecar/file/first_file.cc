@@ -84,7 +84,8 @@ std::vector<haproxy::FileServer> first_file_servers(const LastPool& pool, const 
     lines.push_back(
         {haproxy::BackendName::parse(word.pool).value_or(haproxy::BackendName{}),
          names.server_name(server.node, word.generation.start_id, word.port, word.role.is_backup, word.has_moved),
-         Endpoint{server.addr, word.port}, word.weight, false, word.role.speaks_http2});
+         Endpoint{server.addr, word.port}, word.weight, false, word.role.speaks_http2, word.role.speaks_tls,
+         word.role.is_protected});
   }
   TagsByNode tags;
   for (const LastTags& task : pool.tags) tags.emplace(task.node, &task);
@@ -94,7 +95,8 @@ std::vector<haproxy::FileServer> first_file_servers(const LastPool& pool, const 
     const share::Rule rule = rule_at_start(pool, options, backend);
     if (!rule.empty()) apply_rule_at_start(rule, pool, tags, backend, lines);
   }
-  std::erase_if(lines, [](const haproxy::FileServer& line) { return line.pool.view().empty(); });
+  // Nothing shows yet that the HAProxy which loads this file enforces the routes of a protected server.
+  std::erase_if(lines, [](const haproxy::FileServer& line) { return line.pool.view().empty() || line.is_protected; });
   return lines;
 }
 

@@ -12,7 +12,8 @@ constexpr Duration kBackWithoutAWord = 60s;
 Intent intent_of(const TaskRecord& record, Objection objected) {
   const Membership& member = record.membership;
   const bool has_left = member.is_known() && !member.is_present() && !member.has_failed();
-  const bool is_barred = objected == Objection::kMemberNotAllowed || objected == Objection::kRoutesRefused;
+  const bool is_barred = objected == Objection::kMemberNotAllowed || objected == Objection::kRoutesRefused ||
+                         objected == Objection::kCannotProtect;
   if (record.announcement.has_departed() || has_left || is_barred) return Intent::kRemove;
   if (record.departs() || record.is_withdrawn || record.wish == announce::Wish::kMaint) return Intent::kClose;
   return record.wish == announce::Wish::kDrain ? Intent::kDrain : Intent::kServe;
@@ -63,6 +64,7 @@ bool is_admitted(const TaskRecord& record, const Policy& policy) {
 
 Objection objection(const TaskRecord& record, const Policy& policy) {
   if (!record.announcement.exists()) return Objection::kNone;
+  if (record.lacks_protection) return Objection::kCannotProtect;
   if (record.name_taken) return Objection::kNameTaken;
   if (record.announcement->port == 0) return Objection::kBadPort;
   const auto pool = haproxy::BackendName::parse(record.announcement->pool);

@@ -19,6 +19,7 @@ enum class Objection : std::uint8_t {
   kNameTaken,
   kMemberNotAllowed,  // Not in haproxy.backend.NAME.members.
   kRoutesRefused,
+  kCannotProtect,  // The task's routes have `auth` or `allow`, and this sidecar manages no routes.
 };
 
 struct Policy {

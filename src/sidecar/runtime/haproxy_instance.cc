@@ -29,6 +29,9 @@ constexpr std::string_view kCrashedTwice =
 constexpr std::string_view kExternalCheck =
     "the backend has `option external-check`, so adding a server with `check` would crash HAProxy; remove that "
     "option, or give the backend slots (`server-template`, haproxy.method)";
+constexpr std::string_view kSlotsLackTls =
+    "the task speaks TLS (task.protocol = \"https\"), and the slots of its backend do not; add `ssl verify none` to "
+    "the backend's server-template, and reload HAProxy";
 constexpr std::string_view kCommandTooLong = "the command for HAProxy is too long; shorten haproxy.server_options";
 
 haproxy::SessionOptions session_options(const Options& options, std::size_t number) {
@@ -98,6 +101,8 @@ void HaproxyInstance::on_task_changed(Instant now, const TaskRecord& task, bool 
   if (row == ServerTable::kNone) return;
   Server& server = table_[row];
   server.speaks_http2 = task.announcement->role.speaks_http2;
+  server.speaks_tls = task.announcement->role.speaks_tls;
+  server.is_protected = task.announcement->role.is_protected;
   // Leave a server out of the time-to-rotation metric if it was in rotation before its task announced itself.
   if (server.observed().in_rotation()) server.task.count_once(task.announcement.ready_since());
   if (slot != SlotTable::kNone) slots_.adopt(now, slot, row);
@@ -448,6 +453,10 @@ bool HaproxyInstance::plan_server(Instant now, std::uint32_t row, Reporter& repo
   if (brings_in(planned.step) && must_wait_after_crash(now, server, report)) return true;
   const bool needs_slot = planned.step == Step::kAdd && uses_slots(server);
   if (planned.step == Step::kAdd && !needs_slot && !may_add(now, server, report)) return true;
+  if (brings_in(planned.step) && (needs_slot || server.slot.exists()) && slots_.lack_tls_for(server)) {
+    replies_.refuse(now, server, haproxy::Outcome::kNoSlot, kSlotsLackTls, report);
+    return true;
+  }
   if (needs_slot && !assign_slot(now, row, report)) return true;
   planned.weight = slots_.allowed_weight(server, planned.weight);
   if (planned.step == Step::kAdd) positions_.choose_id(row);
@@ -582,6 +591,7 @@ StepCommands HaproxyInstance::commands_for(const PlannedStep& planned) const {
       .omits_check = !crashes_.has_checks(server.backend_number),
       .needs_cookie_key = backends_.needs_cookie_key(server),
       .speaks_http2 = server.speaks_http2,
+      .speaks_tls = server.speaks_tls,
       .default_options = planned.step == Step::kAdd ? backends_.default_options(server.backend.view()) : "",
   };
   return commands_of(planned, server, context);

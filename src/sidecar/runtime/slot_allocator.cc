@@ -242,6 +242,13 @@ bool SlotAllocator::has_unclaimed_slot_on_host(const TaskRecord& task) const {
   });
 }
 
+bool SlotAllocator::lack_tls_for(const Server& server) const {
+  for (std::uint32_t i = 0; server.speaks_tls && i < slots_.size(); ++i) {
+    if (slots_[i].seen && slots_[i].pool == server.backend_number && !slots_[i].row.uses_tls) return true;
+  }
+  return false;
+}
+
 SlotAllocator::Assignment SlotAllocator::assign(Instant now, std::uint32_t row) {
   const Server& server = table_[row];
   if (server.slot.exists()) return Assignment::kAssigned;

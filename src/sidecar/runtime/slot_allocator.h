@@ -64,6 +64,10 @@ class SlotAllocator {
   /// only sign that a slot still points to the task's previous port.
   [[nodiscard]] bool has_unclaimed_slot_on_host(const TaskRecord& task) const;
 
+  /// Returns true if the server's worker speaks TLS, and its backend has a slot without `ssl`. Only haproxy.cfg can
+  /// give a slot that option.
+  [[nodiscard]] bool lack_tls_for(const Server& server) const;
+
   enum class Assignment : std::uint8_t { kAssigned, kLater, kNoSlot };
   /// Finds a slot for the server in `row`. Call this before its address is sent to HAProxy.
   [[nodiscard]] Assignment assign(Instant now, std::uint32_t row);

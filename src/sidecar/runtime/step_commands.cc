@@ -71,6 +71,7 @@ class StepWriter {
     command_.init_down = has_init_state_;
     command_.default_options = context_.default_options;
     command_.speaks_http2 = context_.speaks_http2;
+    command_.speaks_tls = context_.speaks_tls;
     command_.omit_check = context_.omits_check;
     command_.omit_slowstart = SlowStart::skips_haproxys_ramp(server_);
     add(CommandKind::kAddServer);

@@ -43,6 +43,7 @@ struct StepContext {
   bool omits_check = false;
   bool needs_cookie_key = false;
   bool speaks_http2 = false;
+  bool speaks_tls = false;
   // This HAProxy version needs these extra options to make an added server behave like a static server.
   std::string_view default_options = {};
 };

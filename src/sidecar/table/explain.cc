@@ -62,6 +62,10 @@ void explain_objection(const TaskRecord& record, const Policy& policy, Objection
       return fix(address, " is loopback, so HAProxy would connect to its own host; ",
                  "register one that HAProxy can reach");
     case Objection::kRoutesRefused: return fix("its routes are refused");  // RouteJudge::amend() adds the details.
+    case Objection::kCannotProtect:
+      return fix("the task has the route option auth or allow, which only `shoal proxy` enforces",
+                 record.by_key ? ", or \"route_options\" that cannot be read" : "", "; use a proxy, or ",
+                 "remove the option and protect the backend `", pool, "` in haproxy.cfg");
     case Objection::kNameTaken: return fix("another node's server has the same name in HAProxy; set another node.name");
     case Objection::kMemberNotAllowed:
       return fix(record.by_key ? "the address " : "the member at ", addr, " may not join the backend `", pool,

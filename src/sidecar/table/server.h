@@ -309,6 +309,8 @@ class Server {
   ShareState share;
   std::uint64_t dry_run_hash = 0;  // This is a hash of the commands that a dry run logged last, or 0.
   bool speaks_http2 = false;       // True if the task has announced that its worker speaks HTTP/2.
+  bool speaks_tls = false;         // True if the task has announced that its worker speaks TLS.
+  bool is_protected = false;       // True if the task's routes have the option `auth` or `allow`.
 
   // The following methods record what HAProxy reports about the server.
   void observe(Instant now, const haproxy::ServerRow& row);

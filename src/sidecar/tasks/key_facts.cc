@@ -43,7 +43,7 @@ std::string KeyFacts::name_of(std::string_view key, std::size_t number) const {
 
 /// Assigns a node to the key and returns the node's name. Reuses the node that the key had earlier at this address, or
 /// else takes the first free name.
-std::string KeyFacts::take_node(std::string_view key, const Endpoint& place) {
+std::string KeyFacts::take_node(std::string_view key, const KeyValue& value) {
   const std::size_t limit = std::max(nodes_.size(), options_.nodes_max);
   while (nodes_.size() == limit && !gone_.empty()) forget_front();  // Evict one node to make room.
   std::string name;
@@ -51,7 +51,8 @@ std::string KeyFacts::take_node(std::string_view key, const Endpoint& place) {
     std::string tried = name_of(key, number);
     const auto known = nodes_.find(tried);
     const bool is_free = known == nodes_.end();
-    const bool was_here = !is_free && !known->second.is_live && known->second.place == place;
+    const bool was_here = !is_free && !known->second.is_live && known->second.place == value.place &&
+                          known->second.speaks_tls == value.role.speaks_tls;
     if (was_here || (is_free && name.empty())) name = std::move(tried);
     if (was_here) break;
   }
@@ -61,24 +62,26 @@ std::string KeyFacts::take_node(std::string_view key, const Endpoint& place) {
   }
   Node& node = nodes_[name];
   node.key = key;
-  node.place = place;
+  node.place = value.place;
+  node.speaks_tls = value.role.speaks_tls;
   node.is_live = true;
   ++node.lives;
   return name;
 }
 
-void KeyFacts::remember(std::string_view node, const Endpoint& place) {
-  nodes_.try_emplace(std::string(node), Node{{}, place, false, 0, {}});
+void KeyFacts::remember(std::string_view node, const Endpoint& place, bool speaks_tls) {
+  nodes_.try_emplace(std::string(node), Node{{}, place, false, 0, {}, speaks_tls});
 }
 
 bool KeyFacts::put(Instant now, std::string_view key, const KeyValue& value, const KeyTags& tags) {
   const auto [known, is_new] = keys_.try_emplace(std::string(key));
   Entry& entry = known->second;
   if (!is_new && entry.value == value && tags_of(entry.node) == tags) return false;
-  const bool moves = !is_new && !(entry.value.place == value.place);
+  const bool moves =
+      !is_new && (!(entry.value.place == value.place) || entry.value.role.speaks_tls != value.role.speaks_tls);
   const bool changes_port = moves && is_port_change(entry.value, value);
   const std::string old_node = entry.node;
-  if (is_new || moves) entry.node = take_node(key, value.place);
+  if (is_new || moves) entry.node = take_node(key, value);
   entry.value = value;
   nodes_[entry.node].tags = tags;
   tell(entry.node, MemberStatus::kAlive, value);

@@ -98,7 +98,7 @@ class KeyFacts {
   /// Records that an etcd outage has just ended. Before `until`, a missing key does not show that its task is dead.
   void doubt(Instant until) { doubted_until_ = until; }
   /// Restores a node from the state file. Call this before the first read of etcd.
-  void remember(std::string_view node, const Endpoint& place);
+  void remember(std::string_view node, const Endpoint& place, bool speaks_tls = false);
   /// Stores the key's value and tags. Returns false if neither has changed.
   bool put(Instant now, std::string_view key, const KeyValue& value, const KeyTags& tags = {});
   /// Returns false if the key is unknown or never had a valid value.
@@ -158,6 +158,7 @@ class KeyFacts {
     // Increases whenever the node becomes alive or fails, so that outdated entries in `gone_` can be recognized.
     std::uint32_t lives = 0;
     KeyTags tags;
+    bool speaks_tls = false;  // HAProxy cannot change this for a server, so a node keeps it like its address.
   };
   struct Gone {
     Instant since;
@@ -171,7 +172,7 @@ class KeyFacts {
 
   [[nodiscard]] bool is_live(std::string_view node) const;
   [[nodiscard]] std::string name_of(std::string_view key, std::size_t number) const;
-  [[nodiscard]] std::string take_node(std::string_view key, const Endpoint& place);
+  [[nodiscard]] std::string take_node(std::string_view key, const KeyValue& value);
   void tell(const std::string& node, MemberStatus status, const KeyValue& value);
   void give_up(Instant now, const std::string& node);
   void forget_front();

@@ -15,14 +15,19 @@ bool read_server(JsonReader& r, LastServer& out, bool& good) {
   std::string node, pool, addr, start, worker;
   announce::Announcement& word = out.word;
   word.weight = 0;
+  bool is_guarded = false;
   r.object([&](std::string_view key) {
     if (key == "node") return r.text(node);
     if (key == "pool") return r.text(pool);
     if (key == "addr") return r.text(addr);
     if (key == "port") return r.number(word.port);
     if (key == "gossip_port") return r.number(out.gossip_port);
+    if (key == "guarded_weight") is_guarded = true;
     if (key == "backup_weight") word.role.is_backup = true;
-    if (key == "weight" || key == "backup_weight") return r.number(word.weight);
+    if (key == "weight" || key == "backup_weight" || key == "guarded_weight") return r.number(word.weight);
+    if (key == "backup") return r.boolean(word.role.is_backup);
+    if (key == "protected") return r.boolean(word.role.is_protected);
+    if (key == "tls") return r.boolean(word.role.speaks_tls);
     if (key == "http2") return r.boolean(word.role.speaks_http2);
     if (key == "alternative") return r.boolean(word.role.is_alternative);
     if (key == "warm_up_seconds") return r.number(word.role.warm_up.seconds);
@@ -39,7 +44,7 @@ bool read_server(JsonReader& r, LastServer& out, bool& good) {
   const auto [end, error] = std::from_chars(start.data(), start.data() + start.size(), word.generation.start_id);
   const bool is_start = error == std::errc{} && end == start.data() + start.size();
   good = parsed && is_start && !node.empty() && out.node.assign(node) && !pool.empty() && word.pool.assign(pool) &&
-         word.port != 0 && word.weight >= 1 && word.weight <= 256;
+         word.port != 0 && word.weight >= 1 && word.weight <= 256 && is_guarded == word.role.is_guarded();
   return r.ok();
 }
 
@@ -66,6 +71,14 @@ bool read_saved_tags(JsonReader& r, std::size_t tasks_max, std::vector<LastTags>
     r.object([&](std::string_view name) { r.text(task.tags.emplace_back(name, "").second); });
     if (r.ok() && out.size() < tasks_max) out.push_back(std::move(task));
   });
+}
+
+void write_weight(JsonWriter& w, const announce::Announcement& word) {
+  if (!word.role.is_guarded()) return w.number(word.role.is_backup ? "backup_weight" : "weight", word.weight);
+  w.number("guarded_weight", word.weight);
+  if (word.role.is_backup) w.boolean("backup", true);
+  if (word.role.is_protected) w.boolean("protected", true);
+  if (word.role.speaks_tls) w.boolean("tls", true);
 }
 
 void write_shares(JsonWriter& w, const LastPool& pool) {
@@ -112,7 +125,7 @@ std::string to_json(const LastPool& pool) {
     w.text("start_id", std::to_string(server.word.generation.start_id));
     w.text("addr", to_text(server.addr).view());
     w.number("port", server.word.port);
-    w.number(server.word.role.is_backup ? "backup_weight" : "weight", server.word.weight);
+    write_weight(w, server.word);
     if (server.word.role.speaks_http2) w.boolean("http2", true);
     if (server.word.role.is_alternative) w.boolean("alternative", true);
     if (const WarmUp& warm_up = server.word.role.warm_up; warm_up.seconds != 0) {

@@ -10,6 +10,8 @@
 // A rule may have a "memory" (share/rule_memory.h). A rule from the settings is saved for its memory alone, and has the
 // version 0, which no book takes.
 // A backup has "backup_weight" for "weight", so that an older sidecar leaves it out.
+// A server with "protected": true or "tls": true has "guarded_weight" for the same reason, and "backup": true if it is
+// a backup too.
 // Nothing in it is believed unseen: each place is connected to before HAProxy hears of it (haproxy.verify), and each
 // task asked at its gossip port.
 #pragma once

@@ -246,7 +246,8 @@ struct TaskRecord {
 
   // True if haproxy.backend.NAME.members rejects the task, and the metrics have counted the rejection.
   bool is_refused = false;
-  bool is_unrouted = false;  // True if RouteJudge has rejected the task's routes.
+  bool is_unrouted = false;       // True if RouteJudge has rejected the task's routes.
+  bool lacks_protection = false;  // True if the task is protected, and the sidecar has no RouteJudge to enforce that.
 
   bool has_failing_flag = false;  // True if the task reports through etcd that its worker is unhealthy or restarting.
   // True if the task has left rotation for a planned replacement of its worker, and wants HAProxy to make requests wait

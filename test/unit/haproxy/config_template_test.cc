@@ -264,4 +264,35 @@ TEST_CASE("A server that speaks HTTP/2 is written so, and read back") {
   }
 }
 
+TEST_CASE("A protected or TLS server is written in a form that older versions do not read, and read back") {
+  for (const int kind : {1, 2, 3}) {
+    FileServer guarded = server("web", "shoal-a-1", "10.0.0.7:8080");
+    guarded.speaks_tls = (kind & 1) != 0;
+    guarded.is_protected = (kind & 2) != 0;
+    const std::string text = parsed(kPlain).render({guarded}, some_options).text;
+    CHECK(has(text, "10.0.0.7:8080 weight 100 id "));
+    CHECK(has(text, " check inter 2s ssl verify none # ") == guarded.speaks_tls);
+    CHECK(parsed(text).found() == std::vector{guarded});
+    CHECK(parsed(text).render({guarded}, some_options).text == text);
+  }
+}
+
+TEST_CASE("A TLS server's line does not turn off the verification that the template asks for") {
+  FileServer secure = server("web", "shoal-a-1", "10.0.0.7:8080");
+  secure.speaks_tls = true;
+  const auto verifies = [&](const std::string& head, const std::string& marker_words = "") {
+    return !has(parsed(head + "\n  # shoal: servers" + marker_words + "\n").render({secure}, some_options).text,
+                "verify none");
+  };
+  const std::string strict = "\n  default-server inter 1s ca-file /ca.pem\n";
+  CHECK(verifies("backend web", " ca-file /ca.pem"));
+  CHECK(verifies("backend web" + strict));
+  CHECK(verifies("defaults" + strict + "backend other\nbackend web"));
+  CHECK(verifies("defaults tls" + strict + "defaults plain\nbackend web from tls"));
+  CHECK(verifies("defaults tls" + strict + "defaults from tls\nbackend web"));
+  CHECK_FALSE(verifies("backend other" + strict + "backend web"));
+  CHECK_FALSE(verifies("defaults tls" + strict + "defaults plain\nbackend web"));
+  CHECK_FALSE(verifies("backend web\n  default-server inter 1s # ca-file /ca.pem"));
+}
+
 }  // namespace shoal::haproxy::config_template_test

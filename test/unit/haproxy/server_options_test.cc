@@ -89,4 +89,14 @@ TEST_CASE("More words or bytes than HAProxy reads of one line are refused: 2.6 c
   CHECK(!ServerOptions::parse("sni " + std::string(1100, 'x')).ok());
 }
 
+TEST_CASE("A worker with TLS gets only the words that the operator's options lack") {
+  const auto added = [](const char* text) { return std::string(ServerOptions::parse(text).value().tls_text()); };
+  CHECK(added("") == " ssl verify none");
+  CHECK(added("check no-ssl") == " ssl verify none check-ssl");
+  CHECK(added("check port 81") == " ssl verify none");
+  CHECK(added("check no-check-ssl") == " ssl verify none");
+  CHECK(added("check ca-file /ca.pem") == " ssl check-ssl");
+  CHECK(added("check ssl verify required ca-file /ca.pem").empty());
+}
+
 }  // namespace shoal::haproxy::server_options_test

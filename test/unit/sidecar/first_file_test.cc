@@ -74,4 +74,12 @@ TEST_CASE_FIXTURE(SavedPool, "The first file closes a rolled-back backup, and ig
   CHECK(states("version=v2 0%", "version=v2 100%") == "standby open open open");
 }
 
+TEST_CASE_FIXTURE(SavedPool, "The first file keeps a server's TLS, and leaves out a protected server") {
+  pool.servers[0].word.role.is_protected = true;
+  pool.servers[1].word.role.speaks_tls = true;
+  const auto written = lines("");
+  REQUIRE(written.size() == 3);
+  CHECK((written[0].address.addr == pool.servers[1].addr && written[0].speaks_tls));
+}
+
 }  // namespace shoal::sidecar::first_file_test

@@ -204,4 +204,16 @@ TEST_CASE("A last pool says which workers speak HTTP/2") {
   CHECK_FALSE(read.servers.at(1).word.role.speaks_http2);
 }
 
+TEST_CASE("A protected or TLS server comes back from a last pool, where an older sidecar finds no weight for it") {
+  LastPool pool;
+  pool.servers = {server("web-1", 1), server("web-2", 2)};
+  pool.servers[0].word.role = {.is_protected = true};
+  pool.servers[1].word.role = {.is_backup = true, .speaks_tls = true};
+  const std::string text = to_json(pool);
+  CHECK(text.find("\"weight\"") == std::string::npos);
+  CHECK(text.find("\"backup_weight\"") == std::string::npos);
+  const LastPool read = last_pool_from_json(text, 10).value();
+  for (std::size_t i = 0; i < 2; ++i) CHECK(read.servers.at(i).word.role == pool.servers[i].word.role);
+}
+
 }  // namespace last_pool_test
