@@ -16,6 +16,7 @@ std::string_view to_text(HealthFault fault) {
     case HealthFault::kRefused: return "connection refused";
     case HealthFault::kNoAnswer: return "timed out";
     case HealthFault::kBadStatus: return "the status is neither 2xx nor 3xx";
+    case HealthFault::kNoTls: return "the TLS handshake fails";
     case HealthFault::kNoHttp: return "the response is not HTTP/1";
     case HealthFault::kClosed: return "the connection was closed without a response";
     case HealthFault::kNotAccepted: return "a connection waits to be accepted";

@@ -45,6 +45,7 @@ enum class HealthFault : std::uint8_t {
   kNotAccepted,  // A connection waits in the accept queue.
   kOtherStatus,  // As kBadStatus, where the operator has named the statuses.
   kCommandFailed,
+  kNoTls,  // The worker should speak TLS, but the handshake has failed.
 };
 [[nodiscard]] std::string_view to_text(HealthFault fault);
 

@@ -116,12 +116,12 @@ int Client::Impl::set_up() {
 #else
   mbedtls_ssl_conf_min_version(&config, MBEDTLS_SSL_MAJOR_VERSION_3, MBEDTLS_SSL_MINOR_VERSION_3);
 #endif
-  mbedtls_ssl_conf_ciphersuites(&config, kCiphers);
+  if (!options.trusts_anyone) mbedtls_ssl_conf_ciphersuites(&config, kCiphers);
 #if defined(MBEDTLS_SSL_PROTO_TLS1_3)
   const bool avoids_pss = options.memory != nullptr && options.memory->avoids_pss;
   mbedtls_ssl_conf_sig_algs(&config, avoids_pss ? kSignaturesWithoutPss : kSignatures);
 #endif
-  mbedtls_ssl_conf_authmode(&config, MBEDTLS_SSL_VERIFY_REQUIRED);
+  mbedtls_ssl_conf_authmode(&config, options.trusts_anyone ? MBEDTLS_SSL_VERIFY_NONE : MBEDTLS_SSL_VERIFY_REQUIRED);
   mbedtls_ssl_conf_ca_chain(&config, &credentials.ca.first(), nullptr);
   mbedtls_ssl_conf_verify(&config, &ChainVerifier::on_certificate, verifier.get());
   if (!options.speaks_http1) {
@@ -133,7 +133,9 @@ int Client::Impl::set_up() {
   }
   if (const int code = mbedtls_ssl_setup(&ssl, &config); code != 0) return code;
   // An IP address is not sent as SNI. ChainVerifier, instead of Mbed TLS, matches the address against the certificate.
-  const char* name = IpAddress::parse(options.host) ? nullptr : options.host.c_str();
+  const char* name = (options.trusts_anyone && options.host.empty()) || IpAddress::parse(options.host)
+                         ? nullptr
+                         : options.host.c_str();
   if (const int code = mbedtls_ssl_set_hostname(&ssl, name); code != 0) return code;
   mbedtls_ssl_set_bio(&ssl, this, &deliver, &receive, nullptr);
   return 0;
@@ -202,7 +204,9 @@ Result<void> Client::open(const Files& files, const Options& options) {
   Impl& my = *impl_;
   my.options = options;
   my.names = {{files.ca.name, {}}, {files.certificate.name, {}}, {files.key.name, {}}};
-  if (auto parsed = my.credentials.parse(files, options.fill_random); !parsed.ok()) return parsed;
+  if (!options.trusts_anyone) {
+    if (auto parsed = my.credentials.parse(files, options.fill_random); !parsed.ok()) return parsed;
+  }
   my.verifier =
       std::make_unique<ChainVerifier>(options.host, files.ca.name, my.credentials.skipped_ca, options.wall_seconds);
   if (const int code = my.set_up(); code != 0) {

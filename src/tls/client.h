@@ -55,6 +55,9 @@ class Client {
     // If true, the client does not use ALPN, which makes a web server speak HTTP/1.1. Its messages then do not assume
     // that the server is etcd.
     bool speaks_http1 = false;
+    // If true, the client accepts any certificate, needs no `Files`, and uses `host` only for SNI, if it is not empty.
+    // This is only for health checks, which send nothing secret.
+    bool trusts_anyone = false;
   };
 
   Client();

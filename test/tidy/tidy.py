@@ -43,7 +43,7 @@ APP_LAYERS = {  # Each may also include base, config, reactor, route, share, dia
     "app/gossip": {"gossip", "wire", "swim", "serf", "announce", "admin"},
     "app/control": {"app/gossip", "wire", "serf", "rpc", "announce", "admin", "cli"},
     "app/etcd": {"app/control", "etcd", "tls", "admin"},
-    "app/worker": {"task", "admin"},
+    "app/worker": {"task", "admin", "tls"},
     "app/task": {"app/gossip", "app/control", "app/etcd", "app/worker", "gossip", "task", "announce", "etcd", "admin",
                  "status"},
     "app/inspect": {"doctor", "haproxy", "admin"},

@@ -21,6 +21,7 @@ constexpr std::string_view kTraceFix =
 
 TaskDrain::TaskDrain(const TaskParts& task)
     : loop_(task.loop),
+      config_(task.config),
       log_(task.log),
       announcements_(task.announcements),
       etcd_(task.etcd),
@@ -49,7 +50,7 @@ void TaskDrain::follow(bool is_paused) {
     for (std::size_t i = 0; i < services_.size(); ++i) {
       const ServiceSocket& socket = services_.sockets()[i];
       ports_.emplace_back(socket.bound().port, binds_of(socket, services_.announced_addresses(i), processes),
-                          socket.listener());
+                          socket.listener(), config_.task.services[i].speaks_tls());
     }
   }
   if (is_draining && supervisor_.successor() == 0) successor_.clear();
@@ -64,7 +65,7 @@ void TaskDrain::follow_former() {
     const ServiceSocket& socket = services_.sockets_of(former_)[i];
     former_ports_.emplace_back(socket.bound().port,
                                binds_of(socket, services_.announced_addresses(i), workers_.processes_of(former_)),
-                               socket.listener());
+                               socket.listener(), config_.task.services[i].speaks_tls());
   }
 }
 

@@ -62,6 +62,7 @@ class TaskDrain {
   [[nodiscard]] std::optional<BlockFailure> block(const ServiceSocket& socket);
 
   reactor::Loop& loop_;
+  const config::Config& config_;
   Log& log_;
   Announcements& announcements_;
   const EtcdKeys& etcd_;

@@ -55,6 +55,7 @@ void TrialCheck::try_once() {
 void TrialCheck::on_probe(WorkerProbe::Result result, int status) {
   if (result == WorkerProbe::Result::kConnected) return end_try({});
   if (result == WorkerProbe::Result::kNotTried) return end_try("shoal could not open a connection");
+  if (result == WorkerProbe::Result::kNoTls) return end_try(probe_.tls_failure());
   if (result != WorkerProbe::Result::kAnswered) return end_try(std::string(task::to_text(fault_of(result))));
   const bool has_passed = check_.statuses.contains(status);
   end_try(has_passed ? std::string() : "GET " + path_ + " returned " + std::to_string(status));

@@ -23,6 +23,7 @@ task::WorkerSurroundings CheckContext::describe(const config::Config& config, st
                                                 const IpAddress& address) {
   services.clear();
   listeners.clear();
+  speaks_tls.clear();
   advertised = address;
   task::WorkerSurroundings around;
   around.addr = address;
@@ -31,6 +32,7 @@ task::WorkerSurroundings CheckContext::describe(const config::Config& config, st
     const std::uint16_t port = sockets[i].bound().port;
     services.push_back({name, port, task::kListenerFd + static_cast<int>(i)});
     listeners.push_back(sockets[i].bound());
+    speaks_tls.push_back(config.task.services[i].speaks_tls());
     around.services.push_back({name, config::name_in_variables(name), port});
   }
   std::size_t variables = 0;
@@ -55,6 +57,11 @@ void CheckContext::aim(WorkerProbe& probe, const config::Check& check, std::size
     if (!check.service.empty() && services[i].name == check.service) service = i;
   }
   probe.aim(listeners[service], advertised, check.port);
+  const std::uint16_t port = check.port != 0 ? check.port : listeners[service].port;
+  bool uses_tls = false;
+  for (std::size_t i = 0; i < listeners.size(); ++i)
+    uses_tls = uses_tls || (speaks_tls[i] && listeners[i].port == port);
+  probe.use_tls(uses_tls);
 }
 
 bool CheckContext::owns(pid_t pid) const {

@@ -24,17 +24,19 @@ class CheckCommand;
 struct CheckContext {
   std::vector<config::PlaceholderValues::Service> services;
   std::vector<Endpoint> listeners;  // listeners[i] is the bound address of services[i].
+  std::vector<bool> speaks_tls;     // speaks_tls[i] is true if services[i] has the protocol "https".
   IpAddress advertised;
   std::vector<std::string> environment;
   std::string directory;  // This is worker.dir, as it was resolved when the worker started.
   pid_t serving = 0;      // This is the worker's main process.
   std::vector<CheckCommand*> commands;
 
-  /// Sets `services`, `listeners`, `advertised` and `environment`. Returns the inputs from which `environment` was
-  /// built, so that the caller can build the worker's environment from them too.
+  /// Sets `services`, `listeners`, `speaks_tls`, `advertised` and `environment`. Returns the inputs from which
+  /// `environment` was built, so that the caller can build the worker's environment from them too.
   task::WorkerSurroundings describe(const config::Config& config, std::span<const ServiceSocket> sockets,
                                     const IpAddress& address);
   /// Points `probe` at the listener of `service`. If `check` names another service or port, that takes precedence.
+  /// The probe uses TLS if its port belongs to a service that speaks TLS.
   void aim(WorkerProbe& probe, const config::Check& check, std::size_t service) const;
   /// Returns true if the process belongs to a check command rather than to the worker.
   [[nodiscard]] bool owns(pid_t pid) const;

@@ -75,13 +75,14 @@ PortFinder::PortFinder(reactor::Loop& loop, const config::Config& config, Log& l
                  if (!search_) return;
                  search_->answer_by = loop_.now() + kMetricsBodyWithin;
                  const config::Service& service = config_.task.services[0];
-                 const bool needs_http = !service.routes.empty() && !service.speaks_http2();
+                 const bool needs_http = service.speaks_tls() || (!service.routes.empty() && !service.speaks_http2());
                  if (needs_http && result != WorkerProbe::Result::kAnswered) search_->has_doubt = true;
                }),
       timer_(loop, [this] {
         if (search_) look(*search_);
       }) {
   metrics_.keep_responses();
+  metrics_.use_tls(config.task.services[0].speaks_tls());
 }
 
 void PortFinder::start(const WorkerFamily& family, const GenerationPorts& ports, const GenerationPorts& previous,

@@ -62,6 +62,7 @@ ReadyProbe::ReadyProbe(reactor::Loop& loop, const config::Config& config, Log& l
                }),
       timer_(loop, [this] { drive([this](Instant now) { readiness_.on_deadline(now, out_); }); }),
       notify_(loop, [this] { drive([this](Instant now) { readiness_.on_notify_ready(now, out_); }); }) {
+  probe_.use_tls(config.task.services[service].speaks_tls());
   if (!ready_.is_elsewhere() || ready_.how == config::Ready::kCommand) return;
   check_probe_.emplace(
       loop, ready_.path, [this](WorkerProbe::Result result, int status) { on_check_result(result, status); },
@@ -188,6 +189,7 @@ void ReadyProbe::on_check_result(WorkerProbe::Result result, int status) {
   using Result = WorkerProbe::Result;
   if (result == Result::kAnswered) return on_check(ready_.check.statuses.contains(status), status_failure(status));
   if (result == Result::kConnected) check_probe_->end();
+  if (result == Result::kNoTls) return on_check(false, check_probe_->tls_failure());
   on_check(result == Result::kConnected, task::to_text(fault_of(result)));
 }
 
@@ -217,6 +219,8 @@ void ReadyProbe::say_late(const task::NotReadyYet& late) {
   if (ready_.is_elsewhere() && !late.claims) {
     trouble_ = diagnosis::say_check_fails(log_, service, check_failure_.empty() ? "no answer yet" : check_failure(),
                                           late.elapsed);
+  } else if (!probe_.tls_failure().empty()) {
+    trouble_ = diagnosis::say_check_fails(log_, service, probe_.tls_failure(), late.elapsed);
   } else if (late.http_status != 0 && (service_ > 0 || ready_.check.statuses != StatusSet())) {
     trouble_ = diagnosis::say_check_fails(log_, service, status_failure(late.http_status), late.elapsed);
   } else if (config_.task.attach && late.http_status == 0) {
@@ -272,6 +276,7 @@ void ReadyProbe::on_result(WorkerProbe::Result result, int status) {
       case WorkerProbe::Result::kReset: return readiness_.on_reset(now, out_);
       case WorkerProbe::Result::kAnswered: return readiness_.on_http_answer(now, status, out_);
       case WorkerProbe::Result::kNoHttp:
+      case WorkerProbe::Result::kNoTls:
       case WorkerProbe::Result::kRefused:
       case WorkerProbe::Result::kClosed:
       case WorkerProbe::Result::kTimedOut:

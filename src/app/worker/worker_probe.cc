@@ -10,6 +10,8 @@ namespace shoal::app {
 namespace {
 
 constexpr std::array<std::uint8_t, 1> kProbeByte = {'\n'};
+// Every TLS connection begins with this byte, the type of a handshake record.
+constexpr std::array<std::uint8_t, 1> kTlsFirstByte = {0x16};
 // After the status the rest of the answer is let come in: a worker whose answer is cut off writes of a broken pipe.
 constexpr Duration kLingerMost = 1s;
 constexpr std::size_t kLingerBytesMost = std::size_t{256} * 1024;
@@ -34,6 +36,7 @@ task::HealthFault fault_of(WorkerProbe::Result result) {
     case Result::kConnected:
     case Result::kAnswered: return task::HealthFault::kNone;
     case Result::kNoHttp: return task::HealthFault::kNoHttp;
+    case Result::kNoTls: return task::HealthFault::kNoTls;
     case Result::kRefused: return task::HealthFault::kRefused;
     case Result::kClosed:
     case Result::kReset: return task::HealthFault::kClosed;
@@ -91,7 +94,7 @@ void WorkerProbe::begin(bool with_request) {
   close();
   with_request_ = with_request;
   told_ = was_taken_ = request_begun_ = false;
-  lingered_ = 0;
+  lingered_ = tls_request_written_ = 0;
   reader_.reset();
   response_.clear();
   stream_ = pool_.connect(target_);
@@ -108,11 +111,13 @@ void WorkerProbe::close() {
   again_.stop();
   if (stream_ != nullptr) stream_->close();
   stream_ = nullptr;
+  tls_.reset();
 }
 
 void WorkerProbe::send_byte(bool is_kept) {
   if (stream_ == nullptr || !stream_->is_open() || stream_->is_writing()) return;
   request_begun_ = is_kept;
+  if (uses_tls_) return stream_->write(kTlsFirstByte);
   stream_->write(is_kept ? as_bytes(request_).first(1) : Bytes(kProbeByte));
 }
 
@@ -123,7 +128,57 @@ void WorkerProbe::finish() {
 void WorkerProbe::send_request() {
   if (stream_ == nullptr || !stream_->is_open() || stream_->is_writing()) return tell(Result::kClosed);
   with_request_ = true;
-  stream_->write(as_bytes(request_).subspan(request_begun_ ? 1 : 0));
+  write_request();
+}
+
+void WorkerProbe::write_request() {
+  if (!uses_tls_) return stream_->write(as_bytes(request_).subspan(request_begun_ ? 1 : 0));
+  if (!open_tls()) return;
+  if (request_begun_) tls_->sent(kTlsFirstByte.size());
+  send_tls();
+}
+
+bool WorkerProbe::open_tls() {
+  tls_ = std::make_unique<tls::Client>();
+  const std::string name = host_.starts_with('[') ? std::string() : host_.substr(0, host_.find(':'));
+  const auto opened = tls_->open({}, {.host = name,
+                                      .fill_random = &reactor::fill_with_entropy,
+                                      .memory = &tls_memory_,
+                                      .speaks_http1 = true,
+                                      .trusts_anyone = true});
+  if (opened.ok() && tls_->state() != tls::Client::State::kEnded) return true;
+  fail_tls(opened.ok() ? tls_->trouble() : opened.error().message);
+  return false;
+}
+
+/// Sends what the TLS client has to send, and then the request as soon as the handshake is complete.
+void WorkerProbe::send_tls() {
+  if (tls_ == nullptr || stream_ == nullptr || stream_->is_writing()) return;
+  if (tls_->output().empty() && tls_->state() == tls::Client::State::kOpen) {
+    tls_request_written_ += tls_->write(as_bytes(request_).subspan(tls_request_written_));
+  }
+  tls_sending_ = as_text(tls_->output());
+  tls_->sent(tls_sending_.size());
+  if (!tls_sending_.empty()) stream_->write(as_bytes(tls_sending_));
+}
+
+void WorkerProbe::on_tls_bytes(Bytes bytes) {
+  // Decrypt everything first, because the handler of the result may end this connection and begin another.
+  std::string plain;
+  tls_->on_bytes(bytes);
+  for (Bytes part = tls_->read(); !part.empty(); part = tls_->read()) plain += as_text(part);
+  const std::uint64_t connection = stream_->id();
+  if (!plain.empty()) on_plain_bytes(as_bytes(plain));
+  if (stream_ == nullptr || stream_->id() != connection) return;
+  if (tls_->state() != tls::Client::State::kEnded) return send_tls();
+  if (!tls_->trouble().empty()) return fail_tls(tls_->trouble());
+  on_end(*stream_);
+}
+
+void WorkerProbe::fail_tls(std::string_view why) {
+  if (!told_) tls_failure_ = std::string(task::to_text(task::HealthFault::kNoTls)).append(": ").append(why);
+  close();
+  tell(Result::kNoTls);
 }
 
 reactor::AcceptedSocket WorkerProbe::accepted_socket() const {
@@ -134,12 +189,13 @@ reactor::AcceptedSocket WorkerProbe::accepted_socket() const {
 
 void WorkerProbe::tell(Result result, int status) {
   if (std::exchange(told_, true)) return;
+  if (result != Result::kNoTls) tls_failure_.clear();
   handler_(result, status);
 }
 
-void WorkerProbe::on_connected(reactor::TcpStream& stream) {
+void WorkerProbe::on_connected(reactor::TcpStream&) {
   if (!with_request_) return handler_(Result::kConnected, 0);
-  stream.write(as_bytes(request_));
+  write_request();
 }
 
 void WorkerProbe::on_failed(reactor::TcpStream&, reactor::StreamEnd why) {
@@ -162,6 +218,10 @@ void WorkerProbe::on_failed(reactor::TcpStream&, reactor::StreamEnd why) {
 
 void WorkerProbe::on_bytes(reactor::TcpStream&, Bytes bytes) {
   if (!with_request_) return;  // A worker that speaks first. Whether it has accepted, the queue says.
+  tls_ != nullptr ? on_tls_bytes(bytes) : on_plain_bytes(bytes);
+}
+
+void WorkerProbe::on_plain_bytes(Bytes bytes) {
   if (keeps_responses_) response_ += as_text(bytes).substr(0, kResponseBytesKept - response_.size());
   if (told_) {
     lingered_ += bytes.size();
@@ -178,14 +238,18 @@ void WorkerProbe::on_bytes(reactor::TcpStream&, Bytes bytes) {
 }
 
 void WorkerProbe::on_end(reactor::TcpStream&) {
-  close();
   was_taken_ = true;
+  if (tls_ != nullptr && tls_->state() == tls::Client::State::kHandshake) {
+    return fail_tls("the worker has closed the connection");
+  }
+  close();
   tell(Result::kClosed);
 }
 
 void WorkerProbe::on_closed(reactor::TcpStream&, reactor::StreamEnd) {
   linger_.stop();
   stream_ = nullptr;
+  tls_.reset();
   was_taken_ = true;
   tell(Result::kReset);
 }

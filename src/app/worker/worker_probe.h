@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <string>
 
 #include "base/containers.h"
@@ -10,6 +11,7 @@
 #include "reactor/net/accepted.h"
 #include "reactor/net/tcp_stream.h"
 #include "task/health.h"
+#include "tls/client.h"
 
 namespace shoal::app {
 
@@ -19,6 +21,7 @@ class WorkerProbe final : private reactor::StreamHandler {
     kConnected,  // A plain connection stands; it stays until `end`.
     kAnswered,   // The GET's final status.
     kNoHttp,     // An answer that is none.
+    kNoTls,      // TLS has failed before an answer; tls_failure() says why.
     kRefused,    // Nobody listens.
     kClosed,     // The other side closed it. A worker that did so has accepted it.
     kReset,      // The same, or the listener was closed while it waited in the queue.
@@ -35,6 +38,10 @@ class WorkerProbe final : private reactor::StreamHandler {
   /// listens there `advertised`, at which a worker that binds the port itself may listen alone. `other_port`: not 0
   /// for another port than the listener's, which may also be bound to loopback alone.
   void aim(const Endpoint& listener, const IpAddress& advertised = {}, std::uint16_t other_port = 0);
+  /// Sets whether the next GETs use TLS. Any certificate is accepted, because the peer is the task's own worker.
+  void use_tls(bool uses_tls) { uses_tls_ = uses_tls; }
+  /// Explains why TLS has failed in the last GET that had a result. It is empty if TLS has not failed there.
+  [[nodiscard]] const std::string& tls_failure() const { return tls_failure_; }
   /// What was under way is ended. The result never comes inside these calls.
   void connect();
   void get();
@@ -66,10 +73,17 @@ class WorkerProbe final : private reactor::StreamHandler {
   void on_failed(reactor::TcpStream& stream, reactor::StreamEnd why) override;
   void on_bytes(reactor::TcpStream& stream, Bytes bytes) override;
   void on_end(reactor::TcpStream& stream) override;
-  void on_written(reactor::TcpStream&) override {}
+  void on_written(reactor::TcpStream&) override { send_tls(); }
   void on_closed(reactor::TcpStream& stream, reactor::StreamEnd why) override;
 
   void begin(bool with_request);
+  /// Returns false, after telling the result, if this shoal cannot speak TLS.
+  [[nodiscard]] bool open_tls();
+  void write_request();
+  void send_tls();
+  void on_tls_bytes(Bytes bytes);
+  void on_plain_bytes(Bytes bytes);
+  void fail_tls(std::string_view why);
   void point_at(std::size_t target);
   void close();
   void tell(Result result, int status = 0);
@@ -96,6 +110,12 @@ class WorkerProbe final : private reactor::StreamHandler {
   bool was_taken_ = false;
   bool request_begun_ = false;  // Its first byte has been sent.
   std::size_t lingered_ = 0;
+  bool uses_tls_ = false;
+  std::unique_ptr<tls::Client> tls_;  // This exists from a connection's first byte of TLS until its end.
+  tls::Client::Memory tls_memory_;
+  std::string tls_sending_;              // The stream borrows these bytes while it writes them.
+  std::size_t tls_request_written_ = 0;  // This many bytes of `request_` have been encrypted.
+  std::string tls_failure_;
 };
 
 /// Why a check fails with this result; kNone where the result is no failure by itself.

@@ -34,7 +34,9 @@ task::Conversation WorkerRequests::follow(Instant now, const reactor::TcpConnect
 
 void WorkerRequests::count(Instant now, task::Evidence strictest, const EvidenceOf& evidence_of,
                            task::Drain::Traffic& traffic, std::vector<task::LongRequests::Connection>* open) {
-  speaks_http2_ = probe_.poll(now);
+  // TLS can hide a request as HTTP/2 does, because the worker's session tickets look like a response to the first
+  // request. It may also carry HTTP/2. So it is treated like HTTP/2, without a probe.
+  speaks_http2_ = speaks_tls_ ? std::optional(true) : probe_.poll(now);
   idle_at_.reset();
   for (Waiting& one : waiting_) one.is_there = false;
   const bool is_told = reactor::each_connection_at(port_, binds_, [&](const reactor::TcpConnection& connection) {

@@ -30,8 +30,8 @@ class WorkerRequests {
   using EvidenceOf = std::function<std::optional<task::Evidence>(const reactor::TcpConnection&)>;
 
   /// `listener` is shoal's file descriptor for the listening socket, or -1 if the worker bound the port itself.
-  WorkerRequests(std::uint16_t port, reactor::Binds binds, int listener)
-      : port_(port), binds_(std::move(binds)), listener_(listener) {}
+  WorkerRequests(std::uint16_t port, reactor::Binds binds, int listener, bool speaks_tls = false)
+      : port_(port), binds_(std::move(binds)), listener_(listener), speaks_tls_(speaks_tls) {}
 
   /// Adds this port's requests to `traffic`, and appends its connections to `open` if given. `strictest` matters only
   /// if the kernel provides no per-connection statistics, so that busy and idle connections look alike. A port with any
@@ -56,6 +56,7 @@ class WorkerRequests {
   std::uint16_t port_;
   reactor::Binds binds_;
   int listener_;
+  bool speaks_tls_;
   std::vector<Waiting> waiting_;
   // This is the local address of a seemingly idle connection. The HTTP/2 probe connects to it.
   std::optional<Endpoint> idle_at_;

@@ -63,7 +63,9 @@ WorkerWatch::WorkerWatch(reactor::Loop& loop, const config::Config& config, Log&
           check_.host),
       command_(loop, context, check_.command, [this](CheckCommand::Result result) { on_command_result(result); }),
       health_timer_(loop, [this] { drive([this](Instant now) { health_.on_deadline(now, out_); }); }),
-      queue_timer_(loop, [this] { read_queue(); }) {}
+      queue_timer_(loop, [this] { read_queue(); }) {
+  probe_.use_tls(settings_.speaks_tls());
+}
 
 void WorkerWatch::open(const ServiceSocket& service) {
   socket_ = &service;
@@ -206,6 +208,7 @@ bool WorkerWatch::is_crowded() const {
 }
 
 std::string_view WorkerWatch::fault_text() const {
+  if (health_.fault() == task::HealthFault::kNoTls && !probe_.tls_failure().empty()) return probe_.tls_failure();
   return how_ == config::WorkerHealth::kCommand ? command_.failure() : task::to_text(health_.fault());
 }
 
@@ -253,6 +256,7 @@ void WorkerWatch::on_result(WorkerProbe::Result result, int status) {
         return health_.on_passed(now, out_);
       case Result::kAnswered: return health_.on_http_answer(now, status, out_);
       case Result::kNoHttp:
+      case Result::kNoTls:
       case Result::kRefused:
       case Result::kReset:
       case Result::kClosed:
@@ -275,6 +279,7 @@ void WorkerWatch::on_joined_result(WorkerProbe::Result result) {
       case Result::kClosed: return health_.on_joined(now, task::Health::Joined::kAccepted, reading_, out_);
       case Result::kAnswered:
       case Result::kNoHttp:
+      case Result::kNoTls:
       case Result::kRefused:
       case Result::kTimedOut:
       case Result::kNotTried: return health_.on_nothing_learned(now, out_);  // The next one joins anew.
