@@ -1,0 +1,115 @@
+"""Tests that no released sidecar or proxy sends requests to a task that is protected or speaks TLS."""
+import pathlib
+import re
+
+import offer
+from rig import RotationWatch, check, etcd, hold_true, merged, test, wait_until
+from rig.proxy.proxy import Proxy, routed_task, serving_task
+from rig.released import program_of, start
+from rig.tls_tasks import tls_task
+
+APP = "app.example.com"
+# The tests' clients are on loopback, so a proxy that enforces this option answers 403.
+ALLOW = ["allow=192.0.2.0/24"]
+
+
+def go_through_all_states(scene, haproxy, join, more, wait_refused):
+    """Starts guarded tasks, and lets one be unready, drained, renewed at a new port and stopped."""
+    watch, status = RotationWatch(haproxy), pathlib.Path(scene.path("status"))
+    status.write_text("200", "ascii")
+    protected = merged(more, {"task": {"route_option": ALLOW}})
+    task = scene.task(join, "protected", ["--bind", "reuse", "--status-file", status], merged(protected, {
+        "task": {"route": [APP]},
+        "worker": {"socket": "reserve", "health": "http:/status", "health_interval": "200ms"}}))
+    others = [scene.task(join, "backup", more=merged(protected, {"task": {"backup": True}})),
+              tls_task(scene, join, "secure", more=more)]
+    wait_refused(task, *others)
+    status.write_text("500", "ascii")
+    task.log.wait_for("the worker is unhealthy", 20)
+    status.write_text("200", "ascii")
+    task.log.wait_for("the worker is healthy again", 20)
+    task.command("drain", task.name, "--yes")
+    task.command("ready", task.name)
+    task.command("renew", timeout=60)
+    for each in (task, *others):
+        check(each.stop() == 0, f"{each.name} did not stop with 0")
+    served = [names for _, names in watch.stop() if names]
+    check(not served and not haproxy.servers(), f"HAProxy has had {served or haproxy.servers()}")
+
+
+@offer.for_each_release
+@test(seconds=120, needs_released=True)
+def test_a_released_sidecar_adds_no_guarded_task_and_the_task_says_why(scene, commit):
+    def wait_refused(task, backup, secure):
+        for each in (task, backup):
+            each.log.wait_for("too old for the route options auth and allow", 20)
+        secure.log.wait_for("too old for task.protocol", 20)
+    haproxy = scene.haproxy()
+    sidecar = start(scene.sidecar(haproxy, start=False), program_of(commit))
+    go_through_all_states(scene, haproxy, sidecar, {}, wait_refused)
+
+
+@offer.for_later_releases
+@test(seconds=120, needs_released=True)
+def test_a_released_sidecar_adds_no_guarded_key_of_etcd(scene, commit):
+    def wait_refused(*tasks):
+        for task in tasks:
+            sidecar.log.wait_for(f"names no backend.*{task.name}", 20)
+    haproxy, cluster = scene.haproxy(), etcd.Cluster(scene)
+    sidecar = start(scene.sidecar(haproxy, more=cluster.settings(), start=False), program_of(commit))
+    go_through_all_states(scene, haproxy, [], cluster.settings(value="json"), wait_refused)
+
+
+@offer.for_releases_with_proxy
+@test(seconds=60, needs_released=True)
+def test_a_released_proxy_serves_a_task_whose_options_protect_nothing(scene, commit):
+    proxy = start(Proxy(scene, start=False), program_of(commit))
+    serving_task(scene, proxy, "rest", route_option=["timeout=5m"])
+    serving_task(scene, proxy, "web", APP, route_option=["timeout=5m"])
+    proxy.client.expect({APP: "web", "other.test": "rest"})
+
+
+def protected_servers(proxy):
+    """Returns the protected tasks' rows of `show servers state` that are not in maintenance."""
+    rows = [line.split() for line in proxy.tell("show servers state").splitlines()]
+    return [row for row in rows if len(row) > 6 and re.search(r"[-:](web|rest)-", row[3]) and not int(row[6]) & 1]
+
+
+def downgrade(scene, commit, more):
+    """A released proxy cannot read routes.map, and tells the user to move it away."""
+    proxy = Proxy(scene, more=more)
+    serving_task(scene, proxy, "open", "open.example.com", more=more)
+    proxy.wait_serving(routed_task(scene, proxy, "web", APP, more=more, route_option=ALLOW),
+                       routed_task(scene, proxy, "rest", more=more, route_option=ALLOW))
+    config = pathlib.Path(proxy.dir, "haproxy.cfg")
+    wait_until(lambda: config.read_text("utf-8").count("# protected") == 2, 20, "the servers in haproxy.cfg")
+    check(len(protected_servers(proxy)) == 2, "the test does not find the protected servers")
+    check(proxy.stop() == 0, "the proxy did not stop with 0")
+    pathlib.Path(proxy.dir, "routes.map").unlink()
+    start(proxy, program_of(commit))
+    hold_true(lambda: not protected_servers(proxy), 2, "HAProxy has no protected server")
+    wait_until(lambda: proxy.client.who("open.example.com") == "open", 20, "the open route")
+    seen = {url: proxy.client.who(url) for url in (APP, "other.test")}
+    check(not {"web", "rest"} & set(seen.values()), f"a protected task answers: {seen}")
+
+
+@offer.for_releases_with_proxy
+@test(seconds=120, needs_released=True)
+def test_a_downgraded_proxy_restores_no_protected_server(scene, commit):
+    downgrade(scene, commit, {})
+
+
+@offer.for_releases_with_proxy
+@test(seconds=120, needs_released=True)
+def test_a_downgraded_proxy_restores_no_protected_server_of_etcd(scene, commit):
+    downgrade(scene, commit, etcd.Cluster(scene).settings(value="json"))
+
+
+@offer.for_releases_with_proxy
+@test(seconds=120, needs_released=True)
+def test_a_released_proxy_gives_a_protected_task_neither_a_route_nor_a_server(scene, commit):
+    proxy = start(Proxy(scene, start=False), program_of(commit))
+    for name, *routes in (("web", APP), ("rest",)):
+        task = routed_task(scene, proxy, name, *routes, route_option=ALLOW)
+        task.log.wait_for("too old for the route options auth and allow", 20)
+    hold_true(lambda: APP not in proxy.routes() and not protected_servers(proxy), 2, "no route and no server")
