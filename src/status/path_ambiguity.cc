@@ -22,6 +22,14 @@ bool lacks_canonical_form(std::string_view path) {
   return false;
 }
 
+bool has_protected_route(std::string_view host, const route::Routes& routes) {
+  const std::vector<std::string> hosts = route::hosts_covering(host);
+  return std::any_of(routes.begin(), routes.end(), [&hosts](const route::Routes::value_type& row) {
+    return row.second.options.is_protected() &&
+           std::find(hosts.begin(), hosts.end(), route::host_of(row.first)) != hosts.end();
+  });
+}
+
 /// Returns how closely the route matches a canonical path, or 0 if it does not match.
 std::size_t closeness(std::string_view route, const std::string& path) {
   const std::string own = route::canonical_path(route::path_of(route)) + "/";
@@ -35,7 +43,7 @@ bool is_path_ambiguous(std::string_view host_and_path, std::string_view taken, c
   const auto own = routes.find(taken);
   if (own == routes.end() || route::PathGuards(routes).check_of(taken, own->second.options).empty()) return false;
   const std::string_view host = route::host_of(host_and_path);
-  if (lacks_canonical_form(host_and_path.substr(host.size()))) return true;
+  if (lacks_canonical_form(host_and_path.substr(host.size()))) return has_protected_route(host, routes);
   const std::string path = route::canonical_path(host_and_path.substr(host.size()));
   const std::string protection = route::protection_id(own->second.options);
   for (const std::string& wider : route::hosts_covering(host)) {

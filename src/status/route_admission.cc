@@ -29,25 +29,25 @@ bool RouteAdmission::admits(std::int64_t unix_ms, const Published& published, co
 }
 
 bool RouteAdmission::is_cleared(const sidecar::TaskRecord& record, std::uint64_t published_changes) {
-  if (!record.announcement.exists()) return true;
+  if (!record.announcement.exists() || !record.announcement->role.is_protected) return true;
   Clearance wanted{std::string(record.node.view()), record.announcement->generation.start_id};
   if (record.is_remembered()) {
-    // The task's protection was saved with the routes before the task entered rotation.
-    if (router_.demands().protects(record.announcement->pool.view())) cleared_[record.index] = std::move(wanted);
+    // The task's demand was saved with the routes before the task entered rotation, but that file may be lost.
+    if (!router_.rules().applies_options || !router_.demands().protects(record.announcement->pool.view())) return false;
+    cleared_[record.index] = std::move(wanted);
     return true;
   }
-  const route::Declaration* const declaration = record.announcement->role.has_routes ? declared_.find(record) : nullptr;
-  if (declaration == nullptr || !declaration->is_protected()) return true;
+  const route::Declaration* const declaration = declared_.find(record);
   const auto known = cleared_.find(record.index);
   const bool was_cleared = known != cleared_.end() && known->second.node == wanted.node &&
                            known->second.start_id == wanted.start_id &&
-                           known->second.declaration.value_or(*declaration) == *declaration;
+                           (declaration == nullptr || known->second.declaration.value_or(*declaration) == *declaration);
   const route::Router::Grant* const verdict = router_.verdict(record.index);
   if (!was_cleared && (verdict == nullptr || published_changes < verdict->protected_from)) {
     if (verdict != nullptr) unpublished_.insert(record.index);
     return false;
   }
-  wanted.declaration = *declaration;
+  if (declaration != nullptr) wanted.declaration = *declaration;
   cleared_[record.index] = std::move(wanted);
   return true;
 }
@@ -65,12 +65,14 @@ bool RouteAdmission::routes_admit(std::int64_t unix_ms, const route::Routes& pub
   const route::Declaration none;
   const route::Declaration* const declaration = record.announcement->role.has_routes ? declared_.find(record) : &none;
   if (!counts || !record.is_present() || declaration == nullptr) {
-    // A task that is kept out loses its demand, and must be cleared again before it returns.
-    if (!is_allowed) cleared_.erase(id);
     forget(id);
     return declaration != nullptr || !record.is_present();
   }
   const std::string_view backend = record.announcement->pool.view();
+  // While the router did not count the task, its protection may have ended. A restored demand bridges only a restart.
+  if (const auto known = cleared_.find(id); known != cleared_.end() && router_.verdict(id) == nullptr) {
+    if (known->second.declaration || !router_.demands().protects(backend)) cleared_.erase(known);
+  }
   const auto& verdict = router_.set_task(unix_ms, id, {std::string(backend), *declaration, is_ready});
   if (!are_published(published, verdict, backend)) unpublished_.insert(id);
   if (!verdict.is_admitted) cleared_.erase(id);

@@ -201,6 +201,22 @@ def test_the_stricter_task_wins_during_a_deployment(scene):
 
 
 @test(seconds=120)
+def test_a_protected_task_that_returns_gets_its_protection_back_first(scene):
+    proxy = with_staff(scene)
+    serving(scene, proxy, "open", APP)
+    task = serving(scene, proxy, "closed", APP, options=["auth=staff"])
+    task.signal(signal.SIGSTOP)
+    # The worker would outlive its frozen task, and keep its server in rotation.
+    proxy.tell(f"set server {APP}/shoal-closed state maint")
+    wait_until(lambda: proxy.client.who(APP) == "open", 60, "the protection to end with its task")
+    proxy.tell(f"set server {APP}/shoal-closed state ready")
+    intruders = Intruders([proxy.client], APP)
+    task.signal(signal.SIGCONT)
+    wait_served(proxy, APP, "closed")
+    intruders.finish(task)
+
+
+@test(seconds=120)
 def test_requests_that_wait_for_a_task_do_not_reach_a_protected_one(scene):
     proxy = with_staff(scene)
     check(serving(scene, proxy, "old", APP).stop() == 0, "the task's exit code")
