@@ -48,6 +48,7 @@ complete -c shoal -n __fish_use_subcommand -a force-leave -d 'mark a failed memb
 complete -c shoal -n '__fish_seen_subcommand_from force-leave' -l prune
 complete -c shoal -n '__fish_seen_subcommand_from force-leave' -a '(shoal members 2>/dev/null | sed \'1d; s/ .*//\')'
 complete -c shoal -n __fish_use_subcommand -a drain -d 'take tasks out of rotation gracefully'
+complete -c shoal -n '__fish_seen_subcommand_from drain' -l message
 complete -c shoal -n '__fish_seen_subcommand_from drain' -l stop
 complete -c shoal -n '__fish_seen_subcommand_from drain' -l tag
 complete -c shoal -n '__fish_seen_subcommand_from drain' -l backend
@@ -57,6 +58,7 @@ complete -c shoal -n '__fish_seen_subcommand_from drain' -l yes
 complete -c shoal -n '__fish_seen_subcommand_from drain' -l join
 complete -c shoal -n '__fish_seen_subcommand_from drain' -a '(shoal members 2>/dev/null | sed \'1d; s/ .*//\')'
 complete -c shoal -n __fish_use_subcommand -a maint -d 'take tasks out of rotation'
+complete -c shoal -n '__fish_seen_subcommand_from maint' -l message
 complete -c shoal -n '__fish_seen_subcommand_from maint' -l stop
 complete -c shoal -n '__fish_seen_subcommand_from maint' -l tag
 complete -c shoal -n '__fish_seen_subcommand_from maint' -l backend
@@ -182,10 +184,11 @@ complete -c shoal -n '__fish_seen_subcommand_from task' -l log-level -x -a 'debu
 complete -c shoal -n '__fish_seen_subcommand_from task' -l node -r -d 'Node name in the cluster; must be unique.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l node-ecs-tags -x -a 'false true' -d 'Take the default zone and version tags from ECS task metadata.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l profile -x -a 'lan wan local' -d 'Timing profile; use the same on all members.'
-complete -c shoal -n '__fish_seen_subcommand_from task' -l protocol -r -d 'h2: HAProxy speaks HTTP/2 to the worker, as gRPC needs.'
+complete -c shoal -n '__fish_seen_subcommand_from task' -l protocol -r -d 'What HAProxy speaks to the worker: h2 is for gRPC, and https for a worker with TLS.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l ready -r -d 'Readiness check: accept (auto), sd_notify, HTTP, TCP, a delay or a command.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l restart -x -a 'never on-failure always' -d 'When to restart an exited worker instead of exiting.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l route -r -d 'Requests that a proxy is to send to this task\'s backend.'
+complete -c shoal -n '__fish_seen_subcommand_from task' -l route-option -r -d 'What the routes need, such as sticky=true, auth=NAME, redirect_from=HOST or timeout=5m.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l rpc-bind -r -d 'serf RPC address; requires rpc.auth_key unless on loopback.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l service -r -d 'A listener with its own backends, instead of task.listen; only name is required.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l snapshot-dir -r -d 'Directory for <role>.snapshot, serf\'s file for rejoining after a restart.'
@@ -293,11 +296,13 @@ complete -c shoal -n '__fish_seen_subcommand_from proxy' -l node -r -d 'Node nam
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l node-ecs-tags -x -a 'false true' -d 'Take the default zone and version tags from ECS task metadata.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l profile -x -a 'lan wan local' -d 'Timing profile; use the same on all members.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-access-log -x -a 'false true' -d 'Log each request to stdout.'
+complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-auth -r -d 'Names for the route option auth: "basic FILE", "basic USER:HASH" or "forward URL".'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-ca -x -a 'off local' -d 'Issue certificates from an authority of the proxy\'s own.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-certificates -r -d 'Directory of PEM files; changes are loaded without a reload.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-default-certificate -r -d 'Clients that send no host name (SNI) get this host\'s certificate.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-dir -r -d 'Directory for all state; one for each proxy.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-domains -r -d 'Tasks may claim these hosts and their subdomains.'
+complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-error-pages -r -d 'Directory of pages such as 503.html and maintenance.html.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-http -r -d 'Where HTTP is served.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-https -r -d 'Where HTTPS is served.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-lines-backend -r -d 'Lines for every backend.'
@@ -305,6 +310,7 @@ complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-lines-defaults
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-lines-frontend -r -d 'Lines for the frontend.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-lines-global -r -d 'Lines for HAProxy\'s global section.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-lines-sections -r -d 'Whole sections to add to HAProxy\'s configuration.'
+complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-proxy-protocol -x -a 'false true' -d 'Connections from proxy.trusted begin with a PROXY protocol header.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-roots-file -r -d 'Private CAs that clients trust, for shoal\'s own checks.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-routes -r -d 'Routes that win over those of tasks.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-trusted -r -d 'Load balancers whose X-Forwarded headers are kept.'

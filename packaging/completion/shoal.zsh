@@ -94,10 +94,11 @@ _shoal() {
         '--node[Node name in the cluster; must be unique.]:value:_files' \
         '--node-ecs-tags[Take the default zone and version tags from ECS task metadata.]:value:(false true)' \
         '--profile[Timing profile; use the same on all members.]:value:(lan wan local)' \
-        '--protocol[h2\: HAProxy speaks HTTP/2 to the worker, as gRPC needs.]:value:_files' \
+        '--protocol[What HAProxy speaks to the worker\: h2 is for gRPC, and https for a worker with TLS.]:value:_files' \
         '--ready[Readiness check\: accept (auto), sd_notify, HTTP, TCP, a delay or a command.]:value:_files' \
         '--restart[When to restart an exited worker instead of exiting.]:value:(never on-failure always)' \
         '*--route[Requests that a proxy is to send to this task'\''s backend.]:value:_files' \
+        '*--route-option[What the routes need, such as sticky=true, auth=NAME, redirect_from=HOST or timeout=5m.]:value:_files' \
         '--rpc-bind[serf RPC address; requires rpc.auth_key unless on loopback.]:value:_files' \
         '*--service[A listener with its own backends, instead of task.listen; only name is required.]:value:_files' \
         '--snapshot-dir[Directory for <role>.snapshot, serf'\''s file for rejoining after a restart.]:value:_files' \
@@ -207,11 +208,13 @@ _shoal() {
         '--node-ecs-tags[Take the default zone and version tags from ECS task metadata.]:value:(false true)' \
         '--profile[Timing profile; use the same on all members.]:value:(lan wan local)' \
         '--proxy-access-log[Log each request to stdout.]:value:(false true)' \
+        '*--proxy-auth[Names for the route option auth\: "basic FILE", "basic USER\:HASH" or "forward URL".]:value:_files' \
         '--proxy-ca[Issue certificates from an authority of the proxy'\''s own.]:value:(off local)' \
         '--proxy-certificates[Directory of PEM files; changes are loaded without a reload.]:value:_files' \
         '--proxy-default-certificate[Clients that send no host name (SNI) get this host'\''s certificate.]:value:_files' \
         '--proxy-dir[Directory for all state; one for each proxy.]:value:_files' \
         '*--proxy-domains[Tasks may claim these hosts and their subdomains.]:value:_files' \
+        '--proxy-error-pages[Directory of pages such as 503.html and maintenance.html.]:value:_files' \
         '--proxy-http[Where HTTP is served.]:value:_files' \
         '--proxy-https[Where HTTPS is served.]:value:_files' \
         '--proxy-lines-backend[Lines for every backend.]:value:_files' \
@@ -219,6 +222,7 @@ _shoal() {
         '--proxy-lines-frontend[Lines for the frontend.]:value:_files' \
         '--proxy-lines-global[Lines for HAProxy'\''s global section.]:value:_files' \
         '--proxy-lines-sections[Whole sections to add to HAProxy'\''s configuration.]:value:_files' \
+        '--proxy-proxy-protocol[Connections from proxy.trusted begin with a PROXY protocol header.]:value:(false true)' \
         '--proxy-roots-file[Private CAs that clients trust, for shoal'\''s own checks.]:value:_files' \
         '*--proxy-routes[Routes that win over those of tasks.]:value:_files' \
         '*--proxy-trusted[Load balancers whose X-Forwarded headers are kept.]:value:_files' \
@@ -316,8 +320,8 @@ _shoal() {
     keygen) _arguments --help ;;
     event) _arguments --coalesce --help ;;
     force-leave) _arguments --prune --help '*:member:_shoal_members' ;;
-    drain) _arguments --stop --tag --backend --wait --timeout --yes --join --help '*:member:_shoal_members' ;;
-    maint) _arguments --stop --tag --backend --wait --timeout --yes --join --help '*:member:_shoal_members' ;;
+    drain) _arguments --message --stop --tag --backend --wait --timeout --yes --join --help '*:member:_shoal_members' ;;
+    maint) _arguments --message --stop --tag --backend --wait --timeout --yes --join --help '*:member:_shoal_members' ;;
     ready) _arguments --tag --backend --wait --timeout --join --help '*:member:_shoal_members' ;;
     weight) _arguments --join --help '*:member:_shoal_members' ;;
     renew) _arguments --backend --tag --timeout --reload --join --help '*:member:_shoal_members' ;;
