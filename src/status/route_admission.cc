@@ -21,6 +21,12 @@ bool may_get_requests(const sidecar::Core& core, const sidecar::TaskRecord& reco
   return false;
 }
 
+/// Returns true if the task is known only from the state file, which has no routes. For a protected task this lasts
+/// until it has announced itself again, because it must not count as a task without protection meanwhile.
+bool is_restored(const sidecar::TaskRecord& record) {
+  return record.is_remembered() || (record.announcement->role.is_protected && !record.announcement->role.has_routes);
+}
+
 }  // namespace
 
 bool RouteAdmission::admits(std::int64_t unix_ms, const Published& published, const sidecar::TaskRecord& record,
@@ -31,7 +37,7 @@ bool RouteAdmission::admits(std::int64_t unix_ms, const Published& published, co
 bool RouteAdmission::is_cleared(const sidecar::TaskRecord& record, std::uint64_t published_changes) {
   if (!record.announcement.exists() || !record.announcement->role.is_protected) return true;
   Clearance wanted{std::string(record.node.view()), record.announcement->generation.start_id};
-  if (record.is_remembered()) {
+  if (is_restored(record)) {
     // The task's demand was saved with the routes before the task entered rotation, but that file may be lost.
     if (!router_.rules().applies_options || !router_.demands().protects(record.announcement->pool.view())) return false;
     cleared_[record.index] = std::move(wanted);
@@ -43,8 +49,10 @@ bool RouteAdmission::is_cleared(const sidecar::TaskRecord& record, std::uint64_t
                            known->second.start_id == wanted.start_id &&
                            (declaration == nullptr || known->second.declaration.value_or(*declaration) == *declaration);
   const route::Router::Grant* const verdict = router_.verdict(record.index);
-  if (!was_cleared && (verdict == nullptr || published_changes < verdict->protected_from)) {
-    if (verdict != nullptr) unpublished_.insert(record.index);
+  // A task that says it is protected, but whose options say otherwise, may come from a later release or be damaged.
+  const bool is_enforced = verdict != nullptr && declaration != nullptr && declaration->is_protected();
+  if (!was_cleared && (!is_enforced || published_changes < verdict->protected_from)) {
+    if (is_enforced) unpublished_.insert(record.index);
     return false;
   }
   if (declaration != nullptr) wanted.declaration = *declaration;
@@ -56,7 +64,7 @@ bool RouteAdmission::routes_admit(std::int64_t unix_ms, const route::Routes& pub
                                   const sidecar::TaskRecord& record, bool is_allowed, bool is_ready) {
   const std::uint32_t id = record.index;
   const bool counts =
-      is_allowed && record.announcement.exists() && !record.announcement.has_departed() && !record.is_remembered();
+      is_allowed && record.announcement.exists() && !record.announcement.has_departed() && !is_restored(record);
   if (const auto* verdict = router_.verdict(id); counts && record.membership.has_failed() && verdict != nullptr) {
     failed_.insert(id);
     return verdict->is_admitted;
