@@ -328,7 +328,12 @@ class Walk {
         if (!value.is_string() && scalar_word(value).empty()) wrong = "expected a string or a list of strings for " + name;
         words.push_back(route + name + "=" + scalar_word(value));
       };
-      if (node.is_table() && route.empty()) {
+      if (node.is_table() && name.ends_with("_header")) {
+        for (const auto& [header, value] : *node.as_table()) {
+          if (!value.is_string()) return "expected a string for each header in " + name;
+          words.push_back(route + name + "=" + std::string(header.str()) + ": " + scalar_word(value));
+        }
+      } else if (node.is_table() && route.empty()) {
         wrong = read_options(*node.as_table(), name + " ", words);
       } else if (const toml::array* const list = node.as_array()) {
         std::for_each(list->begin(), list->end(), add);

@@ -38,6 +38,7 @@ void write_basic_check(const std::string& name, const config::AuthScheme& scheme
     out.line({pass, " { var(txn.shoal_login),map_str(", logins, ") -m found }"});
   }
   out.line({challenge, " !{ http_auth_user,concat(:", name, "),map_str(", logins, ") -m found }"});
+  out.line({challenge, " { http_auth_pass,length gt 256 }"});
   out.line({"http-request lua.shoal_await_turn ", std::to_string(slowest), needs});
   out.line({"http-request deny deny_status 429", needs, " !{ var(txn.shoal_has_turn) -m found }"});
   out.line({challenge, " !{ http_auth(shoal_users_", name, ") }"});

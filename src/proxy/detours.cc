@@ -18,10 +18,11 @@ constexpr std::string_view kMeterFilter = "filter lua.shoal_meter";
 // HAProxy accepts bytes above 127 in a URL only over HTTP/2.
 constexpr std::string_view kHasOddUrl = "{ url -m reg [^!-~] }";
 
-/// Writes what both detours have in common. The route's backend has the real timeouts and retries.
+/// Writes the server through which a request enters HAProxy again at shoal_detour. Timeouts and retries are left to the
+/// route's own backend.
 void write_way_back(const ConfigOptions& options, ConfigLines& out) {
   out.lines({"timeout server 24d", "retries 0", ".if !version_atleast(3.4)", haproxy::kUploadGuard, ".endif"});
-  out.line({"http-request set-header Shoal-Route %[", kShortOptions, "]&via=%[be_name]"});
+  out.line({"http-request set-header Shoal-Route %[", kShortOptions, "]%[stopping,iif(&old,&new)]&via=%[be_name]"});
   out.line({"server http unix@", options.files.detour_socket, " send-proxy-v2 no-check no-ssl"});
 }
 
@@ -31,7 +32,7 @@ void write_detour_switches(ConfigLines& out) {
   constexpr std::string_view kIsLimited = "{ var(txn.shoal_max_body) -m found }";
   // In HTTP/2, no header says whether a request without a length has a body.
   out.line({"use_backend shoal_metered if ", kIsLimited, " { req.hdr(transfer-encoding) -m found } || ", kIsLimited,
-            " { fc_http_major ge 2 } !METH_GET !{ req.hdr(content-length) -m found }"});
+            " { fc_http_major ge 2 } !{ method GET HEAD OPTIONS } !{ req.hdr(content-length) -m found }"});
   // Each request on a detour counts twice against maxconn, so those that stay open for long do not take it.
   out.line({"use_backend shoal_compressed if ", has_option(route::kCompress),
             " { req.hdr(accept-encoding) -m sub gzip }",
@@ -51,9 +52,11 @@ void write_detours(const ConfigOptions& options, const DetourSurroundings& aroun
     out.line({kMeterFilter});
   }
   out.line({"http-request return status 411 unless { var(txn.shoal_is_metered) -m found }"});
-  out.lines(
-      {R"(http-error status 400 content-type text/plain string "The request's body is too large or malformed.\n")",
-       "http-after-response set-status 413 if { var(txn.shoal_is_too_large) -m found }"});
+  out.line({"http-error status 400 ",
+            options.inputs.pages.contains("413")
+                ? R"(content-type "text/html; charset=utf-8" file )" + options.files.pages.at("413")
+                : R"(content-type text/plain string "The request's body is too large or malformed.\n")"});
+  out.line({"http-after-response set-status 413 if { var(txn.shoal_is_too_large) -m found }"});
   write_way_back(options, out);
   out.line({"use-server h2 if ", kIsGrpc, " || ", kHasOddUrl});
   out.line({"server h2 unix@", options.files.detour_socket, " send-proxy-v2 no-check no-ssl proto h2 weight 0"});
@@ -70,10 +73,11 @@ void write_detours(const ConfigOptions& options, const DetourSurroundings& aroun
   if (logs_inside) out.block(kAccessLogLines);
   out.lines({"http-request set-var(txn.shoal_options) req.fhdr(Shoal-Route)", "http-request del-header Shoal-Route",
              "http-request set-var(txn.shoal_route) var(txn.shoal_options),field(2,&)",
-             "http-request set-var(txn.shoal_path) path", "http-request set-var(txn.shoal_is_late) bool(true)",
+             "http-request set-var(txn.shoal_path) path",
+             "http-request set-var(txn.shoal_is_late) bool(true) if { var(txn.shoal_options) -m sub &old&via= }",
              "acl shoal_is_compressed var(txn.shoal_options) -m end &via=shoal_compressed"});
   if (logs_inside) out.line({"http-request set-log-level silent unless shoal_is_compressed"});
-  out.lines({"# This mark prevents compression, which would make small responses larger and hold back streamed text.",
+  out.lines({"# HAProxy compresses no response that has a Content-Encoding. Small and streamed ones get a dummy value.",
              "acl shoal_is_small res.hdr_val(content-length) lt 512",
              "acl shoal_may_stream res.hdr(content-type) -m beg text/plain application/jsonl application/json-seq",
              "acl shoal_is_unencoded res.hdr_cnt(content-encoding) eq 0",

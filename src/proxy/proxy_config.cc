@@ -289,8 +289,9 @@ class ConfigText : private ConfigLines {
       line({"acl shoal_trusted src ", to_text(range.addr).view(), "/", std::to_string(range.bits)});
     }
     if (options_.expects_proxy_protocol) line({"tcp-request connection expect-proxy layer4 if shoal_trusted"});
-    line({"http-request deny status 400 if { req.fhdr(host) -m sub / }"});
-    line({"http-request set-uri %[pathq] if { url_beg -i http } { fc_http_major 1 } { path_beg / }"});
+    line({"# A worker must not find another path in the request than HAProxy does."});
+    line({R"(http-request deny status 400 if { req.fhdr(host) -m sub / ? '#' '\' })"});
+    line({"http-request set-uri %[pathq] if !{ url_beg / } { fc_http_major 1 } { path_beg / }"});
     if (options_.answers_challenges) write_challenge_rules();
     write_forwarded_headers();
     if (options_.http && options_.https) write_redirect();

@@ -45,7 +45,8 @@ void RouteRules::write_request_rules(bool may_divert) {
               "http-request set-var(txn.shoal_options) var(txn.shoal_route)",
               "http-request set-var(txn.shoal_route) var(txn.shoal_options),field(2,&)",
               "http-request deny deny_status 503 if { var(txn.shoal_route) -m beg ? }"});
-  // The user's own lines may keep a request in this process, so then it must pass the checks here too.
+  // The user's `use_backend` lines may serve a request here that we would pass to the next process. If there are any,
+  // the checks run first.
   if (!may_divert) write_passing_on();
   write_path_check();
   write_client_address();

@@ -27,8 +27,8 @@ local function remembering(compute)
   end })
 end
 
--- HAProxy leaves an action's result on the request's Lua stack. The next action gets that result if it returns none itself,
--- and a filter is silently skipped. So the actions for requests return nothing, and the one for responses has a result.
+-- Registers an action for requests, and discards its result. HAProxy would leave the result on the request's Lua stack,
+-- where the next action inherits it and where it makes HAProxy skip a filter.
 local function action(name, arguments, run)
   core.register_action(name, { "http-req" }, function(...) run(...) end, arguments)
 end
@@ -120,11 +120,11 @@ local function has_protected_route(hosts)
 end
 
 local function may_pass(txn, check)
-  local own_host, own_length, own_protection = check:match("^%a+:([^:]+):(%d+):(%d*)$")
+  local own_host, own_length, own_protection, confined = check:match("^%a+:([^:]+):(%d+):(%d*):(%a*)$")
   local hosts = hosts_covering(txn:get_var("txn.shoal_host") or "")
   local path = txn:get_var("txn.shoal_path")
   path = path and canonical_path(path)
-  if not path then return txn.sf:url() == "*" or not has_protected_route(hosts) end
+  if not path then return txn.sf:url() == "*" or (confined == "" and not has_protected_route(hosts)) end
   for _, host in ipairs(hosts) do
     local subject = host .. path .. "/?"
     local value = routes:lookup(":path:" .. subject)
@@ -160,7 +160,7 @@ end
 
 local request_changes, response_changes = header_changes("request_header"), header_changes("response_header")
 
--- CGI and its heirs cannot tell an underscore in a header's name from a dash, so this removes both spellings.
+-- CGI, WSGI and PHP treat X_Foo and X-Foo as one header, so this removes both spellings.
 local function remove_request_header(txn, name, all_names)
   txn.http:req_del_header(name)
   if not (all_names:find("_", 1, true) or name:find("_", 1, true)) then return end
@@ -193,7 +193,7 @@ core.register_action("shoal_response_headers", { "http-res" }, function(txn)
   for cookie in (txn:get_var("txn.shoal_cookies") or ""):gmatch("[^\n]+") do
     txn.http:res_add_header("set-cookie", cookie)
   end
-  return act.CONTINUE
+  return act.CONTINUE -- Without a result, this action would inherit that of shoal_last_try.
 end)
 
 -- ## Bodies without a length
@@ -237,7 +237,9 @@ action("shoal_await_turn", 1, function(txn, microseconds)
   -- A much longer wait can only mean that the system's clock was set back.
   if wait > 2 * LONGEST_TURN_MS then wait = 0 end
   if wait > LONGEST_TURN_MS then return end
-  next_turn_ms = now + wait + math.ceil(tonumber(microseconds) / 1000 / HASHING_SHARE)
+  -- SHA-crypt took ten times as long for a password of 500 bytes as for a short one.
+  local cost_ms = tonumber(microseconds) / 1000 * (1 + #txn.sf:http_auth_pass() / 50)
+  next_turn_ms = now + wait + math.ceil(cost_ms / HASHING_SHARE)
   if wait > 0 then core.msleep(wait) end
   txn:set_var("txn.shoal_has_turn", true)
 end)

@@ -1,6 +1,7 @@
 #include "route/claims.h"
 
 #include <algorithm>
+#include <charconv>
 #include <cstddef>
 #include <set>
 #include <utility>
@@ -16,7 +17,7 @@ namespace {
 std::string with_conditions(std::string_view text, const Options& options) {
   std::string out(text);
   if (options.is_on(kMatch)) out += kExactMark;
-  for (const std::string& header : options.values_of(kMatchHeader)) {
+  for (const std::string& header : options.without_off().values_of(kMatchHeader)) {
     std::string_view value = header;
     const std::string_view name = take_until(value, ':');
     out.append("[").append(name).append(":").append(percent_encoded(value)).append("]");
@@ -32,12 +33,22 @@ Options redirect_options(std::string_view host, const Options& options) {
 }
 
 /// Returns a message if the declaration has a pair that no proxy may act on.
-std::string fault_of_pairs(const Declaration& declaration) {
+std::string fault_of_pairs(const Declaration& declaration, std::size_t routes) {
   const Options& options = declaration.options;
   if (options.is_on(kUnreadable)) return "the route options cannot be read; write each as NAME=VALUE";
   if (options.has_unknown_protection()) return "a route option needs a newer proxy; update shoal there";
   if (options.pairs().size() > kAnnouncedSizeMax) {
     return "the route options have more than " + std::to_string(kAnnouncedSizeMax) + " characters; shorten them";
+  }
+  for (std::string_view rest = options.pairs(), pair; !(pair = take_word(rest)).empty();) {
+    std::size_t number = 0;
+    const auto [end, error] = std::from_chars(pair.data(), pair.data() + pair.size(), number);
+    const bool has_number = error != std::errc::invalid_argument && *end == '.';
+    if (has_number && (number == 0 || number > routes))
+      return "a route option names a route that the task does not have";
+  }
+  for (const std::string_view name : {kMatch, kMatchHeader, kRedirectFrom}) {
+    if (routes == 0 && options.is_on(name)) return "the route option " + std::string(name) + " needs a route";
   }
   std::string wrong;
   static_cast<void>(options.checked(option_table(), &wrong));
@@ -49,6 +60,44 @@ Options without_internal_options(Options options) {
     if (option.is_internal && !options.values_of(option.name).empty()) options.put(option.name, {});
   }
   return options;
+}
+
+/// Returns the shortest of `routes` that gets all requests of `route` in its absence, or an empty string.
+std::string_view outermost_route(std::string_view route, const std::vector<std::string>& routes) {
+  std::string_view out;
+  for (const std::string& other : routes) {
+    const bool covers = !other.empty() && other.find('[') == std::string::npos && route.starts_with(other) &&
+                        route.substr(other.size()).starts_with('/');
+    if (covers && (out.empty() || other.size() < out.size())) out = other;
+  }
+  return out;
+}
+
+/// Adjusts the options that a route has from its service to the service's other `routes`.
+void adapt_to_other_routes(std::string_view route, const std::vector<std::string>& routes, const Options& shared,
+                           Options& options) {
+  const std::string_view outer = outermost_route(route, routes);
+  // A route such as /wiki/admin that exists to have options of its own is part of the application under /wiki.
+  const bool is_part = !outer.empty() && options != shared;
+  if (is_part && options.strips_prefix()) options.put(kStripOnly, {std::string(path_of(outer)) + "/"});
+  if (is_part && options.values_of(kAddSlash) == shared.values_of(kAddSlash)) options.put(kAddSlash, {});
+  // A redirect that is given for all routes leads to the host of the first one, and covers the paths below its route.
+  const bool is_needed = outer.empty() && host_of(route) == host_of(routes.front());
+  if (!is_needed && options.values_of(kRedirectFrom) == shared.values_of(kRedirectFrom)) options.put(kRedirectFrom, {});
+}
+
+/// Is like add_claims(), with the further limits for the routes of a task.
+std::string add_task_claims(std::string_view text, const Options& options, std::vector<ClaimedRoute>& out) {
+  std::vector<ClaimedRoute> claimed;
+  if (std::string wrong = add_claims(text, options, claimed); !wrong.empty()) return wrong;
+  if (claimed.front().route == kAnyHost) return "cannot be claimed; leave out the route";
+  for (const ClaimedRoute& one : claimed) {
+    // An entry of the route table must fit into one message to another proxy.
+    if (one.route.size() + one.options.pairs().size() > kAnnouncedSizeMax)
+      return "is too long with its options; shorten them";
+  }
+  out.insert(out.end(), claimed.begin(), claimed.end());
+  return {};
 }
 
 }  // namespace
@@ -65,7 +114,7 @@ std::string add_claims(std::string_view text, const Options& options, std::vecto
   std::string route = with_conditions(text, options);
   if (std::string wrong = route == kAnyHost ? "" : parse_route(std::string(route), route); !wrong.empty()) return wrong;
   const std::string_view host = host_of(route);
-  const Values sources = options.values_of(kRedirectFrom);
+  const Values sources = options.without_off().values_of(kRedirectFrom);
   if (!sources.empty() && host.starts_with('*')) return "has no single host to redirect to; leave out redirect_from";
   std::vector<ClaimedRoute> claimed = {{route, options}};
   if (!options.pairs().empty()) {
@@ -82,44 +131,33 @@ std::string add_claims(std::string_view text, const Options& options, std::vecto
   return {};
 }
 
+bool has_own_protection(const ClaimedRoute& claimed, const Claims& claims) {
+  return claimed.options.is_protected() && claimed.options.protection() != claims.shared.protection();
+}
+
 Claims claims_of(const Declaration& declaration) {
+  std::vector<std::string_view> words;
+  for (std::string_view rest = declaration.routes, word; !(word = take_word(rest)).empty();) words.push_back(word);
   Claims out;
-  Options valid = declaration.options;
-  if (!valid.pairs().empty()) {
-    out.option_fault = fault_of_pairs(declaration);
-    if (!out.option_fault.empty()) return out;
-    valid = valid.checked(option_table());
-  }
+  out.option_fault = declaration.options.pairs().empty() ? "" : fault_of_pairs(declaration, words.size());
+  if (!out.option_fault.empty()) return out;
+  const Options valid = declaration.options.checked(option_table());
   out.shared = without_internal_options(valid.for_route(0));
-  if (declaration.routes.empty()) {
-    for (const std::string_view name : {kMatch, kMatchHeader, kRedirectFrom}) {
-      if (out.shared.is_on(name)) out.option_fault = "the route option " + std::string(name) + " needs a route";
-    }
-    return out;
-  }
+  // Without options, no route depends on another, and a key in etcd may have many.
+  std::vector<std::string> routes(valid.pairs().empty() ? 0 : words.size());
+  for (std::size_t i = 0; i < routes.size(); ++i) static_cast<void>(parse_route(words[i], routes[i]));
+
   std::vector<ClaimedRoute> all;
-  std::size_t number = 0;
-  std::string first_host;
-  for (std::string_view rest = declaration.routes, word; !(word = take_word(rest)).empty();) {
-    Options options = without_internal_options(valid.for_route(++number));
-    // A redirect that is given for all routes leads to the host of the first one.
-    std::string parsed;
-    if (!out.shared.values_of(kRedirectFrom).empty() && parse_route(word, parsed).empty()) {
-      if (first_host.empty()) first_host = host_of(parsed);
-      const bool is_shared = options.values_of(kRedirectFrom) == out.shared.values_of(kRedirectFrom);
-      if (is_shared && host_of(parsed) != first_host) options.put(kRedirectFrom, {});
-    }
-    const std::size_t first_added = all.size();
-    std::string wrong = add_claims(word, options, all);
-    if (wrong.empty() && all[first_added].route == kAnyHost) wrong = "cannot be claimed; leave out the route";
-    // An entry of the route table must fit into one message to another proxy.
-    if (wrong.empty() && !options.pairs().empty() &&
-        all[first_added].route.size() + all[first_added].options.pairs().size() > kAnnouncedSizeMax) {
-      wrong = "is too long with its options; shorten them";
-    }
+  for (std::size_t i = 0; i < words.size(); ++i) {
+    Options options = without_internal_options(valid.for_route(i + 1));
+    if (!routes.empty()) adapt_to_other_routes(routes[i], routes, out.shared, options);
+    const std::string wrong = add_task_claims(words[i], options, all);
     if (wrong.empty()) continue;
-    all.resize(first_added);
-    if (out.route_fault.empty()) out.route_fault = about_route(word, wrong);
+    if (has_own_protection({{}, options}, out)) {
+      out.option_fault = about_route(words[i], wrong);
+      return out;
+    }
+    if (out.route_fault.empty()) out.route_fault = about_route(words[i], wrong);
   }
   // A route that the service serves itself wins over a redirect from the same route.
   std::stable_partition(all.begin(), all.end(),

@@ -29,6 +29,9 @@ struct Claims {
 };
 
 [[nodiscard]] Claims claims_of(const Declaration& declaration);
+/// Returns true if the route has a protection that the service's other routes lack. Until such a route is granted, a
+/// wider route of the same task would get its requests without that protection.
+[[nodiscard]] bool has_own_protection(const ClaimedRoute& claimed, const Claims& claims);
 /// Appends to `out` the route that a user has written as `text`, narrowed by the options match and match_header,
 /// followed by the routes that redirect to it. Returns an error message, or an empty string on success.
 [[nodiscard]] std::string add_claims(std::string_view text, const Options& options, std::vector<ClaimedRoute>& out);

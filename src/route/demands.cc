@@ -16,15 +16,9 @@ auto find_demand(List& list, const Declaration& declaration) {
 }  // namespace
 
 Demands::Demand Demands::make_demand(const Declaration& declaration) {
-  Claims claims = claims_of(declaration);
-  Demand out{declaration};
-  for (ClaimedRoute& claimed : claims.routes)
-    out.by_route.emplace(std::move(claimed.route), std::move(claimed.options));
-  // A task without routes relies on routes from the settings, or on the default route, so its options are meant for
-  // them.
-  out.for_other_routes = declaration.routes.empty() ? claims.shared : claims.shared.protection();
+  Demand out{declaration, claims_of(declaration)};
   // The router admits no task with invalid options, but a newer release may have saved such a demand.
-  if (!claims.option_fault.empty() && declaration.is_protected()) out.for_other_routes.put(kUnreadable, {"true"});
+  if (!out.claims.option_fault.empty() && declaration.is_protected()) out.claims.shared.put(kUnreadable, {"true"});
   return out;
 }
 
@@ -85,21 +79,12 @@ bool Demands::protects(std::string_view backend) const {
   return std::any_of(list.begin(), list.end(), [](const Demand& demand) { return demand.declaration.is_protected(); });
 }
 
-Options Demands::oldest_for(std::string_view route, std::string_view backend) const {
-  for (const Demand& demand : list_of(backend)) {
-    if (demand.declaration.routes.empty()) return demand.for_other_routes;
-    if (const auto claimed = demand.by_route.find(route); claimed != demand.by_route.end()) return claimed->second;
+std::map<std::string_view, DemandIndex> Demands::indexes() const {
+  std::map<std::string_view, DemandIndex> out;
+  for (const auto& [backend, list] : by_backend_) {
+    for (const Demand& demand : list) out[backend].add(demand.claims, !demand.declaration.routes.empty());
   }
-  return {};
-}
-
-void Demands::tighten(std::string_view route, std::string_view backend, Options& options) const {
-  for (const Demand& demand : list_of(backend)) {
-    const auto claimed = demand.by_route.find(route);
-    // Another task may serve a route that this one only redirects, and this task then gets those requests too.
-    const bool serves = claimed != demand.by_route.end() && !claimed->second.is_on(kRedirectTo);
-    options.tighten(serves ? claimed->second : demand.for_other_routes);
-  }
+  return out;
 }
 
 std::vector<std::string> Demands::backends() const {

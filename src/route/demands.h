@@ -18,7 +18,7 @@
 #include <utility>
 #include <vector>
 
-#include "route/claims.h"
+#include "route/demand_index.h"
 
 namespace shoal::route {
 
@@ -27,8 +27,8 @@ class Demands {
   /// A Saved demand is a backend's name with one declaration of its tasks.
   using Saved = std::pair<std::string, Declaration>;
 
-  /// Counts a task of `backend` that has this declaration. Returns true if it is the only such task. The router must
-  /// then count a change, whose number is `change`.
+  /// Counts a task with this declaration. Returns true if it is the first. The caller must then advance
+  /// Router::changes() to `change`.
   bool add(std::string_view backend, const Declaration& declaration, std::uint64_t change);
   /// Stops counting such a task. The demand still applies until retire() is called.
   void release(std::string_view backend, const Declaration& declaration);
@@ -42,18 +42,15 @@ class Demands {
   [[nodiscard]] std::uint64_t first_change(std::string_view backend, const Declaration& declaration) const;
   /// Returns true if the backend has a demand with protection.
   [[nodiscard]] bool protects(std::string_view backend) const;
-  /// Returns what the backend's oldest demand asks for a route that the settings assign to that backend.
-  [[nodiscard]] Options oldest_for(std::string_view route, std::string_view backend) const;
-  /// Makes the options of a route to `backend` at least as strict as each demand of that backend.
-  void tighten(std::string_view route, std::string_view backend, Options& options) const;
+  /// Returns an index for each backend that has demands.
+  [[nodiscard]] std::map<std::string_view, DemandIndex> indexes() const;
   [[nodiscard]] std::vector<std::string> backends() const;
   [[nodiscard]] std::vector<Saved> saved() const;
 
  private:
   struct Demand {
     Declaration declaration;
-    std::map<std::string, Options, std::less<>> by_route{};
-    Options for_other_routes{};
+    Claims claims;
     std::size_t tasks = 0;
     std::uint64_t first_change = 0;
     bool is_restored = false;

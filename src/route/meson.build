@@ -1,6 +1,7 @@
 # This library decides which backend gets the requests for a host and path, and keeps these routes in sync between
 # proxies.
-route_sources = files('claims.cc', 'demands.cc', 'mixed_backends.cc', 'option_table.cc', 'option_values.cc',
+route_sources = files('claims.cc', 'demand_index.cc', 'demands.cc',
+  'mixed_backends.cc', 'option_table.cc', 'option_values.cc',
   'options.cc', 'path_guards.cc', 'peer_sync.cc', 'percent.cc', 'proxy_map.cc', 'route.cc', 'route_map.cc',
   'route_table.cc', 'router.cc', 'url.cc')
 route_lib = static_library('route', route_sources, implicit_include_directories: false, cpp_args: route_root,

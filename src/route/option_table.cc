@@ -20,6 +20,9 @@ constexpr OptionSpec kRouteOptions[] = {
                           R"(regsub('^[^/]*([^|]*)[|]\\1/?',/)]" if { var(txn.shoal_route) -m sub / })"},
      .tasks_must_agree = true},
 
+    // With strip_prefix, this is the part of the route's path to strip, followed by a slash.
+    {.name = kStripOnly, .parse = &parse_stripped_path, .is_internal = true},
+
     // claims.cc turns these options into routes of their own.
     {.name = kMatch, .parse = &parse_match},
     {.name = kMatchHeader, .parse = &parse_header_condition, .form = Form::kSequence},

@@ -29,6 +29,7 @@ inline constexpr std::string_view kRedirectTo = "redirect_to";
 inline constexpr std::string_view kRequestHeader = "request_header";
 inline constexpr std::string_view kResponseHeader = "response_header";
 inline constexpr std::string_view kSticky = "sticky";
+inline constexpr std::string_view kStripOnly = "strip_only";
 inline constexpr std::string_view kTimeout = "timeout";
 
 /// This value turns an option off. It is stored, because it can cancel a value that was given elsewhere.

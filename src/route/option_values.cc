@@ -94,6 +94,11 @@ std::string parse_boolean(std::string_view text, std::string& value) {
   return {};
 }
 
+std::string parse_stripped_path(std::string_view text, std::string& value) {
+  value = text;
+  return text.starts_with('/') && text.ends_with('/') ? "" : "is not a path with a final slash";
+}
+
 std::string parse_match(std::string_view text, std::string& value) {
   value = in_lower_case(text) == "prefix" ? std::string(kOff) : in_lower_case(text);
   return is_among(value, {"exact", kOff}) ? "" : "is neither exact nor prefix";
@@ -167,6 +172,9 @@ std::string parse_size(std::string_view text, std::string& value) {
 
 std::string parse_auth_name(std::string_view text, std::string& value) {
   value = text;
+  if (text != kOff && (means_off(text) || in_lower_case(text) == "true")) {
+    return "is not a name from the proxy's setting proxy.auth; write such a name, or auth=off for no authentication";
+  }
   const auto is_allowed = [](char c) { return is_ascii_letter(c) || is_ascii_digit(c) || c == '-' || c == '_'; };
   if (!text.empty() && text.size() <= kAuthNameSizeMax && std::all_of(text.begin(), text.end(), is_allowed)) return {};
   return "is not a name from the proxy's setting proxy.auth; a name has 1 to 32 of A-Z a-z 0-9 - _";

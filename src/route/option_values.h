@@ -16,6 +16,7 @@ inline constexpr std::string_view kNobody = "nobody";
 inline constexpr std::string_view kDefaultMaintenanceMessage = "This service is down for maintenance.";
 
 [[nodiscard]] std::string parse_boolean(std::string_view text, std::string& value);
+[[nodiscard]] std::string parse_stripped_path(std::string_view text, std::string& value);
 [[nodiscard]] std::string parse_match(std::string_view text, std::string& value);
 /// Parses "NAME: VALUE" into "name:VALUE".
 [[nodiscard]] std::string parse_header_condition(std::string_view text, std::string& value);

@@ -66,15 +66,22 @@ std::string joined_with_commas(const Values& values) {
 std::string add_elements(const OptionSpec& option, std::string_view written, Values& values) {
   if (has_control_character(written)) return "has a control character; remove it";
   if (!option.is_list()) values.clear();
+  // A protection has a parser that accepts only the exact word "off", and a message may be any text.
+  if (!option.protects && !option.is_internal && (written == kOff || written == "false")) {
+    const bool was_on = !values.empty() && !is_off(values);
+    values = {std::string(kOff)};
+    return was_on ? "is both off and on; remove one of the two" : "";
+  }
   do {
     const std::string_view text = option.form == Form::kSet ? take_word(written, ", ") : std::exchange(written, {});
     std::string value;
     if (std::string wrong = option.parse(text, value); !wrong.empty()) return wrong;
     if (!value.empty()) values.push_back(std::move(value));
   } while (written.find_first_not_of(", ") != std::string_view::npos);
-  if (option.form != Form::kSet) return {};
-  std::sort(values.begin(), values.end());
-  values.erase(std::unique(values.begin(), values.end()), values.end());
+  if (option.form == Form::kSet) {
+    std::sort(values.begin(), values.end());
+    values.erase(std::unique(values.begin(), values.end()), values.end());
+  }
   const bool has_off = std::find(values.begin(), values.end(), kOff) != values.end();
   return has_off && values.size() > 1 ? "is both off and on; remove one of the two" : "";
 }
@@ -209,7 +216,7 @@ Options Options::overridden_by(const Options& stronger) const {
   Pairs all = decoded();
   for (const auto& [name, values] : stronger.decoded()) {
     Values& result = all[name];
-    if (!has_form(name, Form::kSequence)) result.clear();
+    if (!has_form(name, Form::kSequence) || is_off(result) || is_off(values)) result.clear();
     result.insert(result.end(), values.begin(), values.end());
   }
   return {strips_prefix(), all};

@@ -63,6 +63,7 @@ PathGuards::PathGuards(const Routes& routes) : routes_(routes) {
     has_protection = has_protection || !id.empty();
     const bool is_odd = !id.empty() && (is_exact(route) || canonical_path(path_of(route)) != path_of(route));
     own[host_of(route)].add({id, false, is_odd});
+    if (!id.empty()) by_backend_[target.backend].add({id});
   }
   if (!has_protection) return;
   for (const auto& [host, unused] : own) {
@@ -81,14 +82,20 @@ PathGuards::PathGuards(const Routes& routes) : routes_(routes) {
   }
 }
 
-std::string PathGuards::check_of(std::string_view route, const Options& options) const {
-  const auto found = by_host_.find(host_of(route));
-  if (found == by_host_.end() || options.is_on(kRedirectTo)) return {};
-  const Neighbourhood& near = found->second;
-  const std::string id = protection_id(options);
-  if (!near.has_several_protections && near.protection == id) return {};
-  std::string out = near.needs_every_path_checked ? "always:" : "odd:";
-  return out.append(host_of(route)).append(":" + std::to_string(canonical_key(route).size()) + ":").append(id);
+std::string PathGuards::check_of(std::string_view route, const Target& target) const {
+  if (by_backend_.empty() || target.options.is_on(kRedirectTo)) return {};
+  const std::string id = protection_id(target.options);
+  const auto differs = [&id](const auto& all, std::string_view key) {
+    const auto found = all.find(key);
+    return found != all.end() && (found->second.has_several_protections || found->second.protection != id);
+  };
+  // Whatever the host, ".." can lead from this route's path to the protected paths of the same worker.
+  const bool is_confined = !path_of(route).empty() && differs(by_backend_, target.backend);
+  if (!is_confined && !differs(by_host_, host_of(route))) return {};
+  const auto near = by_host_.find(host_of(route));
+  std::string out = near != by_host_.end() && near->second.needs_every_path_checked ? "always:" : "odd:";
+  out.append(host_of(route)).append(":" + std::to_string(canonical_key(route).size()) + ":").append(id);
+  return out.append(is_confined ? ":confined" : ":");
 }
 
 void PathGuards::add_entries(MapEntries& out) const {
@@ -96,7 +103,7 @@ void PathGuards::add_entries(MapEntries& out) const {
     const std::string id = protection_id(target.options);
     if (id.empty()) continue;
     out[":protected:" + std::string(host_of(route)) + "/"] = "1";
-    // A client can leave a header out, so a route that requires one protects no path.
+    // The path of a route that requires a header is also served without that header, so other spellings gain nothing.
     if (without_headers(route) != route) continue;
     const std::string key = canonical_key(route);
     const std::string length = std::to_string(key.size()) + ":";

@@ -29,14 +29,15 @@ class PathGuards {
   explicit PathGuards(const Routes& routes);
 
   /// Returns what routes.lua needs to check a request for the route, or an empty string if no check is needed. The text
-  /// is "WHEN:HOST:LENGTH:PROTECTION". WHEN is "always", or "odd" if only unusual paths need the check. LENGTH is that
-  /// of the route's canonical key.
-  [[nodiscard]] std::string check_of(std::string_view route, const Options& options) const;
+  /// is "WHEN:HOST:LENGTH:PROTECTION:CONFINED". WHEN is "always", or "odd" if only unusual paths need the check. LENGTH
+  /// is that of the route's canonical key. CONFINED is "confined" if ".." is refused even on a host without protected
+  /// routes.
+  [[nodiscard]] std::string check_of(std::string_view route, const Target& target) const;
   /// Adds the entries ":protected:HOST/ 1" and ":path:HOST/CANONICAL-PATH/ LENGTH:PROTECTION" for each protected route.
   void add_entries(MapEntries& out) const;
 
  private:
-  /// A Neighbourhood sums up the routes that compete for the requests of a host.
+  /// A Neighbourhood sums up the routes that compete for the requests of a host, or that lead to one backend.
   struct Neighbourhood {
     std::string protection{};  // This is the id of one of their protections.
     bool has_several_protections = false;
@@ -47,7 +48,8 @@ class PathGuards {
   };
 
   const Routes& routes_;
-  std::map<std::string_view, Neighbourhood> by_host_;  // Holds only hosts that have a protected route nearby.
+  std::map<std::string_view, Neighbourhood> by_host_;     // Holds only hosts that have a protected route nearby.
+  std::map<std::string_view, Neighbourhood> by_backend_;  // Holds only backends that have a protected route.
 };
 
 }  // namespace shoal::route

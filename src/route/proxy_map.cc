@@ -84,8 +84,9 @@ class ProxyMap {
     std::stable_sort(rows.begin(), rows.end(), [](const auto* a, const auto* b) {
       return headers_of(a->first).size() > headers_of(b->first).size();
     });
-    // The tables of two proxies can merge into more routes than either has granted, and proxy.routes adds its own.
-    constexpr std::size_t kValueSizeMax = 24'000;
+    // HAProxy refuses a command that exceeds its buffer, and with it all later changes of the map. Users may lower the
+    // buffer to 16 kB. kHeaderRoutesMax does not bound this value, because merged tables and proxy.routes add routes.
+    constexpr std::size_t kValueSizeMax = 14'000;
     std::string out = "&?" + std::to_string(key.size());
     for (const Routes::value_type* row : rows) {
       std::string headers;
@@ -94,7 +95,6 @@ class ProxyMap {
       }
       out.append("|").append(headers.empty() ? "-" : headers).append("|").append(value_of(row->first, row->second));
     }
-    // HAProxy would refuse a longer command, and with it all later changes of the map.
     return out.size() <= kValueSizeMax ? out : std::string(kClosedBackend);
   }
 
@@ -114,7 +114,7 @@ class ProxyMap {
   /// Returns the text that the option's rules get as @value, or an empty string if the rules need not run.
   std::string option_text(const OptionSpec& option, std::string_view route, const Target& target) {
     const Values values = target.options.values_of(option.name);
-    if (values.empty() || option.name == kStripPrefix) return {};
+    if (values.empty() || option.name == kStripPrefix || option.name == kStripOnly) return {};
     if (option.name == kAllow) return add_ranges(target.backend, target.options);
     if (option.name == kAddSlash) return is_exact(route) ? "" : percent_encoded(path_of(route));
     if (option.name == kPlainHttp) out_[":plain/"] = "1";
@@ -133,7 +133,7 @@ class ProxyMap {
     if (!target.options.pairs().empty()) {
       for (const OptionSpec& option : option_table()) add(option.name, option_text(option, route, target));
     }
-    add("path_check", path_guards_.check_of(route, target.options));
+    add("path_check", path_guards_.check_of(route, target));
     if (const auto guard = out_.find(guard_key(target.backend)); guard != out_.end()) add("guard", guard->second);
     const std::string destination = destination_of(route, target);
     return options.empty() ? destination : "&" + destination + "&" + options;

@@ -18,7 +18,8 @@
 // A host cannot contain a colon, so no request can match the auxiliary keys:
 //
 //   :allow:ID/DIGITS/HEX   The option allow=ID admits the addresses of that many hex digits that begin with HEX.
-//   BACKEND:guard/         The value changes with the protection of the backend's routes, and is their option `guard`.
+//   BACKEND:guard/         This is a hash of the backend's protected routes. Each of its routes has a copy as the
+//                          option `guard`, and a delayed request gets 503 if the two differ.
 //   :path:…, :protected:…  See path_guards.h.
 //   :plain/                Some route has the option plain_http.
 #pragma once

@@ -47,7 +47,7 @@ bool has_footer(std::string_view text) {
          text.find(std::string(kFooter).append(kProtectedFormat)) != std::string_view::npos;
 }
 
-/// The routes are followed by a comma, so that they are a word even if there are none.
+/// Formats a demand as one line. A comma ends the routes, so that an empty list still takes up one field.
 std::string demand_line(const Demands::Saved& demand) {
   const auto& [backend, declaration] = demand;
   return backend + " " + percent_encoded(declaration.routes, "-._~/*") + ", " + declaration.options.text() + "\n";
@@ -73,7 +73,10 @@ void note_gap(MapFile& file) {
 }  // namespace
 
 std::string destination_of(std::string_view route, const Target& target) {
-  const std::string_view path = target.options.strips_prefix() ? path_of(route) : "";
+  std::string_view path = target.options.strips_prefix() ? path_of(route) : "";
+  if (const std::string only = target.options.value_of(kStripOnly); !only.empty() && path.starts_with(only)) {
+    path = path.substr(0, only.size());
+  }
   return target.backend + std::string(path.substr(0, path.find_last_not_of('/') + 1));
 }
 

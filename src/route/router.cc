@@ -8,14 +8,11 @@
 namespace shoal::route {
 namespace {
 
+// A refusal lists the names in proxy.auth up to about this length, so that it fits into the response to a task.
+constexpr std::size_t kNamesShownSize = 100;
+
 bool grants(const Router::Grant& verdict, std::string_view route) {
   return std::find(verdict.granted.begin(), verdict.granted.end(), route) != verdict.granted.end();
-}
-
-/// Returns true if the route has a protection that the service's other routes lack. Until such a route is granted, a
-/// wider route of the same task would get its requests without that protection.
-bool has_own_protection(const ClaimedRoute& claimed, const Claims& claims) {
-  return claimed.options.is_protected() && claimed.options.protection() != claims.shared.protection();
 }
 
 /// Gives a route with conditions on headers the protection of the route that it narrows, unless it has its own value
@@ -27,7 +24,7 @@ void inherit_protection(Routes& routes) {
     for (const std::string& candidate : routes_matching(std::string(host_of(route)).append(path_of(route)))) {
       const auto wider = routes.find(candidate);
       if (wider == routes.end() || (is_exact(candidate) && !is_exact(route))) continue;
-      // The default route is no part of the service of a named host.
+      // A route on a named host does not inherit from the default route, which belongs to another service.
       if (candidate == kAnyHost && host_of(route) != kAnyHost) break;
       const Options inherited(target.options.strips_prefix(), wider->second.options.protection().pairs());
       target.options = inherited.overridden_by(target.options);
@@ -287,7 +284,15 @@ std::string Router::unknown_auth_of(const Claimant& claimant) const {
     const Options options = fixed == rules_.fixed.end() ? declared : declared.overridden_by(fixed->second.options);
     for (const std::string& name : options.values_of(kAuth)) {
       if (name == kOff || rules_.auth_names.contains(name)) continue;
-      return "auth=" + name + " is not in the proxy's setting proxy.auth, so the route answers 503; define it there";
+      std::string defined;
+      for (const std::string& one : rules_.auth_names) {
+        if (defined.size() < kNamesShownSize) defined.append(defined.empty() ? ", which has " : ", ").append(one);
+      }
+      return std::string("auth=")
+          .append(name)
+          .append(" is not in the proxy's setting proxy.auth")
+          .append(defined)
+          .append("; the route answers 503 until you correct or define the name");
     }
     return {};
   };
@@ -324,7 +329,8 @@ Router::Grant Router::judge(std::int64_t now_ms, TaskId id, const Claimant& clai
     // them, such as a password check. If there are any, grant no other new route either. It would lead to the same
     // service without that protection.
     if (!out.guarded.empty() && claim.outcome != Outcome::kHeld && !claim.bars_task) continue;
-    // A task is verified only once it is admitted, so it cannot wait with a route that its admission depends on.
+    // Normally only a ready task gets a new route. But a task becomes ready only after it is admitted, and it is
+    // admitted only with its protected routes, so those are granted at once.
     const bool is_essential = has_own_protection(claimed, claimant.claims);
     const bool takes_it = claim.outcome == Outcome::kFree && (task.is_ready || is_essential) && !is_barred;
     if (takes_it) write(now_ms, claimed.route, target_of(claimed));
@@ -390,7 +396,7 @@ std::string Router::set_maintenance(std::int64_t now_ms, std::string_view backen
   if (!is_backend_name(backend) || backend.starts_with(kReservedPrefix)) return "that is not the name of a backend";
   Target target{std::string(backend)};
   const bool is_blank = message.find_first_not_of(' ') == std::string_view::npos;
-  // A message that is only the word kOff would end the maintenance, so it gets a space.
+  // The stored value "off" means no maintenance, so a message that is exactly that word gets a space after it.
   const std::string text =
       is_blank ? std::string(kDefaultMaintenanceMessage) : std::string(message).append(message == kOff ? " " : "");
   const std::string wrong = target.options.set(*find_option(kMaintenance), text);
@@ -463,32 +469,34 @@ const Router::Task* Router::admitted_task(TaskId id) const {
   return known != tasks_.end() && known->second.verdict.is_admitted ? &known->second.task : nullptr;
 }
 
-Options Router::options_in_force(const std::string& route, const Target& target, bool is_fixed) const {
+Options Router::options_in_force(const std::string& route, const Target& target, bool is_fixed,
+                                 const DemandIndex& demands) const {
   const std::string& backend = target.backend;
   Options options = target.options;
   if (is_fixed) {
-    options = Options(target.options.strips_prefix(), demands_.oldest_for(route, backend).pairs());
-    if (options.is_on(kRedirectTo)) options = Options(options.strips_prefix(), "");
+    options = Options(target.options.strips_prefix(), demands.oldest_for(route).pairs());
   } else if (!options.pairs().empty()) {
     options = options.checked(option_table());
     if (options.is_on(kRedirectTo)) return options;  // No request for this route reaches a task.
   }
-  demands_.tighten(route, backend, options);
+  demands.tighten(route, options);
   if (is_fixed) options = options.overridden_by(target.options);
   if (const std::optional<std::string> message = maintenance_of(backend)) options.put(kMaintenance, {*message});
   return options;
 }
 
 Routes Router::in_force() const {
+  std::map<std::string_view, DemandIndex> demands = demands_.indexes();
   Routes out;
   for (const auto& [route, target] : rules_.fixed) {
-    out.emplace_hint(out.end(), route, Target{target.backend, options_in_force(route, target, true)});
+    out.emplace_hint(out.end(), route,
+                     Target{target.backend, options_in_force(route, target, true, demands[target.backend])});
   }
   for (const auto& [route, row] : table_.rows()) {
     const Target& target = row.entry.target;
     if (row.entry.is_removed() || is_maintenance_key(route) || rules_.fixed.contains(route)) continue;
     if (!is_allowed(route) || rules_.reserved.contains(target.backend)) continue;
-    out.emplace(route, Target{target.backend, options_in_force(route, target, false)});
+    out.emplace(route, Target{target.backend, options_in_force(route, target, false, demands[target.backend])});
   }
   inherit_protection(out);
   for (auto& [route, target] : out) {

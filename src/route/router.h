@@ -204,7 +204,8 @@ class Router {
   /// Drops the demands of the backend's former tasks, if none of those tasks can get requests any more.
   void retire_demands(const std::string& backend);
   void retire_all_demands();
-  [[nodiscard]] Options options_in_force(const std::string& route, const Target& target, bool is_fixed) const;
+  [[nodiscard]] Options options_in_force(const std::string& route, const Target& target, bool is_fixed,
+                                         const DemandIndex& demands) const;
   void write(std::int64_t now_ms, std::string_view route, const Target& target);
 
   Rules rules_;

@@ -41,9 +41,11 @@ std::size_t closeness(std::string_view route, const std::string& path) {
 
 bool is_path_ambiguous(std::string_view host_and_path, std::string_view taken, const route::Routes& routes) {
   const auto own = routes.find(taken);
-  if (own == routes.end() || route::PathGuards(routes).check_of(taken, own->second.options).empty()) return false;
+  const std::string check = own == routes.end() ? "" : route::PathGuards(routes).check_of(taken, own->second);
+  if (check.empty()) return false;
   const std::string_view host = route::host_of(host_and_path);
-  if (lacks_canonical_form(host_and_path.substr(host.size()))) return has_protected_route(host, routes);
+  if (lacks_canonical_form(host_and_path.substr(host.size())))
+    return check.ends_with(":confined") || has_protected_route(host, routes);
   const std::string path = route::canonical_path(host_and_path.substr(host.size()));
   const std::string protection = route::protection_id(own->second.options);
   for (const std::string& wider : route::hosts_covering(host)) {

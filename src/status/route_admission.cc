@@ -77,7 +77,8 @@ bool RouteAdmission::routes_admit(std::int64_t unix_ms, const route::Routes& pub
     return declaration != nullptr || !record.is_present();
   }
   const std::string_view backend = record.announcement->pool.view();
-  // While the router did not count the task, its protection may have ended. A restored demand bridges only a restart.
+  // If the router had forgotten this task, its protection may have left the map. The task then needs a new clearance,
+  // unless it came from the state file and its saved demand still applies.
   if (const auto known = cleared_.find(id); known != cleared_.end() && router_.verdict(id) == nullptr) {
     if (known->second.declaration || !router_.demands().protects(backend)) cleared_.erase(known);
   }

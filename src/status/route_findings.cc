@@ -1,6 +1,7 @@
 #include "status/route_findings.h"
 
 #include <algorithm>
+#include <map>
 
 #include "route/route.h"
 
@@ -37,10 +38,41 @@ class RouteGroup {
 /// Returns the route's options that work through lines in a generated backend, separated by commas.
 std::string backend_options_of(const RouteRow& row) {
   std::string out = row.strip_prefix ? "strip_prefix" : "";
-  for (const std::string_view name : {route::kCompress, route::kSticky, route::kTimeout}) {
+  for (const std::string_view name : {route::kSticky, route::kTimeout}) {
     if (row.option(name)) out.append(out.empty() ? "" : ", ").append(name);
   }
   return out;
+}
+
+bool is_protected(const RouteRow& row) { return row.option(route::kAuth) || row.option(route::kAllow); }
+
+/// Reports a path that has a protected route on one host, while another host leads to the same worker without one.
+void add_open_twin_finding(const admin::RouteList& all, std::vector<admin::Finding>& out) {
+  std::map<std::string_view, const RouteRow*> rows;
+  std::map<std::string_view, std::map<std::string_view, const RouteRow*>> protected_paths;
+  for (const RouteRow& row : all.routes) {
+    rows.emplace(row.route, &row);
+    if (is_protected(row) && !row.strip_prefix && route::path_of(row.route).size() > 1) {
+      protected_paths[row.backend].emplace(route::path_of(row.route), &row);
+    }
+  }
+  for (const RouteRow& open : all.routes) {
+    const auto paths = protected_paths.find(open.backend);
+    if (paths == protected_paths.end() || is_protected(open) || open.strip_prefix || open.option(route::kRedirectTo))
+      continue;
+    for (const auto& [path, guarded] : paths->second) {
+      const std::string twin = std::string(route::host_of(open.route)).append(path);
+      const std::vector<std::string> matching = route::routes_matching(twin);
+      const auto taken =
+          std::find_if(matching.begin(), matching.end(), [&](const auto& one) { return rows.contains(one); });
+      if (taken == matching.end() || *taken != open.route || open.route == twin) continue;
+      return out.push_back(
+          {open.route, "the route leads to the same tasks as " + guarded->route + ", without its protection",
+           "clients may reach the protected pages as " + twin,
+           "add the route " + twin + " with that protection, or with auth=off if it is meant to be open",
+           admin::kWarning, open.backend});
+    }
+  }
 }
 
 void add_maintenance_findings(const admin::RouteList& all, std::vector<admin::Finding>& out) {
@@ -89,6 +121,7 @@ void add_route_findings(const admin::RouteList& all, const std::set<std::string,
                               "that has no effect, because shoal adds no lines to such a backend",
                               "write the HAProxy lines for it in proxy.lines.sections, and remove it from the route"));
   }
+  add_open_twin_finding(all, out);
   add_maintenance_findings(all, out);
 }
 

@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/saved_text.h"
 #include "base/words.h"
 #include "config/auth.h"
@@ -80,6 +81,14 @@ void read_pages(const std::string& directory, ReadInputs& out) {
              " KiB; load its images from elsewhere");
     } else {
       out.inputs.pages.emplace(name, std::move(html));
+    }
+  }
+  for (const std::string& file : files.value()) {
+    const std::string_view name = std::string_view(file).substr(file.rfind('/') + 1);
+    const bool is_meant = name.ends_with(".html") && !name.empty() && is_ascii_digit(name[0]);
+    if (is_meant && std::find(names.begin(), names.end(), name.substr(0, name.size() - 5)) == names.end()) {
+      return report(std::string(directory).append("/").append(name).append(
+          " is never sent; name each page after one status of the proxy's, as in 503.html"));
     }
   }
   if (!has_any) report(directory + " has no page; name them like 404.html, 503.html and maintenance.html");

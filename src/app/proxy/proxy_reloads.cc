@@ -243,7 +243,8 @@ void ProxyReloads::add_blockers(admin::Blockers& out) const {
   }
   for (const InputFault& fault : read_.faults) {
     add_blocker(out, admin::kCauseTemplate, fault.setting, fault.text, fault.effect, "correct it, then send SIGHUP",
-                false);
+                false)
+        .logged = admin::Blocker::Logged::kNothing;
   }
   if (!disk_fault_.empty()) {
     add_blocker(out, admin::kCauseConfigFile, files_.config_template, disk_fault_, kNoNewService,

@@ -242,7 +242,9 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
       return service_manager_.reload([this] {
         const bool has_changed = settings_.reread(log_);
         if (has_changed) settings_changed();
-        if (!settings_.has_file() || !config_.gossip.keyring_file.empty()) gossip_.reload_keys();
+        // Without a keyring file, reload_keys() logs that there is nothing to read.
+        const bool has_files = settings_.has_file() || !config_.proxy.auth.empty() || !config_.proxy.error_pages.empty();
+        if (!has_files || !config_.gossip.keyring_file.empty()) gossip_.reload_keys();
         config_writer_.reread();
         if (routing_ != nullptr) routing_->on_hangup();
         configs_.on_settings_changed();

@@ -93,6 +93,9 @@ TEST_CASE("A wrong route option is refused with its name, its value and a fix") 
     const std::string said = declared("task.route = 'a.com'\ntask.route_option = [" + std::string(row.first) + "]");
     CHECK_MESSAGE(contains(said, row.second), said);
   }
+  CHECK(contains(declared("task.route_option = 'auth=false'"), "auth=off"));
+  CHECK(contains(declared("", {"SHOAL_ROUTE_OPTIONS=auth=staff"}), "write SHOAL_ROUTE_OPTION,"));
+  CHECK(declared("task.route_option.response_header = { X-A = 'b' }") == " | response_header=X-A:b");
   CHECK(contains(declared("[task]\nsticky = true"), "[task.route_option]"));
   CHECK(contains(declared("task.route_option = 'match=exact'"), "needs a route"));
   CHECK(contains(declared("task.route_option = 'request_header=A: " + std::string(500, 'x') + "'"), "480 characters"));

@@ -130,6 +130,25 @@ TEST_CASE_FIXTURE(Proxy, "A protection that this proxy cannot apply keeps the ta
   CHECK(contains(claim(4, "*/x", "", "fifth").refusal, "needs `shoal proxy`"));
 }
 
+TEST_CASE_FIXTURE(Proxy, "A task is kept out if the route that it wants to protect is invalid or missing") {
+  CHECK_FALSE(claim(1, "a.com a.com/admin/*", "2.auth=a").is_admitted);
+  CHECK_FALSE(claim(1, "a.com a.com/admin", "3.auth=a").is_admitted);
+  CHECK(claim(1, "a.com a.com/admin/*", "auth=a").is_admitted);
+}
+
+TEST_CASE_FIXTURE(Proxy, "One route can turn off any option that its service has") {
+  claim(1, "a.com a.com/x", "2.redirect_from=off 2.request_header=false 2.timeout=off request_header=A:1 timeout=1s");
+  CHECK(map_lines(map()) == "a.com/ &web&request_header=A:1&timeout=1000&\na.com/x/ web\n");
+}
+
+TEST_CASE_FIXTURE(Proxy, "Thousands of tasks with routes of their own can share a backend") {
+  constexpr Router::TaskId kTasks = 2000;
+  for (Router::TaskId id = 0; id < kTasks; ++id)
+    claim(id, "h" + std::to_string(id) + ".com", id == 0 ? "auth=b" : "auth=a");
+  const Routes routes = router.in_force();
+  CHECK((routes.size() == kTasks && routes.at("h7.com").options.text() == "auth=a,b"));
+}
+
 TEST_CASE_FIXTURE(Proxy, "Options make routes of their own, and a task cannot set shoal's internal options") {
   CHECK(
       claim(1, "a.com/x/ b.com/y", "match=exact redirect_from=c.com maintenance=hello redirect_to=evil.com").granted ==

@@ -81,6 +81,7 @@ def test_basic_auth_reads_a_file_and_follows_its_changes(scene):
                     status("alice", "one", "other.test"), status("carol", "x"), status("", "")]
         check(statuses == [200] * 3 + [401] * 7, statuses)
     doctor.wait_for(proxy, "line 4 has a password of carol.*htpasswd -B")
+    proxy.log.wait_for("line 4 has a password of carol", 20)
     with open(users, "w", encoding="utf-8") as f:
         f.write(lines[2])
     proxy.change({"proxy.lines": {"frontend": "no-such-keyword"}})
@@ -130,7 +131,7 @@ def test_allow_knows_the_client_also_behind_trusted_balancers(scene):
 def test_no_spelling_of_a_path_gets_around_its_protection(scene):
     proxy = with_staff(scene)
     task = serving(scene, proxy, "web", APP, f"{APP}/admin", f"{APP}/admin/open", "closed.test", "closed.test/public",
-                   "odd.test", "odd.test/Caf%C3%A9", "odd.test/one[exact]", "*.wild.test/admin", "a.wild.test/x",
+                   "odd.test", "odd.test/Caf%C3%A9", "odd.test/one[exact]", "*.wild.test/admin", "a.wild.test/x", "*/up",
                    options=[f"{route} auth=staff" for route in (f"{APP}/admin", "closed.test", "odd.test/Caf%C3%A9",
                                                                 "odd.test/one[exact]", "*.wild.test/admin")])
     serving(scene, proxy, "default")
@@ -141,7 +142,8 @@ def test_no_spelling_of_a_path_gets_around_its_protection(scene):
                  "x/../admin", f"http://{APP}//admin", f"http://{APP}/admin", "*/../admin"]
     cases = [(APP, path) for path in spellings] + [
         ("APP.test.:80", "//admin"), ("closed.test", "/public/../x"), ("odd.test", "/caf%c3%a9"), ("odd.test", "/one/"),
-        ("a.wild.test", "/x/../admin"), ("a.wild.test", "//admin"), ("b.wild.test", "//admin")]
+        ("a.wild.test", "/x/../admin"), ("a.wild.test", "//admin"), ("b.wild.test", "//admin"),
+        ("elsewhere.test", "/up/../admin"), ("closed.test:80?", "ws://closed.test:80?/public")]
     for host, path in cases:
         status = raw_status(proxy.client, f"GET {path} HTTP/1.1\r\nHost: {host}\r\n\r\n")
         check(status in (400, 401), f"{host} {path} gets {status}")
@@ -169,6 +171,28 @@ def test_a_protection_covers_every_route_that_reaches_its_task(scene):
     proxy.client.expect(wanted)
     serving(scene, proxy, "open", APP, backend="web")
     wait_until(lambda: proxy.client.who(APP) == proxy.client.who("fixed.test") == "open", 20, "the protection to end")
+
+
+@test()
+def test_the_protection_of_a_path_covers_leftover_routes_below_it(scene):
+    proxy = with_staff(scene)
+    old = serving(scene, proxy, "old", APP, f"{APP}/admin/api", "alias.test")
+    serving(scene, proxy, "new", APP, f"{APP}/admin", options=[f"{APP}/admin auth=staff"])
+    check(old.stop() == 0, "the task's exit code")
+    proxy.client.expect({APP: "new", f"{APP}/admin": 401, f"{APP}/admin/api/users": 401, "alias.test": "new"})
+    doctor.wait_for(proxy, "may reach the protected pages as alias.test/admin")
+
+
+@test()
+def test_a_protected_part_of_an_application_under_a_path_keeps_its_own_path(scene):
+    proxy = with_staff(scene)
+    serving(scene, proxy, "tool", f"{APP}/tool", f"{APP}/tool/admin", strip_prefix=True,
+            options=[f"{APP}/tool/admin auth=staff", "add_slash=true", "redirect_from=www.app.test"])
+    proxy.client.expect({f"{APP}/tool/admin": 401, f"{APP}/tool": 308, "www.app.test/tool/admin": 308})
+    for path in ("/admin", "/admin/users"):
+        arrived = seen(proxy.client, f"{APP}/tool{path}", ALICE)
+        check((arrived["target"], arrived["headers"]["x-forwarded-prefix"]) == (path, ["/tool"]), arrived)
+    check(len(proxy.routes()) == 3, f"the routes are {list(proxy.routes())}")
 
 
 @test(seconds=120)

@@ -1,0 +1,45 @@
+// DemandIndex answers, for the routes of one backend, what the demands of that backend's tasks ask of each route (see
+// demands.h). A backend may have thousands of routes and as many different demands, so equal options are applied once.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "route/claims.h"
+
+namespace shoal::route {
+
+class DemandIndex {
+ public:
+  /// Adds what one declaration claims. Add the oldest declaration first.
+  void add(const Claims& claims, bool has_routes);
+
+  /// Returns what the oldest demand asks for a route that the settings assign to the backend.
+  [[nodiscard]] Options oldest_for(std::string_view route) const;
+  /// Makes the options of one of the backend's routes at least as strict as each demand.
+  void tighten(std::string_view route, Options& options) const;
+
+ private:
+  /// A Spread is a set of options that some demands extend to routes that they have not claimed.
+  struct Spread {
+    Options options;
+    std::size_t demands = 0;
+    // This counts, for each route, those of the demands that have claimed it, and so have their own options for it.
+    std::map<std::string, std::size_t, std::less<>> claims{};
+  };
+
+  void add_spread(std::string_view path, const Options& options, const Claims& claims);
+
+  // The options of the oldest claim come first.
+  std::map<std::string, std::vector<Options>, std::less<>> by_route_;
+  // A spread applies to the routes under the path that is its first key, on any host. The second key is its options.
+  std::map<std::string, std::map<std::string, Spread>, std::less<>> by_path_;
+  std::optional<Options> without_routes_;  // These are the options of the oldest demand that has no routes.
+};
+
+}  // namespace shoal::route
