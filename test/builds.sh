@@ -90,6 +90,8 @@ build_platform_tools() {
   "$root/test/base-images" debian python
 }
 
+build_third_party() { "$root/test/tools" oauth2 && "$root/test/tools" socketio; }
+
 # The sanitizer build uses clang, so it also tests a second compiler. The first sanitizer report ends the process, so
 # the code to recover from a report is left out.
 build_clang() {

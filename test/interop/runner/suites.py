@@ -28,13 +28,15 @@ SUBJECTS = {
     "release": "crash hardening image pid1",
     # These run deployment platforms' own tools, which need root and are installed by test/tools.
     "platforms": "compose platform_files terraform",
+    # These run applications that Debian lacks behind the proxy. test/tools installs them from conda-forge and npm.
+    "third-party": "oauth2_proxy socketio",
     "long-platforms": "compose_long kubernetes nomad terraform_apply",
 }
 # `test/run --all` runs these suites, with whichever versions of the programs are installed.
 ORDINARY_HOMES = ("main", "extra", "newest", "sanitized", "release")
-CI_HOMES = (*ORDINARY_HOMES, "experimental", "platforms")
-LONG_HOMES = ("long-deploys", "long-pairs", "long-platforms", "long-rollouts", "long-twin", "long-variations",
-              "long-zoo")
+CI_HOMES = (*ORDINARY_HOMES, "experimental", "platforms", "third-party")
+LONG_HOMES = ("long-deploys", "long-options", "long-pairs", "long-platforms", "long-rollouts", "long-twin",
+              "long-variations", "long-zoo")
 
 # By default, test/run runs the tests of these subjects that pass `is_quick`, on the unoptimised build. They cover
 # shoal's main job: a server enters rotation when it is ready, and leaves without a failed request. They do so for
