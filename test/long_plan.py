@@ -73,6 +73,7 @@ GROUPS = {
     "chaos-standby": Group(2, "src/share/ src/sidecar/policy/ test/interop/*chaos", minutes_min=6),
     "chaos-sid": Group(1, "src/*etcd/"),
     "variations": Group(1, "src/*proxy/ src/route/ src/sidecar/policy/ src/sidecar/runtime/"),
+    "options": Group(2, "src/*proxy/ src/route/ test/interop/*reference"),
     "diffs": Group(1, f"{ADVICE} src/base/edited_text"),
     "experimental": Group(2, VERSIONS),
     "twin-experimental": Group(4, f"{VERSIONS} src/haproxy/advice/"),

@@ -5,7 +5,8 @@ import json
 
 from rig import check
 from rig.reference.exchange import exchange, expect_deliveries
-from rig.reference.sizes import cookies
+from rig.reference.options import CREDENTIALS, PASSWORD, USER, USER_AGENT
+from rig.reference.sizes import STICKY_COOKIE, cookies
 from rig.reference.worker import Script, echo_websocket
 
 HTML = [("Content-Type", "text/html")]
@@ -15,7 +16,12 @@ def visit(front, service="app"):
     """Clears the browser's cookies and opens a page of the service through the proxy `front`."""
     page = Script(lambda request: request.answer(headers=HTML))
     front.browser.tell("Network.clearBrowserCookies")
-    front.browser.tell("Page.navigate", url=f"https://{service}.tls.test:{front.https}{page.path}", timeout=60)
+    front.browser.tell("Network.setUserAgentOverride", userAgent=USER_AGENT[1])
+    # Chromium remembers a password from a URL for later requests. It does not let such a page use fetch(), so the page
+    # is then opened again without the password.
+    for login in [f"{USER}:{PASSWORD}@"] * (CREDENTIALS in front.headers) + [""]:
+        front.browser.tell("Page.navigate", url=f"https://{login}{service}.tls.test:{front.https}{page.path}",
+                           timeout=60)
     return front.browser
 
 
@@ -31,7 +37,9 @@ def sign_on(front, values):
     for script in (Script(lambda request: request.answer(headers=headers)), later):
         status = status_of(browser, script)
         check(status == 200, f"{status}")
-    check(sorted(expect_deliveries(later).header("cookie").split("; ")) == sorted(values), "other cookies")
+    found = [value for value in expect_deliveries(later).header("cookie").split("; ")
+             if not value.startswith(STICKY_COOKIE)]
+    check(sorted(found) == sorted(values), "other cookies")
 
 
 @exchange("Chromium: a websocket beside HTTP/2", group="browser")

@@ -1,18 +1,23 @@
-"""Runs HTTP scenarios ("exchanges") through three proxies ("fronts"): shoal, nginx and Caddy.
+"""Runs HTTP scenarios ("exchanges") through several proxies ("fronts"), such as shoal, nginx and Caddy.
 
 shoal must pass every scenario that nginx or Caddy passes, unless the manual documents the difference."""
+import collections
 import http.client
 import os
-import pathlib
 from concurrent.futures import ThreadPoolExecutor
 
 from rig import PROGRAMS, PYTHON, Failure, accepts_tcp, check, free_port, own_network, wait_until
+from rig.cli.browser import Browser
 from rig.proxy.authorities import Authority
 from rig.reference import browser, endings, pauses, sizes  # noqa: F401  Importing them registers their exchanges.
 from rig.reference.differences import is_excused
 from rig.reference.exchange import EXCHANGES
-from rig.reference.fronts import GRPC, Caddy, Nginx, Shoal
+from rig.reference.fronts import GRPC, Site
 from rig.reference.worker import ScriptedWorker
+
+Group = collections.namedtuple("Group", "services at_once")
+GROUPS = {"quick": Group(["app", "upload", "four", "pair"], 6), "slow": Group(["app", "idle", GRPC], 100),
+          "browser": Group(["app", "four", "small"], 1)}
 
 
 def start_program(scene, name, argv, port, env=None):
@@ -33,12 +38,10 @@ def start_service(scene, name):
     return [ScriptedWorker(idle_seconds).port for _ in range({"four": 4, "pair": 2}.get(name, 1))]
 
 
-def start_fronts(scene, *services):
+def start_site(scene, group):
+    """Starts the workers that the exchanges of `group` need."""
     own_network()  # Keep Caddy and Chromium from contacting anything outside the test.
-    authority, pem = Authority(scene), pathlib.Path(scene.path("site.pem"))
-    pem.write_text("".join(authority.issue("*.tls.test")), encoding="ascii")
-    ports = {name: start_service(scene, name) for name in services}
-    return [kind(scene, ports, str(pem), authority.ca_file) for kind in (Shoal, Nginx, Caddy)]
+    return Site({name: start_service(scene, name) for name in GROUPS[group].services}, Authority(scene))
 
 
 def fault_of(exchange, front):
@@ -50,17 +53,23 @@ def fault_of(exchange, front):
         return str(error)[:80] or repr(error)
 
 
-def compare(scene, fronts, group, at_once):
-    exchanges = [exchange for exchange in EXCHANGES if exchange.group == group]
-    with ThreadPoolExecutor(at_once) as pool:
+def compare(scene, group, tested, references):
+    """Runs the exchanges of `group` through all proxies. Each of the shoal proxies `tested` must pass what any of the
+    proxies `references` passes."""
+    exchanges, fronts = [exchange for exchange in EXCHANGES if exchange.group == group], [*tested, *references]
+    if group == "browser":
+        chromium = Browser(scene, "tls.test", fronts[0].ca_file)
+        for front in fronts:
+            front.browser = chromium
+    with ThreadPoolExecutor(GROUPS[group].at_once) as pool:
         rows = [[pool.submit(fault_of, exchange, front) for front in fronts] for exchange in exchanges]
-    scene.say(f"{len(exchanges)} exchanges; shoal with HAProxy {fronts[0].haproxy} | nginx | Caddy")
+    scene.say(f"{len(exchanges)} exchanges, HAProxy {tested[0].haproxy}: " + " | ".join(front.name for front in fronts))
     worse = []
     for exchange, row in zip(exchanges, rows):
-        shoal, *others = faults = [future.result() for future in row]
-        line = f"{exchange.name} {exchange.client}".strip() + ": " + " | ".join(fault or "good" for fault in faults)
+        faults, title = [future.result() for future in row], f"{exchange.name} {exchange.client}".strip()
         if any(faults):
-            scene.say(line)
-        if shoal and (exchange.is_promised or not all(others)) and not is_excused(exchange, shoal, fronts[0].haproxy):
-            worse.append(line)
+            scene.say(f"{title}: " + " | ".join(fault or "good" for fault in faults))
+        if exchange.is_promised or not all(faults[len(tested):]):
+            worse += [f"{title}, through {front.name}: {fault}" for front, fault in zip(tested, faults)
+                      if fault and not is_excused(exchange, fault, front)]
     check(not worse, "shoal does worse:\n" + "\n".join(worse))

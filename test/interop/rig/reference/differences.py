@@ -8,8 +8,9 @@ import re
 from rig.chaos.limits import is_stated
 
 SECTION = "reference/requests.md#differences-from-nginx-and-caddy"
-# A row applies only to HAProxy versions below `before`, which is the first version that was seen to pass.
-Difference = collections.namedtuple("Difference", "exchange client fault words before", defaults=[(99, 0)])
+# A row applies only to HAProxy versions below `before`, which is the first version that was seen to pass. A row
+# with an `option` applies only to routes that have this option.
+Difference = collections.namedtuple("Difference", "exchange client fault words before option", defaults=[(99, 0), None])
 DIFFERENCES = [
     Difference("a query in UTF-8", "curl/1.1", "400", "a URL has bytes above 127"),
     Difference("a response header with a space in its name", None, "502", "a response has an invalid header name"),
@@ -18,11 +19,15 @@ DIFFERENCES = [
                "an HTTP/2 client is not told", before=(3, 0)),
     Difference("103 Early Hints in one packet with the final headers", None, "the body does not arrive",
                "an interim response and the final headers arrive together", before=(3, 2)),
+    Difference("lines of HTML that arrive one by one", None, "timed out",
+               "With `compress`, HAProxy 2.6 holds back the last bytes of each part of a streamed page", before=(3, 0),
+               option="compress"),
 ]
 
 
-def is_excused(exchange, fault, haproxy):
-    """Returns true if a row of DIFFERENCES allows this error. `haproxy` is HAProxy's version string."""
-    version = tuple(map(int, re.match(r"(\d+)\.(\d+)", haproxy).groups()))
+def is_excused(exchange, fault, front):
+    """Returns true if a row of DIFFERENCES allows this error of the shoal proxy `front`."""
+    version = tuple(map(int, re.match(r"(\d+)\.(\d+)", front.haproxy).groups()))
     return any((row.exchange, row.fault) == (exchange.name, fault) and row.client in (None, exchange.client) and
-               version < row.before and is_stated(SECTION, row.words) for row in DIFFERENCES)
+               version < row.before and row.option in (None, *front.options) and is_stated(SECTION, row.words)
+               for row in DIFFERENCES)

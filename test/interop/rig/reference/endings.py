@@ -1,10 +1,12 @@
 """Defines scenarios in which the client or the worker ends a request early, to compare shoal with nginx and Caddy."""
+import http.client
 import socket
 import threading
 import time
+import zlib
 
 from rig import check, wait_until
-from rig.reference.clients import CURLS, NODES, head_of, raw, reply_on
+from rig.reference.clients import CURLS, GZIP, NODES, head_of, raw, reply_on
 from rig.reference.exchange import exchange, expect, expect_deliveries
 from rig.reference.sizes import LARGE
 from rig.reference.worker import Script
@@ -57,8 +59,8 @@ def one_death(front, client, size):
 def death_on_a_kept_connection(front):
     connection = raw(front, head_of(Script()), "pair")
     expect(reply_on(connection))
-    connection.sendall(head_of(Script(lambda request: request.close()), "Content-Length: 0", method="POST")
-                       .replace("HOST", "pair.plain.test").encode())
+    deadly = head_of(Script(lambda request: request.close()), "Content-Length: 0", method="POST")
+    connection.sendall(front.filled(deadly, "pair").encode())
     status = reply_on(connection).status
     check(status == 502, f"{status or 'closed without an answer'}")
 
@@ -132,9 +134,33 @@ def events(front):
     connection, text = raw(front, head_of(Script(act))), b""
     connection.settimeout(NOTICE_SECONDS)
     for number in range(3):
-        while b"data: %d" % number not in text:
+        while b"data: %d\n\n" % number not in text:
             check(part := connection.recv(4096), "closed")
             text += part
+        received.release()
+
+
+@exchange("lines of text that arrive one by one", kind="text/plain")
+@exchange("lines of HTML that arrive one by one", kind="text/html")
+def lines(front, kind):
+    """Unlike an event stream, this response may be compressed. Each line must still arrive before the next is sent."""
+    received = threading.Semaphore(0)
+
+    def act(request):
+        request.begin(headers=[("Content-Type", kind), ("Transfer-Encoding", "chunked")])
+        for number in range(3):
+            request.chunk(b"line %d\n" % number)
+            received.acquire(timeout=3 * NOTICE_SECONDS)
+        request.chunk(b"")
+    connection, text = raw(front, head_of(Script(act))), b""
+    connection.settimeout(NOTICE_SECONDS)
+    answer = http.client.HTTPResponse(connection)
+    answer.begin()
+    decode = zlib.decompressobj(GZIP).decompress if answer.getheader("content-encoding") else bytes
+    for number in range(3):
+        while b"line %d\n" % number not in text:
+            check(part := answer.read1(), "closed")
+            text += decode(part)
         received.release()
 
 

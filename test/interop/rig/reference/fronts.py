@@ -1,11 +1,13 @@
 """Runs `shoal proxy`, nginx and Caddy in front of the same workers, each configured as its documentation recommends.
 
 A service called NAME is reachable at http://NAME.plain.test and https://NAME.tls.test."""
+import collections
 import pathlib
 
 from rig import accepts_tcp, free_port, wait_until
 from rig.proxy.client import Client
-from rig.proxy.proxy import Proxy, routed_task
+from rig.proxy.echo import attached_task
+from rig.proxy.proxy import Proxy
 
 GRPC = "rpc"  # This is the only service whose worker uses HTTP/2.
 # If root starts nginx, `user root` keeps it from giving its temporary directories to another user, which would need
@@ -47,31 +49,51 @@ https://%(name)s.tls.test:%(https)d {
 """
 
 
-class Front:
-    """A proxy under test. `services` maps each service's name to its workers' ports. `pem` is the path of a file with
-    the certificate and its key."""
+# `services` maps each service's name to its workers' ports. `authority` issues the proxies' certificates.
+Site = collections.namedtuple("Site", "services authority")
 
-    def __init__(self, scene, services, pem, ca_file):
-        self.scene, self.ca_file, self.name = scene, ca_file, type(self).__name__.lower()
+
+class Front:
+    """A proxy under test."""
+    certified = ["*.tls.test"]  # The proxy has a certificate for these hosts.
+    headers = ()  # Clients add these pairs of name and value to each request.
+
+    def __init__(self, scene, site, name=None):
+        self.scene, self.ca_file, self.name = scene, site.authority.ca_file, name or type(self).__name__.lower()
         self.dir = pathlib.Path(scene.path(f"front-{self.name}"))
         self.dir.mkdir()
-        self.http, self.https = self.start(services, pem)
-        self.plain, self.secure = Client(self.http), Client(self.https, ca_file)
+        pem = self.dir / "site.pem"
+        pem.write_text("".join(site.authority.issue(*self.certified)), encoding="ascii")
+        self.http, self.https = self.start(site.services, pem)
+        self.plain, self.secure = Client(self.http), Client(self.https, self.ca_file)
         wait_until(lambda: accepts_tcp(f"127.0.0.1:{self.https}"), 30, f"{self.name} to listen")
         self.secure.wait_certificate("app.tls.test")
 
+    def filled(self, text, service="app", domain="plain.test"):
+        """Returns the text of a request with the service's host name in place of "HOST", and with `headers` added."""
+        lines = "".join(f"{name}: {value}\r\n" for name, value in self.headers)
+        return text.replace("Host: HOST\r\n", f"Host: HOST\r\n{lines}").replace("HOST", f"{service}.{domain}")
+
 
 class Shoal(Front):
+    options = {}  # The subclass in options.py gives the routes these options.
+
     def start(self, services, pem):
-        proxy = Proxy(self.scene, https=True, more={"log": {"level": "info"}})
-        pathlib.Path(f"{proxy.certificates}/all.pem").write_bytes(pathlib.Path(pem).read_bytes())
+        quiet = {"log": {"level": "info"}}
+        self.proxy = proxy = Proxy(self.scene, self.name, https=True, more={**quiet, **self.proxy_settings()})
+        pathlib.Path(f"{proxy.certificates}/all.pem").write_bytes(pem.read_bytes())
         proxy.wait_serving(*(
-            routed_task(self.scene, proxy, f"{name}-{port}", f"{name}.plain.test", f"{name}.tls.test", attach=port,
-                        listen=None, protocol="h2" if name == GRPC else None,
-                        more={"worker": {"command": None}, "log": {"level": "info"}})
+            attached_task(self.scene, proxy, f"{self.name}-{name}-{port}", port, more=quiet, **self.task_settings(name))
             for name, ports in services.items() for port in ports))
         self.haproxy = proxy.tell("show version").strip()
         return proxy.http_port, proxy.https_port
+
+    def proxy_settings(self):
+        return {}
+
+    def task_settings(self, service):
+        return {"route": [f"{service}.plain.test", f"{service}.tls.test"],
+                "protocol": "h2" if service == GRPC else None}
 
 
 class Nginx(Front):

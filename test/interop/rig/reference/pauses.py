@@ -6,8 +6,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from rig import Failure, check
-from rig.proxy.client import Websocket
-from rig.reference.clients import CURLS, NODES, head_of, raw, reply_on
+from rig.reference.clients import CURLS, NODES, check_websocket, head_of, raw, reply_on
 from rig.reference.exchange import exchange, expect, expect_deliveries
 from rig.reference.sizes import LARGE
 from rig.reference.worker import Script, echo_websocket
@@ -24,7 +23,7 @@ def slow_answer(front, client, method):
         time.sleep(PAUSE)
         request.answer()
     script = Script(act)
-    reply = client.fetch(front, script.path, method, give_up_after=PAUSE + 20)
+    reply = client.fetch(front, script.path, method)
     expect_deliveries(script)
     expect(reply)
 
@@ -59,7 +58,7 @@ def idle_client(front, client):
 @exchange("a connection that is opened in advance", group="slow", sent=0)
 @exchange("a pause in the request's headers", group="slow", sent=20)
 def late_request(front, sent):
-    text = head_of(Script()).replace("HOST", "app.plain.test")
+    text = front.filled(head_of(Script()))
     connection = raw(front, text[:sent])
     time.sleep(PAUSE / 2)
     connection.sendall(text[sent:].encode())
@@ -68,9 +67,7 @@ def late_request(front, sent):
 
 @exchange("a silent websocket", group="slow")
 def silent_websocket(front):
-    websocket = Websocket(front.secure, f"app.tls.test{Script(echo_websocket).path}")
-    time.sleep(PAUSE)
-    websocket.check_echoes()
+    check_websocket(front, Script(echo_websocket), PAUSE)
 
 
 @exchange("a silent two-way gRPC stream", group="slow")
@@ -80,7 +77,8 @@ def silent_grpc(front):
     options = [("grpc.ssl_target_name_override", "rpc.tls.test"), ("grpc.enable_http_proxy", 0)]
     outbox = queue.Queue()
     with grpc.secure_channel(f"127.0.0.1:{front.https}", trust, options) as channel:
-        answers = channel.stream_stream("/test.Echo/Chat")(iter(outbox.get, None), timeout=2 * PAUSE)
+        metadata = [(name.lower(), value) for name, value in front.headers if name != "User-Agent"]
+        answers = channel.stream_stream("/test.Echo/Chat")(iter(outbox.get, None), 2 * PAUSE, metadata)
         try:
             for pause in (0, PAUSE):
                 time.sleep(pause)
@@ -96,13 +94,14 @@ def silent_grpc(front):
 def idle_worker(front):
     def busy(request):
         time.sleep(0.2)
-        request.answer()
+        request.answer(204, body=b"")
     clients = [front.plain.connect("idle.plain.test") for _ in range(16)]
     with ThreadPoolExecutor(len(clients)) as pool:
         # Only the later rounds can hit an idle connection to the worker, because HAProxy opens a new connection for
         # each client's first request.
         for _ in range(3):
             path = f"idle.plain.test{Script(busy).path}"
-            answers = pool.map(lambda kept: front.plain.get(path, method="POST", connection=kept), clients)
-            check(all(answer.status == 200 for answer in answers), "502")
+            answers = pool.map(lambda kept: front.plain.get(path, front.headers, "POST", kept), clients)
+            failed = {answer.status for answer in answers} - {204}
+            check(not failed, " ".join(map(str, failed)))
             time.sleep(2 * WORKER_IDLE_SECONDS)

@@ -5,12 +5,12 @@ import threading
 import time
 
 from rig import Failure, check
-from rig.proxy.client import Websocket
-from rig.reference.clients import CURLS, NODES, head_of, raw, reply_on
+from rig.reference.clients import CURLS, NODES, check_websocket, head_of, raw, reply_on
 from rig.reference.exchange import exchange, expect, expect_deliveries
 from rig.reference.worker import Script, echo_websocket
 
 LARGE = random.Random(1).randbytes(8_000_000)
+STICKY_COOKIE = "shoal_"  # The name of the cookie that a sticky route adds begins with this.
 HINTS = "HTTP/1.1 103 Early Hints\r\nLink: </a.css>; rel=preload\r\n\r\n"
 FINAL_HEAD = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n"
 
@@ -35,7 +35,8 @@ def response_cookies(front, client, values):
     script = Script(lambda request: request.answer(headers=[("Set-Cookie", value) for value in values]))
     reply = client.fetch(front, script.path)
     expect(reply)
-    check([value for name, value in reply.headers if name == "set-cookie"] == values, "the client gets other cookies")
+    found = [value for name, value in reply.headers if name == "set-cookie" and not value.startswith(STICKY_COOKIE)]
+    check(found == values, "the client gets other cookies")
 
 
 @exchange("150 request headers", CURLS, headers=[(f"x-field-{number}", "1") for number in range(150)])
@@ -137,7 +138,7 @@ def header_case(front):
 
 @exchange("a websocket")
 def websocket(front):
-    Websocket(front.secure, f"app.tls.test{Script(echo_websocket).path}").check_echoes()
+    check_websocket(front, Script(echo_websocket))
 
 
 @exchange("120 requests that wait for each other on one connection", NODES[1:])

@@ -65,6 +65,9 @@ class Request:
         self.socket.sendall(data.encode("latin-1") if isinstance(data, str) else data)
 
     def begin(self, status=200, headers=()):
+        """Sends the response's head. The default content type is one that a proxy may compress."""
+        if status >= 200 and "Content-Type" not in dict(headers):
+            headers = [*headers, ("Content-Type", "text/plain")]
         self.send(f"HTTP/1.1 {status} X\r\n" + "".join(f"{name}: {value}\r\n" for name, value in headers) + "\r\n")
 
     def answer(self, status=200, headers=(), body=b"ok"):
