@@ -18,6 +18,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable
+from typing import Any
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "interop"))
 import traefik  # noqa: E402
@@ -41,7 +42,14 @@ NGINX = """user root; daemon off; master_process off; pid nginx.pid; error_log s
 http {{
     client_body_temp_path .; proxy_temp_path .; fastcgi_temp_path .; uwsgi_temp_path .; scgi_temp_path .;
     access_log off; keepalive_requests 100000000;
-    server {{ {listen} return 200 "known"; }}
+    server {{
+        {listen}
+        location / {{ return 200 "known"; }}
+        # These locations serve route_options.py.
+        location = /site {{ return 200 $http_x_site; }}
+        location = /page {{ root .; default_type text/html; }}
+        location = /auth {{ if ($http_authorization = "") {{ return 401; }} add_header X-User alice; return 204; }}
+    }}
 }}
 """
 BARE = """defaults
@@ -68,15 +76,19 @@ class Site:
     ports: dict[str, int]  # Maps each of HOSTS to the port on which nginx serves it.
     certificate: str
     key: str
+    spare_ports: list[int]  # nginx listens on these too. A proxy does not accept two tasks with the same port.
 
 
 def start_site(scene: Scene) -> Site:
-    ports = {host: free_port() for host in HOSTS}
-    listen = " ".join(f"listen 127.0.0.1:{port};" for port in ports.values())
+    ports, spare_ports = {host: free_port() for host in HOSTS}, [free_port() for _ in range(20)]
+    listen = " ".join(f"listen 127.0.0.1:{port};" for port in [*spare_ports, *ports.values()])
     pathlib.Path(scene.path("nginx.conf")).write_text(NGINX.format(listen=listen))
+    rows = "".join(f'<tr><td><a href="/items/{number * 7919}">Item {number}</a></td></tr>\n' for number in range(200))
+    pathlib.Path(scene.path("page")).write_text(rows[:8000])
     scene.run("nginx", ["nginx", "-e", "stderr", "-p", scene.dir, "-c", "nginx.conf"])
     wait_until(lambda: accepts_tcp(f"127.0.0.1:{ports[HOSTS[-1]]}"), 10, "nginx listens")
-    return Site(scene, ports, *etcd.Certificates(scene, "tls").server)
+    certificate, key = etcd.Certificates(scene, "tls").server
+    return Site(scene, ports, certificate, key, spare_ports)
 
 
 def ask(port: int, host: str, path: str = "/", post: bytes | None = None) -> tuple[int, str]:
@@ -139,7 +151,7 @@ class Shoal(Proxy):
             # Redirect the access log with `>`, not in append mode. For a file in append mode, shoal would write through
             # a detached helper process, which family() would miss when measuring CPU time and memory.
             "sh", "-c", 'exec "$@" >"$0"', self.dir / "access.log",
-            SHOAL, "proxy", "--bind", self._gossip, "--control-socket", "off",
+            self.program, "proxy", "--bind", self._gossip, "--control-socket", "off", *self.flags(),
             "--proxy-http", f"127.0.0.1:{self.http}", "--proxy-https", f"127.0.0.1:{self.https}",
             "--proxy-dir", self.dir / "state", "--proxy-certificates", self.dir / "pem",
             f"--proxy-access-log={str(self.access_log).lower()}"], env={"PATH": os.environ["PATH"]})
@@ -150,9 +162,12 @@ class Shoal(Proxy):
             task.log.wait_for(Say.ACCEPTED, 30)
         return int(proxy.pid)
 
+    def flags(self) -> list[str]:
+        return []
+
     def _task(self, host: str) -> list[str]:
-        return [SHOAL, "task", "--join", self._gossip, "--bind", f"127.0.0.1:{free_port()}", "--control-socket", "off",
-                "--route", host]
+        return [self.program, "task", "--join", self._gossip, "--bind", f"127.0.0.1:{free_port()}",
+                "--control-socket", "off", "--route", host]
 
     def prepare(self, host: str, service: str) -> Change:
         """Starts a new task for the route, because a task's routes are fixed when it starts."""
@@ -184,7 +199,7 @@ class Traefik(Proxy):
             f"--entryPoints.web.address=127.0.0.1:{self.http}", f"--entryPoints.tls.address=127.0.0.1:{self.https}",
             *["--accessLog=true"] * self.access_log], env={}).pid)
 
-    def _rewrite(self) -> Change:
+    def configuration(self) -> dict[str, Any]:
         routers = {f"route{i}": {"rule": f"Host(`{host}`)", "service": service,
                                  **({"entryPoints": ["tls"], "tls": {}} if host == TLS_HOST else
                                     {"entryPoints": ["web"]})}
@@ -193,8 +208,10 @@ class Traefik(Proxy):
                     for service, port in self._routes.values()}
         # Without a default certificate, Traefik generates an RSA key at each configuration change.
         store = {"defaultCertificate": {"certFile": self.site.certificate, "keyFile": self.site.key}}
-        (self.dir / "new").write_text(json.dumps({"http": {"routers": routers, "services": services},
-                                                  "tls": {"stores": {"default": store}}}))
+        return {"http": {"routers": routers, "services": services}, "tls": {"stores": {"default": store}}}
+
+    def _rewrite(self) -> Change:
+        (self.dir / "new").write_text(json.dumps(self.configuration()))
 
         def change() -> float:
             since = time.monotonic()
@@ -311,10 +328,17 @@ def answered(report: str) -> int:
     return int(found.group(1))
 
 
+def plain_target(proxy: Proxy, has_tls: bool) -> list[str]:
+    return ([f"https://{TLS_HOST}:{proxy.https}/"] if has_tls else
+            ["-H", f"Host: {PLAIN_HOST}", f"http://127.0.0.1:{proxy.http}/"])
+
+
 def requests_per_cpu_second(proxy: Proxy, has_tls: bool, seconds: int) -> float:
-    target = ([f"https://{TLS_HOST}:{proxy.https}/"] if has_tls else
-              ["-H", f"Host: {PLAIN_HOST}", f"http://127.0.0.1:{proxy.http}/"])
-    pids = family(proxy.pid)
+    return rate_under_wrk(family(proxy.pid), plain_target(proxy, has_tls), seconds)
+
+
+def rate_under_wrk(pids: list[int], target: list[str], seconds: int) -> float:
+    """Runs wrk with the arguments `target`, and returns the requests per second of CPU time that `pids` have used."""
     before = sum(map(cpu_ms, pids))
     done = subprocess.run(["wrk", "-t1", f"-c{CONNECTIONS}", f"-d{seconds}s", *target], capture_output=True, text=True,
                           timeout=seconds + 20, check=False)
