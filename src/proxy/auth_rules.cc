@@ -5,6 +5,7 @@
 
 #include "config/auth.h"
 #include "haproxy/advice/retry_guard.h"
+#include "proxy/route_rules.h"
 #include "route/percent.h"
 
 namespace shoal::proxy {
@@ -60,7 +61,7 @@ void write_server_backend(const std::string& name, const config::AuthServer& ser
   out.section({"backend shoal_auth_", name});
   out.lines({"timeout server 10s", "http-reuse always", "retry-on conn-failure empty-response", haproxy::kRetryGuard});
   const bool is_name = !IpAddress::parse(server.host);
-  std::string words = is_name ? " init-addr last,libc,none" : "";
+  std::string words = " " + std::string(kQuickPurge) + (is_name ? " init-addr last,libc,none" : "");
   if (is_name && server.needs_dns) words += " resolvers shoal_dns resolve-prefer ipv4";
   if (server.uses_tls) {
     words += " ssl verify required ca-file " + (server.ca_file.empty() ? "@system-ca" : server.ca_file);

@@ -23,16 +23,17 @@ constexpr std::string_view kHasOddUrl = "{ url -m reg [^!-~] }";
 void write_way_back(const ConfigOptions& options, ConfigLines& out) {
   out.lines({"timeout server 24d", "retries 0", ".if !version_atleast(3.4)", haproxy::kUploadGuard, ".endif"});
   out.line({"http-request set-header Shoal-Route %[", kShortOptions, "]%[stopping,iif(&old,&new)]&via=%[be_name]"});
-  out.line({"server http unix@", options.files.detour_socket, " send-proxy-v2 no-check no-ssl"});
+  out.line({"server http unix@", options.files.detour_socket, " send-proxy-v2 no-check no-ssl ", kQuickPurge});
 }
 
 }  // namespace
 
 void write_detour_switches(ConfigLines& out) {
   constexpr std::string_view kIsLimited = "{ var(txn.shoal_max_body) -m found }";
-  // In HTTP/2, no header says whether a request without a length has a body.
+  // In HTTP/2, no header says whether a request without a length has a body. A gRPC stream has no sensible total size,
+  // and would stall in the filter of HAProxy 3.2 and 3.4.
   out.line({"use_backend shoal_metered if ", kIsLimited, " { req.hdr(transfer-encoding) -m found } || ", kIsLimited,
-            " { fc_http_major ge 2 } !{ method GET HEAD OPTIONS } !{ req.hdr(content-length) -m found }"});
+            " { fc_http_major ge 2 } !{ method GET HEAD OPTIONS } !{ req.hdr(content-length) -m found } !", kIsGrpc});
   // Each request on a detour counts twice against maxconn, so those that stay open for long do not take it.
   out.line({"use_backend shoal_compressed if ", has_option(route::kCompress),
             " { req.hdr(accept-encoding) -m sub gzip }",
@@ -58,8 +59,9 @@ void write_detours(const ConfigOptions& options, const DetourSurroundings& aroun
                 : R"(content-type text/plain string "The request's body is too large or malformed.\n")"});
   out.line({"http-after-response set-status 413 if { var(txn.shoal_is_too_large) -m found }"});
   write_way_back(options, out);
-  out.line({"use-server h2 if ", kIsGrpc, " || ", kHasOddUrl});
-  out.line({"server h2 unix@", options.files.detour_socket, " send-proxy-v2 no-check no-ssl proto h2 weight 0"});
+  out.line({"use-server h2 if ", kHasOddUrl});
+  out.line({"server h2 unix@", options.files.detour_socket, " send-proxy-v2 no-check no-ssl proto h2 weight 0 ",
+            kQuickPurge});
 
   out.section({"backend shoal_compressed"});
   out.line({"compression algo gzip"});

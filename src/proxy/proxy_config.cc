@@ -407,8 +407,9 @@ class ConfigText : private ConfigLines {
     if (options_.has_lua) line({"http-request lua.shoal_await_reload if !{ stopping } ", kHasRoom});
     line({"http-request return status 503 default-errorfiles unless ", kIsReplaced});
     line({"use-server grpc if ", kIsGrpc});
-    line({"server http unix@", files_.reroute_socket, " send-proxy-v2 no-check no-ssl"});
-    line({"server grpc unix@", files_.reroute_socket, " send-proxy-v2 no-check no-ssl proto h2 weight 0"});
+    line({"server http unix@", files_.reroute_socket, " send-proxy-v2 no-check no-ssl ", kQuickPurge});
+    line(
+        {"server grpc unix@", files_.reroute_socket, " send-proxy-v2 no-check no-ssl proto h2 weight 0 ", kQuickPurge});
 
     section({"backend shoal_unrouted"});
     line({"http-request return status 404 ",

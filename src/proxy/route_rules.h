@@ -16,6 +16,9 @@ namespace shoal::proxy {
 /// This condition holds in a HAProxy process that a reload has replaced. Its map is no longer updated.
 inline constexpr std::string_view kIsReplaced = "{ stopping } { var(proc.shoal_replaced) -m found }";
 inline constexpr std::string_view kIsGrpc = "{ req.hdr(content-type) -m beg application/grpc }";
+/// HAProxy closes the idle connections of all servers in one periodic job. A server with the default delay of 5 s would
+/// postpone that job, and a worker could then close a connection just as a POST is sent on it.
+inline constexpr std::string_view kQuickPurge = "pool-purge-delay 100ms";
 /// This expression gives the options that a backend needs. It leaves out the headers, which may be long.
 inline constexpr std::string_view kShortOptions = "var(txn.shoal_options),regsub(&re[a-z]+_header=[^&]*,,g)";
 inline constexpr std::string_view kAccessLogLines =
