@@ -326,7 +326,8 @@ class ConfigText : private ConfigLines {
       line({R"(http-request replace-header X-Forwarded-For (.*) '\1, %[src]')"});
     }
     add("X-Real-IP", "%[src]");
-    add("X-Forwarded-For", "%[src]");
+    // Copying the address is cheaper than formatting it again.
+    add("X-Forwarded-For", has_trusted ? "%[src]" : "%[req.fhdr(X-Real-IP)]");
     add("X-Forwarded-Proto", "%[ssl_fc,iif(https,http)]");
     add("X-Forwarded-Host", "%[req.fhdr(host)]");
     line({"# The port that the client has named, which differs from the listener's behind a port mapping."});
@@ -372,6 +373,9 @@ class ConfigText : private ConfigLines {
   void write_switch() {
     // A request whose options have been applied stays in this process, or the next one would apply them again.
     line({"use_backend shoal_successor if ", kIsReplaced, " !{ var(txn.shoal_options) -m found }"});
+    if (options_.has_lua) {
+      line({"use_backend %[var(txn.shoal_route),field(1,/)] if ", kIsRouted, " !{ var(txn.shoal_options) -m found }"});
+    }
     rules_.write_switches();
     if (options_.has_lua) write_detour_switches(*this);
     line({"use_backend shoal_unrouted unless ", kIsRouted});
