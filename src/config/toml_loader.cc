@@ -325,7 +325,8 @@ class Walk {
       const std::string name(key.str());
       std::string wrong;
       const auto add = [&](const toml::node& value) {
-        if (!value.is_string() && scalar_word(value).empty()) wrong = "expected a string or a list of strings for " + name;
+        const bool is_scalar = value.is_string() || !scalar_word(value).empty();
+        if (!is_scalar) wrong = "expected a string or a list of strings for " + name;
         words.push_back(route + name + "=" + scalar_word(value));
       };
       if (node.is_table() && name.ends_with("_header")) {

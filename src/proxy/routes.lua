@@ -1,7 +1,7 @@
 -- Written by `shoal proxy`, which overwrites it.
 --
--- This script does the parts of route options that HAProxy's rules cannot do without a reload. Requests on routes without
--- options do not run it. The formats of the map are explained in shoal's src/route/proxy_map.h.
+-- This script does the parts of route options that HAProxy's rules cannot do without a reload. Requests on routes
+-- without options do not run it. The formats of the map are explained in shoal's src/route/proxy_map.h.
 --
 -- If an action fails, HAProxy goes on with the next rule. So an action that protects a route records its consent in a
 -- variable, and a later rule refuses the request without that consent.
@@ -13,7 +13,7 @@ local function to_escape(character) return string.format("%%%02X", character:byt
 local function decoded(text) return (text:gsub("%%(%x%x)", from_hex)) end
 local function encoded(text) return (text:gsub("[^A-Za-z0-9._~-]", to_escape)) end
 
--- Returns a table that remembers the results of `compute`. It forgets them all now and then, because routes come and go.
+-- Returns a table that remembers the results of `compute`. It forgets them now and then, because routes come and go.
 local function remembering(compute)
   local count = 0
   return setmetatable({}, { __index = function(known, key)
@@ -210,8 +210,9 @@ function Meter:start_analyze(txn, channel)
   txn:set_var("txn.shoal_is_metered", true)
 end
 
--- Only an error stops the body reliably: HAProxy ignores the result filter.ERROR here, and 2.6 calls the filter again with
--- a wrong size after txn:done. HAProxy then aborts the request to the worker and answers 400, which a rule turns into 413.
+-- Only an error stops the body reliably: HAProxy ignores the result filter.ERROR here, and 2.6 calls the filter again
+-- with a wrong size after txn:done. After an error, HAProxy aborts the request to the worker and answers 400. A rule
+-- turns that into 413.
 function Meter:http_payload(txn, message)
   local size = message:input()
   self.room = self.room - size
@@ -252,8 +253,8 @@ end
 
 local HOP_HEADERS = "connection keep-alive proxy-connection te trailer transfer-encoding upgrade content-length "
 local NOT_RELAYED = set_of(HOP_HEADERS)
-local NOT_COPIED = set_of(HOP_HEADERS .. "host expect accept-encoding shoal-auth x-forwarded-host x-forwarded-method " ..
-  "x-forwarded-uri x-original-url x-original-uri x-original-method")
+local NOT_COPIED = set_of(HOP_HEADERS .. "host expect accept-encoding shoal-auth x-forwarded-host " ..
+  "x-forwarded-method x-forwarded-uri x-original-url x-original-uri x-original-method")
 local ANSWER_SIZE_MAX = 48000 -- The answer must fit into one of HAProxy's buffers.
 
 local function dashed(name) return (name:lower():gsub("_", "-")) end
@@ -329,8 +330,8 @@ end
 -- A server's description is "NAME,HOST,TARGET,HEADERS,SIGN-IN". Each part is percent-encoded.
 local servers = remembering(function(description)
   local name, host, target, headers, sign_in = description:match("^(.-),(.-),(.-),(.-),(.*)$")
-  local server = { name = name, host = decoded(host), target = decoded(target), sign_in = decoded(sign_in), headers = {},
-    identity = {} }
+  local server = { name = name, host = decoded(host), target = decoded(target), sign_in = decoded(sign_in),
+    headers = {}, identity = {} }
   for header in decoded(headers):lower():gmatch("%S+") do
     table.insert(server.headers, header)
     server.identity[dashed(header)] = true

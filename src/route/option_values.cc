@@ -72,7 +72,9 @@ std::optional<std::uint64_t> bytes_of(std::string_view text) {
 std::string range_text(const Cidr& range) {
   std::array<std::uint8_t, 16> bytes{};
   const Bytes raw = range.addr.raw();
-  for (std::size_t bit = 0; bit < range.bits; ++bit) bytes.at(bit / 8) |= raw[bit / 8] & (0x80U >> (bit % 8));
+  for (std::size_t bit = 0; bit < range.bits; ++bit) {
+    bytes.at(bit / 8) |= static_cast<std::uint8_t>(raw[bit / 8] & (0x80U >> (bit % 8)));
+  }
   const IpAddress first = IpAddress::from_raw(Bytes(bytes).first(raw.size())).value_or(range.addr);
   const std::string address(to_text(first).view());
   return range.bits == 8 * raw.size() ? address : address + "/" + std::to_string(range.bits);

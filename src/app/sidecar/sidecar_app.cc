@@ -243,7 +243,8 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
         const bool has_changed = settings_.reread(log_);
         if (has_changed) settings_changed();
         // Without a keyring file, reload_keys() logs that there is nothing to read.
-        const bool has_files = settings_.has_file() || !config_.proxy.auth.empty() || !config_.proxy.error_pages.empty();
+        const config::Proxy& proxy = config_.proxy;
+        const bool has_files = settings_.has_file() || !proxy.auth.empty() || !proxy.error_pages.empty();
         if (!has_files || !config_.gossip.keyring_file.empty()) gossip_.reload_keys();
         config_writer_.reread();
         if (routing_ != nullptr) routing_->on_hangup();

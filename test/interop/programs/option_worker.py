@@ -32,7 +32,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def send(self, status, headers, body, is_chunked=False):
         self.send_response(status)
-        for name, value in [*headers, ("Transfer-Encoding", "chunked") if is_chunked else ("Content-Length", len(body))]:
+        framing = ("Transfer-Encoding", "chunked") if is_chunked else ("Content-Length", len(body))
+        for name, value in [*headers, framing]:
             self.send_header(name, value)
         self.end_headers()
         self.wfile.write(b"%x\r\n%s\r\n0\r\n\r\n" % (len(body), body) if is_chunked else body)
@@ -57,7 +58,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return self.judge()
         query = dict(urllib.parse.parse_qsl(target.partition("?")[2]))
         time.sleep(int(query.get("ms", 0)) / 1000)
-        headers = [("X-Worker", NAME), ("Content-Type", query.get("type", "application/json")), ("X-Powered-By", "test")]
+        headers = [("X-Worker", NAME), ("Content-Type", query.get("type", "application/json")),
+                   ("X-Powered-By", "test")]
         return self.send(200, headers, seen.encode().ljust(int(query.get("size", 0))), "chunked" in query)
 
     do_GET = do_POST = do_PUT = do_OPTIONS = answer

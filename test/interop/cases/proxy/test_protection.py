@@ -13,6 +13,9 @@ from rig.proxy.proxy import Proxy
 
 APP = "app.test"
 ALICE = login("alice", "p\u00e4ss: word")
+# These are hashes of "secret" in the format of `htpasswd -B`, with the costs 5 and 10.
+QUICK_HASH = "$2y$05$abcdefghijklmnopqrstuuOQiyCxlgf/oeuTqixKmWdcYUh4Hjl0a"
+SLOW_HASH = "$2y$10$abcdefghijklmnopqrstuuqflPDzB6gcMhKa1rZqKiun2YGL5sa2u"
 GOOD = [("Cookie", "session=good")]
 
 
@@ -65,8 +68,9 @@ def wait_served(proxy, url, worker):
 @test()
 def test_basic_auth_reads_a_file_and_follows_its_changes(scene):
     users = scene.path("staff.htpasswd")
-    # The hash of "secret" is from `htpasswd -B`, and the last one is in the format that `htpasswd` uses by default.
-    lines = ["\ufeff# staff", user_line("alice", "one"), "bob:$2y$05$abcdefghijklmnopqrstuuOQiyCxlgf/oeuTqixKmWdcYUh4Hjl0a", "carol:$apr1$x0bCsvH1$0C0dEWPXhJ0oZbCgP9Rgn."]
+    # The last hash is in the format that `htpasswd` uses by default.
+    lines = ["\ufeff# staff", user_line("alice", "one"), f"bob:{QUICK_HASH}",
+             "carol:$apr1$x0bCsvH1$0C0dEWPXhJ0oZbCgP9Rgn."]
     with open(users, "w", encoding="utf-8", newline="") as f:
         f.write("\r\n".join(lines))
     proxy = Proxy(scene, more={"proxy.auth": {"staff": f"basic {users}", "other": "basic " + user_line("dave", "two")}})
@@ -96,7 +100,7 @@ def test_basic_auth_reads_a_file_and_follows_its_changes(scene):
 @test()
 def test_guessing_passwords_does_not_lock_out_those_who_have_logged_in(scene):
     proxy = Proxy(scene, more={"proxy.lines": {"global": "nbthread 1"},
-                               "proxy.auth": {"staff": "basic bob:$2y$10$abcdefghijklmnopqrstuuqflPDzB6gcMhKa1rZqKiun2YGL5sa2u"}})
+                               "proxy.auth": {"staff": f"basic bob:{SLOW_HASH}"}})
     serving(scene, proxy, "web", APP, options=["auth=staff"])
     check(proxy.client.get(APP, login("bob", "secret")).status == 200, "the first login")
     with concurrent.futures.ThreadPoolExecutor(100) as pool:
@@ -112,12 +116,13 @@ def test_allow_knows_the_client_also_behind_trusted_balancers(scene):
     serving(scene, direct, "web", APP, "local.test", "v6.test",
             options=[ranges, "local.test allow=127.0.0.0/9", "v6.test allow=::/0"])
     forged = [("X-Forwarded-For", "192.0.2.1"), ("X-Real-IP", "192.0.2.1")]
-    check([direct.client.get(host, forged).status for host in (APP, "local.test", "v6.test")] == [403, 200, 403], "direct")
+    statuses = [direct.client.get(host, forged).status for host in (APP, "local.test", "v6.test")]
+    check(statuses == [403, 200, 403], f"without a balancer, the routes answer {statuses}")
 
     behind = Proxy(scene, "behind", more={"proxy": {"trusted": ["127.0.0.1", "10.0.0.0/8"]}})
     serving(scene, behind, "web-2", APP, options=[ranges])
-    admitted = ["198.51.100.64", "198.51.100.127", "192.0.2.1", "2001:db8:ffff::1", "::ffff:192.0.2.1", "192.0.2.1:4711",
-                "[2001:db8:8000::1]:4711", "8.8.8.8, 192.0.2.1", "192.0.2.1, 10.1.1.1, 10.2.2.2"]
+    admitted = ["198.51.100.64", "198.51.100.127", "192.0.2.1", "2001:db8:ffff::1", "::ffff:192.0.2.1",
+                "192.0.2.1:4711", "[2001:db8:8000::1]:4711", "8.8.8.8, 192.0.2.1", "192.0.2.1, 10.1.1.1, 10.2.2.2"]
     refused = ["198.51.100.63", "198.51.100.128", "192.0.2.17", "2001:db8:7fff::1", "c000:201::", "10.1.1.1", "",
                "192.0.2.1, 8.8.8.8", "192.0.2.1, unknown", "192.0.2.1, 8.8.8.8, 10.1.1.1", "192.0.2.1,"]
     for chain in admitted + refused:
@@ -131,15 +136,16 @@ def test_allow_knows_the_client_also_behind_trusted_balancers(scene):
 def test_no_spelling_of_a_path_gets_around_its_protection(scene):
     proxy = with_staff(scene)
     task = serving(scene, proxy, "web", APP, f"{APP}/admin", f"{APP}/admin/open", "closed.test", "closed.test/public",
-                   "odd.test", "odd.test/Caf%C3%A9", "odd.test/one[exact]", "*.wild.test/admin", "a.wild.test/x", "*/up",
+                   "odd.test", "odd.test/Caf%C3%A9", "odd.test/one[exact]", "*.wild.test/admin",
+                   "a.wild.test/x", "*/up",
                    options=[f"{route} auth=staff" for route in (f"{APP}/admin", "closed.test", "odd.test/Caf%C3%A9",
                                                                 "odd.test/one[exact]", "*.wild.test/admin")])
     serving(scene, proxy, "default")
-    spellings = ["/admin", "/admin/x", "//admin", "/%61dmin", "/%2561dmin", "/%2525252561dmin", "/x/../admin", "/./admin",
-                 "/x/%2e%2e/admin", "/x/.%2E%2fadmin", "/x%2f..%2fadmin", "/ADMIN", "/admin%2fx", "/%2fadmin", "/\\admin",
-                 "/admin\\x", "/admin;x", "/;x/admin", "/x/..;/admin", "/admin.", "/admin%20", "/admin%00", "/admin%3fx",
-                 "/admin%09", "/admin/open/../x", "/admin/open/%2e%2e/x", "/%61dmin/OPEN", "/x%3f/../admin", "admin",
-                 "x/../admin", f"http://{APP}//admin", f"http://{APP}/admin", "*/../admin"]
+    spellings = ["/admin", "/admin/x", "//admin", "/%61dmin", "/%2561dmin", "/%2525252561dmin", "/x/../admin",
+                 "/./admin", "/x/%2e%2e/admin", "/x/.%2E%2fadmin", "/x%2f..%2fadmin", "/ADMIN", "/admin%2fx",
+                 "/%2fadmin", "/\\admin", "/admin\\x", "/admin;x", "/;x/admin", "/x/..;/admin", "/admin.", "/admin%20",
+                 "/admin%00", "/admin%3fx", "/admin%09", "/admin/open/../x", "/admin/open/%2e%2e/x", "/%61dmin/OPEN",
+                 "/x%3f/../admin", "admin", "x/../admin", f"http://{APP}//admin", f"http://{APP}/admin", "*/../admin"]
     cases = [(APP, path) for path in spellings] + [
         ("APP.test.:80", "//admin"), ("closed.test", "/public/../x"), ("odd.test", "/caf%c3%a9"), ("odd.test", "/one/"),
         ("a.wild.test", "/x/../admin"), ("a.wild.test", "//admin"), ("b.wild.test", "//admin"),
@@ -245,7 +251,8 @@ def test_requests_that_wait_for_a_task_do_not_reach_a_protected_one(scene):
     proxy = with_staff(scene)
     check(serving(scene, proxy, "old", APP).stop() == 0, "the task's exit code")
     intruders = Intruders([proxy.client], APP, "new.test")
-    tasks = [serving(scene, proxy, name, host, options=["auth=staff"]) for name, host in (("a", APP), ("b", "new.test"))]
+    tasks = [serving(scene, proxy, name, host, options=["auth=staff"])
+             for name, host in (("a", APP), ("b", "new.test"))]
     intruders.finish(*tasks)
 
 
@@ -320,7 +327,8 @@ def test_forward_auth_relays_refusals_and_copies_only_the_servers_headers(scene)
     server = serving(scene, proxy, "sso", backend="sso", listen=f"127.0.0.1:{port}")
     task = serving(scene, proxy, "web", APP, "api.test", options=["auth=sso", "api.test auth=api"])
     answer = proxy.client.get(f"{APP}/a?b=c&d", [("X-Forwarded-Uri", "/public"), ("X-User", "root")], method="POST")
-    check((answer.status, answer.headers["Location"]) == (302, "/start?rd=http%3A%2F%2Fapp.test%2Fa%3Fb%3Dc%26d"), answer)
+    check((answer.status, answer.headers["Location"])
+          == (302, "/start?rd=http%3A%2F%2Fapp.test%2Fa%3Fb%3Dc%26d"), answer)
     asked = server.requests()[-1]
     names = ("x-forwarded-uri", "x-forwarded-method", "x-forwarded-host", "x-forwarded-for", "x-user", "shoal-auth")
     check([asked["target"], *map(asked["headers"].get, names)]

@@ -104,7 +104,8 @@ def test_timeout_limits_one_route_but_not_its_websockets(scene):
 @test(seconds=120)
 def test_max_body_counts_bodies_with_and_without_a_length(scene):
     proxy, secure = local_https(scene)
-    task = serving(scene, proxy, "web", f"{APP}/up", strip_prefix=True, options=["max_body=1M", "request_header=X-A: 1"])
+    task = serving(scene, proxy, "web", f"{APP}/up", strip_prefix=True,
+                   options=["max_body=1M", "request_header=X-A: 1"])
     secure.wait_certificate(APP)
     limit = 1 << 20
     for version in ("--http1.1", "--http2"):
@@ -146,7 +147,8 @@ def test_compress_applies_to_one_route_and_spares_streams(scene):
 def test_sticky_keeps_a_client_across_proxies_and_reloads_and_only_on_its_route(scene):
     first = Proxy(scene, "first")
     proxies = [first, Proxy(scene, "second", join=[first])]
-    tasks = [option_task(scene, proxies, f"web-{n}", APP, "loose.test", options=[f"{APP} sticky=true"]) for n in range(3)]
+    tasks = [option_task(scene, proxies, f"web-{n}", APP, "loose.test", options=[f"{APP} sticky=true"])
+             for n in range(3)]
     for proxy in proxies:
         proxy.wait_serving(*tasks)
     answer = first.client.get(APP)
@@ -176,7 +178,8 @@ def test_narrowed_and_wide_routes_have_their_precedence(scene):
               "both": ([f"{APP}[x-canary:yes%2C%20%5Bplease%5D][x-b:1]", f"{APP}/only[x-b:1]"], []),
               "exact": ([f"{APP}/api", f"{APP}/dir/", "exact.test"], ["match=exact"]), "one": (["*.wide.test"], []),
               "deep": (["**.wide.test"], []), "deeper": (["**.b.wide.test/x"], []), "any": (["*/any"], [])}
-    proxy.wait_serving(*(option_task(scene, proxy, name, *its, options=options) for name, (its, options) in routes.items()))
+    proxy.wait_serving(*(option_task(scene, proxy, name, *its, options=options)
+                         for name, (its, options) in routes.items()))
     proxy.client.expect({
         APP: "web", f"{APP}/api": "exact", f"{APP}/api?q": "exact", f"{APP}/api/": "web", f"{APP}/dir/": "exact",
         f"{APP}/dir": "web", f"{APP}/only": "web", "exact.test/": "exact", "exact.test/x": 404, "a.wide.test": "one",
@@ -220,7 +223,7 @@ def test_options_apply_exactly_once_while_haproxy_reloads(scene):
         kept = proxy.client.connect(APP)
         proxy.client.get(f"{APP}/a/a/b", connection=kept)
         serving(scene, proxy, f"other-{number}", f"other-{number}.test")
-        check(proxy.client.get(f"{APP}/a/a/b", GZIP, connection=kept).worker == "web", "a connection to the old process")
+        check(proxy.client.get(f"{APP}/a/a/b", GZIP, connection=kept).worker == "web", "a request to the old process")
     load.finish()
     arrived = {(one["target"], *one["headers"].get("x-once", []), *one["headers"]["host"]) for one in task.requests()}
     check(arrived == {("/a/b", "1", "inner")}, f"the worker has received {arrived}")
