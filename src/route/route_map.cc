@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::string_view kHeader = "# shoal routes ";
 constexpr std::string_view kFormat = "1";
-constexpr std::string_view kProtectedFormat = "2";
+constexpr std::string_view kProtectedFormat = "1-protected";
 constexpr std::string_view kAdvice = "# shoal writes this file; see `shoal routes`.\n";
 // Older versions wrote no footer, so a missing one means a loss only in a file with this line.
 constexpr std::string_view kFooterPromise = "# The last line marks the end of the file.\n";
@@ -40,11 +40,6 @@ std::string map_command(std::string_view verb, std::string_view file, std::strin
 
 std::string map_preamble(std::string_view format) {
   return std::string(kHeader).append(format).append("\n").append(kAdvice).append(kFooterPromise);
-}
-
-bool has_footer(std::string_view text) {
-  return text.find(std::string(kFooter).append(kFormat)) != std::string_view::npos ||
-         text.find(std::string(kFooter).append(kProtectedFormat)) != std::string_view::npos;
 }
 
 /// Formats a demand as one line. A comma ends the routes, so that an empty list still takes up one field.
@@ -117,7 +112,7 @@ Result<MapFile> parse_map_file(std::string_view bytes) {
   const bool is_preamble = map_preamble(kFormat).starts_with(text) || map_preamble(kProtectedFormat).starts_with(text);
   const bool is_cut_preamble = is_preamble && !text.empty() && !text.ends_with(kAdvice);
   const bool expects_footer = has_zeros || is_cut_preamble || text.find(kFooterPromise) != std::string::npos;
-  const bool is_cut = expects_footer && !has_footer(text);
+  const bool is_cut = expects_footer && text.find(std::string(kFooter).append(kFormat)) == std::string::npos;
   MapFile out;
   bool is_ours = false;
   bool is_header_lost = false;
@@ -131,7 +126,9 @@ Result<MapFile> parse_map_file(std::string_view bytes) {
     if (line.starts_with(kHeader) || line.starts_with(kFooter)) {
       line.remove_prefix(line.starts_with(kHeader) ? kHeader.size() : kFooter.size());
       const std::string_view format = take_word(line);
-      if (format != kFormat && format != kProtectedFormat && (is_whole || !format.empty())) {
+      const bool is_known =
+          is_whole ? format == kFormat || format == kProtectedFormat : kProtectedFormat.starts_with(format);
+      if (!is_known) {
         return Error{0, "is in a later shoal's format; update shoal, or move it away"};
       }
       is_ours = true;

@@ -15,8 +15,8 @@
 //
 // The "#!" lines store the Demands, each as "BACKEND ROUTES OPTIONS" with percent-encoded routes.
 //
-// A file with a protected route has the format number 2. An older shoal would serve such a route without its
-// protection, and this number makes it refuse to start instead. The formats do not differ otherwise.
+// A file with a protected route has the format "1-protected". An older shoal would serve such a route without its
+// protection, and this name makes it refuse to start instead. The two formats do not differ otherwise.
 //
 // The entries of `shoal proxy` also hold the routes' options (see proxy_map.h).
 #pragma once

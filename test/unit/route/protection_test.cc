@@ -123,7 +123,7 @@ TEST_CASE_FIXTURE(Proxy, "A protection that this proxy cannot apply keeps the ta
   router.merge(now_ms, "c.com", {{"third", Options(false, "require_later=1")}, 1, 1});
   CHECK(map().at("c.com/") == kClosedBackend);
   CHECK(map_lines(map_entries(router.in_force())) == "a.com/ web\nb.com/ shoal_closed\nc.com/ shoal_closed\n");
-  CHECK(file().starts_with("# shoal routes 2\n"));
+  CHECK(file().starts_with("# shoal routes 1-protected\n"));
 
   router.set_rules({});
   CHECK(contains(claim(3, "d.com", "allow=10.0.0.0/8", "fourth").refusal, "need `shoal proxy`"));

@@ -86,7 +86,7 @@ TEST_CASE("A new map's file may be empty or have comments, but nobody's entries 
   CHECK(contains(refusal("# ours\nshop.example.com/ shop\n"), "did not write; move them to proxy.routes"));
   CHECK(contains(refusal("shop.example.com/ shop\n" + stored_file), "did not write"));
   CHECK(contains(refusal("global\n  daemon\n"), "did not write"));
-  CHECK(contains(refusal("# shoal routes 3\n"), "later shoal's format; update shoal"));
+  CHECK(contains(refusal("# shoal routes 2\n"), "later shoal's format; update shoal"));
   CHECK(contains(refusal("# shoal routes 10\n"), "later shoal's format"));
 }
 
@@ -138,8 +138,8 @@ TEST_CASE("Zero bytes do not make somebody else's file ours") {
   CHECK(contains(refusal("shop.example.com/ sh" + zeros), "did not write"));
   CHECK(contains(refusal("# ours\nshop.example.com/ shop\n" + zeros), "did not write"));
   CHECK(parse_map_file(zeros + "op\nshop.example.com/ shop\n").error().code == kUnknownAuthor);
-  CHECK(contains(refusal("# shoal routes 3" + zeros), "later shoal's format"));
-  CHECK(contains(refusal(zeros + "\n#@ a.com web 1 1\n# end of shoal routes 3\n"), "later shoal's format"));
+  CHECK(contains(refusal("# shoal routes 2" + zeros), "later shoal's format"));
+  CHECK(contains(refusal(zeros + "\n#@ a.com web 1 1\n# end of shoal routes 2\n"), "later shoal's format"));
 }
 
 TEST_CASE("Any table comes back from its file, and a damaged file gives only routes that can be written") {

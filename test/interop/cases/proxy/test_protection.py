@@ -186,7 +186,7 @@ def test_the_protection_of_a_path_covers_leftover_routes_below_it(scene):
     serving(scene, proxy, "new", APP, f"{APP}/admin", options=[f"{APP}/admin auth=staff"])
     check(old.stop() == 0, "the task's exit code")
     proxy.client.expect({APP: "new", f"{APP}/admin": 401, f"{APP}/admin/api/users": 401, "alias.test": "new"})
-    doctor.wait_for(proxy, "may reach the protected pages as alias.test/admin")
+    doctor.wait_for(proxy, "same tasks as app.test/admin, without.*add the route alias.test/admin")
 
 
 @test()
