@@ -150,7 +150,7 @@ std::string settle_routes(Service& service) {
 
 std::string read_fixed_options(std::string_view words, route::Options& out) {
   for (std::string_view word; !(word = take_option_word(words)).empty();) {
-    const std::string wrong = read_one_option(word == route::kStripWord ? route::kStripPrefix : word, 0, out);
+    std::string wrong = read_one_option(word == route::kStripWord ? route::kStripPrefix : word, 0, out);
     if (!wrong.empty()) return wrong;
   }
   return {};

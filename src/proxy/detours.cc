@@ -82,11 +82,11 @@ void write_detours(const ConfigOptions& options, const DetourSurroundings& aroun
   out.lines({"# HAProxy compresses no response that has a Content-Encoding. Small and streamed ones get a dummy value.",
              "acl shoal_is_small res.hdr_val(content-length) lt 512",
              "acl shoal_may_stream res.hdr(content-type) -m beg text/plain application/jsonl application/json-seq",
-             "acl shoal_is_unencoded res.hdr_cnt(content-encoding) eq 0",
-             "http-after-response set-header Content-Encoding shoal-none if shoal_is_compressed shoal_is_unencoded "
-             "shoal_is_small || shoal_is_compressed shoal_is_unencoded shoal_may_stream "
-             "!{ res.hdr(content-length) -m found }",
-             "use_backend %[var(txn.shoal_route),field(1,/)]", "default_backend shoal_closed"});
+             "acl shoal_is_unencoded res.hdr_cnt(content-encoding) eq 0"});
+  out.line({"http-after-response set-header Content-Encoding shoal-none if shoal_is_compressed shoal_is_unencoded ",
+            "shoal_is_small || shoal_is_compressed shoal_is_unencoded shoal_may_stream ",
+            "!{ res.hdr(content-length) -m found }"});
+  out.lines({"use_backend %[var(txn.shoal_route),field(1,/)]", "default_backend shoal_closed"});
 }
 
 }  // namespace shoal::proxy

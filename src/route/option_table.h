@@ -38,7 +38,7 @@ inline constexpr std::string_view kOff = "off";
 /// Holds the elements of an option's value. Most options have only one.
 using Values = std::vector<std::string>;
 
-struct OptionSpec {
+struct OptionSpec {  // NOLINT(clang-analyzer-optin.performance.Padding): there are few rows, and they read best so.
   enum class Form : std::uint8_t {
     kOne,
     kBoolean,   // The TOML settings may give the value without quotes.
