@@ -118,7 +118,9 @@ class Story {
         const auto found = routes.find(take_word(rest));
         if (found == routes.end()) return "a claimed route is missing";
         if (first().tasks_of(found->second.backend) == 0) return "a backend without tasks keeps a claimed route";
-        if (found->second.backend == task.backend) owned.push_back(found->first);
+        // A task may name a route twice, and is granted it once.
+        const bool is_listed = std::find(owned.begin(), owned.end(), found->first) != owned.end();
+        if (found->second.backend == task.backend && !is_listed) owned.push_back(found->first);
       }
       for (const Proxy& proxy : world_.proxies) {
         const route::Router::Grant& verdict = *proxy.process->router.verdict(id);
