@@ -22,6 +22,8 @@ def renew_on_new_port(app):
     websocket.check_echoes()
     # The first worker still has the WebSocket, so this renewal has to wait until that worker's drain times out.
     renew(app, "v3")
+    # A real client closes its side too. HAProxy 3.2 keeps a half-closed tunnel, and the next drain would wait for it.
+    websocket.close()
     wait_until(lambda: len(children_of(app.task.pid)) == 1, 20, "the end of the old workers")
     check(app.task.log.count("drain cut short") == 1, "only the websocket should have been cut")
     app.load.finish()
