@@ -220,9 +220,17 @@ void Registry::on_answer(Instant now, std::uint32_t first, const announce::Annou
     node.order = ++announced_;
     mark_changed(first);
   }
+  // The state file may be a few seconds old. If the task has been drained since, its answer must not bring it back.
+  const bool has_withdrawn = node.is_remembered() && node.announcement.exists() && answer.port != 0 &&
+                             answer.state != announce::TaskState::kReady;
   each_of_node(first, [&](std::uint32_t i) {
     const LastAnnouncement& known = records_[i].announcement;
     const bool is_of_another_start = known.exists() && !known.is_of_start(answer.generation.start_id);
+    if (has_withdrawn && known.exists() && !is_of_another_start) {
+      announce::Announcement word = *known;
+      word.state = announce::TaskState::kUnready;
+      take_word(now, i, word);
+    }
     update_claim(now, i);
     endpoints_.set_displaced(now, i, is_of_another_start);
     if (!is_of_another_start) endpoints_.prove(now, i, asked_at);

@@ -239,6 +239,20 @@ TEST_CASE("A task from the state file has to confirm its server, unless its goss
   CHECK(s.standing("b").in_rotation);
 }
 
+TEST_CASE("A task that has withdrawn since the state file was written does not enter rotation by its answer") {
+  Stage s;
+  s.remember({announce::NodeName("b"), Harness::host(2), Harness::word(1, 0), 7947});
+  s.run(50ms);
+  announce::Announcement said = Harness::word(1, 2);
+  SUBCASE("it is still ready") {}
+  SUBCASE("an operator has drained it") { said.state = announce::TaskState::kUnready; }
+  SUBCASE("it is stopping") { said.state = announce::TaskState::kDeparting; }
+  s.registry().on_answer(s.now, s.registry().find("b"), said, s.now);
+  s.act();
+  s.run(1s);
+  CHECK(s.standing("b").in_rotation == (said.state == announce::TaskState::kReady));
+}
+
 TEST_CASE("A later key for another backend suspends an earlier one, unless both are one task's") {
   Stage s;
   SUBCASE("in the first reading") {}
