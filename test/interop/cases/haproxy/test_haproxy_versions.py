@@ -1,6 +1,7 @@
 """Tests the installed HAProxy against each row of the version table in docs/reference/haproxy-versions.md."""
 import contextlib
 import os
+import pathlib
 import re
 import socket
 import subprocess
@@ -29,7 +30,11 @@ def table():
 class QuestionedHAProxy:
     def __init__(self, scene):
         self.scene = scene
-        self.haproxy = HAProxy(scene, extra_backends="backend plain\n").start()
+        self.haproxy = HAProxy(scene, extra_backends="backend plain\n")
+        # Each request here is its client's first, for which `http-reuse safe` never reuses a connection.
+        config = pathlib.Path(self.haproxy.config)
+        config.write_text(config.read_text().replace("http-reuse safe", "http-reuse always"))
+        self.haproxy.start()
 
     def add(self, name, port, options=""):
         return self.haproxy.tell(f"add server {POOL}/{name} 127.0.0.1:{port} {options}")
