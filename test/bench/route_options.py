@@ -91,24 +91,33 @@ def host_of(number: int) -> str:
     return f"case{number}.example.com"
 
 
-class OldShoal(proxies.Shoal):
-    program = os.path.abspath(OLD_SHOAL or "")
+class ShoalWithoutOptions(proxies.Shoal):
+    """Has a service for each case, beside the usual services. Every service costs HAProxy some time for health checks
+    and statistics, so the proxies that are compared must have equally many."""
 
-
-class ShoalWithOptions(proxies.Shoal):
-    """Has a service for each case, beside the usual services without options."""
-
-    def flags(self) -> list[str]:
-        return ["--proxy-auth", f"staff=basic {USER}",
-                "--proxy-auth", f"sso=forward {auth_url(self.site)} headers=X-User"]
+    def options_of(self, case: Case) -> list[str]:
+        return []
 
     def start(self) -> int:
         pid = super().start()
         for number, case in enumerate(cases_of(self.site).values()):
             self.site.scene.run(f"{self.name}-case{number}", [
                 *self._task(host_of(number) + case.prefix), "--attach", self.site.spare_ports[number],
-                *(f"--route-option={word}" for word in case.shoal)], env={}).log.wait_for(Say.ACCEPTED, 30)
+                *(f"--route-option={word}" for word in self.options_of(case))], env={}).log.wait_for(Say.ACCEPTED, 30)
         return pid
+
+
+class OldShoal(ShoalWithoutOptions):
+    program = os.path.abspath(OLD_SHOAL or "")
+
+
+class ShoalWithOptions(ShoalWithoutOptions):
+    def flags(self) -> list[str]:
+        return ["--proxy-auth", f"staff=basic {USER}",
+                "--proxy-auth", f"sso=forward {auth_url(self.site)} headers=X-User"]
+
+    def options_of(self, case: Case) -> list[str]:
+        return case.shoal
 
 
 class TraefikWithOptions(proxies.Traefik):
@@ -171,9 +180,9 @@ def paired_ratio(values: list[float], baseline: list[float]) -> float:
 
 def without_options(site: Site, with_options: Proxy, rounds: int) -> str:
     """The baseline runs twice. The difference between its two instances shows how exact the other figures are."""
-    kind, name = (OldShoal, "the older shoal") if OLD_SHOAL else (proxies.Shoal, "no route has options")
+    kind, name = (OldShoal, "the older shoal") if OLD_SHOAL else (ShoalWithoutOptions, "no route has options")
     compared = {name: kind(site, False), "the same again": kind(site, False),
-                **({"no route has options": proxies.Shoal(site, False)} if OLD_SHOAL else {}),
+                **({"no route has options": ShoalWithoutOptions(site, False)} if OLD_SHOAL else {}),
                 "other routes have options": with_options}
     time.sleep(5 if rounds > 1 else 1)  # Let old HAProxy processes exit after their reloads.
     columns = []
