@@ -220,7 +220,8 @@ void Registry::on_answer(Instant now, std::uint32_t first, const announce::Annou
     node.order = ++announced_;
     mark_changed(first);
   }
-  // The state file may be a few seconds old. If the task has been drained since, its answer must not bring it back.
+  // A task that was drained after the state file was written is still listed there as ready. Proving its address below
+  // would then put its servers back into rotation, so mark them as unready first.
   const bool has_withdrawn = node.is_remembered() && node.announcement.exists() && answer.port != 0 &&
                              answer.state != announce::TaskState::kReady;
   each_of_node(first, [&](std::uint32_t i) {
