@@ -192,6 +192,7 @@ void LegoRun::on_exit(const reactor::ProcessResult& answer) {
   const proxy::OrderOutcome read = proxy::read_lego_output(output, end);
   outcome_.failure = read.failure;
   outcome_.has_ordered = read.has_ordered;
+  has_placed_order_ = proxy::has_placed_order(output);
   outcome_.is_lost = answer.succeeded() && read.has_ordered;  // on_kept() clears this if it is stored.
   outcome_.retry_at_ms = read.retry_at_ms;
   if (read.advice != proxy::Advice::kNone) outcome_.advice = read.advice;
@@ -227,9 +228,13 @@ void LegoRun::on_kept(const std::string& output) {
   if (!was_to_order) return done_(outcome_, {});
   if (!outcome_.has_failed()) return fail(Cause::kLego, "lego has reported success, but has written no certificate");
   const bool had_stand_in = call_.task == LegoTask::kAsk && !has_account_;
-  if (!had_stand_in && (outcome_.failure.cause != Cause::kAccount || outcome_.has_ordered)) return done_(outcome_, {});
-  // An authority has the same words for an account that may not replace a certificate, and for one that is closed.
+  // An authority that will not replace a certificate may blame the account, itself or the request.
+  const Cause cause = outcome_.failure.cause;
+  const bool is_refused =
+      !has_placed_order_ && (cause == Cause::kAccount || cause == Cause::kServerError || cause == Cause::kOther);
+  if (!had_stand_in && !is_refused) return done_(outcome_, {});
   if (std::exchange(call_.task, LegoTask::kOrder) != LegoTask::kOrder) return fill_workspace();
+  if (cause != Cause::kAccount) return done_(outcome_, {});
   if (!has_account_ && !settings_.eab_kid.empty()) outcome_.failure.cause = Cause::kBinding;
   if (!has_account_ || !std::exchange(may_replace_account_, false)) return done_(outcome_, {});
   log_.warn("the ACME account does not work; a new one is registered", {{"reason", outcome_.failure.text}});

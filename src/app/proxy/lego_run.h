@@ -63,7 +63,8 @@ class LegoRun {
   Instant started_at_{};
   bool may_replace_account_ = false;
   bool uses_stored_account_ = true;
-  bool has_account_ = false;  // True if the workspace had an account before lego ran.
+  bool has_account_ = false;       // True if the workspace had an account before lego ran.
+  bool has_placed_order_ = false;  // True if lego's last output shows that the authority has accepted an order.
 };
 
 }  // namespace shoal::app

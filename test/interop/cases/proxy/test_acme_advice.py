@@ -48,6 +48,22 @@ def test_a_certificate_is_renewed_when_the_authority_advises_it(scene):
     check(pebble.program.log.count("is a replacement of") == 1, "no order has named the certificate that it replaces")
 
 
+@test(seconds=240)
+def test_a_certificate_is_renewed_although_the_authority_cannot_find_it(scene):
+    """Pebble answers the order with 500, as it does for one in 256 of the certificates that it has issued."""
+    need_recent_programs()
+    pebble = Pebble(scene, 90 * DAY)
+    proxy = OrderingProxy(scene, pebble)
+    serial = proxy.wait_certificate()
+    proxy.kill()
+    for extension, text in zip((".crt", ".key"), pebble.issue_unrecorded(APP)):
+        proxy.file(extension).write_text(text)
+    proxy.start()
+    wait_until(lambda: "renews_ms" in proxy.rows()[APP], 30, "the plan for the certificate", every=0.2)
+    proxy.renew()
+    proxy.wait_certificate(other_than=serial)
+
+
 @test(seconds=120)
 def test_a_certificate_is_ordered_for_an_ip_address(scene):
     need_recent_programs()

@@ -87,6 +87,14 @@ class Pebble:
         leaf = "".join(chain.partition("-----END CERTIFICATE-----\n")[:2])
         self._manage("set-renewal-info/", {"Certificate": leaf, "ARIResponse": json.dumps({"suggestedWindow": window})})
 
+    def issue_unrecorded(self, host):
+        """Returns (chain, private key) of a certificate that has Pebble's signature, but is not in its records."""
+        issuer = Certificate.existing(self._scene.path(f"{self._name}-intermediate.crt"))
+        pathlib.Path(issuer.file).write_bytes(self._manage("intermediates/0"))
+        pathlib.Path(issuer.key).write_bytes(self._manage("intermediate-keys/0"))
+        made = issuer.issue("unrecorded", f"subjectAltName=DNS:{host}")
+        return made.text() + issuer.text(), pathlib.Path(made.key).read_text(encoding="ascii")
+
     def dns_provider(self, token):
         """Returns the environment for lego's DNS provider "exec", with a script that sets records in Pebble's DNS
         server. The script fails unless its variable DNS_API_TOKEN is `token`."""
