@@ -80,6 +80,7 @@ folders = [
   'admin',
   'proxy',
   'gossip',
+  'trust',
   'doctor',
   'diagnosis',
   'status',

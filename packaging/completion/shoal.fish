@@ -36,6 +36,14 @@ complete -c shoal -n '__fish_seen_subcommand_from doctor' -l diff
 complete -c shoal -n '__fish_seen_subcommand_from doctor' -l backend
 complete -c shoal -n '__fish_seen_subcommand_from doctor' -l join
 complete -c shoal -n '__fish_seen_subcommand_from doctor' -F
+complete -c shoal -n __fish_use_subcommand -a token -d 'make, list or revoke tokens'
+complete -c shoal -n '__fish_seen_subcommand_from token' -l route
+complete -c shoal -n '__fish_seen_subcommand_from token' -l backend
+complete -c shoal -n '__fish_seen_subcommand_from token' -l operator
+complete -c shoal -n '__fish_seen_subcommand_from token' -l expires
+complete -c shoal -n '__fish_seen_subcommand_from token' -l seed
+complete -c shoal -n '__fish_seen_subcommand_from token' -l name
+complete -c shoal -n '__fish_seen_subcommand_from token' -l join
 complete -c shoal -n __fish_use_subcommand -a keys -d 'change the keys of the cluster'
 complete -c shoal -n '__fish_seen_subcommand_from keys' -a list
 complete -c shoal -n '__fish_seen_subcommand_from keys' -a install
@@ -200,6 +208,7 @@ complete -c shoal -n '__fish_seen_subcommand_from task' -l task-advertise-port -
 complete -c shoal -n '__fish_seen_subcommand_from task' -l task-attach-timeout -r -d 'Time for an attached server to become ready; then the task exits 75.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l task-backup -x -a 'false true' -d 'Get requests only while no other server can.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l task-drain-on -r -d 'Signals that start a drain, besides SIGTERM and SIGINT.'
+complete -c shoal -n '__fish_seen_subcommand_from task' -l token-file -r -d 'File with the token, instead of SHOAL_TOKEN.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l warm-up -r -d 'How long a new worker gets only as many requests as it keeps up with.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l weight -r -d 'Server weight in HAProxy.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l worker -r -d 'Worker command; {addr}, {port} and {fd} are substituted, {{ is a brace.'
@@ -314,11 +323,17 @@ complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-proxy-protocol
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-roots-file -r -d 'Private CAs that clients trust, for shoal\'s own checks.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-routes -r -d 'Routes that win over those of tasks.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-trusted -r -d 'Load balancers whose X-Forwarded headers are kept.'
+complete -c shoal -n '__fish_seen_subcommand_from proxy' -l require-token -x -a 'false true' -d 'Obey only tasks and commands that have a token from shoal token.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l rpc-bind -r -d 'serf RPC address; requires rpc.auth_key unless on loopback.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l snapshot-dir -r -d 'Directory for <role>.snapshot, serf\'s file for rejoining after a restart.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l solicit-interval -r -d 'Interval for asking unconfirmed tasks to announce again.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l stop-timeout -r -d 'The platform\'s time between SIGTERM and SIGKILL; shoal uses all but 2 s.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l tag -r -d 'Additional serf tags; role, state, shoal and wish are reserved.'
+complete -c shoal -n '__fish_seen_subcommand_from proxy' -l trust-dir -r -d 'Directory for the secret, the gossip key and the list of tokens.'
+complete -c shoal -n '__fish_seen_subcommand_from proxy' -l trust-report-only -x -a 'false true' -d 'Accept tokens, but only report who would be refused without one.'
+complete -c shoal -n '__fish_seen_subcommand_from proxy' -l trust-revoked -r -d 'Tokens to refuse, for proxies that keep no files.'
+complete -c shoal -n '__fish_seen_subcommand_from proxy' -l trust-secret-file -r -d 'File with a secret on each line, instead of trust.secret.'
+complete -c shoal -n '__fish_seen_subcommand_from proxy' -l trust-seeds -r -d 'Addresses through which the holders of new tokens join.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -F
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l advertise -r -d 'Address advertised to other members; auto follows the route to a seed.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l allow -r -d 'Networks that members may join from.'
@@ -386,8 +401,14 @@ complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l node-ecs-tags -x -
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l profile -x -a 'lan wan local' -d 'Timing profile; use the same on all members.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l proxy-domains -r -d 'Tasks may claim these hosts and their subdomains.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l proxy-routes -r -d 'Routes that win over those of tasks.'
+complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l require-token -x -a 'false true' -d 'Obey only tasks and commands that have a token from shoal token.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l rpc-bind -r -d 'serf RPC address; requires rpc.auth_key unless on loopback.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l snapshot-dir -r -d 'Directory for <role>.snapshot, serf\'s file for rejoining after a restart.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l solicit-interval -r -d 'Interval for asking unconfirmed tasks to announce again.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l stop-timeout -r -d 'The platform\'s time between SIGTERM and SIGKILL; shoal uses all but 2 s.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l tag -r -d 'Additional serf tags; role, state, shoal and wish are reserved.'
+complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l trust-dir -r -d 'Directory for the secret, the gossip key and the list of tokens.'
+complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l trust-report-only -x -a 'false true' -d 'Accept tokens, but only report who would be refused without one.'
+complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l trust-revoked -r -d 'Tokens to refuse, for proxies that keep no files.'
+complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l trust-secret-file -r -d 'File with a secret on each line, instead of trust.secret.'
+complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l trust-seeds -r -d 'Addresses through which the holders of new tokens join.'

@@ -21,6 +21,7 @@ _shoal() {
     'events:show recent events'
     'explain:show why a server is in its state, or why a URL fails'
     'doctor:find problems and their fixes'
+    'token:make, list or revoke tokens'
     'keys:change the keys of the cluster'
     'keygen:generate a key'
     'event:send an event to every member'
@@ -110,6 +111,7 @@ _shoal() {
         '--task-attach-timeout[Time for an attached server to become ready; then the task exits 75.]:value:_files' \
         '--task-backup[Get requests only while no other server can.]:value:(false true)' \
         '--task-drain-on[Signals that start a drain, besides SIGTERM and SIGINT.]:value:_files' \
+        '--token-file[File with the token, instead of SHOAL_TOKEN.]:value:_files' \
         '--warm-up[How long a new worker gets only as many requests as it keeps up with.]:value:_files' \
         '--weight[Server weight in HAProxy.]:value:_files' \
         '--worker[Worker command; {addr}, {port} and {fd} are substituted, {{ is a brace.]:value:_files' \
@@ -226,11 +228,17 @@ _shoal() {
         '--proxy-roots-file[Private CAs that clients trust, for shoal'\''s own checks.]:value:_files' \
         '*--proxy-routes[Routes that win over those of tasks.]:value:_files' \
         '*--proxy-trusted[Load balancers whose X-Forwarded headers are kept.]:value:_files' \
+        '--require-token[Obey only tasks and commands that have a token from shoal token.]:value:(false true)' \
         '--rpc-bind[serf RPC address; requires rpc.auth_key unless on loopback.]:value:_files' \
         '--snapshot-dir[Directory for <role>.snapshot, serf'\''s file for rejoining after a restart.]:value:_files' \
         '--solicit-interval[Interval for asking unconfirmed tasks to announce again.]:value:_files' \
         '--stop-timeout[The platform'\''s time between SIGTERM and SIGKILL; shoal uses all but 2 s.]:value:_files' \
         '*--tag[Additional serf tags; role, state, shoal and wish are reserved.]:value:_files' \
+        '--trust-dir[Directory for the secret, the gossip key and the list of tokens.]:value:_files' \
+        '--trust-report-only[Accept tokens, but only report who would be refused without one.]:value:(false true)' \
+        '--trust-revoked[Tokens to refuse, for proxies that keep no files.]:value:_files' \
+        '--trust-secret-file[File with a secret on each line, instead of trust.secret.]:value:_files' \
+        '--trust-seeds[Addresses through which the holders of new tokens join.]:value:_files' \
         '-c[Settings file]:file:_files' --print --help ;;
     sidecar)
       _arguments \
@@ -300,11 +308,17 @@ _shoal() {
         '--profile[Timing profile; use the same on all members.]:value:(lan wan local)' \
         '*--proxy-domains[Tasks may claim these hosts and their subdomains.]:value:_files' \
         '*--proxy-routes[Routes that win over those of tasks.]:value:_files' \
+        '--require-token[Obey only tasks and commands that have a token from shoal token.]:value:(false true)' \
         '--rpc-bind[serf RPC address; requires rpc.auth_key unless on loopback.]:value:_files' \
         '--snapshot-dir[Directory for <role>.snapshot, serf'\''s file for rejoining after a restart.]:value:_files' \
         '--solicit-interval[Interval for asking unconfirmed tasks to announce again.]:value:_files' \
         '--stop-timeout[The platform'\''s time between SIGTERM and SIGKILL; shoal uses all but 2 s.]:value:_files' \
         '*--tag[Additional serf tags; role, state, shoal and wish are reserved.]:value:_files' \
+        '--trust-dir[Directory for the secret, the gossip key and the list of tokens.]:value:_files' \
+        '--trust-report-only[Accept tokens, but only report who would be refused without one.]:value:(false true)' \
+        '--trust-revoked[Tokens to refuse, for proxies that keep no files.]:value:_files' \
+        '--trust-secret-file[File with a secret on each line, instead of trust.secret.]:value:_files' \
+        '--trust-seeds[Addresses through which the holders of new tokens join.]:value:_files' \
         '-c[Settings file]:file:_files' --help '*::HAProxy:_normal' ;;
     help) _describe -t commands command commands ;;
     health) _arguments --ready --timeout --help ;;
@@ -316,6 +330,7 @@ _shoal() {
     events) _arguments --follow --help ;;
     explain) _arguments --help '*:member:_shoal_members' ;;
     doctor) _arguments --diff --backend --join --help '*:file:_files' ;;
+    token) _arguments --route --backend --operator --expires --seed --name --join --help ;;
     keys) _arguments --help '1:what:(list install use remove)' ;;
     keygen) _arguments --help ;;
     event) _arguments --coalesce --help ;;

@@ -27,6 +27,7 @@ void ApiDispatcher::dispatch(const ApiEndpoint& endpoint, const ApiRequest& requ
   }
   const Result<void> met = check_needs_(endpoint.needs);
   if (!met.ok()) return reply.fail(met.error().code, met.error().message);
+  if (gate_ != nullptr && gate_(endpoint, request, reply)) return;
   const Handler& handler = handler_of(endpoint);
   if (handler == nullptr) return reply.fail(409, endpoint.without_handler);
   handler(request, reply);

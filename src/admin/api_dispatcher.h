@@ -61,9 +61,9 @@ class ApiReply {
   void health(const Health& result) const;
   /// Responds with status 200 and an empty JSON object.
   void done() const;
-  /// Responds with an error. `status` is 400 (invalid request), 404 (no such member), 409 (not possible in the current
-  /// state), 503 (not possible yet) or 504 (another member did not respond). `message` describes the problem and its
-  /// fix.
+  /// Responds with an error. `status` is 400 (invalid request), 403 (not allowed by the token), 404 (no such member),
+  /// 409 (not possible in the current state), 503 (not possible yet) or 504 (another member did not respond). `message`
+  /// describes the problem and its fix.
   void fail(int status, std::string_view message) const;
 
  private:
@@ -77,10 +77,14 @@ class ApiDispatcher {
   /// Returns an error if this node does not meet an endpoint's precondition. The error's code is the HTTP status.
   using CheckNeeds = std::function<Result<void>(Needs)>;
 
+  /// Sees each valid request before its handler. Returns true if it has taken the request, and will respond to it.
+  using Gate = std::function<bool(const ApiEndpoint&, const ApiRequest&, ApiReply)>;
+
   explicit ApiDispatcher(CheckNeeds check_needs) : check_needs_(std::move(check_needs)) {}
 
   /// REQUIRES: the endpoint has no handler yet, and everything that `handler` captures outlives the last request.
   void handle(ApiPath path, Handler handler);
+  void set_gate(Gate gate) { gate_ = std::move(gate); }
   /// Calls the handler, or responds with an error. REQUIRES: `endpoint` refers to an element of kEndpoints.
   void dispatch(const ApiEndpoint& endpoint, const ApiRequest& request, ApiReply reply);
 
@@ -88,6 +92,7 @@ class ApiDispatcher {
   [[nodiscard]] Handler& handler_of(const ApiEndpoint& endpoint) { return handlers_[&endpoint - kEndpoints.data()]; }
 
   CheckNeeds check_needs_;
+  Gate gate_;
   std::array<Handler, kEndpoints.size()> handlers_;
 };
 

@@ -16,6 +16,7 @@
 // at the address in the setting http.bind.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -29,6 +30,7 @@
 #include "admin/route_list.h"
 #include "admin/shares.h"
 #include "admin/sidecar_report.h"
+#include "admin/tokens.h"
 
 namespace shoal::admin {
 
@@ -44,6 +46,15 @@ enum class Needs : std::uint8_t {
   kGossip,       // The node has started, and gossip is on.
 };
 
+/// Right says who may use an endpoint through a proxy that requires tokens. trust/rights.h also lets any member make a
+/// request that only reads.
+enum class Right : std::uint8_t {
+  kOwnHost,  // The endpoint is about the process that is asked, so a command never passes it on to a proxy.
+  kMember,
+  kOperator,
+  kSecret,  // No token is enough.
+};
+
 struct ApiEndpoint {
   Method method;
   std::string_view path;
@@ -51,6 +62,7 @@ struct ApiEndpoint {
   // If true, the path may be followed by ?from=NUMBER, the number of the first log event to return.
   bool takes_from = false;
   Needs needs = Needs::kNothing;
+  Right right = Right::kOwnHost;
   /// Returns an error message, or an empty string if the body is valid. The pointer is null if the endpoint takes no
   /// body.
   std::string (*check_body)(std::string_view body) = nullptr;
@@ -73,7 +85,11 @@ inline constexpr std::string_view kKeepsNoCertificates =
     "this shoal serves no HTTPS; run the command on the host of a `shoal proxy` that has acme.email, proxy.ca or "
     "proxy.certificates";
 
-inline constexpr auto kEndpoints = std::to_array<ApiEndpoint>({
+inline constexpr std::string_view kKeepsNoTokens =
+    "this shoal keeps no tokens; run the command on the host of a proxy or sidecar that has --require-token or "
+    "--trust-report-only";
+
+inline constexpr auto kCommonEndpoints = std::to_array<ApiEndpoint>({
     {.method = Method::kGet, .path = "/", .is_public = true},
     {.method = Method::kGet, .path = "/metrics", .is_public = true},
     {.method = Method::kGet, .path = "/livez", .is_public = true},
@@ -82,24 +98,70 @@ inline constexpr auto kEndpoints = std::to_array<ApiEndpoint>({
     {.method = Method::kGet, .path = "/v1/health", .is_public = true},
     {.method = Method::kGet, .path = "/v1/ready", .is_public = true},
     {.method = Method::kGet, .path = "/v1/status", .is_public = true},
-    {.method = Method::kGet, .path = "/v1/servers", .is_public = true},
+    {.method = Method::kGet, .path = "/v1/servers", .is_public = true, .right = Right::kMember},
     {.method = Method::kGet, .path = "/v1/events", .is_public = true, .takes_from = true},
     {.method = Method::kGet, .path = "/v1/findings"},
-    {.method = Method::kGet, .path = "/v1/members", .is_public = true, .needs = Needs::kStartedNode},
-    {.method = Method::kGet, .path = "/v1/survey", .needs = Needs::kStartedNode},
-    {.method = Method::kGet, .path = "/v1/keys", .needs = Needs::kGossip},
-    {.method = Method::kPost, .path = "/v1/keys/install", .needs = Needs::kGossip, .check_body = check_as<DecodedKey>},
-    {.method = Method::kPost, .path = "/v1/keys/use", .needs = Needs::kGossip, .check_body = check_as<DecodedKey>},
-    {.method = Method::kPost, .path = "/v1/keys/remove", .needs = Needs::kGossip, .check_body = check_as<DecodedKey>},
+    {.method = Method::kGet,
+     .path = "/v1/members",
+     .is_public = true,
+     .needs = Needs::kStartedNode,
+     .right = Right::kMember},
+    {.method = Method::kGet, .path = "/v1/survey", .needs = Needs::kStartedNode, .right = Right::kMember},
+    {.method = Method::kGet, .path = "/v1/keys", .needs = Needs::kGossip, .right = Right::kSecret},
+    {.method = Method::kPost,
+     .path = "/v1/keys/install",
+     .needs = Needs::kGossip,
+     .right = Right::kSecret,
+     .check_body = check_as<DecodedKey>},
+    {.method = Method::kPost,
+     .path = "/v1/keys/use",
+     .needs = Needs::kGossip,
+     .right = Right::kSecret,
+     .check_body = check_as<DecodedKey>},
+    {.method = Method::kPost,
+     .path = "/v1/keys/remove",
+     .needs = Needs::kGossip,
+     .right = Right::kSecret,
+     .check_body = check_as<DecodedKey>},
     {.method = Method::kPost,
      .path = "/v1/force-leave",
      .needs = Needs::kGossip,
+     .right = Right::kMember,
      .check_body = check_as<ForceLeaveRequest>},
-    {.method = Method::kPost, .path = "/v1/event", .needs = Needs::kGossip, .check_body = check_as<EventRequest>},
-    {.method = Method::kPost, .path = "/v1/steer", .needs = Needs::kStartedNode, .check_body = check_as<SteerRequest>},
-    {.method = Method::kPost, .path = "/v1/renew", .needs = Needs::kStartedNode, .check_body = check_as<RenewRequest>},
-    {.method = Method::kGet, .path = "/v1/shares", .is_public = true, .needs = Needs::kStartedNode},
-    {.method = Method::kPost, .path = "/v1/share", .needs = Needs::kStartedNode, .check_body = check_as<ShareRequest>},
+    {.method = Method::kPost,
+     .path = "/v1/event",
+     .needs = Needs::kGossip,
+     .right = Right::kMember,
+     .check_body = check_as<EventRequest>},
+    {.method = Method::kPost,
+     .path = "/v1/steer",
+     .needs = Needs::kStartedNode,
+     .right = Right::kOperator,
+     .check_body = check_as<SteerRequest>},
+    {.method = Method::kPost,
+     .path = "/v1/renew",
+     .needs = Needs::kStartedNode,
+     .right = Right::kOperator,
+     .check_body = check_as<RenewRequest>},
+    {.method = Method::kGet,
+     .path = "/v1/shares",
+     .is_public = true,
+     .needs = Needs::kStartedNode,
+     .right = Right::kMember},
+    {.method = Method::kPost,
+     .path = "/v1/share",
+     .needs = Needs::kStartedNode,
+     .right = Right::kOperator,
+     .check_body = check_as<ShareRequest>},
+    {.method = Method::kPost,
+     .path = "/v1/maintenance",
+     .needs = Needs::kStartedNode,
+     .right = Right::kOperator,
+     .check_body = check_as<MaintenanceRequest>},
+});
+
+/// Only some processes have a handler for these.
+inline constexpr auto kSpecialEndpoints = std::to_array<ApiEndpoint>({
     {.method = Method::kGet,
      .path = "/v1/routes",
      .is_public = true,
@@ -115,10 +177,6 @@ inline constexpr auto kEndpoints = std::to_array<ApiEndpoint>({
      .needs = Needs::kStartedNode,
      .check_body = check_as<ReportsRequest>,
      .without_handler = kKeepsNoRoutes},
-    {.method = Method::kPost,
-     .path = "/v1/maintenance",
-     .needs = Needs::kStartedNode,
-     .check_body = check_as<MaintenanceRequest>},
     {.method = Method::kGet,
      .path = "/v1/certificates",
      .needs = Needs::kStartedNode,
@@ -131,9 +189,33 @@ inline constexpr auto kEndpoints = std::to_array<ApiEndpoint>({
     {.method = Method::kPost,
      .path = "/v1/reports",
      .needs = Needs::kStartedNode,
+     .right = Right::kOperator,
      .check_body = check_as<ReportsRequest>,
      .without_handler = "only a command with --join collects reports"},
+    {.method = Method::kGet,
+     .path = "/v1/tokens",
+     .needs = Needs::kStartedNode,
+     .right = Right::kOperator,
+     .without_handler = kKeepsNoTokens},
+    {.method = Method::kPost,
+     .path = "/v1/tokens/create",
+     .needs = Needs::kStartedNode,
+     .check_body = check_as<TokenRequest>,
+     .without_handler = kKeepsNoTokens},
+    {.method = Method::kPost,
+     .path = "/v1/tokens/revoke",
+     .needs = Needs::kStartedNode,
+     .right = Right::kSecret,
+     .check_body = check_as<Revocation>,
+     .without_handler = kKeepsNoTokens},
 });
+
+inline constexpr auto kEndpoints = [] {
+  std::array<ApiEndpoint, kCommonEndpoints.size() + kSpecialEndpoints.size()> all{};
+  std::copy(kCommonEndpoints.begin(), kCommonEndpoints.end(), all.begin());
+  std::copy_backward(kSpecialEndpoints.begin(), kSpecialEndpoints.end(), all.end());
+  return all;
+}();
 
 /// Returns the endpoint with exactly this path, or null. The caller removes the query string and compares the method.
 [[nodiscard]] constexpr const ApiEndpoint* find_endpoint(std::string_view path) {

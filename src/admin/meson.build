@@ -24,6 +24,7 @@ admin_sources = files(
   'sidecar_report.cc',
   'states.cc',
   'status.cc',
+  'tokens.cc',
 )
 admin_lib = static_library('admin', admin_sources, page_cc, implicit_include_directories: false, cpp_args: admin_root, dependencies: [base_dep])
 admin_dep = declare_dependency(link_with: admin_lib, compile_args: admin_root, dependencies: [base_dep])

@@ -22,6 +22,14 @@ inline constexpr std::string_view kAskRoute = "route:";     // Asks for the rout
 inline constexpr std::string_view kAskRemoval = "remove:";  // Asks to remove the route and return its RouteRow.
 inline constexpr std::string_view kAskLookup = "lookup:";   // Asks where a request for the host and path would go.
 inline constexpr std::string_view kAskMaintenance = "maintenance:";  // admin/maintenance.h has what follows.
+// A proxy with tokens puts this in the place of a question that its sender may not ask, and the report says so.
+inline constexpr std::string_view kAskWithoutRight = "refused";
+
+/// Returns true if the question is about routes and changes nothing.
+[[nodiscard]] inline bool only_reads_routes(std::string_view question) {
+  return question == kAskRoutes || question.starts_with(kAskRoute) || question.starts_with(kAskLookup);
+}
+
 // A question may have at most this many bytes on the wire, which is enough for the longest route.
 inline constexpr std::size_t kQuestionSizeMax = 300;
 

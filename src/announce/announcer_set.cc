@@ -89,6 +89,9 @@ AnnouncerSet::Effects AnnouncerSet::on_response(Instant now, std::uint64_t token
       // A sidecar that restarts under a new name appears twice at one address for a while. Record the name that
       // responded, because it belongs to the running process.
       if (is_here(sidecar.status)) history_.on_member(from, sidecar.gossip, true);
+      // A refusal of the task's token says nothing about HAProxy's processes.
+      const bool is_blank = sidecar.watch.id == 0 && sidecar.watch.processes == 0;
+      if (sidecar.answered == Announcer::Answered::kRefused && is_blank) return;
       history_.on_answer(sidecar.gossip, sidecar.watch);
     });
   });

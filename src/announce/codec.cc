@@ -1,16 +1,9 @@
 #include "announce/codec.h"
 
-#if __has_include(<nanopb/pb_decode.h>)  // Debian 13 and newer.
-#include <nanopb/pb_decode.h>
-#include <nanopb/pb_encode.h>
-#else
-#include <pb_decode.h>
-#include <pb_encode.h>
-#endif
-
 #include <algorithm>
 #include <cstring>
 
+#include "announce/message_io.h"
 #include "base/check.h"
 #include "shoal.pb.h"
 
@@ -117,15 +110,6 @@ ReasonText reason_text_of(const char* from) {
     SHOAL_ASSERT(out.append({&shown, 1}));
   }
   return out;
-}
-
-/// An enum as a plain number: a newer peer's may be none of its values.
-template <typename Enum>
-std::uint32_t number_of(const Enum& value) {
-  std::uint32_t number = 0;
-  static_assert(sizeof number == sizeof value);
-  std::memcpy(&number, &value, sizeof number);
-  return number;
 }
 
 Reason reason_of(const shoal_v1_ReasonCode& code) {

@@ -10,6 +10,8 @@
 #endif
 
 #include <algorithm>
+#include <cstdint>
+#include <cstring>
 
 #include "base/bytes.h"
 #include "base/check.h"
@@ -19,6 +21,15 @@ namespace shoal::announce {
 inline bool read_message(Bytes payload, const pb_msgdesc_t* fields, void* message) {
   pb_istream_t stream = pb_istream_from_buffer(payload.data(), payload.size());
   return pb_decode(&stream, fields, message);
+}
+
+/// A newer peer may send a value that the enum lacks. Reading that as the enum would be undefined behaviour.
+template <typename Enum>
+std::uint32_t number_of(const Enum& value) {
+  std::uint32_t number = 0;
+  static_assert(sizeof number == sizeof value);
+  std::memcpy(&number, &value, sizeof number);
+  return number;
 }
 
 /// REQUIRES: the encoded message fits into `memory`.

@@ -16,6 +16,7 @@ inline constexpr std::string_view kDepartQuery = "depart";
 inline constexpr std::string_view kSteerQuery = "steer";
 inline constexpr std::string_view kServersQuery = "servers";
 inline constexpr std::string_view kLifelineQuery = "lifeline";
+inline constexpr std::string_view kReadmitQuery = "readmit";
 
 using NodeName = FixedString<255>;
 using PoolName = FixedString<64>;

@@ -16,7 +16,7 @@ constexpr std::size_t kPageOverhead = 20;
 constexpr std::size_t kAnnouncementSizeMax =
     shoal_v1_AnnounceRequest_size - sizeof(shoal_v1_AnnounceRequest{}.state) + sizeof("departing");
 static_assert(kAnnouncementSizeMax + share::RulePage::kBytesMost + kPageOverhead <= kPayloadBytesMax);
-static_assert(shoal_v1_Rule_size + 3 <= share::RulePage::kBytesMost);
+static_assert(shoal_v1_Rule_size + 3 <= share::RulePage::kBytesMost + share::RulePage::kSealSize);
 static_assert(shoal_v1_SharesRequest_size <= kPayloadBytesMax);
 static_assert(shoal_v1_SharesResponse_size <= kServersBytesMax);
 static_assert(sizeof(shoal_v1_SharesResponse{}.text.bytes) == SharesPart::kBytesMost);
@@ -44,12 +44,16 @@ void write_rule(const share::VersionedRule& rule, shoal_v1_Rule& to) {
   rule.text.view().copy(to.text, sizeof to.text - 1);
   to.has_memory = rule.memory.has_value();
   if (rule.memory) to.memory = raw_memory(*rule.memory);
+  const Bytes seal = rule.seal.view();
+  to.seal.size = static_cast<pb_size_t>(seal.size());
+  std::copy(seal.begin(), seal.end(), std::begin(to.seal.bytes));
 }
 
 std::optional<share::VersionedRule> read_rule(const shoal_v1_Rule& raw) {
   share::VersionedRule rule;
   rule.version = raw.version;
   if (raw.has_memory) rule.memory = read_memory(raw.memory);
+  if (raw.seal.size == sizeof raw.seal.bytes) SHOAL_ASSERT(rule.seal.assign(raw.seal.bytes));
   if (plain_text(raw.backend) != raw.backend || !rule.backend.assign(raw.backend) || !rule.text.assign(raw.text)) {
     return std::nullopt;
   }
@@ -97,6 +101,19 @@ Bytes with_rules(Bytes announcement, const share::RulePage& page, MutableBytes m
     raw.page.rules_count = 0;
   }
   return append_message(announcement, memory, shoal_v1_AnnouncedRules_fields, &raw);
+}
+
+Bytes without_rules(Bytes announcement, MutableBytes memory) {
+  ByteWriter out(memory);
+  pb_istream_t stream = pb_istream_from_buffer(announcement.data(), announcement.size());
+  for (;;) {
+    const Bytes rest = announcement.last(stream.bytes_left);
+    pb_wire_type_t type = PB_WT_VARINT;
+    std::uint32_t field = 0;
+    bool is_at_end = false;
+    if (!pb_decode_tag(&stream, &type, &field, &is_at_end) || !pb_skip_field(&stream, type)) return out.written();
+    if (field != shoal_v1_AnnouncedRules_page_tag) out.put(rest.first(rest.size() - stream.bytes_left));
+  }
 }
 
 std::optional<share::RulePage> decode_announced_rules(Bytes announcement) {

@@ -44,6 +44,8 @@ struct SharesPart {
 [[nodiscard]] Bytes encode(const SharesRequest& message, MutableBytes memory);
 /// Returns the encoded `announcement` with `page` appended. The page's rules are left out if they do not fit.
 [[nodiscard]] Bytes with_rules(Bytes announcement, const share::RulePage& page, MutableBytes memory);
+/// Returns the encoded `announcement` without its page. REQUIRES: `memory` is at least as large as `announcement`.
+[[nodiscard]] Bytes without_rules(Bytes announcement, MutableBytes memory);
 /// REQUIRES: `memory` has at least kServersBytesMax bytes.
 [[nodiscard]] Bytes encode(const SharesPart& message, MutableBytes memory);
 

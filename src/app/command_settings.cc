@@ -93,8 +93,9 @@ config::Loaded load_command_settings(const cli::Invocation& invocation, std::spa
     for (const config::Given& given : loaded.values) {
       Result<void> good;
       if (given.setting->key == "node.tags") good = check_tags(loaded.config.node.tags);
-      // A command that only queries a running shoal does not need the gossip keys.
-      if (given.setting->key == "gossip.keyring_file" && !only_asks) {
+      // A command that only queries a running shoal does not need the gossip keys. A proxy with tokens makes its
+      // default keyring file when it starts.
+      if (given.setting->key == "gossip.keyring_file" && !only_asks && loaded.is_given("gossip.keyring_file")) {
         if (const auto keys = load_gossip_keys(loaded.config.gossip); !keys.ok()) good = keys.error();
       }
       if (!good.ok()) loaded.errors.push_back(config::problem_with(given, good.error().message));

@@ -24,6 +24,7 @@
 #include "app/commands/share.h"
 #include "app/commands/status.h"
 #include "app/commands/steer.h"
+#include "app/commands/token.h"
 #include "app/commands/version.h"
 #include "app/commands/wait.h"
 #include "app/commands/weight.h"
@@ -47,6 +48,7 @@ constexpr std::array kCommands = {
     &events_command::kCommand,
     &explain_command::kCommand,
     &doctor_command::kCommand,
+    &token_command::kCommand,
     &keys_command::kList,
     &keys_command::kInstall,
     &keys_command::kUse,

@@ -38,7 +38,8 @@ std::string no_such_command(CommandTable commands, const std::string& word) {
 
 /// What a process needs that joins the cluster only to ask.
 bool is_for_joining(const Setting& setting) {
-  return setting.key.starts_with("gossip.") || setting.key.starts_with("etcd.");
+  return setting.key.starts_with("gossip.") || setting.key.starts_with("etcd.") || setting.key == "trust.token_file" ||
+         setting.key == "trust.secret_file";
 }
 
 /// "-5%" is a bad value, not an unknown flag.

@@ -39,7 +39,8 @@ constexpr std::string_view kAskExitCodes =
 
 constexpr std::string_view kJoinHelp =
     "On a host without shoal, --join HOST[:PORT], --join-srv NAME or --etcd-endpoints URL queries the cluster\n"
-    "without joining it. The key (SHOAL_GOSSIP_KEY) and other gossip and etcd settings are as for shoal task.\n\n";
+    "without joining it. The key (SHOAL_GOSSIP_KEY) and other gossip and etcd settings are as for shoal task.\n"
+    "If the cluster requires tokens, an operator's token in SHOAL_TOKEN or --token-file stands for all of these.\n\n";
 
 std::string help_line(const std::string& left, std::string_view right) {
   const std::string start = "  " + left;
@@ -69,6 +70,7 @@ constexpr std::array kSubjects = {
             "haproxy.eject haproxy.shares haproxy.accept_shares haproxy.prefer haproxy.removal_floor"},
     Subject{"Stopping", "task.drain task.stop worker.stop worker.signal"},
     Subject{"The cluster", "node. gossip. sidecar."},
+    Subject{"Tokens", "trust."},
     Subject{"etcd", "etcd."},
     Subject{"Logs, metrics and commands", ""},
 };

@@ -34,6 +34,7 @@ cli_sources = files(
   'status_text.cc',
   'task_choice.cc',
   'task_names.cc',
+  'token_text.cc',
   'url_text.cc',
   'url_verdict.cc',
   'wait_verdict.cc',

@@ -147,7 +147,8 @@ Audience::Audience(const Loaded& loaded) : is_proxy_(loaded.config.proxy.is_on) 
     if (setting.key == "role" || !concerns_role(setting, *role) || variable_of(setting).empty()) continue;
     // If the user has already set this setting, name the same flag, variable or key. For example, advice to edit the
     // file would have no effect while a flag overrides the file.
-    const Given* const given = loaded.is_given(setting.key) ? loaded.value_of(setting.key) : nullptr;
+    const Given* given = loaded.is_given(setting.key) ? loaded.value_of(setting.key) : nullptr;
+    if (given != nullptr && given->is_implied) given = nullptr;
     Origin::Kind kind = given != nullptr ? given->origin.kind : usual;
     std::string name(setting.key);
     if (given != nullptr && given->origin.name == kAfterDashes) {

@@ -477,10 +477,27 @@ struct LogSettings {
   LogFormatChoice format = LogFormatChoice::kAuto;
 };
 
+/// Trust holds the settings for tokens. app/common/trust_settings reads the files that they name.
+struct Trust {
+  std::string token;
+  std::string token_file;
+  bool requires_token = false;
+  bool reports_only = false;
+  std::vector<std::vector<std::uint8_t>> secrets;  // The secrets are decoded.
+  std::string secret_file;
+  std::string dir;
+  std::vector<Seed> seeds;
+  std::vector<std::uint64_t> revoked;
+
+  /// Returns true if a proxy or sidecar checks tokens.
+  [[nodiscard]] bool is_on() const { return requires_token || reports_only; }
+};
+
 struct Config {
   std::optional<Role> role;  // Always set for a program that runs; `config check` does without.
   Node node;
   Gossip gossip;
+  Trust trust;
   Etcd etcd;
   Haproxy haproxy;
   Proxy proxy;

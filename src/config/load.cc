@@ -20,6 +20,7 @@
 #include "config/shares.h"
 #include "config/text.h"
 #include "config/toml_loader.h"
+#include "config/trust.h"
 #include "config/values.h"
 #include "config/variables.h"
 #include "config/words.h"
@@ -43,6 +44,7 @@ class Loader {
     settle_pools();
     warn_about_other_role();
     settle_proxy(sources_, out_);
+    settle_trust(sources_, out_);
     warn_about_words();
     fill_node_name();
     fill_bind();
@@ -90,6 +92,7 @@ class Loader {
     take_etcd_endpoints();
     load_environment(sources_.environment, given_, out_.errors, out_.warnings);
     given_.insert(given_.end(), sources_.flags.begin(), sources_.flags.end());
+    given_.insert(given_.begin(), sources_.implied.begin(), sources_.implied.end());
     std::erase_if(given_, [this](Given& given) {
       const std::string wrong = tidy_words(*given.setting, given.words);
       if (!wrong.empty()) error(given, wrong);

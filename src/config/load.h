@@ -17,6 +17,7 @@ struct Sources {
   std::string file_error;                // Why it could not be read.
   std::span<const std::string> environment;
   std::span<const Given> flags;
+  std::span<const Given> implied;        // A token stands for these values. Every other source wins over them.
   std::optional<Role> role;  // The subcommand; not set: the file's or the environment's.
   bool role_needed = true;   // False for `config check` and `config print`.
   bool is_root = false;      // For the default of proxy.dir.

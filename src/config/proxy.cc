@@ -78,17 +78,17 @@ std::string_view variable_in(const Sources& sources, std::string_view name) {
   return {};
 }
 
-std::string default_proxy_dir(const Sources& sources) {
+std::string state_dir(const Sources& sources) {
   const std::string_view state = variable_in(sources, "XDG_STATE_HOME");
   const std::string_view home = variable_in(sources, "HOME");
-  if (sources.is_root || (state.empty() && home.empty())) return "/var/lib/shoal/proxy";
-  return (state.empty() ? std::string(home) + "/.local/state" : std::string(state)) + "/shoal/proxy";
+  if (sources.is_root || (state.empty() && home.empty())) return "/var/lib/shoal";
+  return (state.empty() ? std::string(home) + "/.local/state" : std::string(state)) + "/shoal";
 }
 
 void fill_proxy_defaults(const Sources& sources, Loaded& loaded) {
   Config& config = loaded.config;
   Proxy& proxy = config.proxy;
-  if (proxy.dir.empty()) proxy.dir = default_proxy_dir(sources);
+  if (proxy.dir.empty()) proxy.dir = state_dir(sources) + "/proxy";
   const bool has_certificates = !proxy.certificates.empty() || !config.acme.email.empty() || proxy.ca == Ca::kLocal;
   if (!loaded.is_given("proxy.https") && has_certificates) proxy.https = Endpoint{{}, kHttpsPort};
   // After an earlier error, an address may be unset merely because it failed to parse.
@@ -219,6 +219,12 @@ std::string set_backend_lines(const Setting& /*setting*/, const Words& words, co
   return read_lines(words[0], false, to.config.proxy.lines["backend." + std::string(to.backend)]);
 }
 
+std::string default_trust_dir(const Sources& sources) {
+  // systemd names the unit's own directory here, which may be the only one that the sidecar can write.
+  std::string_view of_unit = variable_in(sources, "STATE_DIRECTORY");
+  return (of_unit.empty() ? state_dir(sources) : std::string(take_until(of_unit, ':'))) + "/trust";
+}
+
 void settle_proxy(const Sources& sources, Loaded& loaded) {
   Config& config = loaded.config;
   if (config.role == Role::kSidecar && config.haproxy.route_map.empty()) {
@@ -240,7 +246,7 @@ void settle_proxy(const Sources& sources, Loaded& loaded) {
 void check_routed_services(Loaded& loaded) {
   const Config& config = loaded.config;
   if (config.role == Role::kSidecar) return;
-  // The option may be a password, so a task must not start without it.
+  // A misspelt variable may have been meant to protect a route, so the task must not start without that option.
   for (const Problem& warning : loaded.warnings) {
     if (warning.meant_key != "task.route_option") continue;
     loaded.errors.push_back(

@@ -40,5 +40,7 @@ inline constexpr std::string_view kFixedRouteUnit = "ROUTE BACKEND [strip] [NAME
 void settle_proxy(const Sources& sources, Loaded& loaded);
 /// REQUIRES: task.services has been filled in.
 void check_routed_services(Loaded& loaded);
+/// Returns the default of trust.dir for a sidecar, which has no proxy.dir.
+[[nodiscard]] std::string default_trust_dir(const Sources& sources);
 
 }  // namespace shoal::config

@@ -66,7 +66,7 @@ std::string variable_of(const Setting& setting) {
 
 std::string short_variable_of(const Setting& setting) {
   std::string flag = flag_of(setting);
-  if (flag.empty() || flag == long_flag_of(setting.key)) return {};
+  if (flag.empty() || flag == long_flag_of(setting.key)) return std::string(setting.short_variable);
   std::replace(flag.begin(), flag.end(), '-', '_');
   return variable_of_key(std::string_view(flag).substr(2));
 }

@@ -53,6 +53,7 @@ struct Destination {
 struct Setting {
   std::string_view key;     // "gossip.join". A part written NAME stands for any backend of HAProxy's.
   std::string_view flag{};  // "--join"; empty: made from the key; "-": none.
+  std::string_view short_variable{};  // A setting without a flag may have a short variable all the same.
   Type type = Type::kText;
   Concerns concerns = Concerns::kBoth;
   SettingScope scope = SettingScope::kProcess;
@@ -127,6 +128,7 @@ struct Given {
   std::string pool;  // The backend, where the setting is of one.
   Words words;
   Origin origin;
+  bool is_implied = false;  // True if a token stands for this value. `origin` is then the token's.
 };
 
 /// Something wrong with the settings, or only odd. `text` names the place, the setting, the value and the fix.

@@ -18,6 +18,7 @@
 #include "config/setters.h"
 #include "config/shares.h"
 #include "config/text.h"
+#include "config/trust.h"
 #include "config/values.h"
 #include "config/words.h"
 
@@ -261,6 +262,43 @@ constexpr Setting kWrittenRows[] = {
      .otherwise = "lan 30s, wan 60s, local 15s", .example = "\"30s\"",
      .help = "How long failed members still receive gossip, so they can refute.", .least = kSecond, .most = kHour,
      .apply = &set_duration<&Config::gossip, &Gossip::timing, &Timing::dead_gossip_time>},
+
+    {.key = "trust.token", .flag = "-", .short_variable = "SHOAL_TOKEN", .concerns = Concerns::kTask, .secret = true,
+     .unit = "TOKEN", .otherwise = "none", .example = "\"shoal1_CiYJ...\"",
+     .help = "Token from shoal token; it stands for the seeds, the key, the routes and the backend.",
+     .apply = &set_token},
+    {.key = "trust.token_file", .flag = "--token-file", .concerns = Concerns::kTask, .unit = "PATH",
+     .otherwise = "none", .example = "\"/run/secrets/shoal-token\"",
+     .help = "File with the token, instead of SHOAL_TOKEN.",
+     .apply = &set_text<&check_file_path, &Config::trust, &Trust::token_file>},
+    {.key = "trust.require_token", .flag = "--require-token", .type = Type::kChoice, .concerns = Concerns::kSidecar,
+     .unit = kFalseOrTrue, .fallback = "false", .example = "true",
+     .help = "Obey only tasks and commands that have a token from shoal token.",
+     .apply = &set_read<&read_bool, &Config::trust, &Trust::requires_token>},
+    {.key = "trust.report_only", .type = Type::kChoice, .concerns = Concerns::kSidecar, .unit = kFalseOrTrue,
+     .fallback = "false", .example = "true", .help = "Accept tokens, but only report who would be refused without one.",
+     .apply = &set_read<&read_bool, &Config::trust, &Trust::reports_only>},
+    {.key = "trust.secret", .flag = "-", .type = Type::kList, .concerns = Concerns::kSidecar, .secret = true,
+     .unit = "BASE64", .otherwise = "made in trust.dir",
+     .example = "[\"T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s=\"]",
+     .help = "Secret of all proxies, from shoal keygen; of several, the first makes tokens.", .most = 4,
+     .apply = &set_trust_secrets},
+    {.key = "trust.secret_file", .concerns = Concerns::kSidecar, .unit = "PATH", .otherwise = "none",
+     .example = "\"/run/secrets/shoal-secret\"", .help = "File with a secret on each line, instead of trust.secret.",
+     .apply = &set_text<&check_file_path, &Config::trust, &Trust::secret_file>},
+    {.key = "trust.dir", .concerns = Concerns::kSidecar, .unit = "PATH",
+     .otherwise = "trust in proxy.dir; a sidecar has it beside that default", .example = "\"/var/lib/shoal/trust\"",
+     .help = "Directory for the secret, the gossip key and the list of tokens.",
+     .apply = &set_text<&check_file_path, &Config::trust, &Trust::dir>},
+    {.key = "trust.seeds", .type = Type::kList, .concerns = Concerns::kSidecar, .unit = "HOST[:PORT]|srv:NAME",
+     .otherwise = "the proxies' addresses, and gossip.join", .example = "[\"proxy.internal\"]",
+     .help = "Addresses through which the holders of new tokens join.", .most = 16,
+     .apply = &set_list<&read_seed, &Config::trust, &Trust::seeds>,
+     .reload = &reload_field<&Config::trust, &Trust::seeds>},
+    {.key = "trust.revoked", .type = Type::kList, .concerns = Concerns::kSidecar, .unit = "ID", .otherwise = "none",
+     .example = "[\"3f9a1c07b2e4\"]", .help = "Tokens to refuse, for proxies that keep no files.", .most = 1000,
+     .apply = &set_list<&read_token_id, &Config::trust, &Trust::revoked>,
+     .reload = &reload_field<&Config::trust, &Trust::revoked>},
 
     {.key = "etcd.endpoints", .type = Type::kList, .unit = "URL|HOST[:PORT]",
      .otherwise = "ETCD_ENDPOINTS, else no etcd", .example = "[\"http://etcd1:2379\", \"http://etcd2:2379\"]",

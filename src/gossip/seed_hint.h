@@ -26,7 +26,7 @@ inline constexpr std::string_view kNobodyOnLoopback =
   return reason == kRefused || reason == kTimedOut || reason == kNoWay || reason == kFailed;
 }
 
-[[nodiscard]] inline std::string_view hint_at_seed(std::string_view reason) {
+[[nodiscard]] inline std::string_view hint_at_seed(std::string_view reason, bool has_token = false) {
   using namespace seed_reason;
   const auto says = [reason](std::string_view word) { return reason.find(word) != std::string_view::npos; };
   if (is_nobody_there(reason))
@@ -38,7 +38,10 @@ inline constexpr std::string_view kNobodyOnLoopback =
     return "check that gossip.label is the same on both sides, that this is a member's gossip port, and that its "
            "gossip.public_needs_key does not shut this host out";
   }
-  if (says("key") || says("crypt")) return "give both sides the same gossip.key";
+  if (says("key") || says("crypt")) {
+    return has_token ? "the token is for another cluster, or has an old gossip key; get a new one from `shoal token`"
+                     : "give both sides the same gossip.key, or set SHOAL_TOKEN if the cluster requires tokens";
+  }
   return "check that this is the gossip port of a member with the same gossip.key and gossip.label";
 }
 

@@ -148,8 +148,9 @@ void TroubleLog::on_join_failed(Instant now, const serf::JoinEvent& join, bool h
   const AddressText address = to_text(join.to);
   const std::string_view reason = join.error.view();
   const bool needs_this_seed = !has_joined && join.tried && !join.is_rejoin;
+  const bool has_token = !config_.trust.token.empty();
   const std::string_view hint =
-      config_.node.local && is_nobody_there(reason) ? kNobodyOnLoopback : hint_at_seed(reason);
+      config_.node.local && is_nobody_there(reason) ? kNobodyOnLoopback : hint_at_seed(reason, has_token);
   if (needs_this_seed && is_alone) {
     const std::string seed(address.view());
     troubles_.note(now, GossipTroubles::kSeed + seed,

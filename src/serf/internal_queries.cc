@@ -16,6 +16,7 @@ constexpr Duration kDisputePause = 60s;
 constexpr std::size_t kKeyTextMax = base64_size(wire::kAeadKeyBytesMax);
 constexpr std::string_view kNoKeyring = "No keyring to modify (encryption not enabled)";
 constexpr std::string_view kTooManyChanges = "Too many key changes at once";
+constexpr std::string_view kNotPermitted = "this member uses tokens, so only a proxy may change its keys";
 constexpr std::string_view kEmptyKeyring = "Keyring is empty (encryption not enabled)";
 
 }  // namespace
@@ -28,6 +29,10 @@ std::string_view query_name(KeyOperation operation) {
     case KeyOperation::kRemove: return "_serf_remove-key";
   }
   SHOAL_UNREACHABLE();
+}
+
+wire::Mac key_permit(KeyOperation operation, Bytes key) {
+  return wire::mac(as_bytes(query_name(operation)), {key});
 }
 
 void Node::on_internal_query(const wire::Query& query, const QueryRef& ref) {
@@ -111,6 +116,7 @@ void Node::give_way() {
 }
 
 void Node::take_new_name(const Endpoint& other) {
+  if (keeps_name_) return;
   const NodeName old = options_.swim.name;
   const NodeName fresh = unused_name(old.view());
   forget_name(old.view());
@@ -179,6 +185,11 @@ void Node::on_key_query(KeyOperation operation, Bytes payload, const QueryRef& r
   wire::KeyResponse answer;
   if (ring.empty()) {
     answer.message = operation == KeyOperation::kList ? kEmptyKeyring : kNoKeyring;
+    return send_key_answer(answer, ref);
+  }
+  if (guards_keys_ && operation != KeyOperation::kList &&
+      (now_ >= key_permit_until_ || !wire::is_same_mac(key_permit(operation, request.key), key_permit_.view()))) {
+    answer.message = kNotPermitted;
     return send_key_answer(answer, ref);
   }
   wire::KeyResult result = wire::KeyResult::kOk;

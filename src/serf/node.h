@@ -25,6 +25,7 @@
 #include "serf/queries.h"
 #include "serf/user_events.h"
 #include "swim/core.h"
+#include "wire/hmac.h"
 
 namespace shoal::serf {
 
@@ -41,6 +42,8 @@ struct NodeOptions {
 
 enum class KeyOperation : std::uint8_t { kList, kInstall, kUse, kRemove };
 [[nodiscard]] std::string_view query_name(KeyOperation operation);
+/// Returns a digest that identifies a change of the keys, and does not reveal the key.
+[[nodiscard]] wire::Mac key_permit(KeyOperation operation, Bytes key);
 
 /// Serf's limit of name and payload together, and of the message that they make.
 inline constexpr std::size_t kUserEventLimit = 512;
@@ -53,6 +56,7 @@ struct QueryParams {
   std::span<const std::string_view> nodes{};  // Only the nodes of these names; none: all.
   bool ack = false;
   std::uint8_t relay_factor = 0;  // Answers come also by way of this many members each.
+  std::optional<std::uint32_t> id{};  // A direct query gets this id, which must be below 2^31, instead of a random one.
 };
 
 enum class Route : std::uint8_t { kDatagram, kStream };
@@ -115,6 +119,8 @@ class Node final : private swim::Upper, private wire::SerfStateVisitor {
   /// large, or no stream is free.
   QueryToken query_direct(Instant now, const swim::Destination& to, Route route, const QueryParams& params,
                           Outbox& out);
+  /// Ignores further answers to the query, and frees its memory.
+  void close_query(QueryToken query) { open_queries_.close(query); }
   /// Asks every node, ourselves included, to do this with its keyring. `key`: raw bytes, none for a list. The answers
   /// are wire::KeyResponse. 0 = no key can be so long.
   QueryToken key_query(Instant now, KeyOperation operation, Bytes key, Outbox& out);
@@ -124,10 +130,20 @@ class Node final : private swim::Upper, private wire::SerfStateVisitor {
   /// Tells the whole cluster, ourselves included. False: the encoded event exceeds kUserEventLimit, or there is no
   /// name.
   bool user_event(Instant now, std::string_view name, Bytes payload, bool coalesce, Outbox& out);
+  /// From now on, no conflict makes this node take another name. A forged conflict would otherwise do so.
+  void keep_name() { keeps_name_ = true; }
+  /// From now on, a query changes the keys only if it has been permitted.
+  void guard_keys() { guards_keys_ = true; }
+  /// Allows the one change whose key_permit() is `permit`, until the given time.
+  void permit_key_change(Bytes permit, Instant until) { key_permit_until_ = key_permit_.assign(permit) ? until : now_; }
   /// Who may become a member from now on; empty: all.
   void set_allow(const InlineVector<Cidr, 32>& ranges) { swim_.set_allow(ranges); }
   /// The operator's keyring, read anew. False when it holds no key or a bad one: nothing has changed.
   bool set_keys(std::span<const Key> keys);
+  /// Adds a key that only decrypts, unless gossip is not encrypted. No other member is told.
+  void decrypt_also_with(Bytes key) {
+    if (!swim_.keyring().empty()) static_cast<void>(swim_.keyring().add(key));
+  }
   /// Answers once; the payload is cut off at nothing: false when it is too large, too late, answered before, or no
   /// stream is free.
   bool respond(Instant now, const QueryRef& ref, Bytes payload, Outbox& out);
@@ -302,6 +318,10 @@ class Node final : private swim::Upper, private wire::SerfStateVisitor {
   Instant leave_deadline_ = kNever;
   Instant reap_at_ = kNever;
   Instant reconnect_at_ = kNever;
+  FixedBytes<std::tuple_size_v<wire::Mac>> key_permit_;
+  Instant key_permit_until_{};
+  bool guards_keys_ = false;
+  bool keeps_name_ = false;
   bool join_intent_due_ = false;
   bool joined_ = false;                                    // Some join of ours has been answered.
   bool newcomer_ = false;                                  // We knew nobody when we last asked to join.

@@ -84,6 +84,9 @@ struct QueryRef {
   bool via_stream = false;        // It came over TCP; so goes the answer.
   std::uint8_t relay_factor = 0;  // Members by way of which the answer goes as well.
   Instant deadline{};
+  // If the query was sealed, trust::Guard notes its session and counter here, which the answer's seal needs.
+  std::uint64_t session = 0;
+  std::uint64_t counter = 0;
 };
 
 }  // namespace shoal::serf

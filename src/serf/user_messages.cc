@@ -271,7 +271,7 @@ QueryToken Node::query_direct(Instant now, const swim::Destination& to, Route ro
                               Outbox& out) {
   begin(now, out);
   std::array<std::uint8_t, kQueryBytesMax> memory;
-  const auto id = static_cast<std::uint32_t>(rng_.below(std::uint64_t{1} << 31));
+  const auto id = params.id ? *params.id : static_cast<std::uint32_t>(rng_.below(std::uint64_t{1} << 31));
   const std::size_t size = encode_query(params, wire::kQueryFlagNoBroadcast, id, memory);
   QueryToken token = 0;
   if (size > 0) {

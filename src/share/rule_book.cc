@@ -44,7 +44,10 @@ bool RuleBook::make_room_for(const VersionedRule& rule) {
 bool RuleBook::merge(const VersionedRule& rule) {
   const VersionedRule* const known = find(rule.backend);
   if (known != nullptr && !rule.is_newer_than(*known)) {
-    if (known->is_newer_than(rule) || !merge_memory(rules_[position(rule.backend)].memory, rule.memory)) return false;
+    if (known->is_newer_than(rule)) return false;
+    VersionedRule& same = rules_[position(rule.backend)];
+    if (!rule.seal.empty()) same.seal = rule.seal;
+    if (!merge_memory(same.memory, rule.memory)) return false;
     ++changes_;
     return true;
   }

@@ -28,6 +28,8 @@ struct VersionedRule {
   // Records which releases of the service were running when the rule was set. Members that run an older shoal drop this
   // field, so it affects neither is_newer_than() nor RuleBook::digest().
   std::optional<RuleMemory> memory{};
+  // In a cluster with tokens, this MAC shows that a proxy has accepted the rule. It is not part of the digest either.
+  FixedBytes<16> seal{};
 
   [[nodiscard]] bool is_newer_than(const VersionedRule& other) const {
     return version != other.version ? version > other.version : text.view() > other.text.view();

@@ -20,6 +20,7 @@ RulePage page_of(const RuleBook& book, std::size_t position) {
     bytes += order[i]->backend.size() + order[i]->text.size() + RulePage::kRuleOverhead;
     if (const auto& memory = order[i]->memory)
       bytes += RulePage::kMemoryOverhead + memory->seen.size() * sizeof(VersionId);
+    if (!page.rules.empty() && !order[i]->seal.empty()) bytes += RulePage::kSealSize;
     if (bytes > RulePage::kBytesMost) break;
     page.rules.push_back(*order[i]);
   }

@@ -20,6 +20,8 @@ struct RulePage {
   // A rule's optional `memory` field, which lists the versions that were running when the rule was set, takes this many
   // bytes plus that list.
   static constexpr std::size_t kMemoryOverhead = 14;
+  // A rule's optional `seal` field takes this many bytes. The seal of a page's first rule comes on top of kBytesMost.
+  static constexpr std::size_t kSealSize = 18;
 
   std::uint64_t digest = 0;  // This is the hash of the sender's whole book.
   InlineVector<VersionedRule, kRulesMost> rules;

@@ -119,6 +119,9 @@ class Core final {
   [[nodiscard]] bool has_read_a_table() const {
     return std::any_of(proxies_.begin(), proxies_.end(), [](const HaproxyInstance& p) { return p.has_read(); });
   }
+  [[nodiscard]] bool has_read_all_tables() const {
+    return std::all_of(proxies_.begin(), proxies_.end(), [](const HaproxyInstance& p) { return p.has_read(); });
+  }
   /// Grows with whatever may change the file; time alone may change it too.
   [[nodiscard]] std::uint64_t file_changes() const { return shared_.changes.file; }
 

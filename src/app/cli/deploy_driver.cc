@@ -14,6 +14,7 @@
 #include "app/cli/share_driver.h"
 #include "app/cli/steer_driver.h"
 #include "app/cli/wait_driver.h"
+#include "app/common/trust_settings.h"
 #include "base/backoff.h"
 #include "base/safe_text.h"
 #include "cli/deployment.h"
@@ -159,6 +160,7 @@ class DeployDriver {
     reactor::SpawnOptions spawn;
     spawn.argv = options_.command;
     for (const std::string_view inherited : reactor::environment()) spawn.env.emplace_back(inherited);
+    withhold_operators_rights(loaded_, spawn.env);
     const std::vector<std::string> variables = {"DEPLOY_BACKEND=" + options_.backend,
                                                 "DEPLOY_TAG=" + share::tag_text(options_.tag),
                                                 "DEPLOY_VERSION=" + std::string(options_.tag.value.view()),

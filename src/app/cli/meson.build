@@ -21,6 +21,7 @@ app_cli_sources = files(
   'share_client.cc',
   'share_driver.cc',
   'steer_driver.cc',
+  'token_driver.cc',
   'url_driver.cc',
   'wait_driver.cc',
 )

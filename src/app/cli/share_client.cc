@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "admin/tokens.h"
 #include "app/cli/cluster_look.h"
 #include "app/cli/control_exchange.h"
 #include "base/safe_text.h"
@@ -51,7 +52,12 @@ Result<admin::ShareAnswer> ShareClient::look_until_answered() const {
 }
 
 Result<admin::ShareAnswer> ShareClient::set(const std::string& rule, std::uint64_t after, Progress rollout) const {
-  return ask({backend_, rule, after, rollout});
+  Result<admin::ShareAnswer> answer = ask({backend_, rule, after, rollout});
+  if (!answer.ok() || answer.value().sidecars.empty()) return answer;
+  for (const admin::SidecarShares& sidecar : answer.value().sidecars) {
+    if (sidecar.error != admin::kNeedsOperatorsToken) return answer;
+  }
+  return Error{cli::kExitFailed, std::string(admin::kNeedsOperatorsToken)};
 }
 
 Result<std::vector<admin::Server>> ShareClient::servers() const {

@@ -41,7 +41,7 @@ struct Options {
 
 /// Reads one line and trims its whitespace. Returns an empty string if there is no input.
 inline std::string read_line(int fd) {
-  constexpr std::size_t kLineMax = 1024;
+  constexpr std::size_t kLineMax = 4096;
   std::string out;
   while (out.size() < kLineMax) {
     char c = 0;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "app/common/trust_settings.h"
 #include "config/local.h"
 #include "config/private_ranges.h"
 #include "reactor/system.h"
@@ -41,13 +42,17 @@ std::vector<IpAddress> host_addresses() {
 
 config::Loaded load_for_host(config::Sources sources) {
   config::Loaded loaded = config::load(sources);
-  if (loaded.errors.empty() && serves_only_this_host(loaded)) {
+  const TrustSettings trust(loaded);
+  sources.implied = trust.implied();
+  if (!sources.implied.empty()) loaded = config::load(sources);
+  if (loaded.errors.empty() && (trust.is_local() || serves_only_this_host(loaded))) {
     sources.is_local = true;
     // No other host can join anyway, so load again with node.local, which binds gossip to loopback. If that conflicts
     // with another setting, silently keep the first result, because the operator never asked for node.local.
     if (config::Loaded local = config::load(sources); local.errors.empty()) loaded = std::move(local);
   }
   if (loaded.config.gossip.is_allow_implied) config::allow_own_addresses(loaded.config.gossip, host_addresses());
+  trust.complete(loaded);
   return loaded;
 }
 

@@ -7,9 +7,12 @@
 #include "admin/page.h"
 #include "app/control/membership_api.h"
 #include "app/control/metrics.h"
+#include "base/words.h"
+#include "cli/task_names.h"
 #include "config/private_ranges.h"
 #include "config/settings.h"
 #include "reactor/system.h"
+#include "wire/messages.h"
 
 namespace shoal::app {
 namespace {
@@ -65,9 +68,75 @@ GossipControl::GossipControl(reactor::Loop& loop, const config::Config& config, 
 }
 
 Result<void> GossipControl::open(std::uint16_t number) {
+  if (gossip_.trust() != nullptr && !gossip_.is_observer()) {
+    config_.role == config::Role::kSidecar ? serve_commands_with_tokens() : limit_to_own_token();
+  }
   const std::uint16_t port = gossip_.is_on() ? gossip_.bound_port() : number;
   const auto opened = server_.open(config_.control, config::to_text(*config_.role), port);
   return opened.ok() && config_.http.bind ? server_.open_http(*config_.http.bind) : opened;
+}
+
+/// A task with a token can ask questions and change itself. The proxies and the other tasks would ignore anything else.
+void GossipControl::limit_to_own_token() {
+  api_.set_gate([this](const admin::ApiEndpoint& endpoint, const admin::ApiRequest& request, admin::ApiReply reply) {
+    const std::optional<std::string> task = trust::task_named_in(endpoint, request.body);
+    if (endpoint.right == admin::Right::kOwnHost || task == "" || task == gossip_.name()) return false;
+    const trust::Grant& own = gossip_.trust()->guard().options().credential.grant;
+    const std::string refusal = trust::refusal_of_request(own, endpoint, request.body, {});
+    if (!refusal.empty()) reply.fail(403, refusal);
+    return !refusal.empty();
+  });
+}
+
+void GossipControl::serve_commands_with_tokens() {
+  report_teller_.hide_options_of_tasks();
+  token_api_ = std::make_unique<TokenApi>(loop_, config_, log_, gossip_, api_);
+  const auto backends_of_route = [this](std::string_view route) {
+    std::vector<std::string> out;
+    const admin::SidecarReport report = report_teller_.report_routes(std::string(admin::kAskRoute).append(route), {});
+    for (const admin::RouteRow& row : report.routes) out.push_back(row.backend);
+    return out;
+  };
+  calls_ = std::make_unique<CallServer>(
+      loop_, log_, gossip_, api_,
+      trust::Directory{[this](std::string_view name) { return backends_of_task(name); }, backends_of_route});
+  api_.handle("/v1/reports", [this](const admin::ApiRequest& request, admin::ApiReply reply) {
+    answer_reports(request.body_as<admin::ReportsRequest>().question, reply);
+  });
+}
+
+std::vector<std::string> GossipControl::backends_of_task(std::string_view name) const {
+  const std::vector<admin::Server> servers = view_.servers(loop_.now());
+  const std::string node = cli::resolve_task(name, member_names(gossip_.members()), servers).node;
+  const serf::Member* const member = gossip_.members().get(node);
+  std::vector<std::string> out;
+  if (member == nullptr) return out;
+  for (const admin::Server& server : servers) {
+    if (server.node == node) out.push_back(server.pool);
+  }
+  // A task that is not ready has no server yet.
+  std::string_view tag = wire::tag_value(member->meta(), admin::kBackendsTag);
+  for (std::string_view backend; !(backend = take_word(tag)).empty();) {
+    out.emplace_back(backend == admin::kDefaultBackend ? config_.haproxy.backend : backend);
+  }
+  return out;
+}
+
+void GossipControl::answer_reports(const std::string& question, admin::ApiReply reply) {
+  const auto ask_all = [this, question, reply](std::optional<admin::SidecarReport> own) {
+    if (report_survey().is_busy()) return reply.fail(503, "another command is waiting for the sidecars; try again");
+    report_survey().begin(
+        question, shares_.store(), [reply](const admin::ClusterReport& report) { reply.json(to_json(report)); },
+        std::move(own));
+  };
+  if (question != admin::kAskFindings) return ask_all(std::nullopt);
+  desk_.find_trouble([this, ask_all](std::vector<admin::Finding> found) {
+    admin::SidecarReport own;
+    own.findings = std::move(found);
+    own.failed_sidecars = failed_sidecars(gossip_.members(), loop_.now());
+    admin::redact_for_cluster(own.findings);
+    ask_all(std::move(own));
+  });
 }
 
 Result<void> GossipControl::check_needs(admin::Needs needs) const {
@@ -91,12 +160,16 @@ void GossipControl::tell_report(std::uint64_t ref, const serf::QueryEvent& query
 
 void GossipControl::find_trouble_for_report() {
   desk_.find_trouble([this](std::vector<admin::Finding> found) {
-    report_teller_.on_findings(std::move(found), failed_sidecars(gossip_.node().members(), loop_.now()));
+    report_teller_.on_findings(std::move(found), failed_sidecars(gossip_.members(), loop_.now()));
   });
 }
 
 bool GossipControl::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
   if (renew_api_.on_query(ref, query)) return true;
+  if (calls_ != nullptr && query.name == announce::kCallQuery) {
+    calls_->on_query(ref, query);
+    return true;
+  }
   if (query.name == announce::kSharesQuery) {
     const auto request = announce::decode_report_request(query.payload.view());
     if (request) tell_report(ref, query, *request);
@@ -111,6 +184,7 @@ void GossipControl::answer_metrics(admin::ApiReply reply) {
   admin::Exposition out;
   measure_process(out, config::to_text(*config_.role), SHOAL_VERSION, started_ms_);
   if (gossip_.started()) measure_gossip(out, gossip_);
+  if (gossip_.started() && gossip_.trust() != nullptr) gossip_.trust()->report().measure(out);
   view_.measure(loop_.now(), out);
   reply.send(200, out.text(), admin::Content::kMetrics);
 }

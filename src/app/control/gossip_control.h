@@ -2,9 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string_view>
 
 #include "admin/event_ring.h"
+#include "app/control/call_server.h"
 #include "app/control/control_server.h"
 #include "app/control/maintenance_api.h"
 #include "app/control/query_client.h"
@@ -17,6 +19,7 @@
 #include "app/control/stall_report.h"
 #include "app/control/status_desk.h"
 #include "app/control/steer_api.h"
+#include "app/control/token_api.h"
 #include "app/gossip/gossip_driver.h"
 
 namespace shoal::app {
@@ -52,6 +55,10 @@ class GossipControl {
   [[nodiscard]] Result<void> check_needs(admin::Needs needs) const;
   void tell_report(std::uint64_t ref, const serf::QueryEvent& query, const announce::ReportRequest& request);
   void find_trouble_for_report();
+  void serve_commands_with_tokens();
+  void limit_to_own_token();
+  void answer_reports(const std::string& question, admin::ApiReply reply);
+  [[nodiscard]] std::vector<std::string> backends_of_task(std::string_view name) const;
   void answer_metrics(admin::ApiReply reply);
 
   reactor::Loop& loop_;
@@ -73,6 +80,9 @@ class GossipControl {
   RenewApi renew_api_;
   MaintenanceApi maintenance_api_;
   StallReport stalls_;
+  // Only a sidecar that checks tokens has these two.
+  std::unique_ptr<TokenApi> token_api_;
+  std::unique_ptr<CallServer> calls_;
 };
 
 }  // namespace shoal::app

@@ -42,12 +42,25 @@ admin::KeysAnswer describe_keys(const serf::KeyTally& tally) {
   return out;
 }
 
+/// Hides the tags by which commands such as `shoal deploy` would take a member without a token for a task or a proxy.
+void mark_as_unproven(admin::Member& member) {
+  if (member.role() == MemberRole::kOther) return;
+  member.tags = {{std::string(kRoleTag), "unproven"}};
+}
+
+/// A proxy with tokens lists what members have told it themselves, followed by the other members that gossip knows.
 std::vector<admin::Member> list_members(const GossipDriver& gossip) {
   std::vector<admin::Member> out;
-  const serf::Members& members = gossip.node().members();
+  const serf::Members& rumours = gossip.node().members();
+  const bool checks_tokens = gossip.trust() != nullptr && gossip.trust()->guard().options().is_proxy();
+  const serf::Members& members = checks_tokens ? gossip.members() : rumours;
   for (const Slot slot : members.slots()) {
     if (gossip.is_observer() && gossip.is_on() && members[slot].name == gossip.name()) continue;
     out.push_back(describe_member(gossip.node(), members[slot]));
+  }
+  for (const Slot slot : checks_tokens ? rumours.slots() : std::span<const Slot>()) {
+    if (members.get(rumours[slot].name.view()) != nullptr) continue;
+    mark_as_unproven(out.emplace_back(describe_member(gossip.node(), rumours[slot])));
   }
   return out;
 }

@@ -19,7 +19,7 @@ constexpr std::array<Duration, 3> kNoticeWaits = {500ms, 500ms, 2s};
 }  // namespace
 
 bool is_notice_from(MemberRole role, const GossipDriver& gossip, const serf::QueryEvent& query) {
-  const serf::Member* const member = gossip.node().members().get(query.source.view());
+  const serf::Member* const member = gossip.members().get(query.source.view());
   return member != nullptr && member->role() == role && same_host(member->endpoint().addr, query.ref.reply_to.addr);
 }
 
@@ -32,7 +32,7 @@ void NoticeSender::send(std::string_view node, std::string payload) {
 void NoticeSender::send_queued() {
   for (; !queue_.empty(); queue_.pop_back()) {
     const Notice& notice = queue_.back();
-    const serf::Member* const member = gossip_.node().members().get(notice.node);
+    const serf::Member* const member = gossip_.members().get(notice.node);
     if (member == nullptr || member->status != serf::Status::kAlive) continue;
     const announce::DirectQueries::Request request{notice.node, member->endpoint(), name_, as_bytes(notice.payload),
                                                    kNoticeWaits};

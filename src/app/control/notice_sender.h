@@ -20,7 +20,7 @@ namespace shoal::app {
 inline constexpr std::string_view kOutageNotice = "outage";
 /// A task sends this notice to ask a sidecar to restore the task's servers, which the sidecar took out of rotation
 /// because too many of their requests failed. There is no payload.
-inline constexpr std::string_view kReadmitNotice = "readmit";
+inline constexpr std::string_view kReadmitNotice = announce::kReadmitQuery;
 
 /// Returns true if the query comes from the gossip address of a member with this role.
 [[nodiscard]] bool is_notice_from(MemberRole role, const GossipDriver& gossip, const serf::QueryEvent& query);

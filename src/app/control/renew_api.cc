@@ -35,7 +35,7 @@ void RenewApi::on_request(const admin::RenewRequest& request, admin::ApiReply re
 
 void RenewApi::fetch(const admin::RenewRequest& request, const std::string& received, admin::ApiReply reply) {
   if (request.action == admin::RenewAction::kReload) return reply.fail(400, "send a reload to the task's own socket");
-  const serf::Member* const member = gossip_.node().members().get(request.name);
+  const serf::Member* const member = gossip_.members().get(request.name);
   // An unknown task is a temporary error (503), because this node may have just restarted and not yet learned of all
   // members. A task that gossip has declared failed is still queried, because gossip can be wrong about that.
   if (member == nullptr) return reply.fail(503, "the task is not in the member list");
@@ -49,6 +49,10 @@ void RenewApi::fetch(const admin::RenewRequest& request, const std::string& rece
     --pending_;
     if (!payload) return reply.fail(504, "the task does not answer; `shoal members` shows its status");
     const auto part = announce::decode_report_part(*payload);
+    // A task that refuses the command responds as to `shoal drain`.
+    const auto refusal = part && part->is_report ? std::nullopt : announce::decode_steering_answer(*payload);
+    if (refusal && refusal->reason_text == admin::kNeedsOperatorsToken)
+      return reply.fail(403, refusal->reason_text.view());
     if (part && !part->is_report) return reply.json(to_json(admin::too_old_to_renew()));
     if (!part || part->text.empty() || part->size > kRenewReportBytesMax) {
       return reply.fail(503, "the task's answer is malformed");
@@ -72,7 +76,7 @@ bool RenewApi::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
   const auto asked = announce::decode_renew_query(query.payload.view());
   if (!asked || asked->action > static_cast<std::uint32_t>(admin::RenewAction::kPoll)) return false;
   // Ignore a query from a member that this node has not yet learned of through gossip. The sender will retry.
-  if (!query.ref.from_observer && gossip_.node().members().get(query.source.view()) == nullptr) return true;
+  if (!query.ref.from_observer && gossip_.members().get(query.source.view()) == nullptr) return true;
 
   admin::RenewReport report =
       handler_({{}, static_cast<admin::RenewAction>(asked->action), asked->id}, query.source.view());

@@ -36,19 +36,21 @@ admin::SidecarReport silence(std::string error) { return {{}, std::move(error), 
 ReportSurvey::ReportSurvey(reactor::Loop& loop, GossipDriver& gossip, ReportTeller& own)
     : loop_(loop), gossip_(gossip), own_(own), queries_(loop, gossip, kReportQueriesMax, kReportsLane) {}
 
-void ReportSurvey::begin(std::string_view question, RuleStore* store, Done done) {
+void ReportSurvey::begin(std::string_view question, RuleStore* store, Done done,
+                         std::optional<admin::SidecarReport> own) {
   request_ = {std::string(question), reactor::entropy_u64(), 0};
   store_ = store;
   done_ = std::move(done);
   deadline_ = loop_.now() + kReportsTimeout;
   etcd_rounds_ = 0;
   list_members();
+  if (own) fetches_[std::string(gossip_.name())].result = std::move(own);
   ask_by_gossip();
   finish_if_done();
 }
 
 void ReportSurvey::list_members() {
-  const serf::Members& members = gossip_.node().members();
+  const serf::Members& members = gossip_.members();
   for (const serf::Slot slot : members.slots()) {
     const serf::Member& member = members[slot];
     const bool has_failed = member.status == serf::Status::kFailed;

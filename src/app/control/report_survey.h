@@ -31,8 +31,9 @@ class ReportSurvey {
   [[nodiscard]] bool is_busy() const { return done_ != nullptr; }
   /// Calls `done` once, with an entry for every sidecar, including sidecars that time out or whose version is too old.
   /// `store` is null if etcd is not configured.
-  /// REQUIRES: !is_busy(), and the question is not kAskFindings if this node is a sidecar.
-  void begin(std::string_view question, RuleStore* store, Done done);
+  /// If this node is a sidecar and the question is kAskFindings, the caller must pass this node's report as `own`.
+  /// REQUIRES: !is_busy().
+  void begin(std::string_view question, RuleStore* store, Done done, std::optional<admin::SidecarReport> own = {});
   [[nodiscard]] bool on_response(std::uint64_t token, std::string_view from, Bytes payload) {
     return queries_.on_response(token, from, payload);
   }

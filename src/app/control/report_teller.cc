@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "wire/lzw.h"
+#include "admin/tokens.h"
+#include "app/control/packed_text.h"
 
 namespace shoal::app {
 namespace {
@@ -17,28 +18,14 @@ constexpr Duration kReportKeptFor = 5s;
 constexpr std::size_t kReportsWaitingMax = 32;
 constexpr std::size_t kReportsKeptMax = 128;
 
-/// The settings of a proxy are not known to the cluster, whereas the options that tasks declare are.
-void hide_secrets_of_settings(admin::RouteRow& row) {
-  if (row.source == "settings") row.hide_header_values();
-}
-
 }  // namespace
 
-std::string pack_report(const admin::SidecarReport& report) {
-  const std::string json = to_json(report);
-  std::vector<std::uint8_t> memory(2 * json.size() + 16);  // LZW needs at most 12 bits for a byte.
-  const std::size_t size = wire::lzw_compress(as_bytes(json), memory);
-  return to_text(
-      announce::ReportPart{static_cast<std::uint32_t>(json.size()), std::string(as_text(Bytes(memory).first(size)))});
-}
+std::string pack_report(const admin::SidecarReport& report) { return pack_text(to_json(report)); }
 
 std::optional<admin::SidecarReport> unpack_report(std::string_view packed) {
-  const std::optional<announce::ReportPart> sized = announce::parse_report_part(packed);
-  if (!sized || sized->size > announce::ReportAssembly::kBytesMax) return std::nullopt;
-  std::vector<std::uint8_t> json(sized->size);
-  const wire::LzwResult result = wire::lzw_decompress(as_bytes(sized->text), json);
+  const std::optional<std::string> json = unpack_text(packed);
   admin::SidecarReport report;
-  if (result.status != wire::LzwStatus::kOk || !from_json(as_text(Bytes(json)), report)) return std::nullopt;
+  if (!json || !from_json(*json, report)) return std::nullopt;
   return report;
 }
 
@@ -96,12 +83,17 @@ void ReportTeller::arm_timer() {
 }
 
 admin::SidecarReport ReportTeller::report_routes(std::string_view question, std::string_view from) {
+  if (question == admin::kAskWithoutRight) return {{}, std::string(admin::kNeedsOperatorsToken)};
   const bool removes = question.starts_with(admin::kAskRemoval);
   const bool is_about_one = removes || question.starts_with(admin::kAskRoute);
   const bool looks_up = question.starts_with(admin::kAskLookup);
   const std::optional<admin::MaintenanceRequest> maintenance = admin::parse_maintenance_question(question);
   if (!is_about_one && !looks_up && !maintenance && question != admin::kAskRoutes)
     return {{}, "its version of shoal is too old for this question"};
+  // The settings of a proxy are not known to the cluster. Without tokens, the options that tasks declare are.
+  const auto hide_secrets = [this](admin::RouteRow& row) {
+    if (row.source == "settings" || hides_options_of_tasks_) row.hide_header_values();
+  };
   admin::SidecarReport report;
   if (routes_ == nullptr) return report;
   report.keeps_routes = true;
@@ -111,12 +103,12 @@ admin::SidecarReport ReportTeller::report_routes(std::string_view question, std:
   }
   if (looks_up) {
     report.lookup = routes_->look_up(question.substr(admin::kAskLookup.size()));
-    if (report.lookup->route) hide_secrets_of_settings(*report.lookup->route);
-    std::for_each(report.lookup->header_routes.begin(), report.lookup->header_routes.end(), hide_secrets_of_settings);
+    if (report.lookup->route) hide_secrets(*report.lookup->route);
+    std::for_each(report.lookup->header_routes.begin(), report.lookup->header_routes.end(), hide_secrets);
     return report;
   }
   report.routes = routes_->list().routes;
-  std::for_each(report.routes.begin(), report.routes.end(), hide_secrets_of_settings);
+  std::for_each(report.routes.begin(), report.routes.end(), hide_secrets);
   if (!is_about_one) return report;
   const std::string_view route = question.substr(question.find(':') + 1);
   std::erase_if(report.routes, [route](const admin::RouteRow& row) { return row.route != route; });

@@ -51,6 +51,8 @@ class ReportTeller {
 
   /// Until an owner is set, reports state that this sidecar manages no routes. The owner outlives this object.
   void set_route_owner(RouteOwner& owner) { routes_ = &owner; }
+  /// Leaves the values of headers out of all reports, because one service must not learn another's secrets.
+  void hide_options_of_tasks() { hides_options_of_tasks_ = true; }
   /// Builds the requested report, and calls `done` when `part` can return it. If the queue is full, the request is
   /// dropped and the client must retry. `from` identifies the client in the log. The report includes the findings for
   /// `shoal doctor` only if `is_trusted` is true.
@@ -84,6 +86,7 @@ class ReportTeller {
   reactor::Loop& loop_;
   Log& log_;
   RouteOwner* routes_ = nullptr;
+  bool hides_options_of_tasks_ = false;
   std::function<void()> look_for_trouble_;
   std::vector<Waiting> waiting_;  // Both `waiting_` and `kept_` are ordered oldest first.
   std::vector<Kept> kept_;

@@ -64,7 +64,7 @@ void RuleExchanges::set_on(bool is_on) {
 }
 
 std::string RuleExchanges::pick_task(Rng& rng) const {
-  const serf::Members& members = gossip_.node().members();
+  const serf::Members& members = gossip_.members();
   std::string_view picked;
   std::uint64_t seen = 0;
   for (const serf::Slot slot : members.slots()) {
@@ -77,7 +77,7 @@ std::string RuleExchanges::pick_task(Rng& rng) const {
 }
 
 bool RuleExchanges::send(const share::RuleSync::Request& request) {
-  const serf::Member* const member = gossip_.node().members().get(request.node);
+  const serf::Member* const member = gossip_.members().get(request.node);
   if (member == nullptr) return false;
   std::array<std::uint8_t, announce::kPayloadBytesMax> memory;
   const Bytes payload = announce::encode(request.page, memory);

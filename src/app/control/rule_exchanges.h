@@ -38,7 +38,7 @@ class RuleExchanges final : private share::RuleSync::Host {
 
  private:
   void merge(const share::VersionedRule& rule, std::string_view from) override { merge_(rule, from); }
-  [[nodiscard]] std::size_t members() const override { return gossip_.node().members().count(serf::Status::kAlive); }
+  [[nodiscard]] std::size_t members() const override { return gossip_.members().count(serf::Status::kAlive); }
   [[nodiscard]] std::string pick_task(Rng& rng) const override;
   [[nodiscard]] bool send(const share::RuleSync::Request& request);
   void pump();

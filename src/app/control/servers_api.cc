@@ -42,8 +42,8 @@ void ServersApi::list_own(admin::ApiReply reply) {
 
 std::vector<const serf::Member*> ServersApi::sidecars_to_ask() const {
   std::vector<const serf::Member*> out;
-  for (std::size_t i = 0; gossip_.started() && i < gossip_.node().members().slots().size(); ++i) {
-    const serf::Member& member = gossip_.node().members()[gossip_.node().members().slots()[i]];
+  for (std::size_t i = 0; gossip_.started() && i < gossip_.members().slots().size(); ++i) {
+    const serf::Member& member = gossip_.members()[gossip_.members().slots()[i]];
     const bool is_here = member.status == serf::Status::kAlive && member.role() == MemberRole::kSidecar;
     if (!is_here || member.name.view() == gossip_.node().name()) continue;
     if (shoal_version(wire::tag_value(member.meta(), kShoalTag)) >= kTellsServers) out.push_back(&member);
@@ -119,7 +119,7 @@ void ServersApi::add_to_survey(SurveyRound& round, const ServersSurvey::Lists& l
 
 /// Sends the response, after adding an error entry for each live sidecar that is missing from `lists`.
 void ServersApi::answer_survey(admin::ApiReply reply, ServersSurvey::Lists lists) {
-  const serf::Members& members = gossip_.node().members();
+  const serf::Members& members = gossip_.members();
   for (const Slot slot : members.slots()) {
     const serf::Member& member = members[slot];
     if (member.status != serf::Status::kAlive || member.role() != MemberRole::kSidecar) continue;

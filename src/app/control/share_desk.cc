@@ -78,9 +78,16 @@ ShareDesk::ShareDesk(reactor::Loop& loop, const config::Config& config, Log& log
   on_settings_changed();
 }
 
+/// A proxy with tokens seals each rule that it accepts, so that tasks can hand the rule to later proxies.
+share::VersionedRule ShareDesk::sealed(share::VersionedRule rule) const {
+  const TrustDriver* const trust = gossip_.trust();
+  if (trust != nullptr && is_sidecar()) SHOAL_ASSERT(rule.seal.assign(trust->guard().doorman()->seal_of(rule)));
+  return rule;
+}
+
 bool ShareDesk::merge(const share::VersionedRule& rule, std::string_view from) {
   const std::uint64_t digest = rules_.digest();
-  if (!rules_.merge(rule) || !accepts_) return false;
+  if (!rules_.merge(sealed(rule)) || !accepts_) return false;
   // An unchanged digest means that only the rule's metadata was updated, which is not worth logging.
   if (rules_.digest() != digest) log_received(rule, from);
   for (const auto& listener : listeners_) listener(rule);
@@ -291,10 +298,10 @@ void ShareDesk::end_step(Command& command) {
   } else if (newest != nullptr && (newest->version != answer.version || newest->text != answer.rule)) {
     answer.notes.emplace_back("another command has set a newer rule meanwhile");
   }
-  if (gossip_.is_on() && !gossip_.joined() && gossip_.node().members().count(serf::Status::kAlive) < 2) {
+  if (gossip_.is_on() && !gossip_.joined() && gossip_.members().count(serf::Status::kAlive) < 2) {
     answer.notes.emplace_back("this member has not joined the cluster yet, and knows no other sidecar");
   }
-  if (gossip_.is_on()) add_lost_sidecars(answer, gossip_.node().members(), loop_.now());
+  if (gossip_.is_on()) add_lost_sidecars(answer, gossip_.members(), loop_.now());
   reply.json(to_json(answer));
 }
 

@@ -118,6 +118,7 @@ class ShareDesk {
   [[nodiscard]] bool is_store_alone() const { return store_ != nullptr && !gossip_.is_on(); }
   [[nodiscard]] admin::ShareAnswer own_report(std::string_view backend) const;
   [[nodiscard]] std::string stamp(const admin::ShareRequest& request, share::VersionedRule& out) const;
+  [[nodiscard]] share::VersionedRule sealed(share::VersionedRule rule) const;
   void on_request(const admin::ShareRequest& asked, admin::ApiReply reply);
   void begin(Command& command, const share::VersionedRule* rule);
   void take_report(Command& command, const admin::ShareAnswer& report);

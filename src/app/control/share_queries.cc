@@ -84,7 +84,7 @@ void SharesSurvey::begin(const announce::SharesRequest& request, Done done) {
   deadline_ = loop_.now() + kTimeout;
   fetches_.clear();
   begun_ = 0;
-  const serf::Members& members = gossip_.node().members();
+  const serf::Members& members = gossip_.members();
   for (const serf::Slot slot : members.slots()) {
     const serf::Member& member = members[slot];
     if (!is_other_living(gossip_, member, "sidecar")) continue;

@@ -143,7 +143,11 @@ admin::Health StatusDesk::health() const {
 }
 
 admin::Health StatusDesk::ready(Instant since) const {
-  return gossip_.unreachable().empty() ? view_.ready(loop_.now(), since) : admin::Health{false, gossip_.unreachable()};
+  if (!gossip_.unreachable().empty()) return {false, gossip_.unreachable()};
+  admin::Health of_role = view_.ready(loop_.now(), since);
+  if (of_role.healthy || config_.role != config::Role::kTask || gossip_.trust() == nullptr) return of_role;
+  const std::string why = gossip_.trust()->report().why_without_proxy();
+  return why.empty() ? of_role : admin::Health{false, why};
 }
 
 admin::Status StatusDesk::status(Instant since) const {

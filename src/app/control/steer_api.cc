@@ -42,7 +42,7 @@ void SteerApi::steer(const admin::SteerRequest& request, admin::ApiReply reply) 
   wish.weight = request.weight;
   // If the operator gave a member's name, the task is already identified. Any other name, such as a server's, must be
   // looked up in the sidecars' server lists.
-  if (gossip_.node().members().get(request.name) != nullptr) return steer_node(reply, request.name, wish);
+  if (gossip_.members().get(request.name) != nullptr) return steer_node(reply, request.name, wish);
   const cli::SteerCommand command{request.wish, request.name, request.stop, request.weight};
   servers_.ask_all_sidecars([this, reply, wish, command](const ServersSurvey::Servers& of_sidecars) {
     std::vector<admin::Server> servers = of_sidecars.value_or(std::vector<admin::Server>());
@@ -50,7 +50,7 @@ void SteerApi::steer(const admin::SteerRequest& request, admin::ApiReply reply) 
       if (config_.role == config::Role::kTask) own.node = gossip_.node().name();
       servers.push_back(std::move(own));
     }
-    const cli::ResolvedTask task = cli::resolve_task(command.name, member_names(gossip_.node().members()), servers);
+    const cli::ResolvedTask task = cli::resolve_task(command.name, member_names(gossip_.members()), servers);
     if (!task.node.empty()) return steer_node(reply, task.node, wish);
     std::string error = task.http_status == 404 ? cli::etcd_server_error(command, servers) : "";
     if (error.empty() && !gossip_.is_on()) {
@@ -62,7 +62,7 @@ void SteerApi::steer(const admin::SteerRequest& request, admin::ApiReply reply) 
 }
 
 void SteerApi::steer_node(admin::ApiReply reply, std::string_view node, const announce::Steering& wish) {
-  const serf::Member* const member = gossip_.node().members().get(node);
+  const serf::Member* const member = gossip_.members().get(node);
   if (member == nullptr || member->status != serf::Status::kAlive) {
     return reply.fail(409, "this member is not alive; `shoal members` shows its status");
   }

@@ -38,6 +38,19 @@ GossipDriver::GossipDriver(reactor::Loop& loop, const config::Config& config, Lo
 
 GossipDriver::~GossipDriver() = default;
 
+Result<void> GossipDriver::load_keys() {
+  if (TrustDriver::is_needed(config_)) {
+    trust_ = std::make_unique<TrustDriver>(loop_, config_, log_, runner_, joiner_);
+    if (Result<void> opened = trust_->open(is_observer_); !opened.ok()) return opened;
+  }
+  return keys_.load();
+}
+
+void GossipDriver::close() {
+  if (trust_ != nullptr) trust_->close();
+  snapshot_.close();
+}
+
 Result<void> GossipDriver::bind() {
   if (const auto usable = address_.check_interface(); !usable.ok()) return usable.error();
   if (!is_on()) return {};
@@ -82,6 +95,10 @@ void GossipDriver::start(const Tags& tags) {
   runner_.start(options, meta);
   for (FixedBytes<wire::kAeadKeyBytesMax>& key : options.swim.keys) key = {};
   log_.info("gossip encryption", {{"on", !node().keyring().empty()}, {"keys", node().keyring().size()}});
+  if (trust_ != nullptr) {
+    trust_->on_node_started();
+    trust_->drive([meta](trust::Guard& guard, Instant now) { guard.set_tags(now, meta); });
+  }
   if (!is_observer_) exposure_.start();
   joiner_.start(snapshot_.take_known());
   address_.start();
@@ -109,6 +126,7 @@ void GossipDriver::settings_changed() {
   troubles_.on_settings_changed();
   if (started() && is_on()) runner_.node().set_allow(gossip::allowed_ranges(config_.gossip));
   joiner_.on_settings_changed();
+  if (trust_ != nullptr) trust_->on_settings_changed();
 }
 
 void GossipDriver::set_tags(const Tags& tags) {
@@ -116,19 +134,57 @@ void GossipDriver::set_tags(const Tags& tags) {
   const Bytes meta = encode_meta(tags, memory);
   SHOAL_ASSERT(!meta.empty());  // check_tags has said so.
   runner_.drive([&](serf::Node& core, Instant now, serf::Outbox& out) { core.set_meta(now, meta, out); });
+  if (trust_ != nullptr) trust_->drive([meta](trust::Guard& guard, Instant now) { guard.set_tags(now, meta); });
 }
 
 void GossipDriver::ask(const gossip::Question& question) {
+  if (trust_ != nullptr) {
+    const serf::Route route =
+        question.route == announce::Route::kDirectTcp ? serf::Route::kStream : serf::Route::kDatagram;
+    const trust::Guard::Question sealed{question.token,   question.node, question.to,     question.query,
+                                        question.payload, route,         question.timeout};
+    // A query that cannot be sent is repeated when it times out.
+    if (trust_->drive([&sealed](trust::Guard& guard, Instant now) { return guard.ask(now, sealed); })) return;
+  }
   runner_.drive([&](serf::Node& core, Instant now, serf::Outbox& out) { questions_.ask(now, question, core, out); });
 }
 
 bool GossipDriver::answer(std::uint64_t ref, Bytes payload) {
   const serf::QueryRef* const received = received_queries_.find(ref);
   if (received == nullptr) return false;
+  if (trust_ != nullptr)
+    return trust_->drive([&](trust::Guard& guard, Instant) { return guard.answer(*received, payload); });
   bool sent = false;
   runner_.drive(
       [&](serf::Node& core, Instant now, serf::Outbox& out) { sent = core.respond(now, *received, payload, out); });
   return sent;
+}
+
+void GossipDriver::open_lifeline(std::uint64_t number, std::string_view sidecar, const Endpoint& to) {
+  runner_.open_lifeline(number, [&] {
+    if (trust_ != nullptr) return ask({0, announce::Route::kDirectTcp, to, sidecar, announce::kLifelineQuery, {}, 1s});
+    runner_.drive([&](serf::Node& core, Instant now, serf::Outbox& out) {
+      static_cast<void>(core.query_direct(now, core.destination(sidecar, to), serf::Route::kStream,
+                                          {.name = announce::kLifelineQuery, .timeout = 1s}, out));
+    });
+  });
+}
+
+bool GossipDriver::key_operation(serf::KeyOperation operation, Bytes key, KeyManager::Done done) {
+  if (keys_.is_busy() || (trust_ != nullptr && trust_->is_permitting())) return false;
+  if (trust_ == nullptr || !trust_->guard().options().is_proxy() || operation == serf::KeyOperation::kList) {
+    return keys_.begin_operation(runner_, operation, key, std::move(done));
+  }
+  trust_->permit_key_change(operation, key,
+                            [this, operation, bytes = std::string(as_text(key)), done = std::move(done)] {
+                              SHOAL_ASSERT(keys_.begin_operation(runner_, operation, as_bytes(bytes), done));
+                            });
+  return true;
+}
+
+trust::TokenId GossipDriver::token_of(std::string_view member) const {
+  const trust::Peer* const peer = trust_ == nullptr ? nullptr : trust_->guard().roster().named(member);
+  return peer == nullptr ? 0 : peer->identity.grant.id;
 }
 
 void GossipDriver::push_pull(std::string_view node, const Endpoint& at) {
@@ -137,6 +193,7 @@ void GossipDriver::push_pull(std::string_view node, const Endpoint& at) {
 
 void GossipDriver::leave() {
   snapshot_.leave();
+  if (trust_ != nullptr) trust_->drive([](trust::Guard& guard, Instant) { guard.leave(); });
   left_alone_ = !node().swim().is_known_to_others();
   // A proxy's ports are closed by now, and its next start waits for this process.
   runner_.drive([&](serf::Node& core, Instant now, serf::Outbox& out) {
@@ -184,6 +241,7 @@ void GossipDriver::find_trouble(std::vector<admin::Finding>& out) const {
   if (std::optional<admin::Finding> open = exposure()) out.push_back(std::move(*open));
   troubles_.add_findings(loop_.now(), out);
   if (ecs_tags_ != nullptr) ecs_tags_->find_trouble(out);
+  if (trust_ != nullptr && started()) trust_->find_trouble(out);
 }
 
 void GossipDriver::collect_news(const serf::Outbox& outbox) {
@@ -213,6 +271,7 @@ void GossipDriver::give_news() {
     if (std::exchange(news_.replaced, false)) joiner_.on_member_replaced();
     if (std::exchange(news_.left, false)) handler_.on_left();
   }
+  give_trusted_members();
   if (joiner_.take_contact_request()) update_contact();
   const serf::LamportTime clock = node().clock();
   snapshot_.on_clocks({clock - 1, node().event_clock() - 1, node().query_clock() - 1});
@@ -231,12 +290,28 @@ void GossipDriver::give_member(const serf::MemberEvent& event) {
     if (gone) snapshot_.on_member_gone(event.name.view());
   }
   if (listener_ != nullptr) listener_->on_member(event.kind, event.name.view(), member);
+  if (trust_ != nullptr) {
+    trust_->drive([&event](trust::Guard& guard, Instant now) { guard.on_gossip(now, event); });
+    return give_trusted_members();
+  }
   if (is_on()) handler_.on_member(event, member);  // Else it is this node.
+}
+
+void GossipDriver::give_trusted_members() {
+  if (trust_ == nullptr) return;
+  const auto take = [](trust::Guard& guard, Instant) { return guard.take_events(); };
+  for (auto events = trust_->drive(take); !events.empty(); events = trust_->drive(take)) {
+    for (const serf::MemberEvent& event : events) handler_.on_member(event, members().get(event.name.view()));
+    joiner_.on_members_changed();
+  }
 }
 
 void GossipDriver::give_joins() {
   for (const serf::JoinEvent& ended : news_.joins) {
     joiner_.on_join(ended);
+    if (trust_ != nullptr && ended.ok) {
+      trust_->drive([&ended](trust::Guard& guard, Instant now) { guard.on_seed(now, ended.to); });
+    }
     if (questions_.has_deferred(ended.to)) {
       runner_.drive([&](serf::Node& core, Instant now, serf::Outbox& out) {
         questions_.send_deferred(now, ended.to, core, out);
@@ -254,18 +329,42 @@ void GossipDriver::give_queries() {
   for (std::size_t i = 0; i < news_.queries.size(); ++i) {
     const serf::QueryEvent& query = news_.queries[i];
     // The answer to a solicit shows any cluster's sidecar that its task's address has changed hands.
-    if (query.ref.is_for_another && query.name != announce::kSolicitQuery) continue;
-    const std::uint64_t ref = received_queries_.add(query.ref);
-    if (listener_ != nullptr && !query.ref.is_for_another) listener_->on_query(ref, query);
-    handler_.on_query(ref, query);
+    if (!query.ref.is_for_another || query.name == announce::kSolicitQuery) give_query(query);
   }
   news_.queries.clear_and_give_back();
   runner_.inbound_lifelines().close_untaken();
 }
 
+void GossipDriver::give_query(serf::QueryEvent query) {
+  bool passes = true;
+  const bool is_about_sessions = query.name.view().starts_with(announce::kSealedPrefix) ||
+                                 query.name == announce::kHelloQuery || query.name == announce::kKnockQuery;
+  if (trust_ != nullptr) {
+    passes = trust_->drive([&query](trust::Guard& guard, Instant now) { return guard.on_query(now, query); });
+    give_trusted_members();
+  }
+  // The listener serves serf's RPC, whose clients may have queries of their own.
+  const bool is_listened = listener_ != nullptr && !query.ref.is_for_another && (passes || !is_about_sessions);
+  if (!passes && !is_listened) return;
+  const std::uint64_t ref = received_queries_.add(query.ref);
+  if (is_listened) listener_->on_query(ref, query);
+  if (trust_ == nullptr && config_.role == config::Role::kSidecar && query.name == announce::kHelloQuery) {
+    answer(ref, as_bytes(trust::greeting_text(trust::Greeting::kTokensAreOff)));
+  } else if (passes) {
+    handler_.on_query(ref, query);
+  }
+}
+
 void GossipDriver::give_responses() {
   for (std::size_t i = 0; i < news_.responses.size(); ++i) {
-    const serf::ResponseEvent& response = news_.responses[i];
+    serf::ResponseEvent& response = news_.responses[i];
+    if (trust_ != nullptr && trust_->guard().awaits(response.token)) {
+      const auto token =
+          trust_->drive([&response](trust::Guard& guard, Instant now) { return guard.on_response(now, response); });
+      give_trusted_members();
+      if (token) handler_.on_response(*token, response.from.view(), response.payload.view());
+      continue;
+    }
     if (listener_ != nullptr && listener_->on_response(response)) continue;
     if (response.ack || keys_.on_response(response)) continue;
     if (const std::optional<std::uint64_t> token = questions_.take_answered(response.token)) {
@@ -280,6 +379,8 @@ void GossipDriver::give_troubles() {
   news_.conflicts.clear();
   for (const serf::RenameEvent& rename : news_.renames) {
     troubles_.on_rename(rename, advertise());
+    if (trust_ != nullptr) trust_->on_node_started();
+    give_trusted_members();
     handler_.on_renamed();
   }
   news_.renames.clear();
@@ -290,7 +391,9 @@ void GossipDriver::give_troubles() {
 }
 
 void GossipDriver::update_contact() {
-  const gossip::Contact contact = gossip::contact_of(node(), config_.role == config::Role::kSidecar);
+  gossip::Contact contact = gossip::contact_of(node(), config_.role == config::Role::kSidecar);
+  // A member that only poses as a proxy must not keep a task from going back to its seeds.
+  if (trust_ != nullptr && config_.role != config::Role::kSidecar) contact.has_peer = trust_->guard().has_live_proxy();
   if (contact.has_peer) address_.on_contact();
   exposure_.on_members_changed(node());
   joiner_.on_contact(contact);

@@ -4,6 +4,9 @@
 // Packets and streams leave at once; news is given to the handler at the end of the turn, so that nothing happens in
 // the middle of a core's input.
 //
+// With tokens, a trust::Guard stands between the node and the handler. The handler then hears only of members that have
+// proved themselves, and gets only the queries and responses that their senders may send.
+//
 // With gossip.enabled = false it is the same to everybody who uses it, and this node is the only one there is: nothing
 // is bound or sent, nobody joins, a leave is over at once.
 #pragma once
@@ -25,6 +28,7 @@
 #include "app/gossip/key_manager.h"
 #include "app/gossip/node_runner.h"
 #include "app/gossip/snapshot_file.h"
+#include "app/gossip/trust_driver.h"
 #include "app/gossip/user_event_relay.h"
 #include "base/log.h"
 #include "base/result.h"
@@ -98,8 +102,8 @@ class GossipDriver final {
   /// False: gossip.enabled is.
   [[nodiscard]] bool is_on() const { return config_.gossip.enabled; }
 
-  /// Reads the operator's gossip keys. The error names the setting and the fix.
-  [[nodiscard]] Result<void> load_keys() { return keys_.load(); }
+  /// Reads the gossip keys, and the token or the secrets. The error names the setting and the fix.
+  [[nodiscard]] Result<void> load_keys();
   /// Binds UDP and TCP, where gossip is on. The error names the address and the fix.
   [[nodiscard]] Result<void> bind();
   /// Finds the address to tell the others (at most a second), then calls `ready`. From `start` on it is followed: when
@@ -119,9 +123,7 @@ class GossipDriver final {
   bool answer(std::uint64_t ref, Bytes payload);
   /// A connection that stays open when gossip has said its one word on it (announce/lifelines.h). `done` gets it, or
   /// one that is not open: it failed.
-  void open_lifeline(std::uint64_t number, std::string_view sidecar, const Endpoint& to) {
-    runner_.open_lifeline(number, sidecar, to);
-  }
+  void open_lifeline(std::uint64_t number, std::string_view sidecar, const Endpoint& to);
   void set_lifeline_done(OutboundLifelines::Done done) { runner_.set_lifeline_done(std::move(done)); }
   /// The connection that has brought this query `lifeline`; not open when it came another way. For the handler's
   /// on_query alone: what is not taken there is closed.
@@ -134,17 +136,16 @@ class GossipDriver final {
   /// When the leave began nobody knew this node: there was nothing to leave.
   [[nodiscard]] bool left_alone() const { return left_alone_; }
   /// The last words of a program that ends.
-  void close() { snapshot_.close(); }
+  void close();
   /// Reads the keyring file anew.
   void reload_keys() { keys_.reload(runner_); }
+  void decrypt_also_with(Bytes key) { runner_.node().decrypt_also_with(key); }
   /// Seeds and gossip.allow may have changed.
   void settings_changed();
 
   // For the operator's commands.
   /// One at a time: false while another is under way. `done` comes later, always.
-  [[nodiscard]] bool key_operation(serf::KeyOperation operation, Bytes key, KeyManager::Done done) {
-    return keys_.begin_operation(runner_, operation, key, std::move(done));
-  }
+  [[nodiscard]] bool key_operation(serf::KeyOperation operation, Bytes key, KeyManager::Done done);
   /// False: our own name, or none that a member can have.
   [[nodiscard]] bool force_leave(std::string_view node, bool prune);
   /// False: larger than serf::kUserEventLimit, or without a name.
@@ -176,6 +177,14 @@ class GossipDriver final {
   [[nodiscard]] Traffic traffic() const { return runner_.traffic(); }
 
   [[nodiscard]] const serf::Node& node() const { return runner_.node(); }
+  /// Returns the members that this node may act on. With tokens, node().members() is only what gossip claims.
+  [[nodiscard]] const serf::Members& members() const {
+    return trust_ == nullptr ? node().members() : trust_->guard().members();
+  }
+  /// Returns null if this process uses no tokens.
+  [[nodiscard]] TrustDriver* trust() const { return trust_.get(); }
+  /// Returns the id of the token that a member has proved, or 0.
+  [[nodiscard]] trust::TokenId token_of(std::string_view member) const;
   /// 0 where gossip is off.
   [[nodiscard]] std::uint16_t bound_port() const { return runner_.bound().port; }
   /// Port 0 where gossip is off.
@@ -200,8 +209,10 @@ class GossipDriver final {
   void collect_news(const serf::Outbox& outbox);
   void give_news();
   void give_member(const serf::MemberEvent& event);
+  void give_trusted_members();
   void give_joins();
   void give_queries();
+  void give_query(serf::QueryEvent query);
   void give_responses();
   void give_troubles();
   void update_contact();
@@ -229,6 +240,7 @@ class GossipDriver final {
   NodeRunner runner_;
   ClusterJoiner joiner_;
   UserEventRelay user_events_;
+  std::unique_ptr<TrustDriver> trust_;
 };
 
 }  // namespace shoal::app

@@ -1,6 +1,7 @@
 #include "app/gossip/gossip_lifelines.h"
 
 #include "announce/messages.h"
+#include "announce/trust_codec.h"
 
 namespace shoal::app {
 
@@ -13,7 +14,9 @@ void OutboundLifelines::on_closed(std::uint32_t slot) {
 }
 
 bool InboundLifelines::keep(const serf::QueryEvent& query, reactor::TcpStream& stream) {
-  const bool is_lifeline = query.ref.via_stream && query.name == announce::kLifelineQuery;
+  std::string_view name = query.name.view();
+  if (name.starts_with(announce::kSealedPrefix)) name.remove_prefix(announce::kSealedPrefix.size());
+  const bool is_lifeline = query.ref.via_stream && name == announce::kLifelineQuery;
   if (!is_enabled_ || !is_lifeline || arrived_.full()) return false;
   arrived_.push_back({query.ref.ltime, query.ref.id, stream.release()});
   return true;

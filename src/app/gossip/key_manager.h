@@ -32,6 +32,7 @@ class KeyManager {
   /// Sends the operation to every member, and calls `done` later with the results. Returns false, without calling
   /// `done`, if another operation is running or the query cannot be sent.
   [[nodiscard]] bool begin_operation(NodeRunner& runner, serf::KeyOperation operation, Bytes key, Done done);
+  [[nodiscard]] bool is_busy() const { return tally_.busy(); }
   /// Returns true if the response belongs to the running operation.
   [[nodiscard]] bool on_response(const serf::ResponseEvent& response);
 

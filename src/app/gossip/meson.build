@@ -10,8 +10,10 @@ app_gossip_sources = files(
   'gossip_sockets.cc',
   'gossip_streams.cc',
   'key_manager.cc',
+  'ledger_file.cc',
   'node_runner.cc',
   'snapshot_file.cc',
+  'trust_driver.cc',
   'user_event_relay.cc',
 )
 app_gossip_deps = [app_common_dep, gossip_dep, wire_dep, swim_dep, serf_dep, announce_dep, admin_dep]

@@ -41,12 +41,9 @@ void NodeRunner::drain() {
   timer_.at(settings_.enabled || node_->leaving() ? node_->next_deadline() : kNever);
 }
 
-void NodeRunner::open_lifeline(std::uint64_t number, std::string_view sidecar, const Endpoint& to) {
+void NodeRunner::open_lifeline(std::uint64_t number, const std::function<void()>& send) {
   streams_.outbound_lifelines().begin_opening(number);
-  drive([&](serf::Node& core, Instant now, serf::Outbox& out) {
-    static_cast<void>(core.query_direct(now, core.destination(sidecar, to), serf::Route::kStream,
-                                        {.name = announce::kLifelineQuery, .timeout = 1s}, out));
-  });
+  send();
   streams_.outbound_lifelines().end_opening();
 }
 

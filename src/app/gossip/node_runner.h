@@ -48,7 +48,8 @@ class NodeRunner final : private GossipStreams::Handler {
   }
 
   void set_lifeline_done(OutboundLifelines::Done done) { streams_.outbound_lifelines().set_done(std::move(done)); }
-  void open_lifeline(std::uint64_t number, std::string_view sidecar, const Endpoint& to);
+  /// `send` must send the query `lifeline` by TCP. Its connection becomes the lifeline.
+  void open_lifeline(std::uint64_t number, const std::function<void()>& send);
   [[nodiscard]] InboundLifelines& inbound_lifelines() { return streams_.inbound_lifelines(); }
 
   [[nodiscard]] bool started() const { return node_ != nullptr; }

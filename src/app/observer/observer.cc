@@ -6,6 +6,7 @@
 
 #include "app/common/process.h"
 #include "app/common/process_limits.h"
+#include "app/common/trust_settings.h"
 #include "app/etcd/etcd_files.h"
 #include "app/gossip/gossip_keys.h"
 #include "app/observer/observer_app.h"
@@ -80,7 +81,11 @@ Observer::Failure check_way(const config::Loaded& loaded, const config::Config& 
 }  // namespace
 
 bool names_cluster(const config::Loaded& loaded) {
-  return is_flag(loaded, "gossip.join") || is_flag(loaded, "etcd.endpoints");
+  // A task on this host could not carry out an operator's command, so the token always leads to the proxies.
+  const std::optional<trust::Grant> grant = own_grant(loaded.config.trust);
+  const bool is_operator = grant && grant->kind == trust::Grant::Kind::kOperator;
+  return is_flag(loaded, "gossip.join") || is_flag(loaded, "etcd.endpoints") ||
+         (is_operator && !is_flag(loaded, "control.socket"));
 }
 
 bool knows_cluster(const config::Config& config) {
@@ -90,7 +95,8 @@ bool knows_cluster(const config::Config& config) {
 bool describes_local_shoal(const config::Loaded& loaded) {
   const auto is_for_running = [](const config::Given& given) {
     const std::string_view key = given.setting->key;
-    return given.origin.kind == config::Origin::Kind::kFile && !key.starts_with("gossip.") && !key.starts_with("etcd.");
+    return given.origin.kind == config::Origin::Kind::kFile && !key.starts_with("gossip.") &&
+           !key.starts_with("etcd.") && !key.starts_with("trust.");
   };
   return loaded.config.role || std::any_of(loaded.values.begin(), loaded.values.end(), is_for_running);
 }

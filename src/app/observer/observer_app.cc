@@ -10,6 +10,7 @@
 #include "app/etcd/etcd_link.h"
 #include "app/etcd/etcd_rule_store.h"
 #include "app/gossip/gossip_driver.h"
+#include "app/observer/call_client.h"
 #include "base/safe_text.h"
 #include "config/values.h"
 #include "reactor/process/helper_process.h"
@@ -79,6 +80,7 @@ class ObserverApp final : private GossipHandler, private GossipListener {
     Result<void> good = gossip_.load_keys();
     if (good.ok()) good = gossip_.bind();
     if (good.ok()) good = control_.open();
+    if (gossip_.trust() != nullptr) calls_ = std::make_unique<CallClient>(loop_, gossip_, control_.api());
     if (good.ok() && !config_.etcd.endpoints.empty()) good = open_etcd();
     if (!good.ok()) return parent_.send(good.error().message);
     enter(Phase::kReadingMembers);
@@ -88,7 +90,7 @@ class ObserverApp final : private GossipHandler, private GossipListener {
   }
 
  private:
-  enum class Phase : std::uint8_t { kReadingMembers, kPinging, kReported, kEnding };
+  enum class Phase : std::uint8_t { kReadingMembers, kPinging, kAwaitingProxy, kReported, kEnding };
 
   /// Discards log lines unless the level is debug, because stderr is shared with the CLI command.
   static void write_log(void* context, std::string_view line) {
@@ -119,6 +121,11 @@ class ObserverApp final : private GossipHandler, private GossipListener {
 
   void advance() {
     if (phase_ == Phase::kEnding && !(gossip_.started() && gossip_.node().swim().is_sending())) return loop_.stop();
+    if (phase_ == Phase::kReadingMembers && gossip_.joined() && calls_ != nullptr) enter(Phase::kAwaitingProxy);
+    if (phase_ == Phase::kAwaitingProxy && gossip_.trust()->guard().has_live_proxy()) {
+      const std::string& refusal = gossip_.trust()->guard().own_refusal();
+      return report(refusal.empty() ? kObserverReady : refusal);
+    }
     if (phase_ != Phase::kReadingMembers || !gossip_.joined()) return;
     // Wait for etcd only if gossip is off. Otherwise an etcd outage merely adds a note to the command's output.
     if (!gossip_.is_on() && !etcd_->is_up()) return;
@@ -132,12 +139,23 @@ class ObserverApp final : private GossipHandler, private GossipListener {
     timer_.at(loop_.now() + kLookEvery);
     const Duration waited = loop_.now() - since_;
     if (phase_ == Phase::kPinging) return waited < kPingWait ? ping() : report(no_answer_text());
+    if (phase_ == Phase::kAwaitingProxy) return give_up_proxies(waited);
     if (!gossip_.is_on()) return give_up_etcd(waited);
     std::vector<admin::Finding> troubles;
     gossip_.find_trouble(troubles);
     std::erase_if(troubles, [](const admin::Finding& finding) { return finding.about != "gossip.join"; });
     const bool all_refuse = troubles.size() >= config_.gossip.join.size();
     if (waited >= (all_refuse ? kSeedsWaitIfRefused : kSeedsWait)) report(no_seed_text(troubles));
+  }
+
+  void give_up_proxies(Duration waited) {
+    const std::string why = gossip_.trust()->report().why_without_proxy();
+    // Another proxy may yet accept the token, and one that has just started defers it for up to 2 s.
+    if (waited < (why.empty() || gossip_.trust()->guard().dialer().is_busy() ? kSeedsWait : kLookEvery)) return;
+    report(why.empty()
+               ? "no proxy responds to the token; this machine needs outgoing UDP to the proxies' gossip ports, "
+                 "and they need --require-token or --trust-report-only"
+               : why);
   }
 
   void give_up_etcd(Duration waited) {
@@ -193,7 +211,9 @@ class ObserverApp final : private GossipHandler, private GossipListener {
     control_.shares().on_member(event.name, member);
   }
   void on_response(std::uint64_t token, std::string_view from, Bytes payload) override {
-    static_cast<void>(control_.on_response(token, from, payload));
+    if (calls_ == nullptr || !calls_->on_response(token, from, payload)) {
+      static_cast<void>(control_.on_response(token, from, payload));
+    }
   }
   void on_ask_failed(std::uint64_t) override {}  // The query is retried when it times out.
   void on_left() override {}
@@ -216,7 +236,8 @@ class ObserverApp final : private GossipHandler, private GossipListener {
   GossipDriver gossip_;
   NoRole view_;
   GossipControl control_;
-  std::unique_ptr<EtcdLink> etcd_;  // This is null unless etcd is configured.
+  std::unique_ptr<CallClient> calls_;  // This is null unless the command has a token or the secret.
+  std::unique_ptr<EtcdLink> etcd_;     // This is null unless etcd is configured.
   std::unique_ptr<EtcdRuleStore> store_;
   reactor::Timer timer_;
   Phase phase_ = Phase::kReadingMembers;

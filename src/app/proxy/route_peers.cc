@@ -51,7 +51,7 @@ void RoutePeers::poll() {
       sync_.on_answer(loop_.now(), reactor::wall_clock_ms(), node, page ? &*page : nullptr);
     };
     std::array<std::uint8_t, announce::kPayloadBytesMax> memory{};
-    const serf::Member* const member = gossip_.node().members().get(request->node);
+    const serf::Member* const member = gossip_.members().get(request->node);
     const bool is_sent = member != nullptr && queries_.start({request->node, member->endpoint(), announce::kRoutesQuery,
                                                               announce::encode(request->page, memory), kPageWaits},
                                                              done);

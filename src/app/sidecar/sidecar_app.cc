@@ -29,6 +29,7 @@
 #include "app/sidecar/sidecar_options.h"
 #include "app/sidecar/sidecar_view.h"
 #include "app/sidecar/silence_monitor.h"
+#include "app/sidecar/token_holders.h"
 #include "base/stop_time.h"
 #include "config/exit_codes.h"
 #include "gossip/member_status.h"
@@ -205,6 +206,11 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     for (const sidecar::LastServer& server : last.servers) {
       tell_core([&](auto& core, Instant now, auto& out) { core.remember(now, server, out); });
     }
+    if (gossip_.trust() != nullptr) {
+      holders_ = std::make_unique<TokenHolders>(gossip_, core_->registry(), [this](const sidecar::Member& member) {
+        drive([&](Instant now) { sidecar_->on_member(now, member, *out_); });
+      });
+    }
     if (etcd_ != nullptr) etcd_->start(*core_, control_, routing_.get());
     failures_ = std::make_unique<FailureDesk>(loop_, gossip_, etcd_.get(), *core_,
                                               [this](std::string_view node, auto news) { tell_notice(node, news); });
@@ -269,7 +275,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     });
     shares_.on_settings_changed();
     // By which rules' tags they are known may have changed.
-    const serf::Members& members = gossip_.node().members();
+    const serf::Members& members = gossip_.members();
     for (const serf::Slot slot : members.slots())
       tell_member(serf::MemberEventKind::kUpdate, members[slot].name.view(), &members[slot]);
   }
@@ -392,6 +398,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
       said.gossip = member->endpoint();
       said.is_shoal = !wire::tag_value(member->meta(), kShoalTag).empty();
       said.is_task = decode_role(role) == MemberRole::kTask;
+      said.token = gossip_.token_of(name);
       const auto value_of = [member](std::string_view tag) { return wire::tag_value(member->meta(), tag); };
       said.tags = core_->options().policy.members.marks_of(value_of);
     }
@@ -453,6 +460,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     service_manager_.status(view_.take_line());
     if (!gossip_.started()) return;
     if (etcd_ != nullptr) follow_etcd();
+    if (holders_ != nullptr) holders_->poll(core_->has_read_all_tables());
     silence_->poll();
     if (failures_ != nullptr) failures_->poll();
     if (!config_writer_.servers().empty() && !std::exchange(file_told_, true)) {
@@ -609,6 +617,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   reactor::HangUps lifelines_;
   std::unique_ptr<SilenceMonitor> silence_;          // From `start` on.
   std::unique_ptr<FailureDesk> failures_;            // From `start` until the end of the stop.
+  std::unique_ptr<TokenHolders> holders_;            // From `start` on, if tokens are checked.
   std::unique_ptr<CloudWatchPublisher> cloudwatch_;  // From `start` on, if there is a namespace.
   reactor::Timer timer_;
   reactor::Timer ready_timer_;

@@ -7,7 +7,7 @@
 namespace shoal::app {
 
 const serf::Member* TaskTags::member_of(const sidecar::TaskRecord& task) const {
-  return task.by_key || !gossip_.started() ? nullptr : gossip_.node().members().get(task.node.view());
+  return task.by_key || !gossip_.started() ? nullptr : gossip_.members().get(task.node.view());
 }
 
 const Tags* TaskTags::remembered(const sidecar::TaskRecord& task) const {

@@ -186,7 +186,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   /// A task does not know where it is ejected, so it asks every sidecar.
   void end_ejections() {
     etcd_.readmit();
-    const serf::Members& members = gossip_.node().members();
+    const serf::Members& members = gossip_.members();
     for (const serf::Slot slot : members.slots()) {
       if (members[slot].role() == MemberRole::kSidecar) readmits_.send(members[slot].name.view());
     }
@@ -221,7 +221,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   /// who waits for it.
   void tell_sidecars_tags() {
     InlineVector<serf::Slot, kSidecarsToldAtOnce> sidecars;
-    const serf::Members& members = gossip_.node().members();
+    const serf::Members& members = gossip_.members();
     for (const serf::Slot slot : members.slots()) {
       const serf::Member& member = members[slot];
       const bool is_sidecar = member.role() == MemberRole::kSidecar;
@@ -234,7 +234,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     const auto wanted = announce::decode_steering(query.payload.view());
     announce::SteeringAnswer answer;
     // Gossip may not have told us of the asker yet: it asks again.
-    if (!query.ref.from_observer && gossip_.node().members().get(query.source.view()) == nullptr) return;
+    if (!query.ref.from_observer && gossip_.members().get(query.source.view()) == nullptr) return;
     if (!wanted) {
       static_cast<void>(
           answer.reason_text.assign("unknown command; check that both sides run the same version of shoal"));

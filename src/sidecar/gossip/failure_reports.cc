@@ -42,8 +42,9 @@ bool FailureReports::on_answer(Instant now, std::uint32_t index, TaskOutbox& out
   TaskRecord& task = registry_[index];
   if (task.peer.may_speak && task.membership.has_failed() && registry_.endpoints().can_ask(index)) {
     dispute(now, index, {0, false});
-    queries_.on_member(
-        now, {task.node, task.peer.endpoint, MemberStatus::kAlive, true, true, task.tags.value_or(TagMarks{})}, out);
+    const TagMarks tags = task.tags.value_or(TagMarks{});
+    queries_.on_member(now, {task.node, task.peer.endpoint, MemberStatus::kAlive, true, true, tags, task.peer.token},
+                       out);
     return false;
   }
   disputes_[index].rounds = 0;

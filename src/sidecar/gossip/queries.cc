@@ -48,6 +48,8 @@ void Queries::on_member(Instant now, const Member& member, TaskOutbox& out) {
   const bool has_moved = record.peer.endpoint != member.gossip;
   const bool has_other_tags = record.tags.has_value() && *record.tags != member.tags;
   const bool became_task = member.is_task && !record.peer.is_task;
+  // A task with a token has ignored the solicits that were sent before it had a session.
+  const bool has_new_token = std::exchange(record.peer.token, member.token) != member.token && member.token != 0;
   // Suspicion breaks the quiet time by which a silent peer is believed.
   if (!was_alive || has_moved) record.peer.alive_since = now;
   if (has_moved) registry_.forget_answer(index);
@@ -58,8 +60,8 @@ void Queries::on_member(Instant now, const Member& member, TaskOutbox& out) {
   registry_.each_of_node(index, [&](std::uint32_t i) { registry_[i].tags = member.tags; });
   // With other tags it may be refused, or let in, where it was not: asked, it asks what has become of it.
   if (has_moved || has_other_tags) registry_.revoke_confirmations(index);
-  if (!record.is_present()) solicits_.stop(index);
-  const bool is_new = !was_there || has_moved || became_task || has_other_tags;
+  if (!record.is_present() || has_new_token) solicits_.stop(index);
+  const bool is_new = !was_there || has_moved || became_task || has_other_tags || has_new_token;
   if (record.is_present() && is_new && record.peer.is_task) {
     if (known == Registry::kNone) solicits_.stop(index);  // Asked from the state file: that answer announces nothing.
     solicits_.want(index, false);

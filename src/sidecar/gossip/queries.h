@@ -38,9 +38,10 @@ struct Member {
   std::string_view name;
   Endpoint gossip;
   MemberStatus status = MemberStatus::kReaped;
-  bool is_shoal = false;  // Understands shoal's own fields.
-  bool is_task = false;   // Tag role=task: gets solicits.
-  TagMarks tags;          // Policy::members has marked them.
+  bool is_shoal = false;    // Understands shoal's own fields.
+  bool is_task = false;     // Tag role=task: gets solicits.
+  TagMarks tags;            // Policy::members has marked them.
+  std::uint64_t token = 0;  // This is the id of the token that the member has proved, or 0.
 };
 
 /// A query as it came in. All of it is borrowed for the call.

@@ -25,6 +25,7 @@ enum class Objection : std::uint8_t {
 struct Policy {
   Duration grace = 30s;
   Duration forget_after = 10min;     // gossip.reap_after, for servers that no task has ever claimed.
+  bool requires_tokens = false;
   std::uint32_t removal_floor = 50;  // Percent.
   bool verify = true;
   bool allow_loopback = false;

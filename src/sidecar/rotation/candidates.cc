@@ -121,6 +121,8 @@ class CandidateBuilder {
       return;
     }
     out_.suspicion = Suspicion::kLost;
+    // The server may be that of a revoked token, so the removal floor must not keep it.
+    if (policy.requires_tokens && !may_be_key) out_.intent = Intent::kClose;
     const Instant since = link.unclaimed_since() == kNever ? from : link.unclaimed_since();
     if (!has_come(std::max(from, since) + policy.grace)) return;
     out_.expiry = has_come(since + policy.forget_after) ? Expiry::kForgotten : Expiry::kGraceOver;

@@ -125,9 +125,18 @@ void Endpoints::compare_gossip_addresses(Instant now, std::uint32_t index) {
 /// only keys of its own backend and, if it has failed, only keys from before the failure.
 bool Endpoints::speaks_for(const ClaimState& member, const ClaimState& key) {
   if (member.claim_.is_key || !key.claim_.is_key || member.claim_.is_refused) return false;
+  if (member.claim_.token != 0 && member.claim_.backend != key.claim_.backend) return false;
   if (member.is_live()) return true;
   if (member.stage() == ClaimStage::kLeft || member.claim_.backend != key.claim_.backend) return false;
   return member.stage() == ClaimStage::kRemembered || key.claim_.order <= member.claim_.order_when_gone;
+}
+
+/// Returns true if `holder` has a token and a server, and `later` is a later claim of another service.
+bool Endpoints::keeps_against(const ClaimState& holder, const ClaimState& later) {
+  const Claim& held = holder.claim_;
+  const bool is_in_use = holder.stage() >= ClaimStage::kDeparting || holder.stage() == ClaimStage::kRemembered;
+  return held.token != 0 && held.has_server && is_in_use && held.order < later.claim_.order &&
+         held.token != later.claim_.token && held.backend != later.claim_.backend;
 }
 
 bool Endpoints::outranks(const ClaimState& rival, const ClaimState& other) {
@@ -142,6 +151,8 @@ bool Endpoints::outranks(const ClaimState& rival, const ClaimState& other) {
            !rival.claim_.is_refused;
   }
   if (other.claim_.is_key) return rival.is_live() && !other.is_live();
+  if (keeps_against(other, rival)) return false;
+  if (keeps_against(rival, other)) return true;
   // Between two members, the later claim normally wins. However, a member that is serving or draining loses only to a
   // later member that is also serving or draining, and any other member loses to a serving member.
   if (other.stage() >= ClaimStage::kDeparting) return is_later && rival.stage() >= ClaimStage::kDeparting;
@@ -234,6 +245,9 @@ void Endpoints::on_arrival(Instant now, std::uint32_t index) {
       return member.claim_.node == node && member.claim_.backend == key.backend;
     };
     if (states_[i].is_taken_ || (key.is_key && find_at(newcomer.service, is_its_task) != kNone)) return;
+    // A stream of claims must not raise doubts faster than their holder can resolve them.
+    const bool is_just_asked = states_[i].has_doubt() || states_[i].was_proven_since(now - kConfirmWithin);
+    if (is_just_asked && keeps_against(states_[i], states_[index])) return;
     doubt(now, i, Doubt::kEverywhere);
   });
 }

@@ -18,6 +18,9 @@
 // which the listener may have changed, or the arrival of a rival claim. The code for gossip, etcd, probes and files
 // only supplies this evidence, and all verdicts are made here.
 //
+// With tokens, services distrust each other, and step 4 would let any task on A's host take A out of rotation. So a
+// task with a token keeps its endpoint against another service's later claim, until it fails or gives the endpoint up.
+//
 // Some claims cannot be asked for a proof: those of stock serf agents, of keys without a lease, and of all keys while
 // etcd is unreachable. Such a claim is "excused", which means that it needs no proof as long as it is live (see
 // Claim::Stage).
@@ -73,6 +76,7 @@ struct Claim {
   std::uint64_t gossip = 0;
   std::uint64_t backend = 0;      // This is a hash of the backend's name.
   std::uint64_t lease_owner = 0;  // Identifies the task that wrote a leased key, and is 0 otherwise.
+  std::uint64_t token = 0;        // This is the id of the member's token, or 0 if it has none.
   // Later claims have higher numbers. If a task announces one port for several backends, those claims share a number.
   std::uint64_t order = 0;
   std::uint64_t order_when_gone = 0;
@@ -255,6 +259,7 @@ class Endpoints {
 
  private:
   [[nodiscard]] static bool speaks_for(const ClaimState& member, const ClaimState& key);
+  [[nodiscard]] static bool keeps_against(const ClaimState& holder, const ClaimState& later);
   [[nodiscard]] static bool outranks(const ClaimState& rival, const ClaimState& other);
   [[nodiscard]] bool is_watch_lost() const { return has_watched_ && watched_since_ == kNever; }
   template <typename Condition>

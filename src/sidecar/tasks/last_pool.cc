@@ -22,6 +22,7 @@ bool read_server(JsonReader& r, LastServer& out, bool& good) {
     if (key == "addr") return r.text(addr);
     if (key == "port") return r.number(word.port);
     if (key == "gossip_port") return r.number(out.gossip_port);
+    if (key == "token") return r.number(out.token);
     if (key == "guarded_weight") is_guarded = true;
     if (key == "backup_weight") word.role.is_backup = true;
     if (key == "weight" || key == "backup_weight" || key == "guarded_weight") return r.number(word.weight);
@@ -133,6 +134,7 @@ std::string to_json(const LastPool& pool) {
       w.number("worker_id", warm_up.worker_id);
     }
     if (server.gossip_port != 0) w.number("gossip_port", server.gossip_port);
+    if (server.token != 0) w.number("token", static_cast<std::int64_t>(server.token));
     if (server.word.worker == announce::WorkerKind::kChild) w.text("worker", "child");
     if (server.word.has_moved) w.boolean("moved", true);
     if (server.word.further) w.boolean("further", true);

@@ -12,6 +12,7 @@
 // A backup has "backup_weight" for "weight", so that an older sidecar leaves it out.
 // A server with "protected": true or "tls": true has "guarded_weight" for the same reason, and "backup": true if it is
 // a backup too.
+// A task with a token has "token", which is the token's id as a number.
 // Nothing in it is believed unseen: each place is connected to before HAProxy hears of it (haproxy.verify), and each
 // task asked at its gossip port.
 #pragma once
@@ -34,6 +35,7 @@ struct LastServer {
   IpAddress addr;
   announce::Announcement word;    // Its state is kReady, its seq 0: any word of that start is newer.
   std::uint16_t gossip_port = 0;  // Where its task answers solicits; 0 = not known, or it does not.
+  std::uint64_t token = 0;        // This is the id of the task's token, or 0.
 };
 
 struct LastTags {

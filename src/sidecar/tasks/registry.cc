@@ -50,6 +50,7 @@ LastServer to_last_server(const TaskRecord& record) {
   out.word.generation.seq = 0;
   out.word.nonce = 0;
   out.word.worker = record.peer.worker;
+  out.token = record.peer.token;
   if (record.peer.is_shoal && record.peer.is_task) out.gossip_port = record.peer.endpoint.port;
   return out;
 }
@@ -196,6 +197,7 @@ void Registry::update_claim(Instant now, std::uint32_t index) {
                      .gossip = endpoint_hash(peer.endpoint),
                      .backend = hash64(record.announcement->pool.bytes()),
                      .lease_owner = record.owner,
+                     .token = peer.token,
                      .order = record.order,
                      .order_when_gone = record.membership.order_when_gone()});
 }
@@ -297,6 +299,7 @@ std::uint32_t Registry::remember(Instant now, const LastServer& server) {
   if (index != kNone && records_[index].membership.status() != MemberStatus::kRemembered)
     return kNone;  // Gossip's word counts already.
   if (index == kNone) index = on_member(now, server.node.view(), server.addr, MemberStatus::kRemembered);
+  if (index != kNone && server.token != 0) records_[index].peer.token = server.token;
   if (index != kNone && server.word.further) index = find_or_add_further(index, server.word.pool);
   if (index == kNone || records_[index].announcement.exists()) return kNone;
   take_word(now, index, server.word);
@@ -492,6 +495,11 @@ std::uint64_t Registry::order_of(std::uint32_t index, const announce::Announceme
     const bool is_same = i != index && start_id != 0 && other.announcement.is_of_start(start_id);
     if (is_same && other.announcement->port == word.port) order = other.order;
   });
+  // A task with a token has held its port since it bound it, so another service cannot get in while the worker starts.
+  const TaskRecord& record = records_[index];
+  const bool has_held_port =
+      record.peer.token != 0 && !record.announcement.exists() && record.announcement->port == word.port;
+  if (order == 0 && has_held_port) order = record.order;
   return order != 0 ? order : ++announced_;
 }
 

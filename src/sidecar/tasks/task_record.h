@@ -176,6 +176,7 @@ struct GossipPeer {
   bool is_shoal = false;       // True if the member understands the message fields that shoal adds.
   bool is_task = false;        // True if the member has the tag role=task, and so receives solicits.
   Endpoint endpoint;           // The member sends queries from this address, and receives solicits at it.
+  std::uint64_t token = 0;     // This is the id of the member's token, or 0 if it has none.
   Instant alive_since{};       // The member has been alive and not suspected since this time.
   std::uint16_t backends = 0;  // This is the number of backends that the task joins, or 0 if unknown.
   announce::WorkerKind worker = announce::WorkerKind::kUnknown;

@@ -65,10 +65,11 @@ TEST_CASE("a backend's method waits for a restart, while the rest of its table c
 }
 
 TEST_CASE("every setting of the list reaches its field") {
-  Loaded in_force = read("node.tags.zone = 'a'\n");
+  Loaded in_force = read("node.tags.zone = 'a'\ntrust.require_token = true\n");
   const Changes changes = take_changes(
       read("node.tags.zone = 'a'\nworker.dir = '/srv'\nworker.env.A = '1'\n"
            "gossip.join = \"10.0.0.1\"\ngossip.allow = \"10.0.0.0/8\"\nsidecar.solicit_interval = \"7s\"\n"
+           "trust.seeds = 'p.internal'\ntrust.revoked = '3f9a1c07b2e4'\ntrust.require_token = true\n"
            "log.level = \"error\"\n[haproxy]\nbackends = \"web\"\nadopt = \"c*\"\nserver_options = \"check\"\n"
            "reconcile_interval = \"9s\"\ngrace = \"11s\"\nremoval_floor = \"1%\"\neject = true\n"
            "shares = 'api v=2 1%'\naccept_shares = false\nprefer = 'zone'\neject_slow = '1s'\n"
@@ -106,6 +107,8 @@ TEST_CASE("every setting of the list reaches its field") {
   CHECK(now.proxy.domains == Keys{"a.com"});
   CHECK(now.proxy.routes.size() == 1);
   CHECK(now.proxy.lines.size() == 6);
+  CHECK(now.trust.seeds.size() == 1);
+  CHECK(now.trust.revoked.size() == 1);
 }
 
 TEST_CASE("a preference for a tag that the running sidecar lacks waits for the restart, as the tag does") {

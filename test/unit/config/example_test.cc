@@ -29,8 +29,9 @@ std::string example_text() {
 }
 
 /// Some settings exclude others: gossip's two for keys, task.service what [task] says of its only one, task.attach a
-/// command, and task.route etcd with plain addresses.
+/// command, task.route etcd with plain addresses, and trust.secret its file.
 using Starts = std::vector<std::string>;
+const Starts kWithSecretFile = {"#keyring_file = ", "#service = ", "#attach = ", "#endpoints = ", "#secret = "};
 const Starts kAlmostAll = {"#keyring_file = ", "#service = ", "#attach = ", "#route = ", "#route_option = "};
 const Starts kAttached = {"#keyring_file = ", "#service = ", "#command = ", "#route = ", "#route_option = "};
 const Starts kWithKeyring = {"#key = ", "#service = ", "#attach = ", "#route = ", "#route_option = "};
@@ -46,7 +47,8 @@ const Starts kWithServices = [] {
 
 /// The example with its settings in force, but for these. A setting is commented out as `#key = value`, prose as
 /// `# prose`.
-std::string uncommented(const std::string& text, const Starts& without = kAlmostAll) {
+std::string uncommented(const std::string& text, Starts without = kAlmostAll) {
+  if (without != kWithSecretFile) without.emplace_back("#secret_file = ");
   std::string out;
   for (const std::string_view line : split(text, '\n')) {
     const bool is_left_out = std::any_of(without.begin(), without.end(), [line](std::string_view start) {
@@ -97,6 +99,8 @@ TEST_CASE("the example mentions every setting with its default or what holds wit
   const Loaded with_services = loaded_from(uncommented(text, kWithServices));
   const Loaded attached = loaded_from(uncommented(text, kAttached));
   const Loaded with_route = loaded_from(uncommented(text, kWithRoute));
+  const Loaded with_secret_file = loaded_from(uncommented(text, kWithSecretFile));
+  for (const Problem& error : with_secret_file.errors) FAIL_CHECK(error.text);
   for (const Problem& error : with_route.errors) FAIL_CHECK(error.text);
   for (const Problem& error : attached.errors) FAIL_CHECK(error.text);
   for (const Problem& error : with_key.errors) FAIL_CHECK(error.text);
@@ -107,6 +111,7 @@ TEST_CASE("the example mentions every setting with its default or what holds wit
     CAPTURE(setting.key);
     const Given* value = nullptr;
     const Loaded& loaded = setting.key == "gossip.keyring_file" ? with_keyring
+                           : setting.key == "trust.secret_file" ? with_secret_file
                            : setting.key == "task.service"      ? with_services
                            : setting.key.starts_with("task.route")        ? with_route
                            : setting.key == "task.attach"       ? attached

@@ -1,0 +1,61 @@
+// Reads a process's token or secrets, and works out the settings that follow from them. A proxy keeps these files in
+// trust.dir:
+//
+//   secret         the root secrets, one on each line, unless the settings give them
+//   keyring.json   the gossip keys, unless the settings give them or the cluster has never had one
+//   tokens         the ledger (trust/ledger.h), whose presence also shows that this is not the first start
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "config/load.h"
+#include "trust/token.h"
+
+namespace shoal::app {
+
+class TrustSettings {
+ public:
+  /// `loaded` is the result of loading the settings without implied().
+  explicit TrustSettings(const config::Loaded& loaded);
+
+  [[nodiscard]] const std::vector<config::Given>& implied() const { return implied_; }
+  /// Returns true if a task's token leads only to this host, so that the task should keep to loopback.
+  [[nodiscard]] bool is_local() const { return is_local_; }
+  /// Adds the errors and warnings to the final settings, and the contents of the files that those settings name.
+  void complete(config::Loaded& loaded) const;
+
+ private:
+  void read_token(const config::Loaded& loaded);
+  void imply_way(const config::Loaded& loaded, const trust::Way& way);
+  void imply_service(const config::Loaded& loaded, const trust::Grant& grant);
+  void read_secrets(const config::Loaded& loaded);
+  void imply_keyring(const config::Loaded& loaded);
+  void imply(std::string_view key, config::Words words, const config::Origin& origin);
+  void refuse(const config::Given& given, std::string_view what);
+
+  std::optional<config::Given> source_;  // This is the setting that holds or names the token.
+  std::string token_;
+  std::vector<std::vector<std::uint8_t>> secrets_;
+  std::vector<config::Given> implied_;
+  std::vector<config::Problem> errors_;
+  bool is_local_ = false;
+};
+
+// The functions below take settings that TrustSettings has completed.
+
+/// Returns the grant of the process's token, or nullopt if it has no token.
+[[nodiscard]] std::optional<trust::Grant> own_grant(const config::Trust& settings);
+/// Returns the secrets that the settings give, which may be none.
+[[nodiscard]] trust::RootSecrets given_secrets(const config::Trust& settings);
+/// Returns a proxy's secrets. At its first start, this makes the secret and the gossip key if they are not given.
+[[nodiscard]] Result<trust::RootSecrets> prepare_trust_dir(const config::Config& config);
+[[nodiscard]] std::string ledger_path(const config::Trust& settings);
+/// Returns the settings' way into the cluster, for a new token. `gossip_key` holds raw bytes.
+[[nodiscard]] trust::Way way_in(const config::Config& config, std::string gossip_key);
+/// Removes the variables that give more rights than a task needs, from the environment of a command that starts tasks.
+void withhold_operators_rights(const config::Loaded& loaded, std::vector<std::string>& environment);
+
+}  // namespace shoal::app

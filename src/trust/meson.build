@@ -1,0 +1,20 @@
+# Builds the code that makes and checks tokens, and that authenticates what members with tokens say to each other.
+trust_sources = files(
+  'dialer.cc',
+  'doorman.cc',
+  'grant.cc',
+  'guard.cc',
+  'issuer.cc',
+  'ledger.cc',
+  'member_table.cc',
+  'rights.cc',
+  'roster.cc',
+  'screen.cc',
+  'sessions.cc',
+  'token.cc',
+  'token_report.cc',
+)
+trust_deps = [base_dep, route_dep, share_dep, wire_dep, swim_dep, serf_dep, announce_dep, admin_dep]
+trust_lib = static_library('trust', trust_sources, implicit_include_directories: false, cpp_args: trust_root,
+  dependencies: trust_deps)
+trust_dep = declare_dependency(link_with: trust_lib, compile_args: trust_root, dependencies: trust_deps)

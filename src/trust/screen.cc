@@ -1,0 +1,235 @@
+#include "trust/screen.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+#include <vector>
+
+#include "admin/servers.h"
+#include "admin/shares.h"
+#include "admin/sidecar_report.h"
+#include "admin/tokens.h"
+#include "announce/codec.h"
+#include "announce/report_codec.h"
+#include "announce/route_codec.h"
+#include "announce/rule_codec.h"
+#include "base/safe_text.h"
+#include "base/words.h"
+#include "route/claims.h"
+#include "wire/messages.h"
+
+namespace shoal::trust {
+namespace {
+
+using Verdict = Screen::Verdict;
+using PayloadMemory = std::array<std::uint8_t, serf::kQueryBytesMax>;
+
+constexpr std::size_t kVersionSizeMax = 8;
+
+template <typename Message>
+Verdict answered_with(const Message& message) {
+  PayloadMemory memory{};
+  return {false, std::string(as_text(announce::encode(message, memory)))};
+}
+
+void replace_payload(Screen::Payload& payload, Bytes bytes) { SHOAL_ASSERT(payload.assign(bytes)); }
+
+bool is_good_task(const Sender& sender) {
+  return sender.grant != nullptr && sender.grant->kind == Grant::Kind::kTask && sender.refusal.empty() &&
+         !sender.is_guest;
+}
+
+/// Returns the command that makes a token for this backend and these routes, or a shorter hint if that is long.
+std::string token_command(std::string_view backend, const route::Claims& claims) {
+  constexpr std::size_t kCommandSizeMax = 200;
+  std::string out = "`shoal token";
+  for (const route::ClaimedRoute& claimed : claims.routes) {
+    const std::string route = claimed.route.substr(0, claimed.route.find('['));
+    const std::string_view quote = route.starts_with('*') ? "'" : "";
+    out.append(" --route ").append(quote).append(route).append(quote);
+  }
+  const bool is_named_after_route =
+      !claims.routes.empty() && (backend.empty() || backend == route::backend_name_of(claims.routes.front().route));
+  if (!is_named_after_route) {
+    out.append(" --backend ").append(plain_text(backend));
+  }
+  return out.size() <= kCommandSizeMax ? out + "`" : "`shoal token`";
+}
+
+}  // namespace
+
+std::string task_tags(Bytes tags, const Grant& grant, const Options& options) {
+  std::vector<std::pair<std::string_view, std::string>> kept;
+  // A member without this tag would count as a stock serf agent, which need not prove that it owns its port.
+  std::string_view version = "1";
+  static_cast<void>(wire::for_each_tag(tags, [&](std::string_view name, std::string_view value) {
+    if (name == "shoal" && !value.empty()) version = value.substr(0, kVersionSizeMax);
+    if (name == kRoleTag || name == "shoal") return;
+    if (name != admin::kBackendsTag) return void(kept.emplace_back(name, value));
+    std::string allowed;
+    for (std::string_view backend; !(backend = take_word(value)).empty();) {
+      if (!allows_backend(grant, backend == admin::kDefaultBackend ? options.default_backend : backend)) continue;
+      allowed.append(allowed.empty() ? "" : " ").append(backend);
+    }
+    kept.emplace_back(name, allowed);
+  }));
+  kept.emplace(kept.begin(), "shoal", version);
+  kept.emplace(kept.begin(), kRoleTag, "task");
+  for (;; kept.pop_back()) {
+    std::array<std::uint8_t, swim::kMetaBytesMax> memory{};
+    ByteWriter writer(memory);
+    wire::encode_tags_header(writer, static_cast<std::uint32_t>(kept.size()));
+    for (const auto& [name, value] : kept) wire::encode_tag(writer, name, value);
+    if (writer.ok()) return std::string(as_text(writer.written()));
+  }
+}
+
+std::string objection_to(const Grant& grant, std::string_view backend, const route::Declaration& routes) {
+  const route::Claims claims = route::claims_of(routes);
+  const auto lacks = [&](const std::string& what) {
+    return what + " is not in the token " + id_text(grant.id) + "; get a token from " + token_command(backend, claims);
+  };
+  for (const route::ClaimedRoute& claimed : claims.routes) {
+    if (allows_route(grant, claimed.route)) continue;
+    std::string what = route::about_route(claimed.route, "");
+    what.pop_back();
+    return lacks(what);
+  }
+  return backend.empty() || allows_backend(grant, backend) ? "" : lacks("the backend " + plain_text(backend));
+}
+
+std::string_view Screen::backend_named(std::string_view announced) const {
+  return announced.empty() ? options_.default_backend : announced;
+}
+
+void Screen::note(Refusal refusal) {
+  ++refusal_count_;
+  // Each command has a new node name, so the commands of one host share an entry.
+  const bool is_command = refusal.of == Refusal::Of::kCommand;
+  const std::string key = (is_command ? std::string(to_text(refusal.address.addr).view()) : refusal.node) + "\n" +
+                          (is_command ? "" : refusal.reason);
+  const auto known = refusals_.find(key);
+  if (known != refusals_.end()) return void(known->second = std::move(refusal));
+  if (refusals_.size() >= options_.peers_max) return;
+  host_.on_refusal(refusals_.emplace(key, std::move(refusal)).first->second);
+}
+
+Verdict Screen::on_query(Instant now, const Sender& sender, std::string_view query, Payload& payload) {
+  if (sender.grant != nullptr && is_proxy(*sender.grant)) return {true};
+  if (!options_.is_proxy()) {
+    if (query != announce::kSteerQuery) return {};
+    return answered_with(announce::SteeringAnswer{false, admin::kNeedsOperatorsToken});
+  }
+  if (!options_.reports_only) return screen_for_proxy(now, sender, query, payload);
+  Payload copy = payload;
+  static_cast<void>(screen_for_proxy(now, sender, query, copy));
+  return {true};
+}
+
+bool Screen::on_response(Instant now, const Sender& sender, std::string_view query, Payload& payload) {
+  if (is_proxy(*sender.grant) || options_.reports_only) return true;
+  if (!is_good_task(sender)) return false;
+  if (query == announce::kSolicitQuery) return screen_announcement(now, sender, payload).passes;
+  return query != announce::kRulesQuery || screen_rules(payload);
+}
+
+Verdict Screen::screen_for_proxy(Instant now, const Sender& sender, std::string_view query, Payload& payload) {
+  if (query == announce::kAnnounceQuery) return screen_announcement(now, sender, payload);
+  if (query == announce::kDepartQuery) return screen_departure(sender, payload.view());
+  if (query == announce::kLifelineQuery || query == announce::kReadmitQuery) return {is_good_task(sender)};
+  if (query == announce::kSharesQuery) return screen_shares(now, sender, payload);
+  if (query == announce::kRulesQuery) return {sender.grant != nullptr && screen_rules(payload)};
+  if (query == announce::kCallQuery) return {sender.grant != nullptr};
+  if (query == announce::kRoutesQuery && sender.grant == nullptr) {
+    note({Refusal::Of::kProxy, std::string(sender.name), sender.address,
+          "it acts as a proxy without this cluster's secret; give it the same trust.secret, or stop it", now});
+  }
+  return {query == announce::kServersQuery};
+}
+
+Verdict Screen::screen_announcement(Instant now, const Sender& sender, Payload& payload) {
+  const std::optional<announce::Announcement> said = announce::decode_announcement(payload.view());
+  if (!said || payload.size() > announce::kPayloadBytesMax) return {};
+  const route::Declaration routes = announce::decode_announced_routes(payload.view()).value_or(route::Declaration{});
+  // A task that is not ready yet answers a solicit without a port, and need not name its backend.
+  const std::string_view backend = said->port == 0 ? said->pool.view() : backend_named(said->pool);
+  std::string objection(sender.refusal);
+  if (sender.grant == nullptr) {
+    objection = "the proxy requires a token; set SHOAL_TOKEN to the output of " +
+                token_command(backend_named(backend), route::claims_of(routes));
+  } else if (objection.empty()) {
+    objection = is_good_task(sender) ? objection_to(*sender.grant, backend, routes)
+                                     : "this token is not a task's; get one from `shoal token --route ROUTE`";
+  }
+  if (!objection.empty()) {
+    announce::AnnounceAnswer answer;
+    answer.reason = announce::Reason::kFix;
+    answer.reason_text.assign_cut(objection);
+    note({Refusal::Of::kTask, std::string(sender.name), sender.address, std::move(objection), now});
+    return answered_with(answer);
+  }
+  std::optional<share::RulePage> page = announce::decode_announced_rules(payload.view());
+  if (!page || page->rules.empty()) return {true};
+  keep_sealed_rules(*page);
+  PayloadMemory memory{};
+  replace_payload(payload, announce::with_rules(announce::without_rules(payload.view(), memory), *page, memory));
+  return {true};
+}
+
+Verdict Screen::screen_departure(const Sender& sender, Bytes payload) const {
+  const std::optional<announce::Departure> said = announce::decode_departure(payload);
+  if (!said) return {};
+  if (is_good_task(sender) && allows_backend(*sender.grant, backend_named(said->pool))) return {true};
+  // The task has no server here, so it need not wait for a drain.
+  announce::DepartAnswer answer;
+  answer.accepted = answer.drained = true;
+  return answered_with(answer);
+}
+
+Verdict Screen::screen_shares(Instant now, const Sender& sender, Payload& payload) {
+  const auto note_command = [&] {
+    note({Refusal::Of::kCommand, std::string(sender.name), sender.address, std::string(admin::kNeedsOperatorsToken),
+          now});
+  };
+  PayloadMemory memory{};
+  if (std::optional<announce::ReportRequest> request = announce::decode_report_request(payload.view())) {
+    if (admin::only_reads_routes(request->question)) return {true};
+    note_command();
+    request->question = admin::kAskWithoutRight;
+    replace_payload(payload, announce::encode(*request, memory));
+    return {true};
+  }
+  std::optional<announce::SharesRequest> request = announce::decode_shares_request(payload.view());
+  if (!request) return {};
+  // A command that sets a rule waits for it. Other commands only pass on the rule that they know.
+  if (request->rule && request->waits) {
+    note_command();
+    admin::ShareAnswer report;
+    report.sidecars.emplace_back().error = admin::kNeedsOperatorsToken;
+    const std::string text = to_json(report);
+    return answered_with(announce::SharesPart{static_cast<std::uint32_t>(text.size()), std::string_view(text)});
+  }
+  request->rule.reset();
+  request->rollout_step = request->rollout_steps = 0;
+  replace_payload(payload, announce::encode(*request, memory));
+  return {true};
+}
+
+void Screen::keep_sealed_rules(share::RulePage& page) const {
+  for (std::size_t i = page.rules.size(); i-- > 0;) {
+    // The seal does not cover a rule's memory, which proxies keep changing.
+    page.rules[i].memory.reset();
+    if (!doorman_->is_sealed(page.rules[i])) page.rules.erase(i);
+  }
+}
+
+bool Screen::screen_rules(Payload& payload) const {
+  std::optional<share::RulePage> page = announce::decode_rule_page(payload.view());
+  if (!page || payload.size() > announce::kPayloadBytesMax) return false;
+  keep_sealed_rules(*page);
+  PayloadMemory memory{};
+  replace_payload(payload, announce::encode(*page, memory));
+  return true;
+}
+
+}  // namespace shoal::trust

@@ -1,0 +1,145 @@
+#include "trust/token_report.h"
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+
+#include "base/safe_text.h"
+#include "base/utc.h"
+
+namespace shoal::trust {
+namespace {
+
+// Two weeks leave time to replace a token with the next ordinary deployment.
+constexpr std::int64_t kExpiryWarningSeconds = std::int64_t{14} * 24 * 3600;
+constexpr std::size_t kRefusalsShownMax = 10;
+
+std::string_view word_for(Refusal::Of of) {
+  if (of == Refusal::Of::kCommand) return "command";
+  return of == Refusal::Of::kTask ? "task" : "proxy";
+}
+
+}  // namespace
+
+admin::TokenRow describe_token(const Grant& grant, const Ledger& ledger, std::int64_t unix_seconds) {
+  const bool is_operator = grant.kind == Grant::Kind::kOperator;
+  admin::TokenRow out{id_text(grant.id),  is_operator ? "operator" : "task", "valid", grant.name, routes_in(grant),
+                      backends_in(grant), grant.issued_seconds * 1000};
+  if (grant.expires_seconds != 0) out.expires_ms = grant.expires_seconds * 1000;
+  if (has_expired(grant, unix_seconds)) out.state = "expired";
+  if (ledger.is_revoked(grant.id)) out.state = "revoked";
+  const Ledger::Entry* const entry = ledger.find(grant.id);
+  if (entry != nullptr && entry->revoked_seconds != 0) out.revoked_ms = entry->revoked_seconds * 1000;
+  return out;
+}
+
+std::vector<admin::TokenRow> TokenReport::rows() const {
+  std::map<TokenId, std::uint32_t> tasks;
+  for (const auto& [id, peer] : guard_.roster().peers()) {
+    if (peer.is_alive() && (peer.refusal.empty() || guard_.options().reports_only)) ++tasks[peer.identity.grant.id];
+  }
+  std::vector<admin::TokenRow> out;
+  for (const auto& [id, entry] : ledger_.entries()) {
+    out.push_back(describe_token(entry.grant, ledger_, unix_seconds_));
+    out.back().tasks = tasks[id];
+  }
+  return out;
+}
+
+admin::TokenList TokenReport::list() const {
+  admin::TokenList out{rows(), guard_.options().reports_only};
+  std::stable_sort(out.tokens.begin(), out.tokens.end(),
+                   [](const admin::TokenRow& a, const admin::TokenRow& b) { return a.issued_ms < b.issued_ms; });
+  for (const Refusal& refusal : guard_.refusals()) {
+    out.refusals.push_back({std::string(word_for(refusal.of)), refusal.node,
+                            std::string(to_text(refusal.address).view()), refusal.reason});
+  }
+  return out;
+}
+
+void TokenReport::add_expiry_finding(const admin::TokenRow& token, std::vector<admin::Finding>& out) const {
+  if (!token.expires_ms || token.state == "revoked") return;
+  const std::int64_t expires_seconds = *token.expires_ms / 1000;
+  const bool has_expired = token.state == "expired";
+  if (expires_seconds - unix_seconds_ > kExpiryWarningSeconds || (has_expired && token.tasks == 0)) return;
+  std::string subject = token.name;
+  if (subject.empty() && !token.routes.empty()) subject = token.routes.front();
+  if (subject.empty()) subject = token.backends.empty() ? "operator" : token.backends.front();
+  const std::string when = std::string(utc_text(expires_seconds, '-', ' ').view()) + " UTC";
+  out.push_back({"the token " + token.id + " (" + plain_text(subject) + ")",
+                 (has_expired ? "it has expired at " : "it expires at ") + when,
+                 token.kind == "task" ? "running tasks stay, but a task that starts after that time is refused"
+                                      : "its commands are refused after that time",
+                 "replace it with a new one from `shoal token`, and then run `shoal token revoke " + token.id + "`",
+                 has_expired ? admin::kError : admin::kWarning});
+}
+
+void TokenReport::add_refusal_findings(std::vector<admin::Finding>& out) const {
+  const bool reports_only = guard_.options().reports_only;
+  const std::vector<Refusal> refusals = guard_.refusals();
+  // The tasks of one service have the same reason, and share a finding.
+  std::map<std::string_view, std::pair<const Refusal*, std::size_t>> by_reason;
+  for (const Refusal& refusal : refusals) ++by_reason.try_emplace(refusal.reason, &refusal, 0).first->second.second;
+  std::size_t shown = 0;
+  for (const auto& [reason, group] : by_reason) {
+    if (++shown > kRefusalsShownMax) break;
+    const auto [first, count] = group;
+    const bool is_command = first->of == Refusal::Of::kCommand;
+    const std::string more = count > 1 ? " and " + std::to_string(count - 1) + " more" : "";
+    out.push_back({(is_command ? "a command from " + std::string(to_text(first->address.addr).view())
+                               : "the " + std::string(word_for(first->of)) + " " + plain_text(first->node)) +
+                       more,
+                   (reports_only ? "--require-token would refuse it: " : "it was refused: ") + first->reason,
+                   "`shoal token list` shows all refusals", "",
+                   is_command && !reports_only ? admin::kInfo : admin::kWarning});
+  }
+  if (!reports_only) return;
+  out.push_back({"trust.report_only", "the proxy only reports who lacks a token", "any member can still do anything",
+                 refusals.empty() ? "nobody would be refused, so start the proxy with --require-token instead" : "",
+                 admin::kInfo});
+}
+
+void TokenReport::add_findings(std::vector<admin::Finding>& out) const {
+  for (const Dialer::Target& target : guard_.dialer().targets()) {
+    if (target.trouble.empty()) continue;
+    out.push_back({"the proxy at " + std::string(to_text(target.address).view()), target.trouble,
+                   guard_.options().is_proxy() ? "it does not get this proxy's revocations, or its tasks"
+                                               : "it sends this task no requests",
+                   "", guard_.options().is_proxy() || guard_.has_live_proxy() ? admin::kWarning : admin::kError});
+  }
+  if (!guard_.options().is_proxy()) {
+    admin::TokenRow own = describe_token(guard_.options().credential.grant, ledger_, unix_seconds_);
+    own.tasks = 1;
+    // If a proxy has refused the token, the task already reports that.
+    if (guard_.own_refusal().empty()) add_expiry_finding(own, out);
+    return;
+  }
+  for (const admin::TokenRow& token : rows()) add_expiry_finding(token, out);
+  add_refusal_findings(out);
+}
+
+std::string TokenReport::why_without_proxy() const {
+  if (guard_.has_live_proxy()) return {};
+  for (const Dialer::Target& target : guard_.dialer().targets()) {
+    if (target.trouble.empty()) continue;
+    return "the proxy at " + std::string(to_text(target.address).view()) + " is of no use: " + target.trouble;
+  }
+  return {};
+}
+
+void TokenReport::measure(admin::Exposition& out) const {
+  if (!guard_.options().is_proxy()) return;
+  const std::vector<Refusal> refusals = guard_.refusals();
+  out.gauge("shoal_token_refused_tasks", "Running tasks that lack a good token, also if the proxy only reports them.");
+  out.value(static_cast<std::uint64_t>(std::count_if(refusals.begin(), refusals.end(),
+                                                     [](const Refusal& one) { return one.of == Refusal::Of::kTask; })));
+  out.counter("shoal_token_refusals_total", "Announcements and commands that lacked a good token.");
+  out.value(guard_.screen().refusal_count());
+  out.gauge("shoal_token_expiry_time_seconds", "Expiry in Unix seconds of each token that running tasks use.");
+  for (const admin::TokenRow& token : rows()) {
+    if (token.tasks == 0 || !token.expires_ms) continue;
+    out.value({{"token", token.id}}, static_cast<std::uint64_t>(*token.expires_ms / 1000));
+  }
+}
+
+}  // namespace shoal::trust
