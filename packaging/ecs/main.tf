@@ -1,6 +1,6 @@
 # Two HAProxy tasks behind a network load balancer, and workers that find them by gossip, on Fargate. tasks.tf makes the
-# task definitions from the JSON files beside it; docs/reference/ecs-terraform.md explains both. The secret with the
-# gossip key is made by hand (docs/ecs.md), so that the key is in no state file.
+# task definitions from the JSON files beside it; docs/reference/ecs-terraform.md explains both. The secrets with the
+# gossip key and the tokens are made by hand (docs/ecs.md), so that they are in no state file.
 
 terraform {
   required_version = ">= 1.5"
@@ -97,13 +97,13 @@ resource "aws_iam_role_policy" "gossip_key" {
     Statement = [{
       Effect   = "Allow"
       Action   = "secretsmanager:GetSecretValue"
-      Resource = compact([var.gossip_key_arn, var.changed_key_arn])
+      Resource = compact([var.gossip_key_arn, var.trust_secret_arn, var.operator_token_arn, var.changed_key_arn])
     }]
   })
 }
 
 resource "aws_iam_role_policy" "secrets" {
-  for_each    = toset([for name, service in local.services : name if length(service.secrets) > 0])
+  for_each    = toset([for name, one in local.services : name if length(one.secrets) > 0 || one.token_arn != ""])
   name_prefix = "secrets-"
   role        = aws_iam_role.execution.id
   policy = jsonencode({
@@ -113,7 +113,8 @@ resource "aws_iam_role_policy" "secrets" {
       Action = ["secretsmanager:GetSecretValue", "ssm:GetParameters"]
       # ECS takes a JSON key and a version after a secret's ARN; IAM does not.
       Resource = distinct([
-        for arn in values(local.services[each.key].secrets) : regex("^(?:[^:]*:){5}(?:secret:)?[^:]+", arn)
+        for arn in compact(concat([local.services[each.key].token_arn], values(local.services[each.key].secrets))) :
+        regex("^(?:[^:]*:){5}(?:secret:)?[^:]+", arn)
       ])
     }]
   })

@@ -20,7 +20,7 @@ output "worker_security_group" {
 
 output "execution_role_arn" {
   value       = aws_iam_role.execution.arn
-  description = "For additional task definitions, keys-task.json among them."
+  description = "For additional task definitions, such as command-task.json and keys-task.json."
 }
 
 output "metrics_namespace" {

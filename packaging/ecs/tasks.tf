@@ -6,6 +6,7 @@ locals {
   services = merge({
     for name in length(var.worker_command) > 0 ? ["worker"] : [] : name => {
       image         = var.worker_image
+      token_arn     = var.worker_token_arn
       command       = var.worker_command
       task_file     = "worker-task.json"
       pool          = var.pool
@@ -22,6 +23,7 @@ locals {
   tasks = merge(local.services, {
     haproxy = {
       image         = var.worker_image
+      token_arn     = ""
       command       = []
       task_file     = var.haproxy_task_file
       pool          = var.pool
@@ -40,6 +42,9 @@ locals {
       region             = data.aws_region.here.region
       execution_role_arn = aws_iam_role.execution.arn
       gossip_key_arn     = var.gossip_key_arn
+      trust_secret_arn   = name == "haproxy" ? var.trust_secret_arn : ""
+      token_arn          = task.token_arn
+      revoked_tokens     = join(",", var.revoked_tokens)
       log_group          = aws_cloudwatch_log_group.shoal.name
       seed               = local.seed
       pool               = coalesce(task.pool, name)
@@ -68,15 +73,30 @@ locals {
   # The first container runs the server. shoal runs in the container named "shoal", or in the first container if none
   # has that name.
   shoal_index = { for name, file in local.outlines : name => try(index(file.containerDefinitions[*].name, "shoal"), 0) }
+  # Terraform sets these variables even in a task file that lacks them.
+  implied = {
+    for name, task in local.tasks : name => {
+      environment = try(local.check_environment[name], {})
+      secrets     = { for arn in compact([task.token_arn]) : "SHOAL_TOKEN" => arn }
+    }
+  }
   added = {
     for name, task in local.tasks : name => [
       for i, container in local.outlines[name].containerDefinitions : {
         for kind in ["environment", "secrets"] : kind => {
-          for key, value in merge(kind == "environment" ? try(local.check_environment[name], {}) : {}, task[kind]) :
+          for key, value in merge(local.implied[name][kind], task[kind]) :
           key => value if i == (startswith(key, "SHOAL_") ? local.shoal_index[name] : 0)
         }
       }
     ]
+  }
+  # Without trust_secret_arn, a task file that has a placeholder for the secret or for a token loses all its variables
+  # for tokens. A file that names its own secret keeps them, so that its tokens are never turned off unnoticed.
+  uses_tokens    = var.trust_secret_arn != ""
+  token_variable = "^SHOAL_(TRUST_.*|TOKEN)$"
+  drops_tokens = {
+    for name, file in local.outlines :
+    name => !local.uses_tokens && can(regex("@(trust_secret|token)_arn@", jsonencode(file)))
   }
   # A service's `command` option replaces the command of the first container. If shoal runs in that container, shoal's
   # own arguments (`task ... --`) are kept as a prefix.
@@ -93,7 +113,9 @@ locals {
           for kind, field in { environment = "value", secrets = "valueFrom" } : kind => concat(
             [
               for entry in try(local.files[name].containerDefinitions[i][kind], []) :
-              entry if !contains(keys(merge(added.environment, added.secrets)), entry.name)
+              entry if !contains(keys(merge(added.environment, added.secrets)), entry.name) && !(
+                local.drops_tokens[name] && can(regex(local.token_variable, entry.name))
+              )
             ],
             [for key, value in added[kind] : { name = key, (field) = value } if value != null]
           )
@@ -240,6 +262,26 @@ resource "aws_ecs_task_definition" "task" {
     precondition {
       condition     = each.key != "haproxy" || (var.worker_image != "") == (length(var.worker_command) > 0)
       error_message = "Only one of worker_image and worker_command is set. Set both, or neither and use services."
+    }
+    precondition {
+      condition = each.key == "haproxy" || !local.uses_tokens || local.tasks[each.key].token_arn != ""
+      error_message = format(
+        "The service %s has no token, but trust_secret_arn is set: set %s (docs/reference/ecs-tokens.md).", each.key,
+        contains(keys(var.services), each.key) ? "services.${each.key}.token_arn" : "worker_token_arn"
+      )
+    }
+    precondition {
+      condition     = local.uses_tokens || local.tasks[each.key].token_arn == ""
+      error_message = "The service ${each.key} has a token, which HAProxy could not check: set trust_secret_arn."
+    }
+    precondition {
+      condition = each.key != "haproxy" || !local.uses_tokens || strcontains(
+        jsonencode(local.outlines[each.key]), "@trust_secret_arn@"
+      )
+      error_message = format(
+        "%s does not use trust_secret_arn, so HAProxy would serve no task with a token. %s", var.haproxy_task_file,
+        "Copy the variables and the secret that begin with SHOAL_TRUST_ from the shipped file."
+      )
     }
     precondition {
       condition     = length(try(local.check_faults[each.key], [])) == 0

@@ -47,6 +47,29 @@ variable "gossip_key_arn" {
   description = "ARN of the secret that holds the key of `shoal keygen`, as plain text. Use another key for each environment."
 }
 
+variable "trust_secret_arn" {
+  type        = string
+  default     = ""
+  description = "ARN of the secret from which tokens are made, from `shoal keygen`; empty: the cluster has no tokens."
+}
+
+variable "operator_token_arn" {
+  type        = string
+  default     = ""
+  description = "ARN of the secret with an operator's token, for command-task.json; empty: the role may not read any."
+}
+
+variable "revoked_tokens" {
+  type        = list(string)
+  default     = []
+  description = "Ids of the tokens that HAProxy's tasks refuse, as `shoal token list` shows them."
+
+  validation {
+    condition     = alltrue([for id in var.revoked_tokens : can(regex("^[0-9a-f]{12}$", id))])
+    error_message = "revoked_tokens has a value that is not the id of a token; write its 12 hex digits."
+  }
+}
+
 variable "changed_key_arn" {
   type        = string
   default     = ""
@@ -90,6 +113,7 @@ variable "shoal_image" {
 variable "services" {
   type = map(object({
     image         = string
+    token_arn     = optional(string, "")       # The secret with its own token; needed with trust_secret_arn.
     command       = optional(list(string), []) # The server's program and its arguments.
     task_file     = optional(string, "worker-task.json")
     pool          = optional(string)          # HAProxy's backend; by default the service's name.
@@ -119,10 +143,10 @@ variable "services" {
 
   validation {
     condition = alltrue([
-      for arn in flatten([for service in var.services : values(service.secrets)]) :
+      for arn in flatten([for one in var.services : concat(compact([one.token_arn]), values(one.secrets))]) :
       can(regex("^arn:[^:]+:(secretsmanager|ssm):[^:]*:[^:]*:[^:]", arn))
     ])
-    error_message = "A value in a service's secrets is not the ARN of a secret or an SSM parameter; write the full ARN."
+    error_message = "A service's token_arn or secret is not the ARN of a secret or an SSM parameter; write the full ARN."
   }
 }
 
@@ -130,6 +154,17 @@ variable "worker_image" {
   type        = string
   default     = ""
   description = "The image of the service \"worker\", with shoal at /usr/bin/shoal."
+}
+
+variable "worker_token_arn" {
+  type        = string
+  default     = ""
+  description = "ARN of the secret with its token, from `shoal token --backend`; needed with trust_secret_arn."
+
+  validation {
+    condition     = can(regex("^$|^arn:[^:]+:(secretsmanager|ssm):[^:]*:[^:]*:[^:]", var.worker_token_arn))
+    error_message = "worker_token_arn is not the ARN of a secret or an SSM parameter; write the full ARN."
+  }
 }
 
 variable "worker_command" {

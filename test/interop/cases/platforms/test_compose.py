@@ -1,9 +1,9 @@
 """Tests packaging/compose.yaml with docker-compose and podman. Also runs its HAProxy image as ECS would."""
 import os
 
-from rig import check, test, wait_until
+from rig import POOL, check, test, wait_until
 from rig.clients import Load
-from rig.platforms.ecs import KEY, definition, environment
+from rig.platforms.ecs import definition, environment, token
 from rig.platforms.engine import Engine, check_no_failure, wait_requests, wait_serving
 from rig.proxy.authorities import Pebble
 from rig.proxy.client import Client
@@ -57,8 +57,9 @@ def test_the_proxys_task_definition_orders_a_certificate_in_the_image_and_the_ne
     os.mkdir(scene.path("efs"))
     os.chown(scene.path("efs"), 99, 99)  # On ECS, the EFS access point sets this owner.
     os.chmod(pebble.own_ca_file, 0o644)
-    scene.task(["127.0.0.1:7946"], "web", more={"gossip": {"key": KEY, "bind": "127.0.0.1:7947", "profile": "lan"},
-                                                "task": {"route": ["app.example.com"]}})
+    scene.task(["127.0.0.1:7946"], "web", more={
+        "gossip": {"bind": "127.0.0.1:7947", "profile": "lan"},
+        "trust": {"token": token("--route", "app.example.com", "--backend", POOL)}})
     client = Client(8443, pebble.ca_file)
     with Engine(scene, "debian") as engine:
         engine.load_release()

@@ -3,10 +3,12 @@ asked; test_terraform.py has the tests that need its tools."""
 import json
 import os
 import re
+import shutil
 import subprocess
 
-from rig import ROOT, SHOAL, Log, check, children_of, free_port, test, wait_until
-from rig.platforms.ecs import C, ECS, FILES, KEY, changed, definition, document, environment, metadata_file, runs_shoal
+from rig import POOL, ROOT, SHOAL, Log, check, children_of, free_port, test, wait_until
+from rig.platforms.ecs import (C, ECS, FILES, KEY, TRUST_SECRET, changed, definition, document, environment,
+                               metadata_file, runs_shoal, token)
 from rig.platforms.ecs_rules import problems
 
 
@@ -101,9 +103,12 @@ def test_the_task_definitions_are_what_ecs_takes_and_their_settings_what_shoal_t
     server, shoal = definition("worker-task-attached.json")["containerDefinitions"]
     check([d["containerName"] for d in shoal["dependsOn"]] == [server["name"]] and "dependsOn" not in server, "order")
     check(server["stopTimeout"] + shoal["stopTimeout"] <= 120, "Fargate Spot gives two minutes for both")
-    for name in set(FILES) - {"keys-task.json"}:
+    for name in set(FILES) - {"keys-task.json", "command-task.json"}:
         container, = filter(runs_shoal, definition(name)["containerDefinitions"])
         check(environment(container).get("SHOAL_NODE_ECS_TAGS") == "true", f"{name} does not ask ECS for tags")
+        given = environment(container).keys() & {"SHOAL_TOKEN", "SHOAL_TRUST_SECRET", "SHOAL_TRUST_REQUIRE_TOKEN"}
+        check(given == ({"SHOAL_TOKEN"} if name.startswith("worker-") else
+                        {"SHOAL_TRUST_SECRET", "SHOAL_TRUST_REQUIRE_TOKEN"}), f"{name} has {given}")
     for name in (name for name in FILES if name.startswith("worker-")):
         # envsubst writes nothing for a variable that is unset.
         task = definition(name, health_path="")
@@ -218,18 +223,19 @@ def is_sleeping(pid):
 def test_the_key_of_a_running_cluster_is_changed_by_the_task_that_is_for_it(scene):
     new = subprocess.run([SHOAL, "keygen"], capture_output=True, text=True, check=True).stdout.strip()
     haproxy = scene.haproxy()
-    proxy = scene.sidecar(haproxy, more={"gossip": {"key": KEY}})
-    task = scene.task([proxy.gossip], "a", more={"gossip": {"key": KEY}})
+    proxy = scene.sidecar(haproxy, more={"gossip": {"key": KEY}, "trust": {
+        "require_token": True, "secret": [TRUST_SECRET], "dir": scene.path("trust")}})
+    task = scene.task([proxy.gossip], "a", more={"gossip": {"key": KEY}, "trust": {"token": token("--backend", POOL)}})
     haproxy.wait_in_rotation("a")
-    container = definition("keys-task.json", seed=proxy.gossip)["containerDefinitions"][0]
     os.symlink(os.path.abspath(SHOAL), scene.path("shoal"))
 
-    def step(words, key, changed_key):
+    def step(words, key, changed_key, file="keys-task.json"):
+        container, = definition(file, seed=proxy.gossip)["containerDefinitions"]
         mark = Log(scene.path("keys.log")).mark()
         own = {"STEP": words} if words else {}
         done = scene.run("keys", container["entryPoint"] + container["command"], env=environment(
             container, PATH=f"{scene.dir}:{os.environ['PATH']}", SHOAL_GOSSIP_PROFILE="local", SHOAL_GOSSIP_KEY=key,
-            SHOAL_GOSSIP_BIND=f"127.0.0.1:{free_port()}", CHANGED_KEY=changed_key, **own))
+            CHANGED_KEY=changed_key, **own))
         check(done.wait(30) == 0, f"{words}: not 0")
         return done.log.text(mark)
 
@@ -238,6 +244,28 @@ def test_the_key_of_a_running_cluster_is_changed_by_the_task_that_is_for_it(scen
     step(remove, new, KEY)
     # What the task does by itself: it counts, and no key gets into the log.
     ring = step(None, new, KEY)
-    check("NODES PRIMARY\n3/3 3/3\n{" in ring and new not in ring, ring)
+    check(ring.endswith("NODES PRIMARY\n2/2 2/2\n") and new not in ring, ring)
+    # The operator's token still holds the old key.
+    check(" serving " in step("shoal servers", new, "", "command-task.json"), "the command does not see the task")
     check(haproxy.in_rotation("a") and proxy.status_of("a") == "alive", "the task is lost")
     check(task.stop(20) == 0 and "drained" in task.log.text(), "the task cannot talk to the sidecar any more")
+
+
+@test(seconds=60, home="platforms")
+def test_the_tasks_for_keys_and_commands_work_without_tokens_after_the_manuals_edit(scene):
+    shutil.copytree(ECS, scene.path("packaging/ecs"))
+    edit, = re.findall(r"(?ms)^for file in packaging/ecs/.*?^done$", document())
+    subprocess.run(["bash", "-ec", edit], cwd=scene.dir, check=True, timeout=30)
+    haproxy = scene.haproxy()
+    proxy = scene.sidecar(haproxy, more={"gossip": {"key": KEY}})
+    scene.task([proxy.gossip], "a", more={"gossip": {"key": KEY}})
+    haproxy.wait_in_rotation("a")
+    os.symlink(os.path.abspath(SHOAL), scene.path("shoal"))
+    for name, step, said in (("command", {"STEP": "shoal servers"}, " serving "), ("keys", {}, "NODES PRIMARY\n")):
+        file = scene.path(f"packaging/ecs/{name}-task.json")
+        container, = definition(file, seed=proxy.gossip)["containerDefinitions"]
+        env = environment(container, PATH=f"{scene.dir}:{os.environ['PATH']}", SHOAL_GOSSIP_PROFILE="local",
+                          SHOAL_GOSSIP_BIND=f"127.0.0.1:{free_port()}", **step)
+        check(not env.keys() & {"SHOAL_TOKEN", "SHOAL_TRUST_SECRET"}, f"{name} has {list(env)}")
+        done = scene.run(name, container["entryPoint"] + container["command"], env=env)
+        check(done.wait(30) == 0 and said in done.log.text(), f"{name}: {done.log.text()}")

@@ -116,7 +116,7 @@ def of_front(name, start):
             redeploy_haproxy(site)
             check_stopped_cleanly(haproxies)
             check([site.services[one].live() for one in SERVICES] == workers, "workers were replaced too")
-            servers, _ = site.commands(lambda: site.follow("on_fargate() {"))
+            servers, _ = site.first_commands()
             check(all(task.host.address in servers for tasks in workers for task in tasks), servers)
             site.check_answers()
     return {f"test_ecs_replaces_every_haproxy_and_runs_commands_with_{name}": run}
@@ -153,7 +153,7 @@ def test_ecs_removes_a_retired_route_by_a_command_on_fargate(scene):
     with Site(scene, speed=2) as site:
         site.start_proxy()
         site.start_workers()
-        site.commands(lambda: site.follow("on_fargate() {"))
+        site.first_commands()
         site.check_answers()
         # A proxy may refuse to remove routes for a minute after it starts.
         for task in site.services["haproxy"].live():
@@ -169,8 +169,8 @@ def test_ecs_changes_the_key_by_the_steps_of_the_page(scene):
         site.start_haproxy()
         site.start_workers()
         counts, = site.commands(lambda: site.follow("changed_key_arn=$("))
-        (first, old), (second, new) = site.cloud.secrets.items()
-        check("7/7 7/7" in counts and old not in counts, counts)
+        (first, old), *_, (second, new) = site.cloud.secrets.items()
+        check("6/6 6/6" in counts and old not in counts, counts)
         change, remove = (block.text for block in documents.read(document())[0] if block.language == "json")
         command = re.search(r"(?m)^aws ecs run-task .*\)$", document())[0] + " --overrides file://step.json"
 

@@ -40,7 +40,7 @@ def test_the_task_definitions_fit_botocores_model_of_the_ecs_api(scene):
 
 def check_names():
     """Checks two things that `tofu validate` does not. Every variable, local and data source must be used, and the
-    manual's example must set exactly the required variables plus `services`."""
+    manual's example must set exactly the required variables plus `services` and `trust_secret_arn`."""
     text = "".join(text_of(name) for name in os.listdir(ECS) if name.endswith(".tf"))
     variables = dict(re.findall(r'(?ms)^variable "(\w+)" \{$(.*?)^\}', text))
     names = [f"var.{name}" for name in variables]
@@ -49,7 +49,7 @@ def check_names():
               for name in re.findall(r"(?m)^  (\w+) +=", block)]
     unused = [name for name in names if not re.search(rf"\b{re.escape(name)}\b", text)]
     check(len(names) > 30 and not unused, f"nothing uses {unused}")
-    needed = {name for name, body in variables.items() if "  default " not in body} | {"services"}
+    needed = {name for name, body in variables.items() if "  default " not in body} | {"services", "trust_secret_arn"}
     shown = set(re.findall(r"(?m)^(\w+) +=", values_of_the_page()))
     check(needed == shown, f"docs/reference/ecs-terraform.md shows {shown}, needed are {needed}")
 
@@ -96,7 +96,7 @@ def test_the_terraform_is_valid_and_its_plan_fits_the_task_definitions(scene):
     check_names()
     tofu = Tofu(scene)
     tofu.run("fmt", "-check", "-diff")
-    tofu.variables["changed_key_arn"] = VALUES["changed_key_arn"]
+    tofu.variables.update({name: VALUES[name] for name in ("changed_key_arn", "operator_token_arn")})
     tofu.variables.update(lb_elastic_ips=["eipalloc-a", "eipalloc-b"], worker_image="", worker_command=[])
     tofu.use_values_of_the_page()
     # `tofu plan` also does the checks of `tofu validate`.
@@ -113,4 +113,8 @@ def test_the_terraform_is_valid_and_its_plan_fits_the_task_definitions(scene):
     readable = json.loads(planned["aws_iam_role_policy.gossip_key"]["policy"])["Statement"][0]["Resource"]
     secrets = {secret["valueFrom"] for name in FILES for container in definition(name)["containerDefinitions"]
                for secret in container.get("secrets", [])}
-    check(secrets == set(readable), f"the definitions name {secrets}, the role may read {readable}")
+    check(secrets - {VALUES["token_arn"]} == set(readable),
+          f"the definitions name {secrets}, the role may read {readable}")
+    for name in ("shop", "admin"):
+        arn, = json.loads(planned[f'aws_iam_role_policy.secrets["{name}"]']["policy"])["Statement"][0]["Resource"]
+        check(f"/{name}-token-" in arn, f"for {name}, the role may read {arn}")

@@ -8,14 +8,16 @@ import shutil
 import subprocess
 
 from rig import ROOT, Skip, check, test
-from rig.platforms.ecs import C, ECS, changed, definition, environment
+from rig.platforms.ecs import ARN, C, ECS, changed, definition, environment
 from rig.platforms.terraform import REGION, Moto, Tofu
 
 TOOLS = ["terraform"]
 RELEASED = "a81b911"
+BEFORE_TOKENS = "4cdc82a8"
 ROLE = "arn:aws:iam::123456789012:role/"
 SECRET = f"arn:aws:secretsmanager:{REGION}:123456789012:secret:db-a1b2c3"
 PARAMETER = f"arn:aws:ssm:{REGION}:123456789012:parameter/token"
+API_TOKEN = ARN.format("api-token")
 CHECKS = r"SHOAL_WORKER_(READY|READY_STATUS|HEALTH.*)"
 WORKER = 'aws_ecs_service.worker["worker"]'
 
@@ -103,16 +105,17 @@ def test_terraform_registers_all_that_the_task_files_and_services_say(scene):
     tofu.write("rich.json", rich_task())
     tofu.variables.update(
         shoal_image="shoal", haproxy_task_file="haproxy-task-two-containers.json",
-        haproxy_environment={"SHOAL_HAPROXY_PREFER": "zone"}, services={
+        haproxy_environment={"SHOAL_HAPROXY_PREFER": "zone"}, revoked_tokens=["3f9a1c07b2e4", "000000000001"],
+        services={
             "rich": {"image": "worker", "task_file": "rich.json", "command": ["/other"]},
             "volume": {"image": "v", "task_file": "worker-task-volume.json", "command": ["/v", "{port}"], "pool": "p"},
             "api": {"image": "api", "task_file": "worker-task-attached.json", "task_role_arn": ROLE + "api", "count": 3,
-                    "environment": {"MODE": "x", "SHOAL_TASK_STOP_TIMEOUT": "50s"},
+                    "environment": {"MODE": "x", "SHOAL_TASK_STOP_TIMEOUT": "50s"}, "token_arn": API_TOKEN,
                     "secrets": {"PASSWORD": SECRET + ":password::", "TOKEN": PARAMETER}}})
     tofu.run("apply", "-auto-approve")
     state = state_of(tofu)
     role = {"execution_role_arn": state["outputs"]["execution_role_arn"]["value"]}
-    haproxy = definition("haproxy-task-two-containers.json", **role)
+    haproxy = definition("haproxy-task-two-containers.json", revoked_tokens="3f9a1c07b2e4,000000000001", **role)
     haproxy["containerDefinitions"][0]["environment"].append({"name": "SHOAL_HAPROXY_PREFER", "value": "zone"})
     check_registered(moto, "haproxy", haproxy)
     check_registered(moto, "worker", changed(definition("worker-task.json", **role), C + "command",
@@ -120,7 +123,7 @@ def test_terraform_registers_all_that_the_task_files_and_services_say(scene):
     check_registered(moto, "rich", changed(rich_task(), C + "command/4", "/other"))
     check_registered(moto, "volume", changed(definition("worker-task-volume.json", worker_image="v", pool="p", **role),
                                              C + "command", ["task", "--", "/v", "{port}"]))
-    api = {**definition("worker-task-attached.json", worker_image="api", pool="api", **role),
+    api = {**definition("worker-task-attached.json", worker_image="api", pool="api", token_arn=API_TOKEN, **role),
            "taskRoleArn": ROLE + "api"}
     api["containerDefinitions"][0].update(environment=[{"name": "MODE", "value": "x"}], secrets=[
         {"name": "PASSWORD", "valueFrom": SECRET + ":password::"}, {"name": "TOKEN", "valueFrom": PARAMETER}])
@@ -128,17 +131,17 @@ def test_terraform_registers_all_that_the_task_files_and_services_say(scene):
     check_registered(moto, "api", api)
     counts = {name: one["desired_count"] for name, one in instances(state, "aws_ecs_service", "worker").items()}
     check(counts == {"worker": 2, "rich": 2, "volume": 2, "api": 3}, f"{counts}")
-    policy, = instances(state, "aws_iam_role_policy", "secrets").values()
-    check(set(json.loads(policy["policy"])["Statement"][0]["Resource"]) == {SECRET, PARAMETER}, policy["policy"])
+    policy = instances(state, "aws_iam_role_policy", "secrets")["api"]["policy"]
+    check(set(json.loads(policy)["Statement"][0]["Resource"]) == {SECRET, PARAMETER, API_TOKEN}, policy)
 
 
-def copy_released(folder):
+def copy_released(folder, commit=RELEASED):
     for path in glob.glob(os.path.join(folder, "*.tf")):
         os.remove(path)
-    archive = subprocess.run(["git", "-C", ROOT, "archive", f"{RELEASED}:packaging/ecs"], capture_output=True,
+    archive = subprocess.run(["git", "-C", ROOT, "archive", f"{commit}:packaging/ecs"], capture_output=True,
                              check=False)
     if archive.returncode != 0:
-        raise Skip(f"needs the repository's history with {RELEASED}")
+        raise Skip(f"needs the repository's history with {commit}")
     subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
 
 
@@ -176,6 +179,62 @@ def test_terraform_upgrades_a_released_deployment_in_place_and_moves_its_workers
     check((health["protocol"], health["port"], health["path"]) == ("HTTP", "8405", "/joinedz"), f"{health}")
 
 
+def tasks_and_policies(tofu):
+    """Plans, and returns the planned task definitions and IAM policies by address."""
+    return {address: change["after"] for address, change in tofu.plan().items()
+            if address.startswith(("aws_ecs_task_definition.", "aws_iam_role_policy."))}
+
+
+def token_variables(planned, service):
+    containers = json.loads(planned[f'aws_ecs_task_definition.task["{service}"]']["container_definitions"])
+    return {one["name"]: one.get("value", one.get("valueFrom")) for container in containers
+            for one in container.get("environment", []) + container.get("secrets", [])
+            if re.match("SHOAL_(TRUST_|TOKEN)", one["name"])}
+
+
+@test(seconds=900)
+def test_terraform_plans_the_same_for_variables_without_tokens_and_then_moves_to_tokens(scene):
+    _, tofu = deployment(scene)
+    tokens = {name: tofu.variables.pop(name) for name in ("trust_secret_arn", "worker_token_arn")}
+    tofu.variables.update(shoal_image="shoal", changed_key_arn=ARN.format("changed"), services={
+        "api": {"image": "api", "task_file": "worker-task-attached.json", "secrets": {"PASSWORD": SECRET}},
+        "volume": {"image": "v", "task_file": "worker-task-volume.json", "command": ["/v"]}})
+    copy_released(tofu.dir, BEFORE_TOKENS)
+    # A plan shows the task definitions only once the role and the log group exist.
+    tofu.run("apply", "-auto-approve", "-target=aws_iam_role.execution", "-target=aws_cloudwatch_log_group.shoal")
+    before = tasks_and_policies(tofu)
+    shutil.copytree(ECS, tofu.dir, dirs_exist_ok=True)
+    planned = tasks_and_policies(tofu)
+    check(planned == before, f"planned {planned}, and before tokens {before}")
+    services = ("worker", "api", "volume")
+    check(not any(token_variables(planned, name) for name in ("haproxy", *services)), f"{planned}")
+    # These are the two applies of "Moving a running cluster to tokens" in docs/reference/ecs-tokens.md.
+    for reporting in ({"SHOAL_TRUST_REPORT_ONLY": "true"}, {}):
+        tofu.variables.update(tokens, haproxy_environment=reporting)
+        planned = tasks_and_policies(tofu)
+        wanted = {"SHOAL_TRUST_REQUIRE_TOKEN": "true", "SHOAL_TRUST_SECRET": tokens["trust_secret_arn"], **reporting}
+        has = token_variables(planned, "haproxy")
+        check(wanted.items() <= has.items() and ("SHOAL_TRUST_REPORT_ONLY" in has) == bool(reporting), f"{has}")
+        for name in services:
+            check(token_variables(planned, name) == {"SHOAL_TOKEN": tokens["worker_token_arn"]}, f"{name}: {planned}")
+            policy = planned[f'aws_iam_role_policy.secrets["{name}"]']["policy"]
+            check(tokens["worker_token_arn"] in policy, f"{name}: {policy}")
+
+
+@test(seconds=300)
+def test_terraform_fails_the_plan_for_half_of_the_variables_for_tokens(scene):
+    tofu = Tofu(scene)
+    tofu.write("old.json", changed(definition("haproxy-task.json"), C + "secrets/1", None))
+    tofu.variables.update(haproxy_task_file="old.json", worker_token_arn="",
+                          services={"api": {"image": "a", "command": ["/a"], "token_arn": None}})
+    said = tofu.run("plan", fails=True)
+    for words in ("set worker_token_arn", "set services.api.token_arn", "old.json does not use trust_secret_arn"):
+        check(words in said, f"not said: {words}; but {said}")
+    tofu.variables.update(trust_secret_arn="", worker_token_arn=API_TOKEN)
+    said = tofu.run("plan", fails=True)
+    check("worker has a token, which HAProxy could not check" in said and "service api" not in said, said)
+
+
 def registered_environment(moto, service):
     arn = moto.ecs("DescribeServices", cluster="shoal", services=[service])["services"][0]["taskDefinition"]
     containers = moto.ecs("DescribeTaskDefinition", taskDefinition=arn)["taskDefinition"]["containerDefinitions"]
@@ -192,7 +251,7 @@ def test_terraform_gives_each_service_a_health_check_unless_it_has_its_own(scene
     moto, tofu = deployment(scene)
     old = definition("worker-task.json", pool="${pool}")
     old = changed(old, C + "environment", without_checks(old))
-    tofu.write("old.json", old)
+    tofu.write("old.json", changed(old, C + "secrets/1", None))  # This file is older than tokens too.
     tofu.write("settings.json", changed(old, C + "command", ["task", "-c", "/etc/shoal.toml", "--", "/app/server"]))
     shipped = definition("worker-task.json", pool="${pool}", health_path="${health_path}")
     tofu.write("edited.json", changed(shipped, C + "environment", [
@@ -219,6 +278,7 @@ def test_terraform_gives_each_service_a_health_check_unless_it_has_its_own(scene
         env = registered_environment(moto, name)
         checks = {key.removeprefix("SHOAL_WORKER_"): value for key, value in env.items() if re.fullmatch(CHECKS, key)}
         check(checks == wanted and env["SHOAL_TASK_BACKEND"] == name, f"{name}: {env}")
+        check("SHOAL_TOKEN" in env and "SHOAL_TRUST_SECRET" not in env, f"{name}: {env}")
     haproxy = registered_environment(moto, "haproxy")
     check(not haproxy.get("SHOAL_HAPROXY_BACKEND"), "HAProxy has to have a backend that no service joins")
     check(not haproxy.get("SHOAL_METRICS_CLOUDWATCH_NAMESPACE"), "metrics cost money, and nothing needs them")
@@ -277,7 +337,8 @@ def test_terraform_fails_the_first_plan_for_what_it_cannot_pass_on(scene):
     tofu = Tofu(scene)
     odd = changed(changed(rich_task(), "volumes/0/host", {"sourcePath": "/tmp"}), C + "stop_timeout", 1)
     tofu.write("odd.json", {**odd, "ipcMode": "task", "executionRoleArn": "${execution_role_arn}"})
-    tofu.write("old.json", changed(definition("haproxy-task.json"), C + "environment", []))
+    tofu.write("old.json", changed(definition("haproxy-task.json", trust_secret_arn="${trust_secret_arn}"),
+                                   C + "environment", []))
     tofu.variables.update(haproxy_task_file="old.json", worker_image="", services={
         "worker": {"image": "a", "command": ["a"]}, "odd": {"image": "a", "task_file": "odd.json"},
         "ec2": {"image": "a", "command": ["a"], "task_file": "worker-task-ec2-host.json"},
@@ -290,6 +351,7 @@ def test_terraform_fails_the_first_plan_for_what_it_cannot_pass_on(scene):
         check(words in said, f"not said: {words}; but {said}")
     for wrong, words in (({"services": {"a": {"image": "a", "secrets": {"A": "hunter2"}}}}, "write the full ARN"),
                          ({"services": {"haproxy": {"image": "a"}}}, "HAProxy's own service"),
+                         ({"revoked_tokens": ["shoal1_"]}, "not the id of a token"),
                          ({"haproxy_check": "udp"}, 'haproxy_check is "udp"')):
         tofu.variables.update(wrong)
         said = tofu.run("plan", fails=True)

@@ -1,20 +1,25 @@
 """Loads the task definitions in packaging/ecs for tests, and builds the environment and the metadata file that ECS
 gives a container."""
 import copy
+import functools
 import glob
 import json
 import os
 import re
+import subprocess
 
-from rig import POOL, ROOT, documents
+from rig import POOL, ROOT, SHOAL, documents
 
 ECS = os.path.join(ROOT, "packaging", "ecs")
 FILES = sorted(name for name in os.listdir(ECS) if name.endswith(".json"))
 KEY = "MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE="
+TRUST_SECRET = "YWJjZGVmZ2hpamtsbW5vcHFyc3R1dnd4eXphYmNkZWY="
+ARN = "arn:aws:secretsmanager:eu-central-1:123456789012:secret:{}-a1b2c3"
 VALUES = {
     "region": "eu-central-1", "execution_role_arn": "arn:aws:iam::123456789012:role/execution",
-    "gossip_key_arn": "arn:aws:secretsmanager:eu-central-1:123456789012:secret:key-a1b2c3",
-    "changed_key_arn": "arn:aws:secretsmanager:eu-central-1:123456789012:secret:new-a1b2c3", "log_group": "/ecs/shoal",
+    **{f"{name}_arn": ARN.format(name) for name in ("gossip_key", "changed_key", "trust_secret", "token",
+                                                    "operator_token")},
+    "revoked_tokens": "", "log_group": "/ecs/shoal",
     "seed": "haproxy.shoal.internal", "pool": POOL, "haproxy_image": "shoal-haproxy", "shoal_image": "shoal",
     "worker_image": "worker", "worker_program": "/app/server", "domains": "example.com,example.org",
     "acme_email": "ops@example.com", "acme_accept_terms": "true", "file_system_id": "fs-0123456789abcdef0",
@@ -47,9 +52,25 @@ def runs_shoal(container):
     return any("shoal" in word for word in container.get("entryPoint", [])) and container["command"][0] != "install"
 
 
+@functools.cache
+def token(*flags):
+    """Returns a token for a cluster with KEY and TRUST_SECRET. `flags` are those of `shoal token`."""
+    return subprocess.run([SHOAL, "token", "--join", VALUES["seed"], *flags], stdout=subprocess.PIPE, text=True,
+                          check=True, timeout=10,
+                          env={"SHOAL_GOSSIP_KEY": KEY, "SHOAL_TRUST_SECRET": TRUST_SECRET}).stdout.strip()
+
+
+def secret_of(arn):
+    """Returns what Secrets Manager would have for an ARN in VALUES."""
+    flags = {VALUES["token_arn"]: ("--backend", POOL), VALUES["operator_token_arn"]: ("--operator",)}
+    if arn in flags:
+        return token(*flags[arn])
+    return TRUST_SECRET if arn == VALUES["trust_secret_arn"] else KEY
+
+
 def environment(container, **more):
     env = {"PATH": os.environ["PATH"], **{v["name"]: v["value"] for v in container.get("environment", [])}}
-    return {**env, **{secret["name"]: KEY for secret in container.get("secrets", [])}, **more}
+    return {**env, **{one["name"]: secret_of(one["valueFrom"]) for one in container.get("secrets", [])}, **more}
 
 
 def changed(task, path, value):

@@ -165,7 +165,8 @@ class Cloud:
         if action == "DescribeServices":
             return self._describe(self.services[request["services"][0]])
         with self._lock:
-            return {"CreateSecret": self._create_secret, "RegisterTaskDefinition": self._register,
+            return {"CreateSecret": self._create_secret, "GetSecretValue": self._get_secret,
+                    "RegisterTaskDefinition": self._register,
                     "CreateService": self._create_service, "UpdateService": self._update_service,
                     "DeleteService": self._delete_service, "RunTask": self._run_task,
                     "DescribeInstances": self._describe_instance,
@@ -186,6 +187,9 @@ class Cloud:
         arn = f"arn:aws:secretsmanager:{VALUES['region']}:123456789012:secret:{request['Name']}-a1b2c3"
         self.secrets[arn] = request["SecretString"]
         return {"ARN": arn}
+
+    def _get_secret(self, request):
+        return {"SecretString": self.secrets[request["SecretId"]]}
 
     def _register(self, request):
         check(not problems(request), problems(request))

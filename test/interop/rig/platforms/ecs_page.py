@@ -5,6 +5,7 @@ import http.client
 import os
 import pathlib
 import random
+import re
 import socket
 import ssl
 import subprocess
@@ -24,7 +25,7 @@ Answer = collections.namedtuple("Answer", "service status version task")
 
 
 class Site:
-    """Site sets up the simulated account with its images and its gossip key. Use it as a context manager."""
+    """Site sets up the simulated account with its images and its secrets. Use it as a context manager."""
 
     def __init__(self, scene, speed=4, worker_file="worker-task.json", admin_server=PLAIN_SERVER):
         aws = tools.folder_of("aws")
@@ -49,6 +50,7 @@ class Site:
 
     def __enter__(self):
         self.follow("gossip_key_arn=$(")
+        self.follow("shop_token_arn=$(")
         self.follow("register() {")
         return self
 
@@ -90,7 +92,7 @@ class Site:
         if "two-containers" in file:
             self.cloud.images["shoal-haproxy:1"] = haproxy_image(has_shoal=False)
             self._edits |= {"haproxy-task.json": file,
-                            "keys-task.json": "keys-task.json haproxy_image=$registry/shop:1"}
+                            "command-task.json": "command-task.json haproxy_image=$registry/shop:1"}
         self.follow("register haproxy haproxy-task.json")
 
     def start_proxy(self):
@@ -120,15 +122,20 @@ class Site:
         return self.services["shop"].deployments[-1]
 
     def commands(self, action):
-        """Calls `action`, waits for the one-off ECS tasks that it starts, and returns their logs. Each task must exit
-        with 0."""
+        """Calls `action`, waits for the one-off ECS tasks that it starts, and returns their logs. Each task must
+        succeed."""
         before = set(self.cloud.tasks)
         action()
         tasks = [task for name, task in list(self.cloud.tasks.items()) if name.startswith("command") and
                  name not in before]
         self.wait(lambda: all(task.is_stopped for task in tasks), "the commands to end")
-        check(tasks and all(task.exit_codes() == {"keys": 0} for task in tasks), [task.log() for task in tasks])
+        check(tasks and all(map(has_succeeded, tasks)), [task.log() for task in tasks])
         return [task.log() for task in tasks]
+
+    def first_commands(self):
+        """Makes an operator's token, and returns the logs of the manual's first commands on Fargate."""
+        self.follow("operator_token_arn=$(")
+        return self.commands(lambda: self.follow("on_fargate() {"))
 
     # ---- clients
 
@@ -178,6 +185,13 @@ class Site:
         check(not strays, f"{len(strays)} of {len(answers)} requests have reached the wrong service: {strays[:3]}")
         failed = [one for one in answers if one.status != 200 and one.service not in may_fail]
         check(len(answers) > 20 and not failed, f"{len(failed)} of {len(answers)} requests have failed: {failed[:3]}")
+
+
+def has_succeeded(command):
+    """The simulation has no certificate authority, so `shoal doctor` may report that the proxies' orders fail."""
+    findings = re.findall(r"(?m)^\S.* \[(?:error|warning)\]$", command.log())
+    is_excused = findings and all("its certificate cannot be ordered" in line for line in findings)
+    return set(command.exit_codes().values()) == {1 if is_excused else 0}
 
 
 def uvicorn_children(task):

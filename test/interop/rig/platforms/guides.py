@@ -61,10 +61,10 @@ def follow_several_machines(proxy, first, second):
     places = {"test/deb runs it on the proxy machine": [proxy],
               "test/deb runs it on each application machine": [first, second],
               "test/deb runs it on the first application machine": [first]}
-    key = ""
+    token = ""
     for block, expected in documents.steps_of("docs/several-machines.md"):
         check(block.reason in places, f"docs/several-machines.md:{block.line} does not say where the block runs")
         for machine in places[block.reason]:
-            output = run_step(machine, block.text.replace("YOUR-KEY", key), expected)
-            if printed := re.match(r"SHOAL_GOSSIP_KEY=(\S+)", output):
-                key = printed[1]
+            output = run_step(machine, block.text.replace("YOUR-TOKEN", token), expected)
+            if printed := re.match(r"shoal1_\S+", output):
+                token = printed[0]

@@ -24,14 +24,17 @@ def values_of_the_page():
 
 
 class Tofu:
-    """Tofu runs OpenTofu's commands. It writes `self.variables` to terraform.tfvars.json before each command."""
+    """Tofu runs OpenTofu's commands. It writes `self.variables` to terraform.tfvars.json before each command. If
+    they have trust_secret_arn, it gives a token to each service that names none."""
 
     def __init__(self, scene, port=None):
         self.dir = scene.path("deployment")
         shutil.copytree(ECS, self.dir)
         self.variables = {"vpc_id": "vpc-1", "task_subnets": ["subnet-1"], "lb_subnets": ["subnet-1"],
                           "worker_command": ["/app/server", "--fast"]}
-        self.variables |= {name: VALUES[name] for name in ("gossip_key_arn", "haproxy_image", "worker_image", "pool")}
+        self.variables |= {name: VALUES[name] for name in ("gossip_key_arn", "trust_secret_arn", "haproxy_image",
+                                                           "worker_image", "pool")}
+        self.variables["worker_token_arn"] = VALUES["token_arn"]
         self.env = {"PATH": os.environ["PATH"], "HOME": scene.dir, "AWS_EC2_METADATA_DISABLED": "true",
                     "AWS_ACCESS_KEY_ID": "dummy", "AWS_SECRET_ACCESS_KEY": "dummy", "AWS_DEFAULT_REGION": REGION,
                     "AWS_REGION": REGION, "AWS_ENDPOINT_URL": f"http://127.0.0.1:{port or free_port()}"}
@@ -50,13 +53,15 @@ class Tofu:
             json.dump(value, f)
 
     def use_values_of_the_page(self):
-        """Overrides `self.variables` with the example values in docs/reference/ecs-terraform.md. gossip_key_arn is not
-        overridden, because it must match the ARN in the tests' task definitions."""
+        """Overrides `self.variables` with the example values in docs/reference/ecs-terraform.md. The ARNs of the key
+        and of the secret are not overridden, because they must match those in the tests' task definitions."""
         with open(os.path.join(self.dir, "page.auto.tfvars"), "w", encoding="utf-8") as f:
-            f.write(re.sub(r"(?m)^gossip_key_arn .*", "", values_of_the_page()))
+            f.write(re.sub(r"(?m)^(gossip_key|trust_secret)_arn .*", "", values_of_the_page()))
 
     def run(self, command, *words, fails=False):
-        self.write("terraform.tfvars.json", self.variables)
+        token = {"token_arn": VALUES["token_arn"]} if "trust_secret_arn" in self.variables else {}
+        services = {name: {**token, **fields} for name, fields in self.variables.get("services", {}).items()}
+        self.write("terraform.tfvars.json", {**self.variables, "services": services})
         done = subprocess.run([program("tofu"), command, "-no-color", *words], cwd=self.dir, env=self.env, text=True,
                               capture_output=True, stdin=subprocess.DEVNULL, check=False, timeout=400)
         check((done.returncode != 0) == fails, f"tofu {command}: {done.returncode}\n{done.stdout[-2000:]}{done.stderr}")
