@@ -5,12 +5,14 @@ OUTPUT-DIRECTORY gets a directory for each target. Most seeds are the captured p
 inside them; texts come from seeds/ here and from shoal.toml.example. The words of a dictionary, *.dict, are the texts
 that stand in the source of the decoders, so that they cannot grow old.
 """
+import base64
 import json
 import pathlib
 import re
 import shutil
 import ssl
 import sys
+import zlib
 
 
 def part_behind(packet: bytes, key: bytes) -> bytes:
@@ -254,6 +256,46 @@ def add_proxy(seeds: Seeds, pem: pathlib.Path) -> None:
         seeds.add("proxy_files", name + "-der", ssl.PEM_cert_to_DER_cert((pem / f"{name}.pem").read_text("ascii")))
 
 
+def add_tokens(seeds: Seeds) -> None:
+    def url_text(data: bytes) -> str:
+        return base64.urlsafe_b64encode(data).decode().rstrip("=")
+
+    def sized(payload: bytes) -> bytes:
+        return len(payload).to_bytes(2, "big") + payload
+
+    def sealed(caller: int, query: int, payload: bytes) -> bytes:
+        """A step of the script in tokens_fuzz.cc. `query` is a position in its list kQueries."""
+        return bytes([8 * caller + 1, query]) + sized(payload)
+
+    grant = b"\x09\x01" + bytes(7) + protobuf({2: 1, 3: "web.com", 4: "web", 5: 1800000000, 6: 1900000000, 7: "shop"})
+    fields = protobuf({1: grant, 2: bytes(32), 3: bytes(16), 4: "10.0.0.1:7946 a.internal", 5: "prod", 6: "wan"})
+    line = f"token {url_text(grant)} 1800000060\n"
+    tags = packed({"role": "sidecar", "shoal": "3", "shoal_backends": "web api"})
+    profile = protobuf({1: 1, 2: b"\xff" + tags, 4: "10.0.0.6:7946", 5: bytes(16), 6: bytes(16)})
+    announcement = ANNOUNCE["announcement"] + protobuf({30: RULE_PAGE, 31: "web.com", 33: "match=exact"})
+    page = protobuf({1: line, 2: 1})
+    queries = [profile, announcement, ANNOUNCE["departure"], RULE_PAGE, RULES["request"], page,
+               protobuf({2: "/v1/steer", 3: "{}"})]
+    for name, data in {
+        "text": ("shoal1_" + url_text(fields + zlib.crc32(fields).to_bytes(4, "big"))).encode(),
+        "fields": fields,
+        "grant": grant,
+        "ledger": f"# shoal tokens 1\n{line}proxy 10.0.0.2:7946\n# end of shoal tokens\n".encode(),
+        "profile": profile,
+        "announcement": announcement,
+        "plain": b"".join(bytes([2, query, 0, 1]) + sized(payload) for query, payload in enumerate(queries)),
+    }.items():
+        seeds.add("tokens", name, data)
+    # Each script waits until the proxy admits tasks, sends each query, answers a solicit, is reported as failed,
+    # and falls silent.
+    for caller in range(4):
+        script = b"\x03\x0c" + bytes([8 * caller, 0, 1, 7]) + b"".join(
+            sealed(caller, query, payload) for query, payload in enumerate(queries))
+        script += b"\x06\x00" + bytes([8 * caller + 5]) + sized(announcement)
+        script += b"\x04\x00\x01\x04\x00" + b"\x03\x08" * 6 + b"\x08\x00\x01\x09" + sealed(1, 0, profile)
+        seeds.add("tokens", f"caller-{caller}", script + b"\x07\x03\xff\x03\xff")
+
+
 def main(root: pathlib.Path, out: pathlib.Path) -> None:
     out.mkdir(parents=True, exist_ok=True)
     for name, words in dictionaries(root).items():
@@ -268,6 +310,7 @@ def main(root: pathlib.Path, out: pathlib.Path) -> None:
         seeds.add("announce", name, data)
     for name, data in RULES.items():
         seeds.add("rules", name, data)
+    add_tokens(seeds)
     add_etcd(seeds, root / "test" / "vectors" / "etcd")
     add_proxy(seeds, root / "test" / "unit" / "tls" / "pem")
     seeds.add("snapshot", "plain", SNAPSHOT)

@@ -39,6 +39,7 @@ fuzz_targets = {
   'snapshot': [serf_dep, ''],
   'stream': [wire_dep, 'gossip'],
   'tags': [serf_dep, 'gossip'],
+  'tokens': [trust_dep, ''],
   'user_events': [serf_dep, ''],
   'values': [[config_dep, haproxy_dep], 'settings'],
 }

@@ -61,6 +61,6 @@ executable('sim-sidecar', files('sidecar_main.cc'), implicit_include_directories
 
 # One folder for each further simulator. The suite `sample` has as many of their seeds as the quick build runs in seconds.
 foreach folder : ['address_reuse', 'config_file', 'drain', 'ejection', 'etcd_outage', 'laws', 'releases', 'renewals',
-  'rollout', 'port_moves', 'routes', 'rules', 'silent_host', 'versions']
+  'rollout', 'port_moves', 'routes', 'rules', 'silent_host', 'trust', 'versions']
   subdir(folder)
 endforeach

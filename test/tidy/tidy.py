@@ -32,6 +32,7 @@ LAYERS = {
     "tls": {"base"},
     "admin": {"base"},
     "gossip": {"base", "config", "wire", "swim", "serf", "announce", "admin"},
+    "trust": {"base", "route", "share", "wire", "swim", "serf", "announce", "admin"},
     "doctor": {"base", "config", "haproxy", "admin"},
     "diagnosis": {"base", "admin", "config", "haproxy", "proxy", "route", "sidecar", "task"},
     "status": {"base", "admin", "announce", "config", "haproxy", "route", "share", "sidecar", "task"},
@@ -39,9 +40,9 @@ LAYERS = {
     "reactor": {"base"},
 }
 APP_LAYERS = {  # Each may also include base, config, reactor, route, share, diagnosis and app/common.
-    "app/common": {"admin"},
-    "app/gossip": {"gossip", "wire", "swim", "serf", "announce", "admin"},
-    "app/control": {"app/gossip", "wire", "serf", "rpc", "announce", "admin", "cli"},
+    "app/common": {"admin", "trust"},
+    "app/gossip": {"gossip", "trust", "wire", "swim", "serf", "announce", "admin"},
+    "app/control": {"app/gossip", "trust", "wire", "serf", "rpc", "announce", "admin", "cli"},
     "app/etcd": {"app/control", "etcd", "tls", "admin"},
     "app/worker": {"task", "admin", "tls"},
     "app/task": {"app/gossip", "app/control", "app/etcd", "app/worker", "gossip", "task", "announce", "etcd", "admin",
@@ -51,11 +52,11 @@ APP_LAYERS = {  # Each may also include base, config, reactor, route, share, dia
     "app/proxy": {"app/gossip", "app/control", "app/haproxy", "app/inspect", "proxy", "sidecar", "haproxy", "announce",
                   "admin", "status", "tls"},
     "app/sidecar": {"app/gossip", "app/control", "app/etcd", "app/haproxy", "app/inspect", "app/proxy", "sidecar",
-                    "haproxy", "etcd", "admin", "gossip", "doctor", "status"},
+                    "haproxy", "etcd", "admin", "gossip", "trust", "doctor", "status"},
     "app/keeper": {"app/haproxy", "keeper", "task"},
-    "app/cli": {"app/control", "admin", "cli"},
+    "app/cli": {"app/control", "app/gossip", "admin", "cli", "trust"},
     "app/doctor": {"app/cli", "app/haproxy", "app/inspect", "admin", "haproxy", "cli", "gossip", "doctor"},
-    "app/observer": {"app/gossip", "app/control", "app/etcd", "wire", "serf", "announce", "admin", "cli"},
+    "app/observer": {"app/gossip", "app/control", "app/etcd", "trust", "wire", "serf", "announce", "admin", "cli"},
 }
 LAYERS |= {folder: more | {"base", "config", "reactor", "route", "share", "diagnosis", "app/common"}
            for folder, more in APP_LAYERS.items()}

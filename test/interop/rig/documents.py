@@ -250,7 +250,7 @@ def faults_of_words(number, words):
     if route and not re.search(rf'Method::k{route.group(1).title()},\s+\.path = "{re.escape(route.group(2))}"',
                                text_of("src/admin/endpoints.h")):
         yield f"{number}: there is no {words}"
-    sections = "node|gossip|haproxy|proxy|acme|sidecar|task|worker|health|control|log"
+    sections = "node|gossip|trust|haproxy|proxy|acme|sidecar|task|worker|health|control|log"
     key = re.fullmatch(rf"((?:{sections})\.[a-z_.]+?)(?: = .*)?", words)
     files = (".cfg", ".internal", ".sock", ".log", ".toml", ".snapshot")
     if key and key.group(1) not in settings() and not key.group(1).endswith(files):

@@ -6,7 +6,7 @@ once, except that it repeats ZERO_FAILURE and the lists whose names end in _AGAI
 test/long runs the remaining combinations."""
 
 # A test's home comes from `@test(home=...)` if that is given, otherwise from SUBJECTS, and otherwise from FOLDERS.
-FOLDERS = {"main": "cli etcd gossip haproxy process proxy rotation shares worker", "extra": "manual upgrade"}
+FOLDERS = {"main": "cli etcd gossip haproxy process proxy rotation shares trust worker", "extra": "manual upgrade"}
 SUBJECTS = {
     # `test/run --release` runs these on the release build, with the oldest HAProxy, serf and etcd (Debian 12's).
     "main": "ecs_tags install released",

@@ -201,6 +201,7 @@ def test_the_task_definitions_run_as_they_stand_in_the_networks_they_are_for(sce
             f.write(text)
         vpc.ip(1, "route", "add", "default", "via", GATEWAY, "dev", "eth0")
         proxy = started(scene, vpc, 1, "haproxy-task.json", "proxy", SHOAL_HAPROXY_SOCKET=haproxy.socket,
+                        SHOAL_TRUST_DIR=scene.path("trust"),
                         SHOAL_GOSSIP_SNAPSHOT_DIR=scene.path("state"), SHOAL_GOSSIP_JOIN=f"{PROXY},10.77.0.99")
         fargate, instance = vpc.fargate(), vpc.instance()
         host, inner = container_behind_nat(vpc)

@@ -1,0 +1,15 @@
+# Builds one doctest binary for src/trust/. Each NAME_test.cc tests the source file of the same name. test/sim/trust
+# tests the Guard and the Roster.
+unit_trust_sources = files(
+  'dialer_test.cc',
+  'doorman_test.cc',
+  'grant_test.cc',
+  'issuer_test.cc',
+  'ledger_test.cc',
+  'rights_test.cc',
+  'screen_test.cc',
+  'sessions_test.cc',
+  'token_test.cc',
+)
+test('unit-trust', executable('unit-trust', unit_trust_sources, link_with: doctest_main,
+  implicit_include_directories: false, cpp_args: doctest_args, dependencies: trust_dep), timeout: 120, suite: 'unit')
