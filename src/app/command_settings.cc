@@ -8,6 +8,7 @@
 #include <cstdio>
 #include <utility>
 
+#include "app/common/trust_settings.h"
 #include "app/etcd/etcd_files.h"
 #include "app/etcd/etcd_tls.h"
 #include "app/gossip/gossip_driver.h"
@@ -88,6 +89,7 @@ config::Loaded load_command_settings(const cli::Invocation& invocation, std::spa
   if (loaded.errors.empty() && loaded.config.proxy.is_on) name_proxy_files(loaded);
   if (loaded.errors.empty()) {
     if (runs_role) fit_defaults_to_host(loaded);
+    if (runs_role) refuse_forgotten_requirement(loaded);
     warn_of_late_route(loaded);
     // These checks are here because code in config/ can neither use the gossip encoder nor read files.
     for (const config::Given& given : loaded.values) {

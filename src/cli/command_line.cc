@@ -252,6 +252,9 @@ class ArgumentWalk {
     if ((means_port || flag == "--listen") && out_.role == Role::kProxy) {
       return fail("shoal proxy has no flag " + flag + did_you_mean("--proxy-http"));
     }
+    if (flag == "--token") {
+      return fail("there is no flag --token, because other users could read it; set SHOAL_TOKEN, or use --token-file");
+    }
     if (flag == "--join-srv") {
       std::string name;
       if (take_value(flag, name)) add(*config::find_setting("gossip.join"), "srv:" + name, "--join-srv");

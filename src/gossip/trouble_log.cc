@@ -13,7 +13,11 @@ constexpr Duration kBlockedPause = 1h;
 constexpr Duration kForeignPause = 10min;
 
 /// Returns what the operator should check when gossip is refused for this reason.
-std::string_view hint_at(swim::Refusal why) {
+std::string_view hint_at(swim::Refusal why, const config::Trust& trust) {
+  if (trust.is_on() && (why == swim::Refusal::kNotEncrypted || why == swim::Refusal::kBadKey)) {
+    return "the peer lacks this cluster's gossip key: give a task a new token in SHOAL_TOKEN, and a proxy this one's "
+           "secret and key";
+  }
   if (why == swim::Refusal::kEncrypted) {
     return "the peer encrypts and this node has no key: set gossip.key or gossip.keyring_file";
   }
@@ -124,16 +128,17 @@ void TroubleLog::on_not_allowed(Instant now, const IpAddress& address) {
 
 void TroubleLog::on_foreign(Instant now, const serf::ForeignEvent& foreign) {
   if (foreign.why == swim::Refusal::kNotAllowed) return on_not_allowed(now, foreign.from.addr);
+  const std::string_view hint = hint_at(foreign.why, config_.trust);
   troubles_.note(now, swim::to_text(foreign.why),
                  {std::string(to_text(foreign.from).view()),
                   "its gossip cannot be read: " + std::string(swim::to_text(foreign.why)),
-                  "the two do not see each other", std::string(hint_at(foreign.why))},
+                  "the two do not see each other", std::string(hint)},
                  {.joined = foreign.from.addr});
   Instant& after = foreign_after_[static_cast<std::size_t>(foreign.why)];
   if (now < after) return;
   after = now + kForeignPause;
   log_.warn("gossip that cannot be read was refused",
-            {{"from", to_text(foreign.from)}, {"reason", swim::to_text(foreign.why)}, {"hint", hint_at(foreign.why)}});
+            {{"from", to_text(foreign.from)}, {"reason", swim::to_text(foreign.why)}, {"hint", hint}});
 }
 
 void TroubleLog::on_seed_unresolved(Instant now, const std::string& seed, std::string_view reason) {

@@ -124,6 +124,10 @@ admin::Finding no_server_finding(const sidecar::Core& core) {
     return out;
   }
   out.fix = "start `shoal task`" + std::string(admin::kIfOneRuns);
+  if (core.options().policy.requires_tokens && !core.options().has_keys) {
+    out.fix += "give it a token from `shoal token` in SHOAL_TOKEN";
+    return out;
+  }
   out.fix += core.options().has_keys ? "give it this sidecar's etcd.endpoints and etcd.prefix"
                                      : "on one machine start both with --local; on several, give the task this "
                                        "sidecar's address in gossip.join, and the same gossip.key";

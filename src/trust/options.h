@@ -40,6 +40,10 @@ struct Refusal {
   Endpoint address;
   std::string reason;  // This includes the fix.
   Instant at{};
+  // These describe the server that a task has asked for. They are empty unless its token names that backend, so that
+  // nobody can appear among another service's tasks.
+  std::string backend{};
+  Endpoint service{};
 };
 
 /// No method may call the Guard.

@@ -165,7 +165,12 @@ Verdict Screen::screen_announcement(Instant now, const Sender& sender, Payload& 
     announce::AnnounceAnswer answer;
     answer.reason = announce::Reason::kFix;
     answer.reason_text.assign_cut(objection);
-    note({Refusal::Of::kTask, std::string(sender.name), sender.address, std::move(objection), now});
+    Refusal refusal{Refusal::Of::kTask, std::string(sender.name), sender.address, std::move(objection), now};
+    if (sender.grant != nullptr && !sender.is_guest && said->port != 0 && allows_backend(*sender.grant, backend)) {
+      refusal.backend = backend;
+      refusal.service = {sender.address.addr, said->port};
+    }
+    note(std::move(refusal));
     return answered_with(answer);
   }
   std::optional<share::RulePage> page = announce::decode_announced_rules(payload.view());

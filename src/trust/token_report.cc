@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <tuple>
 
 #include "base/safe_text.h"
 #include "base/utc.h"
+#include "wire/messages.h"
 
 namespace shoal::trust {
 namespace {
@@ -55,6 +57,28 @@ admin::TokenList TokenReport::list() const {
                             std::string(to_text(refusal.address).view()), refusal.reason});
   }
   return out;
+}
+
+void TokenReport::add_refused_servers(std::vector<admin::Server>& out) const {
+  const std::vector<Refusal> refusals = guard_.refusals();
+  if (refusals.empty() || guard_.options().reports_only) return;
+  std::set<std::pair<std::string, std::string>> listed;
+  for (const admin::Server& server : out) listed.emplace(server.node, server.pool);
+  for (const Refusal& refusal : refusals) {
+    const Peer* const peer = guard_.roster().named(refusal.node);
+    if (peer == nullptr || refusal.backend.empty() || !listed.emplace(refusal.node, refusal.backend).second) continue;
+    admin::Server& server = out.emplace_back();
+    server.node = refusal.node;
+    server.pool = refusal.backend;
+    server.address = to_text(refusal.service).view();
+    server.state = admin::ServerState::kRefused;
+    server.reason = refusal.reason;
+    server.told_by = admin::ServerSource::kGossip;
+    admin::TagPairs& tags = server.tags.emplace();
+    static_cast<void>(wire::for_each_tag(as_bytes(peer->tags), [&tags](std::string_view name, std::string_view value) {
+      if (!admin::is_own_tag(name)) tags.emplace_back(name, value);
+    }));
+  }
 }
 
 void TokenReport::add_expiry_finding(const admin::TokenRow& token, std::vector<admin::Finding>& out) const {

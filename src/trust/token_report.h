@@ -7,6 +7,7 @@
 
 #include "admin/exposition.h"
 #include "admin/findings.h"
+#include "admin/servers.h"
 #include "admin/tokens.h"
 #include "trust/guard.h"
 
@@ -21,6 +22,8 @@ class TokenReport {
       : guard_(guard), ledger_(ledger), unix_seconds_(unix_seconds) {}
 
   [[nodiscard]] admin::TokenList list() const;
+  /// Adds a row for each task that its token keeps out of its backend, so that a deployment can see why.
+  void add_refused_servers(std::vector<admin::Server>& out) const;
   void add_findings(std::vector<admin::Finding>& out) const;
   /// If this node has no session with any proxy and knows a reason, this returns it.
   [[nodiscard]] std::string why_without_proxy() const;

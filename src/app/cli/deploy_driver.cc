@@ -43,6 +43,14 @@ constexpr Duration kDeployMemberWait = 10s;
 /// the signal cannot block `shoal deploy`.
 constexpr Duration kCommandEndWait = 5s;
 
+/// REQUIRES: the task is no member. A sidecar then knows it from gossip only if it refuses the task's token.
+bool has_refused_token(const std::string& task, const std::vector<admin::Server>& servers) {
+  return std::any_of(servers.begin(), servers.end(), [&task](const admin::Server& server) {
+    return server.node == task && server.state == admin::ServerState::kRefused &&
+           server.told_by == admin::ServerSource::kGossip;
+  });
+}
+
 class DeployDriver {
  public:
   DeployDriver(const cli::DeployOptions& options, bool json, const config::Loaded& loaded, const std::string& socket)
@@ -181,7 +189,8 @@ class DeployDriver {
 
   /// Tells all tasks to stop, and then waits for them together.
   cli::Outcome stop_tasks(const std::vector<std::string>& names) {
-    const std::vector<LocalTask> local = local_tasks(loaded_, all_servers(last_.cluster));
+    const std::vector<admin::Server> servers = all_servers(last_.cluster);
+    const std::vector<LocalTask> local = local_tasks(loaded_, servers);
     cli::WaitGoal goal;
     goal.kind = cli::WaitGoal::Kind::kEnded;
     std::vector<std::string> members;
@@ -196,6 +205,8 @@ class DeployDriver {
         members.push_back(name);
       } else if (here != local.end()) {
         stop_tasks_through(here->socket, {name}, goal, out);
+      } else if (has_refused_token(name, servers)) {
+        tell({"note", "the task " + name + " takes no commands, because its token is refused; stop it yourself"});
       } else {
         unreachable.push_back(name);
       }

@@ -29,6 +29,8 @@ constexpr mode_t kSecretFileMode = 0600;
 
 std::string secret_path(const config::Trust& settings) { return settings.dir + "/secret"; }
 std::string keyring_path(const config::Trust& settings) { return settings.dir + "/keyring.json"; }
+/// This empty file exists if the last start with tokens has required them.
+std::string required_path(const std::string& dir) { return dir + "/required"; }
 bool is_there(const std::string& path) { return reactor::owner_of(path).has_value(); }
 
 std::string base64_text(Bytes bytes) {
@@ -185,11 +187,8 @@ void TrustSettings::complete(Loaded& loaded) const {
   if ((grant || config.trust.is_on()) && config.node.name.size() > trust::kNodeNameSizeMax) {
     loaded.refuse("node.name", "is too long for a cluster with tokens; use at most 100 bytes");
   }
-  if (config.proxy.is_on && !config.trust.is_on() && is_there(config.proxy.dir + "/trust/tokens")) {
-    add_warning(loaded, {{},
-                         "trust.require_token",
-                         "this proxy has used tokens before, but now trusts any member and serves no task that has a "
-                         "token; add --require-token"});
+  if (config.role == Role::kTask && !grant && reactor::environment_variable("SHOAL_TOKEN") == "") {
+    add_warning(loaded, {{}, "trust.token", "SHOAL_TOKEN is empty, so this task has no token"});
   }
   if (!grant || config.role != Role::kTask) return;
   if (!config.gossip.enabled) return add_warning(loaded, problem_with(*source_, "has no effect: gossip is off"));
@@ -197,6 +196,16 @@ void TrustSettings::complete(Loaded& loaded) const {
     const std::string objection = trust::objection_to(*grant, backend.pool, backend.routes);
     if (!objection.empty()) add_warning(loaded, {{}, "trust.token", objection});
   }
+}
+
+void refuse_forgotten_requirement(Loaded& loaded) {
+  const config::Config& config = loaded.config;
+  if (!config.proxy.is_on || config.trust.is_on() || loaded.is_given("trust.require_token")) return;
+  if (!is_there(required_path(config.trust.dir.empty() ? config.proxy.dir + "/trust" : config.trust.dir))) return;
+  loaded.errors.push_back({{},
+                           "trust.require_token",
+                           "trust.require_token is not set, but this proxy has required tokens before; add "
+                           "--require-token, or --require-token=false to trust any member"});
 }
 
 std::optional<trust::Grant> own_grant(const config::Trust& settings) {
@@ -216,6 +225,11 @@ Result<trust::RootSecrets> prepare_trust_dir(const config::Config& config) {
   };
   // If the directory is not needed for the secret or the key, the ledger's writer reports that it is missing.
   static_cast<void>(reactor::make_directories(settings.dir, 0700));
+  if (settings.reports_only) {
+    reactor::remove_file(required_path(settings.dir));
+  } else if (!is_there(required_path(settings.dir))) {
+    static_cast<void>(reactor::replace_file(required_path(settings.dir), "", kSecretFileMode));
+  }
   trust::RootSecrets roots = given_secrets(settings);
   if (roots.empty()) {
     if (!is_there(secret_path(settings))) {

@@ -46,6 +46,8 @@ class TrustSettings {
 
 // The functions below take settings that TrustSettings has completed.
 
+/// Adds an error if a proxy has lost --require-token. It would serve none of its tasks, and trust any other member.
+void refuse_forgotten_requirement(config::Loaded& loaded);
 /// Returns the grant of the process's token, or nullopt if it has no token.
 [[nodiscard]] std::optional<trust::Grant> own_grant(const config::Trust& settings);
 /// Returns the secrets that the settings give, which may be none.

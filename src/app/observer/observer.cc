@@ -10,6 +10,7 @@
 #include "app/etcd/etcd_files.h"
 #include "app/gossip/gossip_keys.h"
 #include "app/observer/observer_app.h"
+#include "cli/outcome.h"
 #include "config/exit_codes.h"
 #include "config/text.h"
 #include "reactor/system.h"
@@ -111,8 +112,10 @@ Observer::Failure Observer::start(config::Loaded& loaded, cli::Reach reach) {
   if (!started.ok()) return {kExitSystemLimit, {started.error().message}};
   const std::string report = process_.receive(kReportWait).value_or("the process that queries the cluster has failed");
   if (report != kObserverReady) {
-    Failure failure{kExitUnavailable, {}};
-    for (const std::string_view line : config::split(report, '\n')) failure.errors.emplace_back(line);
+    const bool is_refused = report.starts_with(kObserverRefused);
+    const std::string_view text = std::string_view(report).substr(is_refused ? kObserverRefused.size() : 0);
+    Failure failure{is_refused ? cli::kExitFailed : kExitUnavailable, {}};
+    for (const std::string_view line : config::split(text, '\n')) failure.errors.emplace_back(line);
     return failure;
   }
   loaded.config.control = config.control;

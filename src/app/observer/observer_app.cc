@@ -124,7 +124,7 @@ class ObserverApp final : private GossipHandler, private GossipListener {
     if (phase_ == Phase::kReadingMembers && gossip_.joined() && calls_ != nullptr) enter(Phase::kAwaitingProxy);
     if (phase_ == Phase::kAwaitingProxy && gossip_.trust()->guard().has_live_proxy()) {
       const std::string& refusal = gossip_.trust()->guard().own_refusal();
-      return report(refusal.empty() ? kObserverReady : refusal);
+      return report(refusal.empty() ? std::string(kObserverReady) : std::string(kObserverRefused) + refusal);
     }
     if (phase_ != Phase::kReadingMembers || !gossip_.joined()) return;
     // Wait for etcd only if gossip is off. Otherwise an etcd outage merely adds a note to the command's output.

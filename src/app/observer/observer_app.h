@@ -10,6 +10,8 @@
 namespace shoal::app {
 
 inline constexpr std::string_view kObserverReady = "ready";
+/// The error text begins with this mark if a proxy has refused the token, so that another try would not help.
+inline constexpr std::string_view kObserverRefused = "refused\n";
 
 /// Sends the parent process one message over `link`: either kObserverReady or lines of error text. Then serves the
 /// control socket until the parent closes the link. If `asks_members` is true and gossip is on, the observer reports

@@ -206,6 +206,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     for (const sidecar::LastServer& server : last.servers) {
       tell_core([&](auto& core, Instant now, auto& out) { core.remember(now, server, out); });
     }
+    view_.set_trust(gossip_.trust());
     if (gossip_.trust() != nullptr) {
       holders_ = std::make_unique<TokenHolders>(gossip_, core_->registry(), [this](const sidecar::Member& member) {
         drive([&](Instant now) { sidecar_->on_member(now, member, *out_); });

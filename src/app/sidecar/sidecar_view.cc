@@ -96,6 +96,7 @@ std::vector<admin::Server> SidecarView::servers(Instant now) const {
   }
   std::vector<admin::Server> out(rows.begin(), rows.end());
   if (routing_ != nullptr) routing_->amend(out);
+  if (trust_ != nullptr) trust_->report().add_refused_servers(out);
   return out;
 }
 

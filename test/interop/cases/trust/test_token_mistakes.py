@@ -1,0 +1,58 @@
+"""Tests what shoal says and does when a token or the setting that requires tokens is wrong or forgotten."""
+import pathlib
+import shlex
+
+from rig import SHOAL, check, own_run_directory, test, wait_until
+from rig.proxy.client import RoutedLoad
+from rig.trust.cluster import APP, SHOP, Commands, TokenProxy, serving, token_task
+
+
+def deploy_fails(scene, pipeline, name, token, says, **settings):
+    """Deploys a task with this token, and checks that the deployment fails long before its timeout."""
+    file = pathlib.Path(scene.path(f"{name}.token"))
+    file.write_text(token.text, encoding="ascii")
+    more = {"node.tags": {"version": name}, "trust": {"token_file": str(file)}, **settings}
+    task = token_task(scene, name, None, more, start=False)
+    script = f"{shlex.join([SHOAL, '-c', task.config])} >{task.log.path} 2>&1 &"
+    pipeline.run(f"deploy web version={name}", 1, [f"the task {name} is refused", says], ["--", "/bin/sh", "-c", script])
+
+
+@test(seconds=150)
+def test_a_deployment_fails_with_the_reason_why_its_token_is_refused(scene):
+    own_run_directory()
+    proxy = TokenProxy(scene)
+    token, revoked = (proxy.token(f"--route {APP} --backend web") for _ in range(2))
+    operator = proxy.token("--operator")
+    pipeline = Commands(SHOAL_TOKEN=operator.text, TMPDIR=scene.dir)
+    serving(scene, proxy, "web-1", token, more={"node.tags": {"version": "v1"}})
+    load = RoutedLoad([proxy.client], {APP: "web"}, threads=1)
+    proxy.command("token", "revoke", revoked.id)
+    deploy_fails(scene, pipeline, "v2", revoked, f"{revoked.id} is revoked")
+    deploy_fails(scene, pipeline, "v3", token, f"{SHOP} is not in the token", task={"route": [SHOP]})
+    check(proxy.in_rotation("web") == {"web-1"}, "the old task has not stayed alone in rotation")
+    load.finish()
+
+    # Another service's task must not be able to make a deployment fail.
+    token_task(scene, "stranger", proxy.token("--backend other"), {"task": {"backend": "web"}})
+    wait_until(lambda: "stranger" in proxy.refusals(), 20, "the refusal of the stranger")
+    listed = [row["node"] for row in pipeline.json("servers")["servers"]]
+    check("stranger" not in listed, f"the servers are {listed}")
+    proxy.command("token", "revoke", operator.id)
+    pipeline.run("servers", 1, [f"{operator.id} is revoked"])
+
+
+@test(seconds=90)
+def test_a_proxy_does_not_start_if_it_has_lost_its_requirement_of_tokens(scene):
+    own_run_directory()
+    proxy = TokenProxy(scene)
+    Commands().run("doctor", 1, ["give it a token"], ["--control-socket", proxy.settings["control"]["socket"]])
+    check(proxy.stop() == 0, "the proxy did not stop with 0")
+    proxy.change({"trust": {"require_token": None}})
+    Commands().run(f"proxy -c {proxy.config}", 78, ["has required tokens before", "--require-token=false"])
+    proxy.change({"trust": {"require_token": False}})
+    proxy.start()
+    proxy.restart({"trust": {"require_token": None, "report_only": True}})
+    proxy.restart({"trust": {"report_only": None}})
+
+    Commands().run("task --token shoal1_x -- true", 64, ["set SHOAL_TOKEN, or use --token-file"])
+    Commands(SHOAL_TOKEN="").run("config check task -- true", says=["SHOAL_TOKEN is empty"])
