@@ -90,13 +90,17 @@ locals {
       }
     ]
   }
-  # Without trust_secret_arn, a task file that has a placeholder for the secret or for a token loses all its variables
-  # for tokens. A file that names its own secret keeps them, so that its tokens are never turned off unnoticed.
-  uses_tokens    = var.trust_secret_arn != ""
+  uses_tokens = var.trust_secret_arn != ""
+  # While HAProxy only reports, it serves tasks with and without tokens, so a cluster can move in either direction.
+  reports_only = lookup(var.haproxy_environment, "SHOAL_TRUST_REPORT_ONLY", "") == "true"
+  # If a task is given no secret or token, and its file has a placeholder for one, the file loses all its variables for
+  # tokens. A file that names its own secret keeps them, so that its tokens are never turned off unnoticed.
   token_variable = "^SHOAL_(TRUST_.*|TOKEN)$"
   drops_tokens = {
-    for name, file in local.outlines :
-    name => !local.uses_tokens && can(regex("@(trust_secret|token)_arn@", jsonencode(file)))
+    for name, file in local.outlines : name => (
+      (name == "haproxy" ? var.trust_secret_arn : local.tasks[name].token_arn) == "" &&
+      can(regex("@(trust_secret|token)_arn@", jsonencode(file)))
+    )
   }
   # A service's `command` option replaces the command of the first container. If shoal runs in that container, shoal's
   # own arguments (`task ... --`) are kept as a prefix.
@@ -264,15 +268,21 @@ resource "aws_ecs_task_definition" "task" {
       error_message = "Only one of worker_image and worker_command is set. Set both, or neither and use services."
     }
     precondition {
-      condition = each.key == "haproxy" || !local.uses_tokens || local.tasks[each.key].token_arn != ""
+      condition = each.key == "haproxy" || !local.uses_tokens || local.reports_only || (
+        local.tasks[each.key].token_arn != ""
+      )
       error_message = format(
-        "The service %s has no token, but trust_secret_arn is set: set %s (docs/reference/ecs-tokens.md).", each.key,
+        "The service %s has no token, but HAProxy requires one: set %s (docs/reference/ecs-tokens.md).", each.key,
         contains(keys(var.services), each.key) ? "services.${each.key}.token_arn" : "worker_token_arn"
       )
     }
     precondition {
       condition     = local.uses_tokens || local.tasks[each.key].token_arn == ""
       error_message = "The service ${each.key} has a token, which HAProxy could not check: set trust_secret_arn."
+    }
+    precondition {
+      condition     = each.key != "haproxy" || !local.reports_only || !local.drops_tokens[each.key]
+      error_message = "SHOAL_TRUST_REPORT_ONLY needs trust_secret_arn. Remove it from haproxy_environment."
     }
     precondition {
       condition = each.key != "haproxy" || !local.uses_tokens || strcontains(

@@ -113,7 +113,7 @@ variable "shoal_image" {
 variable "services" {
   type = map(object({
     image         = string
-    token_arn     = optional(string, "")       # The secret with its own token; needed with trust_secret_arn.
+    token_arn     = optional(string, "")       # The secret with its own token, if HAProxy requires tokens.
     command       = optional(list(string), []) # The server's program and its arguments.
     task_file     = optional(string, "worker-task.json")
     pool          = optional(string)          # HAProxy's backend; by default the service's name.
@@ -159,7 +159,7 @@ variable "worker_image" {
 variable "worker_token_arn" {
   type        = string
   default     = ""
-  description = "ARN of the secret with its token, from `shoal token --backend`; needed with trust_secret_arn."
+  description = "ARN of the secret with its token, from `shoal token --backend`, if HAProxy requires tokens."
 
   validation {
     condition     = can(regex("^$|^arn:[^:]+:(secretsmanager|ssm):[^:]*:[^:]*:[^:]", var.worker_token_arn))

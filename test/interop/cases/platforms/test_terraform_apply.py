@@ -193,7 +193,7 @@ def token_variables(planned, service):
 
 
 @test(seconds=900)
-def test_terraform_plans_the_same_for_variables_without_tokens_and_then_moves_to_tokens(scene):
+def test_terraform_plans_the_same_for_variables_without_tokens_and_moves_to_tokens_and_back(scene):
     _, tofu = deployment(scene)
     tokens = {name: tofu.variables.pop(name) for name in ("trust_secret_arn", "worker_token_arn")}
     tofu.variables.update(shoal_image="shoal", changed_key_arn=ARN.format("changed"), services={
@@ -219,6 +219,22 @@ def test_terraform_plans_the_same_for_variables_without_tokens_and_then_moves_to
             check(token_variables(planned, name) == {"SHOAL_TOKEN": tokens["worker_token_arn"]}, f"{name}: {planned}")
             policy = planned[f'aws_iam_role_policy.secrets["{name}"]']["policy"]
             check(tokens["worker_token_arn"] in policy, f"{name}: {policy}")
+    # These are the applies of "Going back". Its first is the same as the first above. One service goes ahead.
+    tofu.variables["haproxy_environment"] = {"SHOAL_TRUST_REPORT_ONLY": "true"}
+    tofu.variables["worker_token_arn"] = ""
+    for left in (["api", "volume"], []):
+        for name, fields in tofu.variables["services"].items():
+            fields["token_arn"] = tokens["worker_token_arn"] if name in left else ""
+        planned = tasks_and_policies(tofu)
+        has = token_variables(planned, "haproxy")
+        check({**wanted, "SHOAL_TRUST_REPORT_ONLY": "true"}.items() <= has.items(), f"{has}")
+        for name in services:
+            address = f'aws_ecs_task_definition.task["{name}"]'
+            check(token_variables(planned, name) if name in left else planned[address] == before[address],
+                  f"{name}: {planned[address]}")
+    del tofu.variables["trust_secret_arn"], tofu.variables["haproxy_environment"]
+    planned = tasks_and_policies(tofu)
+    check(planned == before, f"planned {planned}, and before tokens {before}")
 
 
 @test(seconds=300)
@@ -230,8 +246,10 @@ def test_terraform_fails_the_plan_for_half_of_the_variables_for_tokens(scene):
     said = tofu.run("plan", fails=True)
     for words in ("set worker_token_arn", "set services.api.token_arn", "old.json does not use trust_secret_arn"):
         check(words in said, f"not said: {words}; but {said}")
-    tofu.variables.update(trust_secret_arn="", worker_token_arn=API_TOKEN)
+    tofu.variables.update(trust_secret_arn="", worker_token_arn=API_TOKEN, haproxy_task_file="haproxy-task.json",
+                          haproxy_environment={"SHOAL_TRUST_REPORT_ONLY": "true"})
     said = tofu.run("plan", fails=True)
+    check("SHOAL_TRUST_REPORT_ONLY needs trust_secret_arn" in said, said)
     check("worker has a token, which HAProxy could not check" in said and "service api" not in said, said)
 
 
