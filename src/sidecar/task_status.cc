@@ -28,7 +28,7 @@ Cause deciding_cause(const Shared& shared, std::span<const HaproxyInstance> prox
 void explain_cause(Cause cause, const TaskRecord& record, const ClaimState& claim, Standing& standing) {
   if (cause == Cause::kKeyGone || cause == Cause::kKeyDeleted)
     return because(standing, Reason::kRetry, "its key is gone from etcd");
-  if (cause == Cause::kLeft && record.peer.token != 0)
+  if (cause == Cause::kLeft && record.token != 0)
     return because(standing, Reason::kRetry, "this member has left, or its token is revoked");
   if (cause == Cause::kFailed || cause == Cause::kLeft)
     return because(standing, Reason::kRetry, "gossip reports this member as failed or left");
@@ -38,8 +38,8 @@ void explain_cause(Cause cause, const TaskRecord& record, const ClaimState& clai
   if (cause == Cause::kTaken && record.servable) {
     if (claim.is_displaced()) return because(standing, Reason::kFix, "a newer member has its gossip address");
     // With tokens, the older task may be the one that keeps the address.
-    because(standing, Reason::kFix, record.peer.token != 0 ? "another" : "a newer",
-            " task has announced the same address, ", record.endpoint());
+    because(standing, Reason::kFix, record.token != 0 ? "another" : "a newer", " task has announced the same address, ",
+            record.endpoint());
   } else if (cause == Cause::kOperator) {
     because_an_operator(standing, "took it out of rotation (", record.wish, "); undo with `shoal ready ", record.node,
                         "`");

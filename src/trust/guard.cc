@@ -227,9 +227,9 @@ Instant Guard::next_deadline() const {
 
 void Guard::send(const OpenQuery& open, const std::string& name, const std::string& payload, serf::Route route,
                  Duration timeout) {
-  // serf takes only the first query and the first response with an id. An id from the MAC cannot be guessed, so nobody
-  // can get in first with a forgery.
-  const std::uint32_t id = ByteReader(as_bytes(payload).last(sizeof id)).u32() >> 1U;
+  // serf takes only the first query and the first response with an id. A random id cannot be guessed, so nobody can get
+  // in first with a forgery.
+  const auto id = static_cast<std::uint32_t>(draw_random() >> 33U);
   const serf::QueryToken query =
       host_.send(open.to, {}, route, {.name = name, .payload = as_bytes(payload), .timeout = timeout, .id = id});
   if (query == 0) return;
@@ -275,7 +275,8 @@ void Guard::send_contact(Instant now, Peer& peer) {
 
 void Guard::send_knock(const Knock& knock) {
   if (profile_.is_leaving) return;
-  host_.close(host_.send(knock.to, knock.member, knock.route, {.name = announce::kKnockQuery}));
+  host_.close(
+      host_.send(knock.to, knock.member, knock.route, {.name = announce::kKnockQuery, .timeout = kOwnQueryTimeout}));
 }
 
 bool Guard::ask(Instant now, const Question& question) {

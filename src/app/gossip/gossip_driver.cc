@@ -302,7 +302,8 @@ void GossipDriver::give_trusted_members() {
   const auto take = [](trust::Guard& guard, Instant) { return guard.take_events(); };
   for (auto events = trust_->drive(take); !events.empty(); events = trust_->drive(take)) {
     for (const serf::MemberEvent& event : events) handler_.on_member(event, members().get(event.name.view()));
-    joiner_.on_members_changed();
+    // A sidecar counts its contacts in gossip's list, which these events do not change.
+    if (config_.role != config::Role::kSidecar) joiner_.on_members_changed();
   }
 }
 

@@ -72,7 +72,8 @@ bool Routing::on_response(std::uint64_t token, std::string_view from, Bytes payl
 void Routing::on_announcement(std::string_view node, Bytes payload) {
   const std::optional<route::Declaration> routes = announce::decode_announced_routes(payload);
   const std::optional<announce::Announcement> said = routes ? announce::decode_announcement(payload) : std::nullopt;
-  if (!routes || !said) return;
+  // An answer without a port need not name its backend, so its routes could be stored for another service's backend.
+  if (!routes || !said || said->port == 0) return;
   const std::string_view backend = said->pool.empty() ? config_.haproxy.backend : said->pool.view();
   desk_->on_declared({std::string(node), std::string(backend), said->generation.start_id}, *routes);
 }

@@ -18,7 +18,7 @@ std::optional<trust::TokenId> TokenHolders::token_of_server(std::string_view nod
     return registry_[index].has_server() && !registry_[index].announcement.has_departed();
   };
   if (first == sidecar::Registry::kNone || !registry_.any_of_node(first, has_server)) return std::nullopt;
-  return registry_[first].peer.token;
+  return registry_[first].token;
 }
 
 void TokenHolders::poll(bool has_read_haproxy) {
@@ -37,11 +37,11 @@ void TokenHolders::dismiss_unwelcome() {
   for (std::uint32_t index = 0; index < registry_.size(); ++index) {
     const sidecar::TaskRecord& task = registry_[index];
     if (!task.used || task.by_key || task.is_further() || !token_of_server(task.node.view())) continue;
-    const bool is_welcome = task.peer.token != 0 && !trust.ledger().is_revoked(task.peer.token);
+    const bool is_welcome = task.token != 0 && !trust.ledger().is_revoked(task.token);
     if (is_welcome || gossip_.members().get(task.node.view()) != nullptr) continue;
     const std::string name(task.node.view());
     const Endpoint address{task.membership.address(), task.peer.endpoint.port};
-    tell_({name, address, MemberStatus::kLeft, true, true, {}, task.peer.token});
+    tell_({name, address, MemberStatus::kLeft, true, true, {}, task.token});
     dismissed_.push_back(name);
   }
 }

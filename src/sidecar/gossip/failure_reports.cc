@@ -43,8 +43,7 @@ bool FailureReports::on_answer(Instant now, std::uint32_t index, TaskOutbox& out
   if (task.peer.may_speak && task.membership.has_failed() && registry_.endpoints().can_ask(index)) {
     dispute(now, index, {0, false});
     const TagMarks tags = task.tags.value_or(TagMarks{});
-    queries_.on_member(now, {task.node, task.peer.endpoint, MemberStatus::kAlive, true, true, tags, task.peer.token},
-                       out);
+    queries_.on_member(now, {task.node, task.peer.endpoint, MemberStatus::kAlive, true, true, tags, task.token}, out);
     return false;
   }
   disputes_[index].rounds = 0;

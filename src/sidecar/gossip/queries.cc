@@ -49,7 +49,8 @@ void Queries::on_member(Instant now, const Member& member, TaskOutbox& out) {
   const bool has_other_tags = record.tags.has_value() && *record.tags != member.tags;
   const bool became_task = member.is_task && !record.peer.is_task;
   // A task with a token has ignored the solicits that were sent before it had a session.
-  const bool has_new_token = std::exchange(record.peer.token, member.token) != member.token && member.token != 0;
+  const bool has_new_token = record.token != member.token && member.token != 0;
+  registry_.set_token(index, member.token);
   // Suspicion breaks the quiet time by which a silent peer is believed.
   if (!was_alive || has_moved) record.peer.alive_since = now;
   if (has_moved) registry_.forget_answer(index);

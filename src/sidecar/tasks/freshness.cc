@@ -28,7 +28,7 @@ Freshness StartHistory::freshness_of_start(Instant now, const TaskRecord& record
   const std::uint64_t key = start_key(record, generation.start_id);
   for (std::size_t i = generation.start_id == 0 ? 0 : tombstones_.size(); i > 0; --i) {
     const Tombstone& tombstone = const_cast<Ring<Tombstone>&>(tombstones_)[i - 1];  // Ring has no const access.
-    if (tombstone.start != key || tombstone.until <= now) continue;
+    if (tombstone.start != key || tombstone.token != record.token || tombstone.until <= now) continue;
     if (tombstone.departed) return Freshness::kDeparted;
     if (generation.seq < tombstone.seq) return Freshness::kStale;
     is_known = is_known || generation.seq == tombstone.seq;
@@ -91,7 +91,7 @@ announce::Announcement StartHistory::filled_in(announce::Announcement word) cons
 void StartHistory::bury(Instant now, const TaskRecord& record) {
   if (!record.announcement.exists() || record.announcement->generation.start_id == 0) return;
   if (tombstones_.full()) tombstones_.pop();
-  tombstones_.push(Tombstone{start_key(record, record.announcement->generation.start_id),
+  tombstones_.push(Tombstone{start_key(record, record.announcement->generation.start_id), record.token,
                              record.announcement->generation.seq, record.announcement.has_departed(),
                              now + tombstone_life_});
 }

@@ -40,6 +40,7 @@ class StartHistory {
  private:
   struct Tombstone {
     std::uint64_t start = 0;  // This is a hash that identifies the task and its start.
+    std::uint64_t token = 0;  // Hashes can be made to collide, so a tombstone applies only to the same token.
     std::uint64_t seq = 0;
     bool departed = false;
     Instant until;

@@ -50,7 +50,7 @@ LastServer to_last_server(const TaskRecord& record) {
   out.word.generation.seq = 0;
   out.word.nonce = 0;
   out.word.worker = record.peer.worker;
-  out.token = record.peer.token;
+  out.token = record.token;
   if (record.peer.is_shoal && record.peer.is_task) out.gossip_port = record.peer.endpoint.port;
   return out;
 }
@@ -144,6 +144,7 @@ std::uint32_t Registry::find_or_add_further(std::uint32_t first, const announce:
   record.membership = node.membership;
   record.tags = node.tags;
   record.wish = node.wish;
+  record.token = node.token;
   records_[last].next = index;
   return index;
 }
@@ -151,8 +152,25 @@ std::uint32_t Registry::find_or_add_further(std::uint32_t first, const announce:
 std::uint32_t Registry::on_member(Instant now, std::string_view node, const IpAddress& addr, MemberStatus status) {
   if (status == MemberStatus::kReaped && find(node) == kNone) return kNone;
   const std::uint32_t first = find_or_add(node);
-  if (first != kNone) each_of_node(first, [&](std::uint32_t index) { set_member(now, index, addr, status); });
+  if (first == kNone) return kNone;
+  // A task with a token must not carry an early claim to another address, where it could displace another service.
+  if (records_[first].token != 0 && !addr.empty() && !(records_[first].membership.address() == addr)) {
+    ++announced_;
+    each_of_node(first, [&](std::uint32_t index) { records_[index].order = announced_; });
+  }
+  each_of_node(first, [&](std::uint32_t index) { set_member(now, index, addr, status); });
   return first;
+}
+
+void Registry::set_token(std::uint32_t first, std::uint64_t token) {
+  each_of_node(first, [&](std::uint32_t index) {
+    TaskRecord& record = records_[index];
+    const bool has_changed_hands = std::exchange(record.token, token) != token && token != 0;
+    // The name's former holder may have used the new holder's start id, in order to make that start count as departed.
+    if (has_changed_hands && (record.announcement.has_departed() || record.name_taken)) {
+      record.announcement.forget_start();
+    }
+  });
 }
 
 void Registry::set_member(Instant now, std::uint32_t index, const IpAddress& addr, MemberStatus status) {
@@ -197,7 +215,7 @@ void Registry::update_claim(Instant now, std::uint32_t index) {
                      .gossip = endpoint_hash(peer.endpoint),
                      .backend = hash64(record.announcement->pool.bytes()),
                      .lease_owner = record.owner,
-                     .token = peer.token,
+                     .token = record.token,
                      .order = record.order,
                      .order_when_gone = record.membership.order_when_gone()});
 }
@@ -299,7 +317,7 @@ std::uint32_t Registry::remember(Instant now, const LastServer& server) {
   if (index != kNone && records_[index].membership.status() != MemberStatus::kRemembered)
     return kNone;  // Gossip's word counts already.
   if (index == kNone) index = on_member(now, server.node.view(), server.addr, MemberStatus::kRemembered);
-  if (index != kNone && server.token != 0) records_[index].peer.token = server.token;
+  if (index != kNone && server.token != 0) set_token(index, server.token);
   if (index != kNone && server.word.further) index = find_or_add_further(index, server.word.pool);
   if (index == kNone || records_[index].announcement.exists()) return kNone;
   take_word(now, index, server.word);
@@ -498,7 +516,7 @@ std::uint64_t Registry::order_of(std::uint32_t index, const announce::Announceme
   // A task with a token has held its port since it bound it, so another service cannot get in while the worker starts.
   const TaskRecord& record = records_[index];
   const bool has_held_port =
-      record.peer.token != 0 && !record.announcement.exists() && record.announcement->port == word.port;
+      record.token != 0 && !record.announcement.exists() && record.announcement->port == word.port;
   if (order == 0 && has_held_port) order = record.order;
   return order != 0 ? order : ++announced_;
 }

@@ -119,6 +119,8 @@ class Registry {
     mark_changed(index);
   }
 
+  /// Records the id of the token that the node has proved, or 0. REQUIRES: `first` is the node's first record.
+  void set_token(std::uint32_t first, std::uint64_t token);
   /// After each change of the node's GossipPeer. REQUIRES, as do the next two: `first` is its first record.
   void set_gossip_address(Instant now, std::uint32_t first, const Endpoint& address);
   /// The task has answered, with our nonce, a solicit that was sent to its gossip address at `asked_at`.

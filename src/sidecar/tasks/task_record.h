@@ -66,6 +66,8 @@ class LastAnnouncement {
   void set_bound_port(std::uint16_t port) { value_.port = port; }
   /// Records a departure message from the same start as the stored announcement.
   void set_departing(std::uint64_t seq);
+  /// Replaces the stored start id by one that is older than every real start, so that no later message matches it.
+  void forget_start() { value_.generation.start_id = 1; }
   /// The next two setters do nothing while there is no announcement.
   void set_departed(bool departed) { has_departed_ = exists_ && departed; }
   void set_outdated(bool outdated) { is_outdated_ = exists_ && outdated; }
@@ -176,7 +178,6 @@ struct GossipPeer {
   bool is_shoal = false;       // True if the member understands the message fields that shoal adds.
   bool is_task = false;        // True if the member has the tag role=task, and so receives solicits.
   Endpoint endpoint;           // The member sends queries from this address, and receives solicits at it.
-  std::uint64_t token = 0;     // This is the id of the member's token, or 0 if it has none.
   Instant alive_since{};       // The member has been alive and not suspected since this time.
   std::uint16_t backends = 0;  // This is the number of backends that the task joins, or 0 if unknown.
   announce::WorkerKind worker = announce::WorkerKind::kUnknown;
@@ -211,6 +212,7 @@ struct TaskRecord {
   Reachability reachability;
   GossipPeer peer;
   Silence silence;
+  std::uint64_t token = 0;  // This is the id of the member's token, or 0 if it has none.
 
   std::optional<TagMarks> tags;  // The value is nullopt until gossip has delivered the member's tags.
   // Records which share of a traffic-splitting rule the task's tags match, and whether the task is in the sidecar's

@@ -147,7 +147,7 @@ std::optional<trust::TokenId> Proxy::token_of_server(std::string_view node) cons
     return registry[i].has_server() && !registry[i].announcement.has_departed();
   };
   if (first == sidecar::Registry::kNone || !registry.any_of_node(first, has_server)) return std::nullopt;
-  return registry[first].peer.token;
+  return registry[first].token;
 }
 
 void Proxy::remove_revoked_servers() {
@@ -156,11 +156,11 @@ void Proxy::remove_revoked_servers() {
   for (std::uint32_t i = 0; i < registry.size(); ++i) {
     const sidecar::TaskRecord& task = registry[i];
     if (!task.used || task.is_further() || !token_of_server(task.node.view())) continue;
-    const bool is_welcome = task.peer.token != 0 && !ledger_.is_revoked(task.peer.token);
+    const bool is_welcome = task.token != 0 && !ledger_.is_revoked(task.token);
     if (is_welcome || guard_->members().get(task.node.view()) != nullptr) continue;
     const std::string node(task.node.view());
     const Endpoint gossip_address{task.membership.address(), task.peer.endpoint.port};
-    tell_member({node, gossip_address, MemberStatus::kLeft, true, true, {}, task.peer.token});
+    tell_member({node, gossip_address, MemberStatus::kLeft, true, true, {}, task.token});
     dismissed_.push_back(node);
   }
 }
@@ -177,12 +177,13 @@ void Proxy::check_not_revoked(std::string_view member) {
   stage_.judge.fail(kRevocationFails, name() + " takes an announcement of " + std::string(member));
 }
 
-void Proxy::check_call(const serf::QueryRef& call) {
-  const Result<trust::Grant> grant = guard_->grant_of(call);
+void Proxy::check_call(const serf::QueryEvent& query) {
+  const Result<trust::Grant> grant = guard_->grant_of(query.ref);
   if (!grant.ok()) return;
-  const admin::ApiEndpoint& steer = *admin::find_endpoint("/v1/steer");
-  if (trust::refusal_of_request(grant.value(), steer, R"({"name": "web-1", "stop": true})", {}).empty()) {
-    stage_.judge.fail(kExceedsToken, "an operator's command");
+  const announce::CallRequest call = announce::decode_call_request(query.payload.view()).value();
+  const auto web = [](std::string_view) { return std::vector<std::string>{"web"}; };
+  if (trust::refusal_of_request(grant.value(), *admin::find_endpoint(call.path), call.body, {web, web}).empty()) {
+    stage_.judge.fail(kExceedsToken, "the call " + call.path + " " + call.body);
   }
 }
 
@@ -222,7 +223,7 @@ void Proxy::on_rumour(std::string_view member_name) {
 
 void Proxy::on_query(std::uint64_t ref, const serf::QueryEvent& query, bool is_forged) {
   if (is_forged) stage_.judge.on_forged_query(query.name, query.payload.view(), token_of(query.source));
-  if (is_forged && query.name == announce::kCallQuery) check_call(query.ref);
+  if (is_forged && query.name == announce::kCallQuery) check_call(query);
   if (query.name == announce::kAnnounceQuery) check_not_revoked(query.source);
   if (query.name != announce::kAnnounceQuery && query.name != announce::kDepartQuery) return;
   sidecar_->on_query(now(), {ref, query.name, query.source, query.ref.reply_to, query.payload.view()}, *out_);

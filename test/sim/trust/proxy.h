@@ -61,7 +61,7 @@ class Proxy final : public Node {
   void remove_revoked_servers();
   void forget_dismissed_tasks();
   void check_not_revoked(std::string_view member);
-  void check_call(const serf::QueryRef& call);
+  void check_call(const serf::QueryEvent& query);
 
   void settle() override;
   void on_member(std::string_view member_name, const serf::Member* member) override;

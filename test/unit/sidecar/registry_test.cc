@@ -65,6 +65,40 @@ TEST_CASE("A server's name: node and start in base 36, at most 64 characters of 
   CHECK(name.view().substr(0, 32) == std::string(32, 'p'));
 }
 
+TEST_CASE("A departure under one token does not end a start that has the same name and id under another token") {
+  for (const bool is_forgotten : {false, true}) {
+    CAPTURE(is_forgotten);
+    Registry r(small());
+    const Instant now{};
+    r.set_token(r.on_member(now, "a", kAddr, MemberStatus::kAlive), 7);
+    CHECK(r.on_departure(now, "a", farewell(500, 9)) == WordVerdict::kTaken);
+    CHECK(r.on_announcement(now, "a", word(500, 10)) == WordVerdict::kStale);
+    const std::uint32_t index = r.on_member(now, "a", kAddr, MemberStatus::kReaped);
+    if (is_forgotten) r.forget(now, index);
+    r.set_token(r.on_member(now, "a", kAddr, MemberStatus::kAlive), 8);
+    CHECK(r.on_announcement(now, "a", word(500, 1)) == WordVerdict::kTaken);
+    CHECK_FALSE(r[r.find("a")].announcement.has_departed());
+  }
+}
+
+TEST_CASE("A task with a token that moves to another address is the later claimant there") {
+  Registry r(small());
+  const Instant now{};
+  const auto arrive = [&](std::string_view node, const IpAddress& address, std::uint64_t token) {
+    const std::uint32_t index = r.on_member(now, node, address, MemberStatus::kAlive);
+    r.set_token(index, token);
+    announce::Announcement said = word(500, 1);
+    said.pool = node;
+    CHECK(r.on_announcement(now, node, said) == WordVerdict::kTaken);
+    return index;
+  };
+  const std::uint32_t mover = arrive("blog", IpAddress::v4(10, 0, 0, 2), 7);
+  const std::uint32_t holder = arrive("shop", kAddr, 8);
+  r.on_member(now, "blog", kAddr, MemberStatus::kAlive);
+  CHECK_FALSE(r.endpoints()[holder].is_taken());
+  CHECK(r.endpoints()[mover].is_taken());
+}
+
 TEST_CASE("Within a start the highest seq wins, and a depart is final") {
   Registry r(small());
   const Instant now{};
