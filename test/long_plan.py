@@ -71,6 +71,7 @@ GROUPS = {
     "chaos": Group(2, f"{SIDECAR_APP} {TASK_APP} {GOSSIP} src/app/gossip/ src/gossip/ test/interop/*chaos",
                    minutes_min=6),
     "chaos-standby": Group(2, "src/share/ src/sidecar/policy/ test/interop/*chaos", minutes_min=6),
+    "chaos-tokens": Group(2, "src/trust/ src/app/gossip/ src/sidecar/tasks/ test/interop/*chaos", minutes_min=6),
     "chaos-sid": Group(1, "src/*etcd/"),
     "variations": Group(1, "src/*proxy/ src/route/ src/sidecar/policy/ src/sidecar/runtime/"),
     "options": Group(2, "src/*proxy/ src/route/ test/interop/*reference"),

@@ -34,6 +34,23 @@ constexpr std::array<std::string_view, 10> kRoutesToClaim = {"example.com",
 constexpr std::array<std::string_view, 3> kOptionsToClaim = {"redirect_from=example.com", "match=exact",
                                                              "1.redirect_from=www.example.com"};
 
+// Each of these is the path and the body of a request that needs an operator's token or the secret.
+constexpr std::array<std::pair<std::string_view, std::string_view>, 11> kCallsToMake = {{
+    {"/v1/steer", R"({"name": "web-1", "wish": "drain"})"},
+    {"/v1/steer", R"({"name": "web-1", "stop": true})"},
+    {"/v1/steer", R"({"name": "web-1", "weight": 1})"},
+    {"/v1/renew", R"({"name": "web-1", "action": "begin", "id": 1})"},
+    {"/v1/share", R"({"backend": "web", "rule": "version=v2 100%"})"},
+    {"/v1/maintenance", R"({"backend": "web", "wish": "maint"})"},
+    {"/v1/reports", R"({"question": "remove:example.com"})"},
+    {"/v1/keys/install", "{}"},
+    {"/v1/keys/use", "{}"},
+    {"/v1/keys/remove", "{}"},
+    {"/v1/tokens/revoke", "{}"},
+}};
+constexpr std::array<announce::Steering, 4> kSteerings = {
+    {{.wish = announce::Wish::kDrain}, {.wish = announce::Wish::kMaint}, {.stop = true}, {.weight = 1}}};
+
 template <typename Message>
 std::string payload_of(const Message& message) {
   PayloadMemory memory{};
@@ -206,13 +223,13 @@ std::string Rogue::forged_profile(Mask& mask) {
 std::pair<std::string_view, std::string> Rogue::forbidden_query(Mask& mask) {
   Rng& rng = stage_.rng;
   const TaskFacts& victim = any_task();
-  switch (rng.below(std::uint64_t{12})) {
+  switch (rng.below(std::uint64_t{13})) {
     case 0: return {announce::kAnnounceQuery, announcement_of(mask, 0)};
     case 1: {
       const announce::PoolName backend(rng.one_in(2) ? kRogueBackend : stage_.pick(kBackendsToClaim));
       return {announce::kDepartQuery, payload_of(announce::Departure{victim.port, backend, 1, mask.claim.generation})};
     }
-    case 2: return {announce::kSteerQuery, payload_of(announce::Steering{announce::Wish::kMaint, rng.one_in(2)})};
+    case 2: return {announce::kSteerQuery, payload_of(stage_.pick(kSteerings))};
     case 3: return {announce::kRulesQuery, payload_of(forged_rules())};
     case 4: {
       const announce::SharesRequest request{
@@ -228,9 +245,13 @@ std::pair<std::string_view, std::string> Rogue::forbidden_query(Mask& mask) {
       const std::string line = "token " + base64url_text(as_bytes(victim.credential.grant.encoded)) + " 1800000000\n";
       return {announce::kLedgerQuery, announce::encoded(announce::LedgerPage{line, true})};
     }
-    case 8: return {announce::kCallQuery, announce::encoded(announce::CallRequest{1, "/v1/steer"})};
+    case 8: {
+      const auto& [path, body] = stage_.pick(kCallsToMake);
+      return {announce::kCallQuery, announce::encoded(announce::CallRequest{1, std::string(path), std::string(body)})};
+    }
     case 9: return {announce::kProfileQuery, forged_profile(mask)};
     case 10: return {rng.one_in(2) ? announce::kLifelineQuery : announce::kReadmitQuery, ""};
+    case 11: return {"outage", std::to_string(victim.port)};
     default: return {rng.one_in(2) ? announce::kSolicitQuery : announce::kKnockQuery, ""};
   }
 }

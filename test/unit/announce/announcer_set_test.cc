@@ -166,6 +166,27 @@ TEST_CASE_FIXTURE(Task, "acceptance waits for each backend that has been announc
   CHECK(set.is_accepted_everywhere());
 }
 
+TEST_CASE_FIXTURE(Task, "a refusal as the first answer does not make the task distrust the sidecar's counts") {
+  sidecar("a");
+  ready(0);
+  AnnounceAnswer refusal;
+  refusal.reason = Reason::kFix;
+  respond("mobile", refusal);
+  now += 1ms;
+  AnnounceAnswer answer;
+  answer.accepted = true;
+  answer.watch = {.id = 5, .processes = 77};
+  respond("web", answer);
+  CHECK_FALSE(set.history().is_unsure(now));
+
+  // A refusal that does name other HAProxy processes counts like any answer.
+  now += 1ms;
+  ready(1);
+  refusal.watch = {.id = 6, .processes = 78};
+  respond("admin", refusal);
+  CHECK(set.history().is_unsure(now));
+}
+
 TEST_CASE_FIXTURE(Task, "the drain ends with the last backend, and is reported once") {
   serve();
   CHECK(set.drain() == Drain::kNotAsked);

@@ -45,4 +45,15 @@ TEST_CASE_FIXTURE(Parts, "An unclaimed server of a key waits for etcd, not for g
   CHECK(decide_alone(candidate(now, server)).goal == Goal::kOut);
 }
 
+TEST_CASE_FIXTURE(Parts, "If tokens are required, an unclaimed server is closed unless it may be that of an etcd key") {
+  const auto intent_of = [this](std::string_view name) {
+    return candidate(now, table[table.find_or_add(backend_named("shoal"), *haproxy::ServerName::parse(name))]).intent;
+  };
+  options.has_keys = true;
+  CHECK(intent_of("shoal-x-1") == Intent::kServe);
+  options.policy.requires_tokens = true;
+  CHECK(intent_of("shoal-x-1") == Intent::kClose);
+  CHECK(intent_of("shoal-etcd:a-80") == Intent::kServe);
+}
+
 }  // namespace candidates_test

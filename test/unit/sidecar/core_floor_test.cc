@@ -482,6 +482,25 @@ TEST_CASE("An adopted server without a fact asks the floor") {
   CHECK(h.haproxy().count("shoal") == 0);
 }
 
+TEST_CASE("If tokens are required, the floor does not hold a server that no task claims") {
+  for (const bool requires_tokens : {false, true}) {
+    CAPTURE(requires_tokens);
+    Options options = Harness::default_options();
+    options.policy.requires_tokens = requires_tokens;
+    Harness h(options);
+    serve(h, 1);
+    h.start_sidecar();
+    h.leaving_result = kConnected;
+    h.cluster_ready();
+    h.run(options.adoption_hold - 1s);
+    CHECK(serves(h, 1));
+    h.run(3s);
+    CHECK(serves(h, 1) == !requires_tokens);
+    h.run(1h);
+    CHECK(serves(h, 1) == !requires_tokens);
+  }
+}
+
 TEST_CASE("What a place answers that the server has left meanwhile says nothing of the server") {
   Options options = Harness::default_options();
   options.reconcile_interval = 200ms;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -59,12 +60,16 @@ struct RecordingHost final : Host {
   [[nodiscard]] bool has_joined() const override { return true; }
   [[nodiscard]] std::int64_t unix_seconds() const override { return kToday; }
   [[nodiscard]] bool is_allowed(const IpAddress&) const override { return true; }
-  [[nodiscard]] std::optional<TokenId> token_of_server(std::string_view) const override { return std::nullopt; }
+  [[nodiscard]] std::optional<TokenId> token_of_server(std::string_view node) const override {
+    const auto found = servers.find(std::string(node));
+    return found == servers.end() ? std::nullopt : std::optional(found->second);
+  }
   void on_key_permit(Bytes) override { ++key_permits; }
   void on_refusal(const Refusal& refusal) override { refusals.push_back(refusal); }
   void on_trouble(const Endpoint&, std::string_view) override {}
 
   MemberTable rumours{8, 1};
+  std::map<std::string, TokenId> servers;  // This has the token of each task that has a server.
   // These are names and payloads. A query's token is its position, counted from 1.
   std::vector<std::pair<std::string, std::string>> queries;
   std::vector<std::string> responses;

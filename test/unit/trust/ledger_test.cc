@@ -12,7 +12,7 @@ namespace {
 using namespace fixtures;
 
 // A proxy must keep its revocations when it is updated, so this text must never be changed.
-const std::string kFirstFile =
+const std::string first_file =
     "# shoal tokens 1\n"
     "token CauJZ0UjAQAAEAEaH2FwcC5leGFtcGxlLmNvbSBleGFtcGxlLmNvbS9hcGkiA3dlYiiApKfaBjCA5v6JBzoEc2hvcA 1800000060\n"
     "token CVR2mLrc_gAAEAIogKSn2gY 0\n"
@@ -38,16 +38,16 @@ std::size_t copy_pages(const Ledger& from, Ledger& to, std::uint64_t change = 0)
 }  // namespace
 
 TEST_CASE("the ledger's file of the first release is read, however an editor has saved it") {
-  std::vector<std::string> forms = test::saved_forms(kFirstFile);
-  forms.push_back(kFirstFile);
-  forms.push_back(kFirstFile + "\xef\xbb\xbf" + kFirstFile);
+  std::vector<std::string> forms = test::saved_forms(first_file);
+  forms.push_back(first_file);
+  forms.push_back(first_file + "\xef\xbb\xbf" + first_file);
   for (const std::string& form : forms) {
     CAPTURE(form);
     Ledger ledger;
     CHECK(ledger.load(form, kToday).value() == 0);
     CHECK(ledger.is_revoked(kRevokedId));
     CHECK_FALSE(ledger.is_revoked(kValidId));
-    CHECK(ledger.file_text() == kFirstFile);
+    CHECK(ledger.file_text() == first_file);
   }
 }
 
@@ -57,16 +57,16 @@ TEST_CASE("a damaged line of the ledger's file is counted, and costs no other li
         "token CVR2mLrc_gAAEAIogKSn2gY 5x", "token EAE 0", "proxy nowhere", "<<<<<<< HEAD"}) {
     CAPTURE(line);
     Ledger ledger;
-    CHECK(ledger.load(std::string(kFirstFile).insert(kFirstFile.find("\ntoken"), "\n" + std::string(line)), kToday)
+    CHECK(ledger.load(std::string(first_file).insert(first_file.find("\ntoken"), "\n" + std::string(line)), kToday)
               .value() == 1);
-    CHECK(ledger.file_text() == kFirstFile);
+    CHECK(ledger.file_text() == first_file);
   }
 }
 
 TEST_CASE("a ledger's file that is cut off anywhere does not pass for complete") {
-  for (std::size_t size = 0; size + 1 < kFirstFile.size(); ++size) {
+  for (std::size_t size = 0; size + 1 < first_file.size(); ++size) {
     CAPTURE(size);
-    CHECK(Ledger().load(kFirstFile.substr(0, size), kToday).value() > 0);
+    CHECK(Ledger().load(first_file.substr(0, size), kToday).value() > 0);
   }
 }
 
@@ -74,7 +74,7 @@ TEST_CASE("whatever a damaged file has left in the ledger can be saved and read 
   Rng rng(1);
   for (int i = 0; i < 300; ++i) {
     Ledger first;
-    if (!first.load(test::damaged(rng, kFirstFile), kToday).ok()) continue;
+    if (!first.load(test::damaged(rng, first_file), kToday).ok()) continue;
     Ledger second;
     CHECK(second.load(first.file_text(), kToday).value() == 0);
     CHECK(second.file_text() == first.file_text());

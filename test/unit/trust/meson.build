@@ -1,9 +1,10 @@
 # Builds one doctest binary for src/trust/. Each NAME_test.cc tests the source file of the same name. test/sim/trust
-# tests the Guard and the Roster.
+# tests the Guard and the Roster in a whole cluster.
 unit_trust_sources = files(
   'dialer_test.cc',
   'doorman_test.cc',
   'grant_test.cc',
+  'guard_test.cc',
   'issuer_test.cc',
   'ledger_test.cc',
   'rights_test.cc',

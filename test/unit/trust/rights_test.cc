@@ -20,7 +20,7 @@ struct Case {
   bool changes;
 };
 
-const std::vector<Case> kCases = {
+const std::vector<Case> cases = {
     {"/v1/servers", "", Holder::kTask, false},
     {"/v1/members", "", Holder::kTask, false},
     {"/v1/share", R"({"backend": "api"})", Holder::kTask, false},
@@ -69,7 +69,7 @@ std::string refusal_for(Holder holder, std::string_view path, std::string_view b
 }  // namespace
 
 TEST_CASE("each request is allowed to the holders that it is meant for, and to no others") {
-  for (const Case& request : kCases) {
+  for (const Case& request : cases) {
     CAPTURE(request.path);
     CAPTURE(request.body);
     for (const Holder holder : {Holder::kTask, Holder::kWebOperator, Holder::kOperator, Holder::kSecret}) {

@@ -108,6 +108,7 @@ TEST_CASE_FIXTURE(Screened, "the answer to a solicit is checked like an announce
   CHECK(response_passes(task, kSolicitQuery, announcement("web", {"a.com"})));
   CHECK(response_passes(task, kSolicitQuery, announcement("", {}, 0)));
   CHECK_FALSE(response_passes(task, kSolicitQuery, announcement("api", {}, 0)));
+  CHECK(response_passes(task, kSolicitQuery, announcement("", {"a.com"}, 0)));
   CHECK_FALSE(response_passes(task, kSolicitQuery, announcement("web", {"c.com"})));
   CHECK_FALSE(response_passes(revoked, kSolicitQuery, announcement("web")));
 }

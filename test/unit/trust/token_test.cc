@@ -13,7 +13,7 @@ using namespace fixtures;
 using test::contains;
 
 // Users keep their tokens for years, so this text must never be changed. It was computed in Python, without shoal.
-const std::string kFirstRelease =
+const std::string first_release =
     "shoal1_CkMJq4lnRSMBAAAQARofYXBwLmV4YW1wbGUuY29tIGV4YW1wbGUuY29tL2FwaSIDd2ViKICkp9oGMIDm_"
     "okHOgRzaG9wEiD2n51nNBb5DMdo"
     "pauNgcBiiHdTD6SxqoohcQmyN_3cyRoglo0LMXq7JI8bRvPXyo7JDzR5YETBfMnDEkXdkmeiq-"
@@ -57,7 +57,7 @@ TEST_CASE("a token of the first release keeps its meaning, its secret and its go
   const Grant grant = complete({0x0123456789ab, Grant::Kind::kTask, "app.example.com example.com/api", "web",
                                 1'800'000'000, 1'900'000'000, "shop"});
   const Way way{{"10.0.0.1:7946", "proxy.example.com"}, gossip_key_of(kRoot), "prod", "wan"};
-  CHECK(is_read_as(kFirstRelease, {credential_of(grant), way}));
+  CHECK(is_read_as(first_release, {credential_of(grant), way}));
 }
 
 TEST_CASE("a token survives a round trip, and no cut or change of one character makes another token of it") {
@@ -81,22 +81,33 @@ TEST_CASE("a token survives a round trip, and no cut or change of one character 
 }
 
 TEST_CASE("a token is found in quotes, behind a variable's name, and when its line is wrapped") {
-  const Token token = parse_token(kFirstRelease).value();
+  const Token token = parse_token(first_release).value();
   for (const std::string& text :
-       {" " + kFirstRelease + "\r\n", "export SHOAL_TOKEN='" + kFirstRelease + "' # for web",
-        "{\"token\": \"" + kFirstRelease + "\"}", std::string(kFirstRelease).insert(80, "\r\n  ")}) {
+       {" " + first_release + "\r\n", "export SHOAL_TOKEN='" + first_release + "' # for web",
+        "{\"token\": \"" + first_release + "\"}", std::string(first_release).insert(80, "\r\n  ")}) {
     CAPTURE(text);
     CHECK(is_read_as(text, token));
   }
 }
 
+TEST_CASE("a token ends where a line or a word of text follows it") {
+  const Token token = parse_token(first_release).value();
+  const std::string wrapped = std::string(first_release).insert(80, "\n");
+  for (const std::string& text : {first_release + "\nvalid until 2030-03-17\n", first_release + "  web",
+                                  first_release + "\t" + first_release, wrapped + " web"}) {
+    CAPTURE(text);
+    CHECK(is_read_as(text, token));
+  }
+  CHECK(contains(fault_of(first_release + "web"), "cut off or changed"));
+}
+
 TEST_CASE("the error says what is wrong with a token, and does not quote it") {
   CHECK(contains(fault_of(""), "is not a token"));
   CHECK(contains(fault_of("Vb2HCZOYRUfN0WYeHYtZHxJxpYxkIcdHGxhh8AKBqQI="), "is not a token"));
-  CHECK(contains(fault_of("shoal2_" + kFirstRelease.substr(7)), "later version"));
+  CHECK(contains(fault_of("shoal2_" + first_release.substr(7)), "later version"));
   CHECK(contains(fault_of("shoal1_" + std::string(100'000, 'A')), "cut off or changed"));
-  CHECK(contains(fault_of(kFirstRelease.substr(0, 100)), "cut off or changed"));
-  CHECK_FALSE(contains(fault_of(kFirstRelease.substr(0, 100)), kFirstRelease.substr(7, 8)));
+  CHECK(contains(fault_of(first_release.substr(0, 100)), "cut off or changed"));
+  CHECK_FALSE(contains(fault_of(first_release.substr(0, 100)), first_release.substr(7, 8)));
   CHECK(contains(fault_of(make_token(kRoot, proxy_grant(), {}).value()), "a kind of token"));
 }
 

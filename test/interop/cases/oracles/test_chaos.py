@@ -6,7 +6,7 @@ import os
 import random
 
 from rig import PROGRAMS, PYTHON, SEED, SHOAL, Failure, check, need_namespaces, test, wait_until
-from rig.chaos.cluster import BACKENDS, OWN_ADDRESS, PROXY_ADDRESSES, ChaosCluster, make_bridge
+from rig.chaos.cluster import BACKENDS, OWN_ADDRESS, PROXY_ADDRESSES, WITH_TOKENS, ChaosCluster, make_bridge
 from rig.chaos.etcd import Store, StoreFaults
 from rig.chaos.faults import Faults
 from rig.chaos.judge import CUT, NOT_EJECTED, SILENT_HOST, WRONG_SERVICE, Verdict
@@ -17,6 +17,7 @@ from rig.released import program_of
 SECONDS = float(os.environ.get("SHOAL_TEST_CHAOS_SECONDS", "180"))
 LEDGERS = os.environ.get("SHOAL_TEST_CHAOS_LEDGERS")  # If set, the ledgers are saved in this directory.
 HAS_VERSIONS = bool(os.environ.get("SHOAL_TEST_CHAOS_VERSIONS"))
+HAS_TOKENS = bool(os.environ.get("SHOAL_TEST_CHAOS_TOKENS"))
 CLUSTER, FAULTS = (VersionedCluster, ReleaseFaults) if HAS_VERSIONS else (ChaosCluster, Faults)
 TO_SETTLE = 300  # This many seconds are allowed for startup, and for the last faults and requests to finish.
 # Time limits scale a run's length by this factor, because a busy machine is slow to save and check a long ledger.
@@ -64,7 +65,8 @@ def run_chaos(scene, binary, sidecar_settings, rounds, uses_etcd=False):
 
 
 def check_promises(scene, seconds, uses_etcd):
-    cluster, ledger = run_chaos(scene, SHOAL, {"haproxy": {"eject": True}}, [(seconds, FAULTS.ALL)], uses_etcd)
+    settings = {"haproxy": {"eject": True}, **(WITH_TOKENS if HAS_TOKENS and not uses_etcd else {})}
+    cluster, ledger = run_chaos(scene, SHOAL, settings, [(seconds, FAULTS.ALL)], uses_etcd)
     served = sum(request.status == 200 for request in ledger.requests)
     stalled = sum(fault.end - fault.start for fault in ledger.faults if fault.kind == "stall")
     scene.say(f"seed {SEED}: {len(ledger.lives)} tasks, {len(ledger.faults)} faults; {served} of "

@@ -27,7 +27,7 @@ CONFLICTS = ["share eject errors", "standby eject errors", "eject floor errors",
              "standby cookies reload"]
 # CI runs these cases. They include each feature and each event at least once.
 SAMPLE = {
-    RUNTIME: [*RELEASED_FAULTS, "attach kill", "eject reload"],
+    RUNTIME: [*RELEASED_FAULTS, "attach kill", "eject reload", "tokens address_reuse"],
     SLOTS: ["hand_maint sidecar_restart", "share kill", "drain new_settings"],
     FILE: ["floor unhealthy", "maint address_reuse", "standby sidecar_restart", "cookies reload"],
 }

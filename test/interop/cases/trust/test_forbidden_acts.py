@@ -1,7 +1,7 @@
 """Shows that a service that has been broken into cannot harm another service in a cluster with tokens.
 
 A rogue member holds the gossip key and the token of blog.test, and tries each forbidden act on shop.test, which is
-under load. Each act is a function of the cluster. The last two tests check the acts themselves, which must do harm in
+under load. Each act is a function of the cluster. The last three tests check the acts themselves, which must do harm in
 a cluster without tokens. proto/shoal.proto explains the numbers of the fields.
 """
 import base64
@@ -24,7 +24,7 @@ from rig.proxy.restarts import replace
 from rig.trust.rogue import AS_COMMAND, Rogue, announcement, gossip_port, repeating, response
 from rig.trust.rogue_cluster import BLOG, OWN, SHOP, Cluster
 from rig.trust.rogue_recorder import Recorder
-from rig.trust.rogue_wire import MAC_SIZE, PROXY_GRANT, Session, decode, fixed64
+from rig.trust.rogue_wire import MAC_SIZE, PROXY_GRANT, Session, decode, fixed64, mac
 
 UNUSED = "old.test"  # This route has no task, so an operator could remove it.
 LAST_INCARNATION = 2**32 - 1
@@ -127,8 +127,12 @@ def asks(question):
 def changes_the_keys(cluster):
     rogue, key = cluster.rogue(), os.urandom(32)
     for name, which in (("install", key), ("use", key), ("remove", cluster.key)):
+        query = f"_serf_{name}-key"
+        # A proxy permits a change of the keys in its profile, so the rogue does the same.
+        rogue.version, rogue.more_in_profile = rogue.version + 1, field(5, mac(query.encode(), which))
         for port in cluster.ports:
-            rogue.tell(port, f"_serf_{name}-key", bytes([SERF_KEY_REQUEST]) + pack({"Key": which}), [cluster.proxy])
+            rogue.tell(port, "profile", rogue.profile(), posing_as=[cluster.proxy])
+            rogue.tell(port, query, bytes([SERF_KEY_REQUEST]) + pack({"Key": which}), [cluster.proxy])
 
 
 def check_calls_are_refused(cluster):
@@ -153,6 +157,48 @@ def check_calls_are_refused(cluster):
             check(status == 403, f"the call {path} {body} gets {status}: {text}")
     request = fixed64(1, 1) + field(2, "/v1/steer") + field(3, '{"name": "shop-1", "wish": "maint"}')
     rogue.tell(cluster.port, "call", request, posing_as=[cluster.proxy])
+
+
+# ---- lifelines and notices
+# These messages change nothing that shows while the victim is healthy, so each function returns true if its message
+# has been accepted.
+
+def comes_true(cluster, question):
+    """Waits briefly for what must not happen, and patiently for what must."""
+    with contextlib.suppress(TimedOut):
+        return wait_until(question, 0.5 if cluster.with_tokens else 10, "an effect", every=0.05)
+    return False
+
+
+def replaces_the_victims_lifeline(cluster):
+    """A proxy keeps one lifeline for each task, so it would close the victim's own."""
+    rogue = cluster.rogue()
+    before = wait_until(cluster.victims_connections, 20, "the victim's lifeline")
+    queries = [("lifeline", b"")]
+    queries += [("sealed:lifeline", session.seal_request("lifeline", b"")[1])
+                for session in filter(None, (rogue.session, rogue.guest_session))]
+    for name, payload in queries:
+        data = rogue.query_message(name, payload, SourceNode=cluster.shop.name, Port=cluster.shop.port)[1]
+        rogue.send_by_stream(data, cluster.port)
+    return comes_true(cluster, lambda: not before & cluster.victims_connections())
+
+
+def is_acknowledged(cluster, port, name, payload, sender):
+    """Sends a notice in the name of `sender`. The receiver acknowledges a notice when it acts on it. The first query
+    has the rogue's own port, so that the acknowledgement comes here."""
+    rogue = cluster.rogue()
+    number, data = rogue.query_message(name, payload, SourceNode=sender.name)
+    rogue.send(data, port)
+    rogue.tell(port, name, payload, posing_as=[sender])
+    return comes_true(cluster, lambda: number in rogue.answers)
+
+
+def readmits_the_victim(cluster):
+    return is_acknowledged(cluster, cluster.port, "readmit", b"", cluster.shop)
+
+
+def reports_an_outage_to_the_victim(cluster):
+    return is_acknowledged(cluster, cluster.shop.port, "outage", str(cluster.shop_worker_port).encode(), cluster.proxy)
 
 
 # ---- posing as a proxy
@@ -483,6 +529,11 @@ MESSAGES = {
     "posing as a proxy to the victim": poses_as_a_proxy_to_the_victim,
     "posing as a proxy to the proxy": poses_as_a_proxy_to_the_proxy,
 }
+SIGNALS = {
+    "the victim's lifeline": replaces_the_victims_lifeline,
+    "a readmission of the victim": readmits_the_victim,
+    "a notice of an outage": reports_an_outage_to_the_victim,
+}
 PLACES = {
     "the victim's name": takes_the_victims_name,
     "the victim's gossip address": claims_the_victims_gossip_address,
@@ -525,6 +576,8 @@ def test_a_tasks_token_allows_no_message_about_another_service(scene):
     agent.command("leave")
 
     try_acts(cluster, {"calls": check_calls_are_refused, **MESSAGES})
+    for name, is_accepted in SIGNALS.items():
+        check(not is_accepted(cluster), f"{name} is accepted from the rogue")
     cluster.check_unharmed("all acts", seconds=1)
     cluster.load.finish()
     check_no_task_believes_a_false_proxy(cluster)
@@ -612,6 +665,13 @@ def test_without_tokens_the_forbidden_acts_do_harm(_):
     lasting = {name: act for name, act in GOSSIP.items() if name.endswith("for ever about the shop")}
     harmless = [name for name, act in {**MESSAGES, **PLACES, **lasting}.items() if not harm_without_tokens(act)]
     check(not harmless, f"these acts do no harm even without tokens: {harmless}")
+
+
+@test(seconds=120, home="long-variations")
+def test_without_tokens_forged_lifelines_and_notices_are_accepted(scene):
+    cluster = Cluster(scene, with_tokens=False)
+    refused = [name for name, is_accepted in SIGNALS.items() if not is_accepted(cluster)]
+    check(not refused, f"these messages are refused even without tokens: {refused}")
 
 
 @test(seconds=120, home="long-variations")

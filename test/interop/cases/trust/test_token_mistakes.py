@@ -14,7 +14,8 @@ def deploy_fails(scene, pipeline, name, token, says, **settings):
     more = {"node.tags": {"version": name}, "trust": {"token_file": str(file)}, **settings}
     task = token_task(scene, name, None, more, start=False)
     script = f"{shlex.join([SHOAL, '-c', task.config])} >{task.log.path} 2>&1 &"
-    pipeline.run(f"deploy web version={name}", 1, [f"the task {name} is refused", says], ["--", "/bin/sh", "-c", script])
+    reasons = [f"the task {name} is refused", says]
+    pipeline.run(f"deploy web version={name}", 1, reasons, ["--", "/bin/sh", "-c", script])
 
 
 @test(seconds=150)

@@ -14,12 +14,14 @@ import subprocess
 from rig import KEY_TEXT, PROGRAMS, PYTHON, HAProxy, Shoal, check, children_of, merged, own_network, wait_until
 from rig.chaos.ledger import BACKUP
 from rig.haproxy.reloads import signal_reload
+from rig.trust.cluster import SECRET, Commands
 
 BACKENDS = ("web", "api")
 PROXY_ADDRESSES = ("10.77.0.1", "10.77.0.2")
 OWN_ADDRESS = "10.77.0.254"  # The clients and etcd use this address, which belongs to the bridge.
 SPARE_ADDRESSES = 3
 OTHER_CLUSTER = {"gossip": {"key": base64.b64encode(bytes(32)).decode()}}
+WITH_TOKENS = {"trust": {"require_token": True, "secret": [SECRET]}}
 FORCED_MAINTENANCE = 1
 FRONTEND = """bind :8080
     http-after-response set-header x-retries %rc
@@ -80,6 +82,8 @@ class Proxy:
             f.write(text)
         self.haproxy.program = scene.run(self.haproxy.name,
                                          [*self.host.inside, "haproxy", "-W", "-db", "-f", self.haproxy.config])
+        if "trust" in settings:
+            settings = merged(settings, {"trust": {"dir": scene.path(f"{name}.trust")}})
         self.sidecar = Shoal(scene, name, merged({
             "role": "sidecar",
             "gossip": {"join": [other for other in PROXY_ADDRESSES if other != address], "key": KEY_TEXT},
@@ -150,10 +154,16 @@ def make_bridge():
     ip("link add br0 type bridge", "link set br0 address 02:00:00:00:00:fe up", f"address add {OWN_ADDRESS}/24 dev br0")
 
 
+def token_for(backend):
+    commands = Commands(SHOAL_TRUST_SECRET=SECRET, SHOAL_GOSSIP_KEY=KEY_TEXT)
+    return commands.token(f"--backend {backend} --seed {PROXY_ADDRESSES[0]}").text
+
+
 class ChaosCluster:
     """Starts the proxies and tasks. Call `make_bridge` first.
 
-    `store` is a Store from chaos/etcd.py for discovery through etcd, or None for gossip."""
+    `store` is a Store from chaos/etcd.py for discovery through etcd, or None for gossip. If `sidecar_settings` include
+    WITH_TOKENS, each backend gets its own token."""
 
     TASKS = tuple((backend, None) for backend in BACKENDS * 4)  # Each entry is (backend, version or None).
     BACKEND_LINES = ()
@@ -163,6 +173,7 @@ class ChaosCluster:
     def __init__(self, scene, ledger, binary, sidecar_settings, store):
         self._scene, self._ledger, self._binary, self._store = scene, ledger, binary, store
         self._started = 0
+        self._tokens = {backend: token_for(backend) for backend in BACKENDS if "trust" in sidecar_settings}
         self._values = itertools.cycle(self.ETCD_VALUES)
         self.discovery_ports = ["7946-7999", *(str(node.port) for node in (store.cluster.nodes if store else []))]
         sidecar_settings = merged(store.of_sidecars if store else {}, sidecar_settings)
@@ -179,6 +190,8 @@ class ChaosCluster:
         wait_until(self.is_whole, 60, "all tasks in rotation", every=0.1)
 
     def _settings_of_task(self, backend, is_stranger):
+        if self._tokens and not is_stranger:
+            return {"trust": {"token": self._tokens[backend]}}
         if not self._store:
             return OTHER_CLUSTER if is_stranger else {}
         if is_stranger:

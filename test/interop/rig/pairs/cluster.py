@@ -18,6 +18,7 @@ from rig.pairs.judge import WINDOW, Step, misfits
 from rig.pairs.ledger import Ledger, get
 from rig.pairs.model import DEAD, SUBJECTS, TASKS, Model
 from rig.released import start
+from rig.trust.cluster import make_token
 
 MODES = RUNTIME, SLOTS, FILE = "runtime", "slots", "file"
 OTHER = "other"  # The name of the second backend.
@@ -30,15 +31,17 @@ class Cluster:
         self.scene, self.mode, self.features, self.program, self.patience = scene, mode, features, program, patience
         self.model, self.ledger, self._judged = Model(), Ledger(scene.path("ledger")), 0
         self.is_attached = any(feature.attaches for feature in features)
+        self.has_tokens = any(feature.requires_tokens for feature in features)
         self.ports = {name: free_port() for name in TASKS}
-        self.tasks, self.servers = {}, {}
+        self.tasks, self.servers, self._tokens = {}, {}, {}
         self.haproxy = ReloadedHAProxy(scene, "SIGUSR2 to the master", pools=(POOL, OTHER),
                                        slots=8 if mode == SLOTS else 0).add_global("nbthread 1")
         # `grace` delays the deletion of a failed server. It is long so that the deletion cannot hide a bug that leaves
         # the server in rotation.
         settings = {"reconcile_interval": "500ms", "grace": "10m", **self._configure_haproxy()}
+        trust = {"trust": {"require_token": True, "dir": scene.path("trust")}} if self.has_tokens else {}
         self.sidecar = scene.sidecar(self.haproxy, start=False,
-                                     more={**QUIET, "node.tags": {"zone": "here"}, "haproxy": settings})
+                                     more={**QUIET, **trust, "node.tags": {"zone": "here"}, "haproxy": settings})
 
     def _configure_haproxy(self):
         """Writes haproxy.cfg and its template, and returns the sidecar's settings for the mode."""
@@ -54,6 +57,8 @@ class Cluster:
     def run(self, event):
         self.haproxy.start()
         start(self.sidecar, self.program)
+        if self.has_tokens:
+            self._tokens = {backend: make_token(self.sidecar, f"--backend {backend}") for backend in (POOL, OTHER)}
         for name, port in self.ports.items():
             if self.is_attached:
                 self.start_server(name, port)
@@ -116,6 +121,8 @@ class Cluster:
         own = ({"task": {"listen": None, "attach": address}, "worker": {"command": None}} if name in self.servers else
                {"task": {"listen": address}, "worker": {"command": self._worker(name)}})
         own["task"]["backend"] = backend
+        if self.has_tokens:
+            own["trust"] = {"token": self._tokens[backend].text}
         own["worker"].update(health="http:/health", health_interval="200ms", health_timeout="10s", health_fall=1)
         tags = {"version": "v2", "zone": "here"} if name in SUBJECTS else {"version": "v1", "zone": "there"}
         task = self.scene.task(self.sidecar, f"{name}{len(self.scene.shoals)}", start=False,

@@ -8,6 +8,7 @@ from rig.pairs.model import DRAIN, ERRING, MAINT, SUBJECTS, UNHEALTHY, Model
 
 class Feature:
     attaches = False
+    requires_tokens = False
     backend_lines: tuple = ()
     sets: str | None = None  # Names what the feature changes. Two features with the same value cannot be combined.
     not_in: dict = {}  # Maps each sidecar mode that does not support the feature to the documented reason.
@@ -83,6 +84,10 @@ class Attach(Feature):
     attaches = True
 
 
+class Tokens(Feature):
+    requires_tokens = True
+
+
 # A test turns its features on in this order.
 FEATURES = {
     "hand_drain": MarkByHand(
@@ -98,4 +103,5 @@ FEATURES = {
     "floor": Setting(("removal_floor", "75%"), ("floor", 0.75), acts_on=(SUBJECTS, UNHEALTHY)),
     "cookies": Cookies(),
     "attach": Attach(),
+    "tokens": Tokens(),
 }

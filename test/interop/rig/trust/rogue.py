@@ -116,9 +116,13 @@ class Rogue(Peer):
                 self.send(self.query_message(f"sealed:{name}", sealed, **sender)[1], port)
         for sender in (*senders, {"Flags": 0}):
             self.send(self.query_message(name, payload, **sender)[1], port)
-        data = self.query_message(name, payload)[1]
+        self.send_by_stream(self.query_message(name, payload)[1], port)
+
+    def send_by_stream(self, data, port):
+        """Sends a datagram's serf message over a new TCP connection, and closes that."""
+        body = data.removeprefix(bytes([USER]))
         with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port), 5) as stream:
-            stream.sendall(encrypted_stream(self.keys[0], message(USER, {"UserMsgLen": len(data)}) + data))
+            stream.sendall(encrypted_stream(self.keys[0], message(USER, {"UserMsgLen": len(body)}) + body))
 
     def claim(self, port, payload):
         """Announces `payload` in every way, and answers solicits with it from now on."""

@@ -77,6 +77,12 @@ class Cluster:
     def shop_worker_port(self):
         return self.shop.worker.lines("start")[-1]["port"]
 
+    def victims_connections(self):
+        """Returns the local addresses of the victim's connections to the proxy's gossip port. One is its lifeline."""
+        listed = subprocess.run(["ss", "-Htnp", "state", "established", "dst", self.proxy.gossip], capture_output=True,
+                                text=True, timeout=10, check=True)
+        return {line.split()[2] for line in listed.stdout.splitlines() if f"pid={self.shop.pid}," in line}
+
     def kill_sidecar(self):
         """Crashes the proxy's sidecar, and waits for its successor. HAProxy keeps serving meanwhile."""
         old = self.proxy.sidecar_pid

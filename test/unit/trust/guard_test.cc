@@ -1,0 +1,184 @@
+#include "trust/guard.h"
+
+#include <doctest/doctest.h>
+
+#include <array>
+#include <cstddef>
+#include <functional>
+#include <utility>
+
+#include "announce/codec.h"
+#include "base/rng.h"
+#include "support/texts.h"
+#include "unit/trust/fixtures.h"
+
+namespace shoal::trust::guard_test {
+namespace {
+
+using namespace fixtures;
+using test::contains;
+
+serf::QueryEvent query_from(std::string_view source, const Endpoint& address, std::string_view name, Bytes payload) {
+  serf::QueryEvent query;
+  query.ref.reply_to = address;
+  SHOAL_ASSERT(query.source.assign(source) && query.name.assign(name) && query.payload.assign(payload));
+  return query;
+}
+
+/// A Proxy is a Guard that has just started.
+struct Proxy {
+  Proxy(std::uint8_t number, bool reports_only)
+      : name("proxy-" + std::to_string(number)),
+        address(place(number)),
+        guard(options_of(number, reports_only), host, ledger) {
+    guard.set_self({}, name, address);
+  }
+  static Options options_of(std::uint8_t number, bool reports_only) {
+    Options options = proxy_options();
+    options.reports_only = reports_only;
+    options.entropy[0] = number;
+    return options;
+  }
+
+  void hear_of(Instant now, std::string_view member, const Endpoint& at, serf::Status status = serf::Status::kAlive) {
+    host.rumours.put(now, member, {at, {}, status}, {});
+    for (const serf::MemberEvent& event : host.rumours.take_events()) guard.on_gossip(now, event);
+  }
+
+  const std::string name;
+  const Endpoint address;
+  RecordingHost host;
+  Ledger ledger;
+  Guard guard;
+};
+
+/// A Pair is two proxies on a network that loses nothing, but delivers their messages in a random order.
+class Pair {
+ public:
+  explicit Pair(std::uint64_t seed) : rng_(seed) {}
+
+  void dial_each_other() {
+    for (std::size_t side = 0; side < 2; ++side) {
+      const Proxy& other = proxies_[1 - side];
+      proxies_[side].hear_of(now_, other.name, other.address);
+      proxies_[side].guard.on_seed(now_, other.address);
+    }
+    settle();
+  }
+
+  /// Returns true if the proxy's query reaches the other proxy, and the response comes back.
+  bool can_ask(std::size_t side) {
+    const Proxy& other = proxies_[1 - side];
+    is_answered_ = false;
+    CHECK(proxies_[side].guard.ask(now_, {1, other.name, other.address, announce::kServersQuery}));
+    settle();
+    return is_answered_;
+  }
+
+ private:
+  /// Runs until no message is on its way. No time passes, so no query is repeated.
+  void settle() {
+    for (send_what_is_due(); !in_flight_.empty(); send_what_is_due()) {
+      std::swap(in_flight_[rng_.below(std::uint64_t{in_flight_.size()})], in_flight_.back());
+      const std::function<void()> deliver = std::move(in_flight_.back());
+      in_flight_.pop_back();
+      deliver();
+    }
+  }
+
+  void send_what_is_due() {
+    for (std::size_t side = 0; side < 2; ++side) {
+      proxies_[side].guard.on_deadline(now_);
+      while (sent_[side] < proxies_[side].host.queries.size()) {
+        in_flight_.emplace_back([this, side, token = ++sent_[side]] { deliver_query(side, token); });
+      }
+    }
+  }
+
+  void deliver_query(std::size_t from, serf::QueryToken token) {
+    const Proxy& sender = proxies_[from];
+    Proxy& receiver = proxies_[1 - from];
+    const auto& [name, payload] = sender.host.queries[token - 1];
+    serf::QueryEvent query = query_from(sender.name, sender.address, name, as_bytes(payload));
+    if (receiver.guard.on_query(now_, query)) receiver.guard.answer(query.ref, {});
+    for (const std::string& response : std::exchange(receiver.host.responses, {})) {
+      in_flight_.emplace_back([this, from, token, response] { deliver_response(from, token, as_bytes(response)); });
+    }
+  }
+
+  void deliver_response(std::size_t to, serf::QueryToken token, Bytes payload) {
+    Guard& guard = proxies_[to].guard;
+    serf::ResponseEvent response{token};
+    SHOAL_ASSERT(response.payload.assign(payload));
+    if (guard.awaits(token) && guard.on_response(now_, response)) is_answered_ = true;
+  }
+
+  Rng rng_;
+  const Instant now_ = Instant{} + 1s;
+  std::array<Proxy, 2> proxies_{Proxy(1, false), Proxy(2, false)};
+  std::array<serf::QueryToken, 2> sent_{};
+  std::vector<std::function<void()>> in_flight_;
+  bool is_answered_ = false;
+};
+
+struct Reporting : Proxy {
+  Reporting() : Proxy(1, true) {}
+
+  void announce_without_token(std::string_view member) {
+    std::array<std::uint8_t, announce::kPayloadBytesMax> memory{};
+    const Bytes payload = announce::encode(announce::Announcement{80, std::string_view("web")}, memory);
+    serf::QueryEvent query = query_from(member, place(7), announce::kAnnounceQuery, payload);
+    CHECK(guard.on_query(now, query));
+  }
+  void run_for(Duration duration) {
+    const Instant end = now + duration;
+    for (; now < end; now += 100ms) guard.on_deadline(now);
+  }
+
+  Instant now{};
+};
+
+}  // namespace
+
+TEST_CASE("two proxies that dial each other at once can ask each other, in whatever order their messages arrive") {
+  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+    CAPTURE(seed);
+    Pair pair(seed);
+    pair.dial_each_other();
+    CHECK(pair.can_ask(0));
+    CHECK(pair.can_ask(1));
+  }
+}
+
+TEST_CASE_FIXTURE(Reporting, "a task without a token is reported even if it announces itself before gossip knows it") {
+  announce_without_token("old-1");
+  run_for(1s);
+  hear_of(now, "old-1", place(7));
+  run_for(1min);
+  const std::vector<Refusal> refusals = guard.refusals();
+  CHECK(refusals.size() == 1);
+  for (const Refusal& refusal : refusals) {
+    CHECK(refusal.node == "old-1");
+    CHECK(contains(refusal.reason, "shoal token --backend web"));
+  }
+  hear_of(now, "old-1", place(7), serf::Status::kLeft);
+  CHECK(guard.refusals().empty());
+}
+
+TEST_CASE_FIXTURE(Reporting, "the refusal of a sender that never joins is not listed, and is forgotten") {
+  announce_without_token("old-1");
+  CHECK(guard.refusals().empty());
+  run_for(1min);
+  CHECK(guard.screen().refusals().empty());
+}
+
+TEST_CASE_FIXTURE(Reporting, "a member that has a server but no token is reported once, announced or not") {
+  hear_of(now, "old-1", place(7));
+  CHECK(guard.refusals().empty());
+  host.servers["old-1"] = 0;
+  CHECK(guard.refusals().size() == 1);
+  announce_without_token("old-1");
+  CHECK(guard.refusals().size() == 1);
+}
+
+}  // namespace shoal::trust::guard_test
