@@ -93,8 +93,9 @@ TEST_CASE("a token is found in quotes, behind a variable's name, and when its li
 TEST_CASE("a token ends where a line or a word of text follows it") {
   const Token token = parse_token(first_release).value();
   const std::string wrapped = std::string(first_release).insert(80, "\n");
-  for (const std::string& text : {first_release + "\nvalid until 2030-03-17\n", first_release + "  web",
-                                  first_release + "\t" + first_release, wrapped + " web"}) {
+  const std::string twice = first_release + "\t" + first_release;
+  for (const std::string& text :
+       {first_release + "\nvalid until 2030-03-17\n", first_release + "  web", twice, wrapped + " web"}) {
     CAPTURE(text);
     CHECK(is_read_as(text, token));
   }
