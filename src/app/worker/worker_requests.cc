@@ -69,11 +69,7 @@ void WorkerRequests::count(Instant now, task::Evidence strictest, const Evidence
 bool WorkerRequests::is_in_doubt(Instant now, reactor::ConnectionBlock& block) {
   if (!idle_at_ || speaks_http2_.has_value()) return false;
   if (probe_.was_started()) return true;
-  // A drain may be blocking new connections, so lift the block just for the probe. That is long enough, because a local
-  // connection is established before start() returns.
-  block.suspend(true);
-  probe_.start(now, *idle_at_);
-  block.suspend(false);
+  probe_.start(now, *idle_at_, &block);
   probe_.poll(now);
   return true;
 }

@@ -41,7 +41,7 @@ class WorkerRequests {
              std::vector<task::LongRequests::Connection>* open = nullptr);
   /// Returns true if the last count() saw a seemingly idle connection and the worker's protocol is still unknown. With
   /// HTTP/2, such a connection may still carry a request. The first call that returns true probes the worker for
-  /// HTTP/2, briefly lifting the drain's `block` on new connections. A later count() picks up the result.
+  /// HTTP/2, through the drain's `block` on new connections. A later count() picks up the result.
   [[nodiscard]] bool is_in_doubt(Instant now, reactor::ConnectionBlock& block);
 
  private:

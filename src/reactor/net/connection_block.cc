@@ -18,12 +18,17 @@
 namespace shoal::reactor {
 namespace {
 
-// Attaches a filter that drops SYN packets. A connection whose handshake is in progress inherits the listener's filter,
-// so dropping any other packets would break that connection. Offsets are relative to the TCP header.
-bool attach_syn_filter(int fd) {
+// Attaches a filter that drops SYN packets, except those from the port `exempt`. A connection whose handshake is in
+// progress inherits the listener's filter, so dropping any other packets would break that connection. Offsets are
+// relative to the TCP header.
+bool attach_syn_filter(int fd, std::optional<std::uint16_t> exempt = std::nullopt) {
+  constexpr unsigned kSourcePortOffset = 0;
   constexpr unsigned kFlagsOffset = 13;
   constexpr unsigned kSyn = 0x02;
+  constexpr unsigned kImpossiblePort = 0x10000;
   sock_filter code[] = {
+      BPF_STMT(BPF_LD | BPF_H | BPF_ABS, kSourcePortOffset),
+      BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, exempt ? unsigned{*exempt} : kImpossiblePort, 3, 0),
       BPF_STMT(BPF_LD | BPF_B | BPF_ABS, kFlagsOffset),
       BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, kSyn, 0, 1),
       BPF_STMT(BPF_RET | BPF_K, 0),
@@ -59,6 +64,26 @@ bool require_md5_signature(const OwnedFd& sink, const sockaddr_storage& any) {
 bool steer_syns_to(const OwnedFd& sink, unsigned index) {
   sock_filter code = BPF_STMT(BPF_RET | BPF_K, index);
   const sock_fprog program{1, &code};
+  return ::setsockopt(sink.get(), SOL_SOCKET, SO_ATTACH_REUSEPORT_CBPF, &program, sizeof program) == 0;
+}
+
+/// Works like steer_syns_to, but steers the SYNs from the port `exempt` to the first listener of the group.
+bool steer_other_syns_to(const OwnedFd& sink, unsigned index, std::uint16_t exempt) {
+  // The kernel runs this program on the TCP payload, so the source port must be found from the IP header.
+  constexpr auto kIpHeader = static_cast<unsigned>(SKF_NET_OFF);
+  constexpr unsigned kIpv6Bit = 0x20;  // The first four bits hold the IP version, which is 4 or 6.
+  constexpr unsigned kIpv6HeaderSize = 40;
+  sock_filter code[] = {
+      BPF_STMT(BPF_LDX | BPF_IMM, kIpv6HeaderSize),
+      BPF_STMT(BPF_LD | BPF_B | BPF_ABS, kIpHeader),
+      BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, kIpv6Bit, 1, 0),
+      BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, kIpHeader),  // This loads the size of the IPv4 header.
+      BPF_STMT(BPF_LD | BPF_H | BPF_IND, kIpHeader),
+      BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, exempt, 0, 1),
+      BPF_STMT(BPF_RET | BPF_K, 0),
+      BPF_STMT(BPF_RET | BPF_K, index),
+  };
+  const sock_fprog program{std::size(code), code};
   return ::setsockopt(sink.get(), SOL_SOCKET, SO_ATTACH_REUSEPORT_CBPF, &program, sizeof program) == 0;
 }
 
@@ -139,20 +164,26 @@ Result<void> ConnectionBlock::add_sink(Blocked& blocked) const {
   return {};
 }
 
-void ConnectionBlock::suspend(bool is_suspended) {
+void ConnectionBlock::exempt(std::optional<std::uint16_t> source_port) {
   for (const Blocked& blocked : blocked_) {
-    if (blocked.sink.open()) {
-      steer_syns_to(blocked.sink, is_suspended ? 0 : blocked.sink_index);
-    } else if (is_suspended) {
-      set_int_option(blocked.listener, SOL_SOCKET, SO_DETACH_FILTER, 0);
+    if (!blocked.sink.open()) {
+      attach_syn_filter(blocked.listener.get(), source_port);
+    } else if (source_port) {
+      steer_other_syns_to(blocked.sink, blocked.sink_index, *source_port);
     } else {
-      attach_syn_filter(blocked.listener.get());
+      steer_syns_to(blocked.sink, blocked.sink_index);
     }
   }
 }
 
 void ConnectionBlock::clear() {
-  suspend(true);
+  for (const Blocked& blocked : blocked_) {
+    if (blocked.sink.open()) {
+      steer_syns_to(blocked.sink, 0);
+    } else {
+      set_int_option(blocked.listener, SOL_SOCKET, SO_DETACH_FILTER, 0);
+    }
+  }
   for (const Blocked& blocked : blocked_) {
     if (!blocked.sink.open()) continue;
     set_int_option(blocked.sink, SOL_SOCKET, SO_DETACH_REUSEPORT_BPF, 0);

@@ -10,6 +10,8 @@
 
 #include <sys/types.h>
 
+#include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "base/result.h"
@@ -30,11 +32,12 @@ class ConnectionBlock {
   /// Blocks new connections to `listener`, a descriptor in this process. If several listeners share an address, the
   /// caller must add them all.
   Result<void> add(int listener);
-  /// Lifts the block temporarily if `is_suspended` is true, and restores it otherwise.
-  void suspend(bool is_suspended);
+  /// Lets through the connections that come from this source port, in place of any earlier exemption. All other
+  /// connections stay blocked.
+  void exempt(std::optional<std::uint16_t> source_port);
   /// Ends the block, and closes our copies of the listeners.
   void clear();
-  /// Makes the block irreversible: suspend() and clear() cannot lift it, and it lasts at least as long as this object.
+  /// Makes the block irreversible: exempt() and clear() cannot lift it, and it lasts at least as long as this object.
   /// Also closes our copies of the listeners.
   void make_final();
 

@@ -8,7 +8,7 @@
 
 namespace shoal::reactor {
 
-void Http2Probe::start(Instant now, const Endpoint& server) {
+void Http2Probe::start(Instant now, const Endpoint& server, ConnectionBlock* block) {
   deadline_ = now + kTimeout;
   const int family = family_of(server.addr);
   const SocketAddress address = to_socket_address(server, family);
@@ -16,8 +16,16 @@ void Http2Probe::start(Instant now, const Endpoint& server) {
   // Close with a reset, so that shoal does not later mistake a lingering connection for a request in flight.
   const linger reset_on_close{1, 0};
   ::setsockopt(socket_.get(), SOL_SOCKET, SO_LINGER, &reset_on_close, sizeof reset_on_close);
+  // Lifting the whole block, however briefly, could let a health check pass and put the server back into rotation. So
+  // the probe chooses its source port first. The exemption can end at once, because a local connection is established
+  // before connect() returns.
+  const SocketAddress source = to_socket_address({server.addr, 0}, family);
+  if (block != nullptr && ::bind(socket_.get(), source.get(), source.size) == 0) {
+    block->exempt(bound_endpoint(socket_.get()).port);
+  }
   // A failure to connect is detected later, in poll().
   static_cast<void>(::connect(socket_.get(), address.get(), address.size));
+  if (block != nullptr) block->exempt(std::nullopt);
 }
 
 std::optional<bool> Http2Probe::poll(Instant now) {

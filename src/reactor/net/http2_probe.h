@@ -8,6 +8,7 @@
 #include "base/endpoint.h"
 #include "base/time.h"
 #include "reactor/fd.h"
+#include "reactor/net/connection_block.h"
 
 namespace shoal::reactor {
 
@@ -16,7 +17,8 @@ class Http2Probe {
   // An HTTP/2 server handles requests concurrently, so we expect a reply within this time even if it is busy.
   static constexpr Duration kTimeout = 1s;
 
-  void start(Instant now, const Endpoint& server);
+  /// Connects to `server`. If `block` is given, the probe's connection passes it, and no other connection does.
+  void start(Instant now, const Endpoint& server, ConnectionBlock* block = nullptr);
   [[nodiscard]] bool was_started() const { return deadline_ != kNever; }
   /// Advances the probe without blocking, and returns whether the server supports HTTP/2. Returns nullopt before
   /// start() and while the reply is pending.

@@ -1,6 +1,7 @@
 #include "reactor/net/connection_block.h"
 
 #include <doctest/doctest.h>
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -15,10 +16,15 @@
 namespace shoal::reactor::connection_block_test {
 namespace {
 
-OwnedFd begin_connect(const Endpoint& to) {
-  OwnedFd fd(::socket(family_of(to.addr), SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+void begin_connect(const OwnedFd& fd, const Endpoint& to) {
+  REQUIRE(::fcntl(fd.get(), F_SETFL, O_NONBLOCK) == 0);
   const SocketAddress address = to_socket_address(to, family_of(to.addr));
   static_cast<void>(::connect(fd.get(), address.get(), address.size));
+}
+
+OwnedFd begin_connect(const Endpoint& to) {
+  OwnedFd fd(::socket(family_of(to.addr), SOCK_STREAM | SOCK_CLOEXEC, 0));
+  begin_connect(fd, to);
   return fd;
 }
 
@@ -52,9 +58,13 @@ void check_block(const OwnedFd& listener, const IpAddress& host) {
     REQUIRE(becomes(listener, POLLIN, 5000));
     CHECK(becomes(OwnedFd(::accept(listener.get(), nullptr, nullptr)), POLLIN, 5000));
   }
-  block.suspend(true);
-  CHECK(connects(to));
-  block.suspend(false);
+  Result<OwnedFd> exempted = bind_socket({host, 0}, {});
+  REQUIRE(exempted.ok());
+  block.exempt(bound_endpoint(exempted->get()).port);
+  CHECK(is_silent(to));
+  begin_connect(*exempted, to);
+  CHECK(becomes(*exempted, POLLOUT, 5000));
+  block.exempt(std::nullopt);
   CHECK(is_silent(to));
   block.clear();
   CHECK(connects(to));

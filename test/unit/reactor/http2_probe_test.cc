@@ -1,12 +1,14 @@
 #include "reactor/net/http2_probe.h"
 
 #include <doctest/doctest.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <string_view>
 
 #include "reactor/net/listener.h"
+#include "without_capabilities.h"
 
 namespace shoal::reactor::http2_probe_test {
 namespace {
@@ -38,6 +40,20 @@ TEST_CASE("only a SETTINGS frame shows a server of HTTP/2") {
   CHECK(result_of("\0\0"sv) == false);
   CHECK(result_of("") == false);
   CHECK(result_of("", true) == false);
+}
+
+TEST_CASE("the probe reaches a server whose new connections are blocked") {
+  std::optional<WithoutCapabilities> unprivileged;
+  SUBCASE("with the capabilities of the test") {}
+  SUBCASE("without any") { unprivileged.emplace(); }
+  auto listener = listen_service({IpAddress::v4(127, 0, 0, 1), 0}, 16);
+  REQUIRE(listener.ok());
+  ConnectionBlock block;
+  REQUIRE(block.add(listener->fd.get()).ok());
+  Http2Probe probe;
+  probe.start(Instant{}, listener->bound, &block);
+  pollfd watched{listener->fd.get(), POLLIN, 0};
+  CHECK(::poll(&watched, 1, 5000) == 1);
 }
 
 }  // namespace shoal::reactor::http2_probe_test
