@@ -4,7 +4,7 @@ sidecar_sources = files(
   'file/config_sync.cc', 'file/file_servers.cc', 'file/first_file.cc',
   'policy/lease_wait.cc', 'policy/target.cc',
   'gossip/answers.cc', 'gossip/failure_reports.cc', 'gossip/queries.cc', 'gossip/solicits.cc',
-  'gossip/waiting_queries.cc',
+  'gossip/token_holders.cc', 'gossip/waiting_queries.cc',
   'policy/backups.cc', 'policy/shared_outage.cc', 'policy/tiers.cc',
   'policy/decide.cc', 'policy/desired_state.cc', 'policy/ledger.cc', 'policy/load.cc',
   'policy/outliers.cc', 'policy/reconciler.cc', 'policy/share_rules.cc', 'policy/stalls.cc',

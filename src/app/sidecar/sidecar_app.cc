@@ -29,7 +29,6 @@
 #include "app/sidecar/sidecar_options.h"
 #include "app/sidecar/sidecar_view.h"
 #include "app/sidecar/silence_monitor.h"
-#include "app/sidecar/token_holders.h"
 #include "base/stop_time.h"
 #include "config/exit_codes.h"
 #include "gossip/member_status.h"
@@ -37,6 +36,7 @@
 #include "reactor/net/connect_probe.h"
 #include "reactor/net/hang_ups.h"
 #include "reactor/signals.h"
+#include "sidecar/gossip/token_holders.h"
 #include "sidecar/sidecar.h"
 #include "sidecar/stop.h"
 #include "sidecar/table/backend_configs.h"
@@ -207,17 +207,24 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
       tell_core([&](auto& core, Instant now, auto& out) { core.remember(now, server, out); });
     }
     view_.set_trust(gossip_.trust());
-    if (gossip_.trust() != nullptr) {
-      holders_ = std::make_unique<TokenHolders>(gossip_, core_->registry(), [this](const sidecar::Member& member) {
-        drive([&](Instant now) { sidecar_->on_member(now, member, *out_); });
-      });
-    }
+    if (gossip_.trust() != nullptr) follow_token_holders(*gossip_.trust());
     if (etcd_ != nullptr) etcd_->start(*core_, control_, routing_.get());
     failures_ = std::make_unique<FailureDesk>(loop_, gossip_, etcd_.get(), *core_,
                                               [this](std::string_view node, auto news) { tell_notice(node, news); });
     pool_file_.follow(*core_);
     service_manager_.ready();
     timer_.at(sidecar_->next_deadline());
+  }
+
+  void follow_token_holders(TrustDriver& trust) {
+    sidecar::TokenHolders::Hooks hooks;
+    hooks.is_member = [this](std::string_view node) { return gossip_.members().get(node) != nullptr; };
+    hooks.is_revoked = [&trust](std::uint64_t token) { return trust.ledger().is_revoked(token); };
+    hooks.tell_sidecar = [this](const sidecar::Member& member) {
+      drive([&](Instant now) { sidecar_->on_member(now, member, *out_); });
+    };
+    holders_ = std::make_unique<sidecar::TokenHolders>(core_->registry(), std::move(hooks));
+    trust.set_server_tokens([this](std::string_view node) { return holders_->token_of_server(node); });
   }
 
   void start_routing() {
@@ -461,7 +468,9 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     service_manager_.status(view_.take_line());
     if (!gossip_.started()) return;
     if (etcd_ != nullptr) follow_etcd();
-    if (holders_ != nullptr) holders_->poll(core_->has_read_all_tables());
+    if (holders_ != nullptr && !gossip_.trust()->guard().options().reports_only) {
+      holders_->poll(gossip_.trust()->ledger().revocations(), core_->has_read_all_tables());
+    }
     silence_->poll();
     if (failures_ != nullptr) failures_->poll();
     if (!config_writer_.servers().empty() && !std::exchange(file_told_, true)) {
@@ -618,7 +627,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   reactor::HangUps lifelines_;
   std::unique_ptr<SilenceMonitor> silence_;          // From `start` on.
   std::unique_ptr<FailureDesk> failures_;            // From `start` until the end of the stop.
-  std::unique_ptr<TokenHolders> holders_;            // From `start` on, if tokens are checked.
+  std::unique_ptr<sidecar::TokenHolders> holders_;   // From `start` on, if tokens are checked.
   std::unique_ptr<CloudWatchPublisher> cloudwatch_;  // From `start` on, if there is a namespace.
   reactor::Timer timer_;
   reactor::Timer ready_timer_;

@@ -86,6 +86,12 @@ Proxy::Proxy(Stage& stage, Machine& machine, std::string name)
   const sidecar::Options options = sidecar_options();
   sidecar_ = std::make_unique<sidecar::Sidecar>(options, sidecar::TalkOptions{}, stage.rng.fork(), now());
   out_ = std::make_unique<sidecar::SidecarOutbox>(1, options.session, sidecar::TalkOptions{});
+  holders_ = std::make_unique<sidecar::TokenHolders>(
+      sidecar_->core().registry(),
+      sidecar::TokenHolders::Hooks{
+          .is_member = [this](std::string_view node) { return guard_->members().get(node) != nullptr; },
+          .is_revoked = [this](trust::TokenId token) { return ledger_.is_revoked(token); },
+          .tell_sidecar = [this](const sidecar::Member& member) { tell_member(member); }});
   SHOAL_ASSERT(machine.ledger_file.empty() || ledger_.load(machine.ledger_file, unix_seconds()).value() == 0);
   start({.role = trust::Options::Role::kProxy,
          .credential = trust::credential_for(kRootSecret, trust::proxy_grant()),
@@ -139,37 +145,8 @@ trust::TokenId Proxy::token_of(std::string_view member) const {
   return peer == nullptr ? 0 : peer->identity.grant.id;
 }
 
-// This method and the next two do the work of the program's TokenHolders.
 std::optional<trust::TokenId> Proxy::token_of_server(std::string_view node) const {
-  const sidecar::Registry& registry = sidecar_->core().registry();
-  const std::uint32_t first = registry.find(node);
-  const auto has_server = [&](std::uint32_t i) {
-    return registry[i].has_server() && !registry[i].announcement.has_departed();
-  };
-  if (first == sidecar::Registry::kNone || !registry.any_of_node(first, has_server)) return std::nullopt;
-  return registry[first].token;
-}
-
-void Proxy::remove_revoked_servers() {
-  if (std::exchange(revocations_seen_, ledger_.revocations()) == ledger_.revocations()) return;
-  const sidecar::Registry& registry = sidecar_->core().registry();
-  for (std::uint32_t i = 0; i < registry.size(); ++i) {
-    const sidecar::TaskRecord& task = registry[i];
-    if (!task.used || task.is_further() || !token_of_server(task.node.view())) continue;
-    const bool is_welcome = task.token != 0 && !ledger_.is_revoked(task.token);
-    if (is_welcome || guard_->members().get(task.node.view()) != nullptr) continue;
-    const std::string node(task.node.view());
-    const Endpoint gossip_address{task.membership.address(), task.peer.endpoint.port};
-    tell_member({node, gossip_address, MemberStatus::kLeft, true, true, {}, task.token});
-    dismissed_.push_back(node);
-  }
-}
-
-void Proxy::forget_dismissed_tasks() {
-  if (!sidecar_->core().has_read_all_tables()) return;
-  for (const std::string& node : std::exchange(dismissed_, {})) {
-    if (guard_->members().get(node) == nullptr) tell_member({node, {}, MemberStatus::kReaped, false, false, {}});
-  }
+  return holders_->token_of_server(node);
 }
 
 void Proxy::check_not_revoked(std::string_view member) {
@@ -191,8 +168,7 @@ void Proxy::check_call(const serf::QueryEvent& query) {
 
 void Proxy::settle() {
   Node::settle();
-  remove_revoked_servers();
-  forget_dismissed_tasks();
+  holders_->poll(ledger_.revocations(), sidecar_->core().has_read_all_tables());
 }
 
 void Proxy::tell_member(const sidecar::Member& member) {

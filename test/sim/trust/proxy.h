@@ -5,8 +5,8 @@
 #include <array>
 #include <memory>
 #include <string>
-#include <vector>
 
+#include "sidecar/gossip/token_holders.h"
 #include "sidecar/sidecar.h"
 #include "sim/haproxy_host.h"
 #include "sim/trust/node.h"
@@ -58,8 +58,6 @@ class Proxy final : public Node {
   void carry_out();
   void talk_to_haproxy(haproxy::SessionOutbox& out);
   void probe(const sidecar::Connect& wanted);
-  void remove_revoked_servers();
-  void forget_dismissed_tasks();
   void check_not_revoked(std::string_view member);
   void check_call(const serf::QueryEvent& query);
 
@@ -76,8 +74,7 @@ class Proxy final : public Node {
   std::unique_ptr<sidecar::Sidecar> sidecar_;
   std::unique_ptr<sidecar::SidecarOutbox> out_;
   std::array<std::uint64_t, haproxy::kStreams> connections_{};
-  std::optional<std::uint64_t> revocations_seen_;
-  std::vector<std::string> dismissed_;
+  std::unique_ptr<sidecar::TokenHolders> holders_;
 };
 
 }  // namespace shoal::test::tokens
