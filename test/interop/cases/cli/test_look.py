@@ -16,6 +16,7 @@ from rig.cli.http_port import http, sample, with_http
 from rig.clients import Load
 from rig.proxy.authorities import Pebble
 from rig.proxy.proxy import Proxy, routed_task, serving_task
+from rig.trust.cluster import TokenProxy, serving
 
 
 @test(seconds=90)
@@ -261,7 +262,9 @@ def test_a_real_prometheus_scrapes_a_cluster_and_finds_its_alerts(scene):
     cluster = etcd.Cluster(scene)
     scene.task((), "b", more=merged(cluster.settings(ttl="5s"), with_http(etcd_port))).log.wait_for("registered in", 20)
     wait_until(lambda: 'host="app.example.com"' in https.metrics(), 30, "a certificate", every=0.2)
-    told = [http(where, "/metrics")[2] for where in (port, task_port, https.metrics_port)]
+    strict = TokenProxy(scene, "strict")
+    serving(scene, strict, "holder", strict.token("--route shop.example.com --expires 90d"))
+    told = [http(where, "/metrics")[2] for where in (port, task_port, https.metrics_port, strict.metrics_port)]
     for text in told:
         found = subprocess.run(["promtool", "check", "metrics"], input=text, capture_output=True, text=True, timeout=20,
                                check=False)
