@@ -256,13 +256,15 @@ def check_no_task_believes_a_false_proxy(cluster):
     task.stop()
 
 
-def ends_a_drain_early(cluster, recorder):
-    """Stops shop-1 while a request is in flight, and answers each of its departures before the proxy does. Returns true
-    if the worker is told to stop before the request has ended."""
-    rogue, forged, mark = false_proxy(cluster), [], cluster.shop.worker.log.mark()
+def confirms_a_drain(cluster, recorder):
+    """Stops shop-1 while a request is in flight, and answers its departures in the name of the paused proxy. Returns
+    true if the task believes that the proxy has confirmed the drain.
 
-    def is_stopped():
-        return bool(cluster.shop.worker.log.find("sigterm", mark))
+    The worker's stop would not show that, because the task also waits for the requests that it sees on its own port."""
+    rogue, forged, mark = false_proxy(cluster), [], cluster.shop.log.mark()
+
+    def is_confirmed():
+        return bool(cluster.shop.log.find(f'sidecar confirms the drain.*"{cluster.proxy.name}"', mark))
 
     def forge(_, query):
         if query["Name"].endswith(b"depart") and query["SourceNode"] == b"shop-1":
@@ -280,15 +282,17 @@ def ends_a_drain_early(cluster, recorder):
                                daemon=True)
     request.start()
     wait_until(lambda: os.path.getsize(file), 20, "the request to reach the worker")
+    freeze(cluster.proxy.sidecar_pid)
     cluster.shop.signal(signal.SIGTERM)
-    wait_until(lambda: len(forged) >= 3 or is_stopped(), 20, "three departures")
+    wait_until(lambda: len(forged) >= 2 or is_confirmed(), 20, "two departures")
     time.sleep(0.5)  # The task would need a moment to act on the last forgery.
-    is_early = is_stopped()
+    is_believed = is_confirmed()
     recorder.on_query = lambda *_: None
+    os.kill(cluster.proxy.sidecar_pid, signal.SIGCONT)
     os.remove(file)
     request.join(20)
-    check(is_early or (answers == ["shop-1"] and cluster.shop.wait(30) == 0), f"the drain has ended with {answers}")
-    return is_early
+    check(is_believed or (answers == ["shop-1"] and cluster.shop.wait(30) == 0), f"the drain has ended with {answers}")
+    return is_believed
 
 
 # ---- gossip
@@ -639,7 +643,7 @@ def test_recorded_messages_and_forged_responses_have_no_effect_with_tokens(scene
     replay(cluster, datagrams)
     cluster.check_unharmed("the replay after a restart", seconds=BELIEF_SECONDS)
     cluster.load.finish()
-    check(not ends_a_drain_early(cluster, recorder), "a forged response has ended the drain")
+    check(not confirms_a_drain(cluster, recorder), "a forged response has confirmed the drain")
 
 
 def harm_without_tokens(act):
@@ -684,4 +688,4 @@ def test_without_tokens_recorded_messages_and_forged_responses_do_harm(scene):
     wait_until(cluster.harm, 10, "the replay to do harm")
     cluster.proxy.command("ready", "shop-1")
     cluster.proxy.wait_serving(cluster.shop)
-    check(ends_a_drain_early(cluster, recorder), "a forged response does not end the drain")
+    check(confirms_a_drain(cluster, recorder), "a forged response does not confirm the drain")
