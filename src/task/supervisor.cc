@@ -304,6 +304,7 @@ void Supervisor::not_started(Instant now, SupervisorOutbox& out) {
   deadline(Timer::kReady) = kNever;
   if (has_run_ && retries_starts()) return back_off(now, out);
   begin_stop(now);
+  state_ = State::kStopping;  // A replaced worker may still be running, and the stop must wait for it.
   worker_is_gone();
   worker_code_ = input_.number;
   depart_at_once(out);

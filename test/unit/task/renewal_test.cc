@@ -313,6 +313,16 @@ TEST_CASE("with restart = never the old generation's end is nothing, the present
   CHECK(t.take() == "depart 0, close, signal 9 of 2, leave, exit 5");
 }
 
+TEST_CASE("a task whose restart cannot be executed exits when its replaced worker has ended") {
+  Trace t = renewing();
+  t.started(2).ready(2).aside().all_drained().after(1s);
+  t.replace().all_drained().exited(0, 2).after(2s).take();
+  REQUIRE(t.supervisor.state() == State::kSpawning);
+  CHECK(t.not_started(127, 3).take() == "depart 0, close");
+  CHECK(t.exited(0, 1).left().take() == "leave, exit 127");
+  CHECK_FALSE(t.has_note(Note::Kind::kUnexpected));
+}
+
 TEST_CASE("a task that becomes unhealthy while it is withdrawn stays withdrawn") {
   Trace t = renewing();
   CHECK(t.started(2).ready(2).aside().take() == "unready, withdraw");
