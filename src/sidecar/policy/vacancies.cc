@@ -67,6 +67,7 @@ class Vacancies {
     // Counts the present tasks that are verified to own their address. `present` can be too high, because two task
     // records may describe the same worker.
     std::uint32_t proven = 0;
+    std::uint32_t former = 0;  // Counts the present servers whose task has a second server at its new port.
     std::uint32_t not_gone = 0;
     std::uint32_t usable = 0;
   };
@@ -80,6 +81,7 @@ class Vacancies {
     if (!holds_place(server) || (tasks.wanted == 0 && (inputs_.rolled_back & share::side_bit(side)) != 0)) return;
     ++tasks.present;
     tasks.proven += server.may_open() ? 1 : 0;
+    tasks.former += origin.is_former ? 1 : 0;
     tasks.usable += can_fill_place(server) ? 1 : 0;
     new_tasks_ += origin.is_new_version ? 1 : 0;
     if (tasks.wanted > 0 || server.present_weight == 0) return;
@@ -90,7 +92,7 @@ class Vacancies {
   void count_places(share::Side side, bool is_largest) {
     SideHistory& past = history_.sides[side];
     const SideCount& tasks = sides_[side];
-    if (!std::exchange(past.is_counted, true)) past.places = tasks.present + past.vacant;
+    if (!std::exchange(past.is_counted, true)) past.places = tasks.present - tasks.former + past.vacant;
     past.places = std::max(past.places, tasks.proven);
     if (is_largest && !inputs_.knows_all_sides && !past.knows_size && inputs_.has_memory)
       adopt_places(past, tasks.present);
@@ -187,7 +189,9 @@ class Vacancies {
     SideHistory& past = history_.sides[side];
     // A share that was set before its tasks started must not expire while it waits for them.
     const bool had_tasks = past.places > 0 || (is_largest && !past.knows_size);
-    past.lapse.update(inputs_.now, {.is_abandoned = had_tasks && sides_[side].not_gone == 0 && has_unnamed_,
+    const bool is_abandoned =
+        had_tasks && sides_[side].not_gone == 0 && has_unnamed_ && !inputs_.has_unready_task(side);
+    past.lapse.update(inputs_.now, {.is_abandoned = is_abandoned,
                                     .is_partial = sides_[side].wanted != share::kWhole,
                                     .has_new_version = new_tasks_ > 0,
                                     .has_successors = past.successors > 0});

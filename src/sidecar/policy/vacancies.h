@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <span>
 
 #include "base/time.h"
@@ -27,7 +28,8 @@ namespace shoal::sidecar {
 struct TaskOrigin {
   // True if the task's version appeared after the rule was set, and is not named in the rule.
   bool is_new_version = false;
-  bool is_lent = false;  // fill_vacancies() sets this if the server fills a vacancy.
+  bool is_former = false;  // True if the task is moving from this server to another port.
+  bool is_lent = false;    // fill_vacancies() sets this if the server fills a vacancy.
 };
 
 /// Holds the history of one side. The history survives changes of the rule as long as the side's share is above 0%.
@@ -79,6 +81,9 @@ struct VacancyInputs {
   // from HAProxy's weights which vacancies were filled. Without the record it does not, because the weights may be left
   // over from a different rule.
   bool has_memory = true;
+  // Returns true if the side has a running task that is not ready. Such a task has no server after HAProxy has reloaded
+  // or restarted.
+  std::function<bool(share::Side)> has_unready_task;
 };
 
 /// Moves each server that fills a vacancy to the side that it is lent to. Returns a bit mask of the lending sides.

@@ -16,6 +16,16 @@ constexpr Duration kAlertFor = 15s;
 constexpr OverloadLimits kWhileAlert{.evidence = 6.5, .points = 0.02, .delay = 100ms};
 constexpr OverloadLimits kAfterAlert{.evidence = 14, .points = 0.02, .delay = 400ms};
 
+bool has_unready_task(const Registry& registry, std::string_view backend, share::Side side) {
+  for (std::uint32_t i = 0; i < registry.size(); ++i) {
+    const TaskRecord& task = registry[i];
+    if (!task.has_server() || task.group.side != side || task.announcement->pool != backend) continue;
+    const bool runs = task.is_present() && !task.is_remembered() && !task.announcement.has_departed();
+    if (runs && !task.announcement->role.is_backup && (task.is_unready() || task.departs())) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 std::uint8_t Succession::fill(Instant now, std::uint32_t backend, std::span<Candidate> servers, Reporter& report) {
@@ -33,15 +43,22 @@ std::uint8_t Succession::fill(Instant now, std::uint32_t backend, std::span<Cand
   table_.each_of_backend(backend, [&](std::uint32_t row) {
     if (table_[row].is_backup()) return;
     const TaskRecord* task = task_of(table_[row], registry_);
-    if (task == nullptr) task = moved_task_of(table_[row], registry_);
-    origins_.push_back({.is_new_version = task != nullptr && rule->is_new_version(*task)});
+    const TaskRecord* const moved = task == nullptr ? moved_task_of(table_[row], registry_) : nullptr;
+    if (task == nullptr) task = moved;
+    origins_.push_back(
+        {.is_new_version = task != nullptr && rule->is_new_version(*task), .is_former = moved != nullptr});
     if (task != nullptr && task->is_present() && !task->is_remembered())
       rule->census.on_task_seen(*task, now + ShareRules::kAllHeardWithin);
   });
   schedule_.plan_all_at(rule->census.due_at());
   const bool had_lapsed = rule->history.has_lapsed_share();
-  const VacancyInputs inputs{now, rule->rate.at(now), now >= rules_.all_heard_at(), rule->rolled_back(),
-                             rule->census.memory().is_complete};
+  const VacancyInputs inputs{
+      now,
+      rule->rate.at(now),
+      now >= rules_.all_heard_at(),
+      rule->rolled_back(),
+      rule->census.memory().is_complete,
+      [this, &name](share::Side side) { return has_unready_task(registry_, name.view(), side); }};
   const std::uint8_t lenders =
       fill_vacancies(rule->rule, rule->history, inputs, servers, {origins_.begin(), origins_.size()});
   if (rule->history.has_lapsed_share() && !had_lapsed)

@@ -286,6 +286,8 @@ TEST_CASE("tasks change their ports without a gap, and leave no server open behi
   }
 }
 
+TEST_CASE("a sidecar that starts during a move counts the task once") { CHECK(Run(1118, Plant::kNone).play() == ""); }
+
 TEST_CASE("the checker finds planted faults") {
   CHECK(is_found(Plant::kKeepsItsName, kGap));
   CHECK(is_found(Plant::kDoesNotWait, kStranger));

@@ -346,6 +346,22 @@ TEST_CASE_FIXTURE(Sharing, "A former canary's share ends soon after its replacem
   CHECK(saw(EventKind::kShareLapsed));
 }
 
+TEST_CASE_FIXTURE(Sharing, "A share waits for an unready task whose server a reload has removed") {
+  start_all({"v1-a1"});
+  rule("version=v1 100%");
+  announce::Announcement unready = word(1, 2);
+  unready.state = announce::TaskState::kUnready;
+  announce("v1-a1", unready);
+  start("v2-a1");
+  haproxy().reload();
+  run(2 * ShareLapse::kAfterReplacement);
+  REQUIRE(haproxy().find("shoal", "shoal-v1-a1-1") == nullptr);
+  CHECK(!saw(EventKind::kShareLapsed));
+  depart("v1-a1", 1, 3);
+  run(2 * ShareLapse::kAfterReplacement);
+  CHECK(saw(EventKind::kShareLapsed));
+}
+
 TEST_CASE_FIXTURE(Sharing, "No version inherits the share because it is the first to return from a restart") {
   start_all({"v1-a1", "v2-a1"});
   rule("version=v2 100%");
