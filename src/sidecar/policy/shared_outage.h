@@ -27,6 +27,9 @@ class SharedOutage {
   /// kAnswersWithin applies only in that case, because a task registered in etcd gives no sign of life until it next
   /// renews its lease.
   OutagePhase update(Instant now, const BackendPolicy& policy, std::span<const Candidate> servers, bool asks_members);
+  /// Returns true if a chosen task is lost, and no standby or backup task has responded since. The caller must then ask
+  /// those tasks, because their silence counts as an outage.
+  [[nodiscard]] bool awaits_answer() const { return was_unanswered_; }
   /// Returns when the current phase times out, or kNever.
   [[nodiscard]] Instant next_deadline(Instant now) const;
 

@@ -264,14 +264,18 @@ void Rotation::decide_backend(Instant now, std::uint32_t backend, Reporter& repo
   summary.sides |= lenders;
 
   const bool needs_standby = summary.has_lost_server && summary.healthy < summary.least;
+  const bool awaits_answer = policy.rule != nullptr && !policy.rule->empty() && outages_[backend].awaits_answer();
   bool has_standby = false;
   for (std::size_t i = 0; i < rows_.size(); ++i) {
     const bool is_backup = decisions_[i].backup_number > 0;
     store(now, rows_[i], candidates_[i], decisions_[i], is_backup ? of_backups : summary, report);
     if (policy.moves_clients()) maintenance_probes_.probe_if_due(now, rows_[i], report.instance());
-    if (i >= active || decisions_[i].standby == Standby::kNo) continue;
-    has_standby = true;
-    if (needs_standby && !candidates_[i].is_fresh) endpoints_.ask(now, table_[rows_[i]].task.record());
+    const bool is_standby = i < active && decisions_[i].standby != Standby::kNo;
+    has_standby = has_standby || is_standby;
+    const TaskLink& task = table_[rows_[i]].task;
+    const bool is_healthy_backup = i >= active && decisions_[i].rank == Rank::kHealthy && task.has_record();
+    const bool is_needed = is_standby ? needs_standby || awaits_answer : is_healthy_backup && awaits_answer;
+    if (is_needed && !candidates_[i].is_fresh) endpoints_.ask(now, task.record());
   }
   if (policy.rule != nullptr && !policy.knows_all_sides) schedule_.plan_all_at(rules_.all_heard_at());
   shares_.on_decided(backend, policy, summary, has_standby, report);
