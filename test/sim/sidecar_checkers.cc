@@ -148,12 +148,13 @@ void LineChecker::on_line(World& world, std::size_t host, haproxy::Stream, std::
   if (line.takes_out()) drain_until_[host] = world.now() + 2s;
   const std::size_t which = world.start_of(host, line.pool(), line.server());
   if (which == Node::kNoStart || !world.is_wanted(which)) return;
-  // A lost server that begins to refuse connections leaves the floor's total, and needs no standby server any more.
-  const auto has_just_refused = [&](const Start& start) {
-    return start.pool == line.pool() && start.refuses_since != kNever && world.now() - start.refuses_since < 1s;
+  // A lost server needs no standby server any more once its connections begin to be refused or to time out.
+  const auto is_recent = [&](Instant at) { return at != kNever && world.now() - at < 1s; };
+  const auto has_just_failed = [&](const Start& start) {
+    return start.pool == line.pool() && (is_recent(start.refuses_since) || is_recent(start.first_timeout_at));
   };
   const bool has_rule = !world.rules().of(line.pool()).rule.empty();
-  if (has_rule && std::any_of(world.starts().begin(), world.starts().end(), has_just_refused)) return;
+  if (has_rule && std::any_of(world.starts().begin(), world.starts().end(), has_just_failed)) return;
   // A slot that an operator has marked for an earlier task at this place may go; the present task has its own.
   const ModelServer* server = live == nullptr ? nullptr : live->find(line.pool(), line.server());
   const bool is_marked_slot = server != nullptr && server->is_slot && server->admin != 0 && server->weight > 0;

@@ -161,6 +161,8 @@ inline constexpr std::uint64_t kStandbySeeds[] = {
     14139,
     // After a reload, a backup that was about to leave was restored earlier than the active servers.
     15817,
+    // The sidecar never asked a backup whether it was reachable, and so kept an unready server in its place.
+    44923,
 
     // ---- bugs in the simulator
 
@@ -179,6 +181,10 @@ inline constexpr std::uint64_t kStandbySeeds[] = {
     13116,
     // The checker expected a task to serve at its new address while its slot still had requests to the old address.
     17627,
+    // The checker did not expect a new sidecar to take the size of a version from the tasks that had replaced it.
+    40027,
+    // The checker did not expect a standby server to leave when connections to a lost server began to time out.
+    40969,
 };
 // clang-format on
 

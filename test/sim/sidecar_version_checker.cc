@@ -54,7 +54,15 @@ void VersionChecker::check(World& world, const BackendView& backend) {
   }
 
   Conditions& conditions = conditions_[backend.key];
-  const bool has_surplus = has_enough && !chosen.has_empty_group && chosen.serving_successors > chosen.vacated;
+  // A sidecar that starts while a new version serves alone takes that version's size for the chosen version's size
+  // (docs/reference/shares.md).
+  if (std::exchange(conditions.sidecar_started, world.sidecar_started()) != world.sidecar_started()) {
+    const auto serves = [](const TaskView& task) { return task.gets_requests && task.role->may_succeed(); };
+    const auto serving = std::count_if(backend.tasks.begin(), backend.tasks.end(), serves);
+    conditions.assumed_size = chosen.has_empty_group ? static_cast<std::size_t>(serving) : 0;
+  }
+  const bool has_surplus = has_enough && !chosen.has_empty_group && chosen.serving_successors > chosen.vacated &&
+                           chosen.healthy + chosen.serving_successors > conditions.assumed_size;
   if (conditions.has_surplus_successor.update(has_surplus, backend.rounds)) {
     world.fail("more tasks of a new version get requests than chosen ones have left: " + backend.pool->name);
   }

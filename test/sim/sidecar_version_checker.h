@@ -40,6 +40,9 @@ class VersionChecker final : public BackendChecker, public WorldObserver {
   struct Conditions {
     std::array<VersionConditions, kTaskVersions.size()> versions{};
     Condition has_surplus_successor;
+    Instant sidecar_started = kNever;
+    // If the present sidecar has started while a new version served alone, this is how many of its tasks served.
+    std::size_t assumed_size = 0;
     Instant empty_since = kNever;
     Condition is_empty;
   };

@@ -271,6 +271,8 @@ void World::connect(const sidecar::Connect& wanted) {
 void World::note_probe(const Endpoint& place, sidecar::ConnectResult result) {
   for (Start& start : starts_) {
     if (!(start.place == place)) continue;
+    if (start.has_passed_probe && result == sidecar::ConnectResult::kTimedOut)
+      start.first_timeout_at = now() + sidecar::Connect::kDeadline;
     start.has_passed_probe = result == sidecar::ConnectResult::kConnected;
     start.refuses_since = result == sidecar::ConnectResult::kRefused ? earlier(start.refuses_since, now()) : kNever;
   }

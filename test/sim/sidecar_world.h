@@ -77,6 +77,8 @@ struct Start {
   Instant departs_at = kNever;
   bool has_passed_probe = false;  // The present sidecar's last connect to its endpoint has succeeded.
   Instant refuses_since = kNever;  // Each connect of a sidecar has been refused since then.
+  // At this time a connect times out, although the one before it has succeeded.
+  Instant first_timeout_at = kNever;
 };
 
 struct Node {
