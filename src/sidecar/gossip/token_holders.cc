@@ -6,7 +6,8 @@
 namespace shoal::sidecar {
 
 std::optional<std::uint64_t> TokenHolders::token_of_server(std::string_view node) const {
-  // Such names belong to etcd's keys. No token has this id, so no member gets such a name.
+  // Node names with this prefix are reserved for tasks from etcd. Return an id that no token has, so that no gossip
+  // member can take such a name.
   if (node.starts_with(kKeyNodePrefix)) return ~std::uint64_t{0};
   const std::uint32_t first = registry_.find(node);
   const auto has_server = [this](std::uint32_t index) {

@@ -1,5 +1,6 @@
-// TokenHolders applies tokens to the tasks that the sidecar has servers for. It matters for the tasks that have no
-// session, because they are silent or known only from the state file. The trust::Guard deals with the others.
+// TokenHolders removes the servers of tasks whose token is revoked or missing. It handles only the tasks that have no
+// authenticated session with the sidecar, because they do not respond or are known only from the state file.
+// trust::Guard removes the tasks that have a session.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +19,7 @@ namespace shoal::sidecar {
 class TokenHolders {
  public:
   struct Hooks {
-    std::function<bool(std::string_view node)> is_member;  // This says whether the guard lists the node.
+    std::function<bool(std::string_view node)> is_member;  // Returns true if the node has a session.
     std::function<bool(std::uint64_t token)> is_revoked;
     std::function<void(const Member&)> tell_sidecar;
   };
@@ -41,7 +42,8 @@ class TokenHolders {
   const Registry& registry_;
   Hooks hooks_;
   std::optional<std::uint64_t> revocations_seen_;
-  std::vector<std::string> dismissed_;  // These tasks have been made to leave, and are still to be forgotten.
+  // The sidecar has been told that these tasks have left. Their records are deleted once HAProxy's servers are known.
+  std::vector<std::string> dismissed_;
 };
 
 }  // namespace shoal::sidecar
