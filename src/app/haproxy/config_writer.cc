@@ -54,7 +54,8 @@ ConfigWriter::ConfigWriter(reactor::Loop& loop, const config::Config& config, Lo
       check_(loop, haproxy_),
       staging_(loop, [this](const Result<void>& staged) { on_staged(staged); }),
       replacing_(loop, [this](const Result<void>& replaced) { on_replaced(replaced); }),
-      timer_(loop, [this] { on_timer(); }) {
+      timer_(loop, [this] { on_timer(); }),
+      finish_timer_(loop, [this] { std::exchange(finished_, nullptr)(); }) {
   staging_.set_path(haproxy_.config_file);
   replacing_.set_path(haproxy_.config_file);
 }
@@ -129,6 +130,14 @@ void ConfigWriter::on_config_read(const LocatedConfig& config) {
   if (std::exchange(start_at_, Instant{}) > loop_.now() || has_changed) timer_.at(loop_.now());
 }
 
+void ConfigWriter::finish(Instant deadline, std::function<void()> done) {
+  if (core_ == nullptr) return done();
+  finished_ = std::move(done);
+  finish_timer_.at(deadline);
+  poll();
+  flush();
+}
+
 void ConfigWriter::close() {
   staging_.finish();
   replacing_.finish();
@@ -138,6 +147,7 @@ void ConfigWriter::close() {
   check_.stop();
   staged_.drop();
   timer_.stop();
+  finish_timer_.stop();
 }
 
 /// Returns true if the existing file was written by another tool and must not be overwritten yet. Its servers keep
@@ -281,13 +291,22 @@ void ConfigWriter::flush() {
     if (reread_ == Reread::kRequested) poll_at_ = loop_.now();
     if (reread_ == Reread::kRendering && !sync_->is_template_due(loop_.now())) finish_reread();
   }
+  if (finished_) {
+    sync_->hurry(loop_.now());
+    if (!is_write_due()) finish_timer_.at(loop_.now());
+  }
   timer_.at(std::min(sync_->next_deadline(), poll_at_));
+}
+
+/// Returns true if a write is under way or can begin now.
+bool ConfigWriter::is_write_due() const {
+  return sync_->is_writing() || loop_.now() >= std::max(start_at_, sync_->next_deadline());
 }
 
 void ConfigWriter::handle(const ConfigSync::Event& event) {
   using Kind = ConfigSync::Event::Kind;
   diagnosis::log_file_event(log_, config_, event, sync_->file_servers().size());
-  if (!reload_) return;
+  if (!reload_ || finished_) return;  // A sidecar that is about to exit could not see a reload through.
   if (event.kind == Kind::kWritten || event.kind == Kind::kWrittenFromFallback) {
     reload_->reloader().on_file_written(loop_.now());
   } else if (event.kind == Kind::kTemplateAccepted) {

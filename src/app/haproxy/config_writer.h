@@ -48,6 +48,9 @@ class ConfigWriter {
   /// Receives the result, successful or not, of locating the configuration files that an HAProxy loads. The first write
   /// waits up to one second for this call, so that `haproxy -c` can check those files together with the new one.
   void on_config_read(const LocatedConfig& config);
+  /// Writes the pending server changes at once, because the sidecar is stopping and the next HAProxy will start from
+  /// this file. Calls `done` once, as soon as no write is due, and at `deadline` at the latest.
+  void finish(Instant deadline, std::function<void()> done);
   void close();
   void add_blockers(admin::Blockers& out) const {
     if (blockers_) blockers_->add_to(out);
@@ -82,6 +85,7 @@ class ConfigWriter {
   void on_replaced(const Result<void>& replaced);
   void compare();
   void flush();
+  [[nodiscard]] bool is_write_due() const;
   void finish_reread();
   void handle(const sidecar::ConfigSync::Event& event);
   void advise() const;
@@ -95,6 +99,7 @@ class ConfigWriter {
   Log& log_;
   const sidecar::Core* core_ = nullptr;
   std::function<void()> prepared_;
+  std::function<void()> finished_;
   std::optional<sidecar::ConfigSync> sync_;          // `follow` or `prepare` sets this.
   std::optional<HaproxyReload> reload_;              // `follow` sets this if haproxy.mode is "reload".
   std::optional<diagnosis::FileBlockers> blockers_;  // Only `follow` sets this.
@@ -104,6 +109,7 @@ class ConfigWriter {
   reactor::BackgroundJob staging_;
   reactor::BackgroundJob replacing_;
   reactor::Timer timer_;
+  reactor::Timer finish_timer_;
 
   // These hold each file's metadata, to detect changes. An empty value forces a read at the next poll.
   std::optional<reactor::FileMark> template_mark_, file_mark_;

@@ -299,14 +299,23 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
       case Stop::Act::kServeOn:
         log_.info("serving until HAProxy is gone", {{"at_most_ms", serve_most()}});
         return stop_timer_.at(loop_.now() + serve_most());
-      case Stop::Act::kLeave: stop_timer_.at(loop_.now() + kLeaveMost); return gossip_.leave();
+      case Stop::Act::kLeave:
+        leave_by_ = loop_.now() + kLeaveMost;
+        stop_timer_.at(leave_by_);
+        return gossip_.leave();
       case Stop::Act::kEnd:
         return cloudwatch_ == nullptr ? leave_etcd() : cloudwatch_->finish([this] { leave_etcd(); });
     }
   }
 
   void leave_etcd() {
-    etcd_ == nullptr ? finish() : etcd_->leave([this] { finish(); });
+    etcd_ == nullptr ? finish_file() : etcd_->leave([this] { finish_file(); });
+  }
+
+  /// The last write of HAProxy's file gets only the time that leaving the cluster has not used, so that it does not
+  /// lengthen the longest stop.
+  void finish_file() {
+    config_writer_.finish(std::min(leave_by_, loop_.now() + kLeaveMost), [this] { finish(); });
   }
 
   void read_meters() {
@@ -610,6 +619,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   std::unique_ptr<Routing> routing_;  // None unless it keeps routes.
   std::unique_ptr<EtcdSource> etcd_;  // None unless etcd.endpoints is set.
   Stop stop_;
+  Instant leave_by_ = kNever;
   ConfigMonitor configs_;
   ConfigWriter config_writer_;
   TaskTags tags_;

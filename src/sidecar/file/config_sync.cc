@@ -78,6 +78,10 @@ void ConfigSync::on_servers_changed(Instant now) {
   due_ = std::min(now + kDebounce, changed_since_ + kDebounceMax);
 }
 
+void ConfigSync::hurry(Instant now) {
+  if (changed_since_ != kNever) due_ = std::min(due_, now);
+}
+
 void ConfigSync::reset_backoff(Instant now) {
   for (RetryState* retry : {&candidate_retry_, &last_good_retry_, &disk_retry_}) retry->reset();
   due_ = std::min(due_, now);

@@ -70,6 +70,8 @@ class ConfigSync {
   void on_file_read(Instant now, const Result<std::string>& text);
   void on_template_read(Instant now, const Result<std::string>& text);
   void on_servers_changed(Instant now);
+  /// Makes any unwritten server changes due now, although more may follow. This does not cut a back-off short.
+  void hurry(Instant now);
   /// Writes that change only weights are rate-limited. This exempts the next one, because a user is waiting for a new
   /// traffic split to apply.
   void on_shares_changed() { weights_not_before_ = {}; }

@@ -66,6 +66,21 @@ struct Bench {
 
 bool is_about(Duration wait, Duration nominal) { return wait >= nominal * 3 / 4 && wait <= nominal * 5 / 4; }
 
+TEST_CASE("Hurrying makes a pending change due at once, but neither an idle file nor a write in back-off") {
+  Bench b;
+  b.start();
+  b.sync.hurry(b.now);
+  CHECK(b.sync.next_deadline() > b.now);
+  b.want({server("a")});
+  b.sync.hurry(b.now);
+  CHECK(b.sync.next_deadline() == b.now);
+  REQUIRE(b.begin());
+  b.refuse();
+  b.want({server("b")});
+  b.sync.hurry(b.now);
+  CHECK(b.sync.next_deadline() > b.now + 1s);
+}
+
 TEST_CASE("A change is written after 250 ms of quiet, 2 s at the latest, and only if the text differs") {
   Bench b;
   CHECK(b.sync.next_deadline() == kNever);

@@ -486,3 +486,38 @@ def test_a_changed_weight_reaches_the_file_like_any_change(scene):
     for weight in (100, 50, 70):
         servers.put("one", weight)
         wait_until(lambda: f" weight {weight} " in written.text(), 15, f"weight {weight} in the file")
+
+
+@test(seconds=60)
+def test_a_sidecar_that_stops_writes_its_last_changes(scene):
+    written = Written(scene)
+    haproxy = written.haproxy.start()
+    proxy = scene.sidecar(haproxy, more=written.settings())
+    scene.task(proxy, "one")
+    written.wait_nodes("one")
+    scene.task(proxy, "two")
+    proxy.log.wait_for('"event":"server in rotation".*"node":"two"', 20)
+    # The second signal skips the farewell to the cluster, which takes longer than the usual delay of a write.
+    proxy.signal(signal.SIGQUIT)
+    proxy.signal(signal.SIGTERM)
+    check(proxy.wait(10) == 0, "the sidecar did not stop with 0")
+    check(written.nodes() == {"one", "two"}, f"the file has {written.nodes()}")
+    written.check_valid()
+
+
+@test(seconds=60)
+def test_a_check_that_hangs_does_not_keep_the_sidecar_from_stopping(scene):
+    written, gate, held = Written(scene), scene.path("gate"), scene.path("held")
+    os.mkdir(scene.path("bin"))
+    script(scene, "bin/haproxy",
+           f'if [ -e {gate} ]; then touch {held}; exec sleep 50; fi; exec {shutil.which("haproxy")} "$@"')
+    proxy = scene.sidecar(written.haproxy.start(), more=written.settings(), start=False)
+    proxy.env = {"PATH": f"{scene.path('bin')}:/usr/bin:/bin"}
+    scene.task(proxy.start(), "one")
+    written.wait_nodes("one")
+    open(gate, "w", encoding="ascii").close()
+    scene.task(proxy, "two")
+    wait_until(lambda: os.path.exists(held), 20, "the check to hang")
+    proxy.signal(signal.SIGQUIT)
+    check(proxy.wait(8) == 0, "the sidecar did not stop with 0")
+    check(written.nodes() == {"one"}, "an unchecked file has replaced the old one")
