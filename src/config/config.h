@@ -489,6 +489,8 @@ struct Trust {
   std::vector<Seed> seeds;
   std::vector<std::uint64_t> revoked;
 
+  /// Returns true if a proxy or sidecar refuses the tasks that lack a valid token.
+  [[nodiscard]] bool is_enforced() const { return requires_token && !reports_only; }
   /// Returns true if a proxy or sidecar checks tokens.
   [[nodiscard]] bool is_on() const { return requires_token || reports_only; }
 };

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "app/common/render_reply.h"
@@ -345,7 +346,10 @@ std::vector<haproxy::FileServer> ConfigWriter::wanted_servers() {
   if (core_ != nullptr) return sidecar::file_servers(loop_.now(), *core_, sync_->file_servers());
   // Before HAProxy's first start, trust a file that shoal wrote, even if it lists no servers. Use the state file only
   // if there is no such file.
-  std::vector<haproxy::FileServer> servers = sync_->last_good() ? sync_->file_servers() : last_pool();
+  if (!sync_->last_good()) return last_pool();
+  std::vector<haproxy::FileServer> servers = sync_->file_servers();
+  // With tokens, a line may be that of a revoked task, so the state file has to confirm it.
+  if (config_.trust.is_enforced()) sidecar::remove_unsaved_servers(servers, last_pool());
   // The routes that protected a server may have been lost since, so the server waits for the running sidecar.
   std::erase_if(servers, [](const haproxy::FileServer& server) { return server.is_protected; });
   return servers;
@@ -355,9 +359,13 @@ std::vector<haproxy::FileServer> ConfigWriter::last_pool() const {
   if (haproxy_.state_file.empty()) return {};
   const std::string& path = haproxy_.state_file;
   const auto bytes = reactor::call_at_start(path, [&path] { return reactor::read_file(path, kFileSizeMax); });
-  const auto pool = bytes.ok() ? sidecar::last_pool_from_json(bytes.value(), config_.gossip.members_max) : std::nullopt;
+  auto pool = bytes.ok() ? sidecar::last_pool_from_json(bytes.value(), config_.gossip.members_max) : std::nullopt;
   const std::int64_t most = std::chrono::duration_cast<std::chrono::milliseconds>(PoolFile::kAgeMost).count();
   if (!pool || reactor::wall_clock_ms() - pool->written_ms > most) return {};
+  if (config_.trust.is_enforced()) {
+    const std::set<std::uint64_t> revoked(config_.trust.revoked.begin(), config_.trust.revoked.end());
+    std::erase_if(pool->servers, [&revoked](const auto& server) { return revoked.contains(server.token); });
+  }
   const auto configured_rule = [this](std::string_view backend) -> std::string_view {
     for (const config::BackendShare& share : haproxy_.backend_shares) {
       if (share.backend == backend) return share.rule;

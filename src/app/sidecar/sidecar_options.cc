@@ -48,7 +48,7 @@ sidecar::Options sidecar_options(const config::Config& config, const Endpoint& a
   SHOAL_ASSERT(options.registry.server_prefix.assign(config.haproxy.server_prefix));
   options.policy.grace = config.haproxy.grace;
   options.policy.forget_after = config.gossip.reap_after;
-  options.policy.requires_tokens = config.trust.is_on() && !config.trust.reports_only;
+  options.policy.requires_tokens = config.trust.is_enforced();
   options.policy.removal_floor = config.haproxy.removal_floor;
   options.policy.allow_loopback = advertise.addr.is_loopback();
   // Verify::kCheck normally keeps a new server out of rotation until HAProxy's health check passes. That works only in

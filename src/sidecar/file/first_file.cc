@@ -5,6 +5,7 @@
 #include <memory>
 #include <set>
 #include <span>
+#include <utility>
 
 #include "sidecar/policy/target.h"
 #include "sidecar/tasks/registry.h"
@@ -98,6 +99,15 @@ std::vector<haproxy::FileServer> first_file_servers(const LastPool& pool, const 
   // Nothing shows yet that the HAProxy which loads this file enforces the routes of a protected server.
   std::erase_if(lines, [](const haproxy::FileServer& line) { return line.pool.view().empty() || line.is_protected; });
   return lines;
+}
+
+void remove_unsaved_servers(std::vector<haproxy::FileServer>& lines, const std::vector<haproxy::FileServer>& saved) {
+  std::set<std::pair<std::string_view, std::string_view>> names;
+  for (const haproxy::FileServer& server : saved) names.emplace(server.pool.view(), server.name.view());
+  // A disabled line is harmless, and may record an operator's maintenance. Weight 0 still admits sticky clients.
+  std::erase_if(lines, [&names](const haproxy::FileServer& line) {
+    return !line.is_disabled && !names.contains({line.pool.view(), line.name.view()});
+  });
 }
 
 }  // namespace shoal::sidecar

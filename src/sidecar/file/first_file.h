@@ -23,4 +23,8 @@ struct FirstFileOptions {
 [[nodiscard]] std::vector<haproxy::FileServer> first_file_servers(const LastPool& pool,
                                                                   const FirstFileOptions& options);
 
+/// Removes each line of an existing file that could get requests and whose server is not in `saved`. Only the state
+/// file says which token a server's task has, so the sidecar could not tell whether such a line's token is revoked.
+void remove_unsaved_servers(std::vector<haproxy::FileServer>& lines, const std::vector<haproxy::FileServer>& saved);
+
 }  // namespace shoal::sidecar

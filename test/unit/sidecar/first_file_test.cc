@@ -82,4 +82,25 @@ TEST_CASE_FIXTURE(SavedPool, "The first file keeps a server's TLS, and leaves ou
   CHECK((written[0].address.addr == pool.servers[1].addr && written[0].speaks_tls));
 }
 
+TEST_CASE_FIXTURE(SavedPool, "A line that the state file lacks stays only if it is disabled") {
+  const auto saved = lines("");
+  auto written = saved;
+  written[0].weight = 7;
+  const auto kept = written;
+  for (const bool has_weight : {false, true}) {
+    written.push_back(saved[0]);
+    written.back().name = *haproxy::ServerName::parse("shoal-revoked");
+    written.back().weight = has_weight ? 100 : 0;
+  }
+  written.push_back(saved[0]);
+  written.back().pool = *haproxy::BackendName::parse("other");
+  remove_unsaved_servers(written, saved);
+  CHECK(written == kept);
+
+  written[1].is_disabled = true;
+  const auto disabled = written[1];
+  remove_unsaved_servers(written, {});
+  CHECK(written == std::vector{disabled});
+}
+
 }  // namespace shoal::sidecar::first_file_test
