@@ -307,7 +307,8 @@ bool ConfigWriter::is_write_due() const {
 void ConfigWriter::handle(const ConfigSync::Event& event) {
   using Kind = ConfigSync::Event::Kind;
   diagnosis::log_file_event(log_, config_, event, sync_->file_servers().size());
-  if (!reload_ || finished_) return;  // A sidecar that is about to exit could not see a reload through.
+  // A stopping sidecar starts no reload, because it would exit before the reload has finished.
+  if (!reload_ || finished_) return;
   if (event.kind == Kind::kWritten || event.kind == Kind::kWrittenFromFallback) {
     reload_->reloader().on_file_written(loop_.now());
   } else if (event.kind == Kind::kTemplateAccepted) {
@@ -348,7 +349,7 @@ std::vector<haproxy::FileServer> ConfigWriter::wanted_servers() {
   // if there is no such file.
   if (!sync_->last_good()) return last_pool();
   std::vector<haproxy::FileServer> servers = sync_->file_servers();
-  // With tokens, a line may be that of a revoked task, so the state file has to confirm it.
+  // The file may still list a task whose token has been revoked. Keep only the servers that the state file lists too.
   if (config_.trust.is_enforced()) sidecar::remove_unsaved_servers(servers, last_pool());
   // The routes that protected a server may have been lost since, so the server waits for the running sidecar.
   std::erase_if(servers, [](const haproxy::FileServer& server) { return server.is_protected; });

@@ -312,8 +312,8 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     etcd_ == nullptr ? finish_file() : etcd_->leave([this] { finish_file(); });
   }
 
-  /// The last write of HAProxy's file gets only the time that leaving the cluster has not used, so that it does not
-  /// lengthen the longest stop.
+  /// Writes the pending changes to haproxy.cfg, and then exits. This write and leaving the gossip cluster share one
+  /// deadline, so that the sidecar exits before its supervisor kills it.
   void finish_file() {
     config_writer_.finish(std::min(leave_by_, loop_.now() + kLeaveMost), [this] { finish(); });
   }

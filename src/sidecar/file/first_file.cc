@@ -104,7 +104,8 @@ std::vector<haproxy::FileServer> first_file_servers(const LastPool& pool, const 
 void remove_unsaved_servers(std::vector<haproxy::FileServer>& lines, const std::vector<haproxy::FileServer>& saved) {
   std::set<std::pair<std::string_view, std::string_view>> names;
   for (const haproxy::FileServer& server : saved) names.emplace(server.pool.view(), server.name.view());
-  // A disabled line is harmless, and may record an operator's maintenance. Weight 0 still admits sticky clients.
+  // Keep a disabled server, because it gets no requests and an operator may have disabled it on purpose. A server with
+  // weight 0 is removed, because sticky clients can still reach it.
   std::erase_if(lines, [&names](const haproxy::FileServer& line) {
     return !line.is_disabled && !names.contains({line.pool.view(), line.name.view()});
   });

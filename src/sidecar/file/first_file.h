@@ -23,8 +23,8 @@ struct FirstFileOptions {
 [[nodiscard]] std::vector<haproxy::FileServer> first_file_servers(const LastPool& pool,
                                                                   const FirstFileOptions& options);
 
-/// Removes each line of an existing file that could get requests and whose server is not in `saved`. Only the state
-/// file says which token a server's task has, so the sidecar could not tell whether such a line's token is revoked.
+/// Removes from `lines`, the servers in haproxy.cfg, each enabled server that is missing from `saved`, the servers in
+/// the state file. Only the state file records tokens, so a missing server may belong to a task with a revoked token.
 void remove_unsaved_servers(std::vector<haproxy::FileServer>& lines, const std::vector<haproxy::FileServer>& saved);
 
 }  // namespace shoal::sidecar

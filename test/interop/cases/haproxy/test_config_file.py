@@ -497,7 +497,7 @@ def test_a_sidecar_that_stops_writes_its_last_changes(scene):
     written.wait_nodes("one")
     scene.task(proxy, "two")
     proxy.log.wait_for('"event":"server in rotation".*"node":"two"', 20)
-    # The second signal skips the farewell to the cluster, which takes longer than the usual delay of a write.
+    # The second signal makes the sidecar exit at once. Otherwise the usual write would happen while it leaves gossip.
     proxy.signal(signal.SIGQUIT)
     proxy.signal(signal.SIGTERM)
     check(proxy.wait(10) == 0, "the sidecar did not stop with 0")
