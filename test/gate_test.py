@@ -2,6 +2,7 @@
 """Tests that the interop runner and CI's scripts hide no failure, retry or skip, by giving them faulty tests."""
 import json
 import os
+import shlex
 import shutil
 import subprocess
 import sys
@@ -238,6 +239,9 @@ class Summary(unittest.TestCase):
         script = "import count, sys; t = count.Tally(); [t.add(name, True, 2) for name in sys.argv[1:]]; t.report()"
         passes = f"env -C {HERE} {sys.executable} -c '{script}'"
         self.assertEqual(run_parts(f"part a {passes} x y; part b {passes} y z")[1][-1], "6 passed, 0 failed")
+        nested = shlex.quote(f'. "$root/test/parts.sh"; part d {passes} w; finish')
+        self.assertEqual(run_parts(f"part a {passes} x y; part b {passes} x y; part c bash -c {nested}")[1][-1],
+                         "6 passed, 0 failed")
 
     def test_a_part_that_fails_is_a_failure_whatever_it_prints(self):
         self.assertEqual(run_parts("part a true; part b sh -c 'echo 5 passed, 0 failed; exit 3'"),

@@ -6,6 +6,7 @@
 export PYTHONDONTWRITEBYTECODE=1
 logs=$(mktemp -d)
 # count.py records passed tests in this file, to count each test only once. Nested scripts share the file.
+is_nested=${PASSED_TESTS:+true}
 export PASSED_TESTS=${PASSED_TESTS:-$logs/.passed}
 touch "$PASSED_TESTS"
 idle_work=  # This holds the PID of the command that start_in_idle_time has started.
@@ -62,6 +63,7 @@ part_if_due() {  # Usage: part_if_due STAMP NAME COMMAND...
 finish() {
   echo "=== summary, after $SECONDS s"
   shopt -s nullglob
+  [ -z "$is_nested" ] || unset PASSED_TESTS  # Only the outermost script subtracts the repeated passes.
   /usr/bin/python3 "$root/test/count.py" sum "$logs"/*
   exit
 }
