@@ -12,6 +12,7 @@ namespace {
 struct RoutineMessage {
   std::string_view start;
   std::string_view part{};
+  bool is_whole = false;  // If true, nothing follows `start`.
 };
 
 constexpr std::string_view kMasterLoaded = "Loading success.";
@@ -36,6 +37,11 @@ constexpr std::array kRoutineMessages = {
     RoutineMessage{"Server ", " was DOWN and now enters maintenance."},
     RoutineMessage{"Server ", " enters drain state"},
     RoutineMessage{"Server ", " remains in forced drain mode"},
+    // The master prints these (in HAProxy 2.6, and since 2.7) if it cannot forward a command to a worker. That happens
+    // when shoal asks an old or stopping worker about its requests just as the worker exits. If the same error spoils a
+    // reload, HAProxy adds "Failed to get the sockets from the old process!", which stays visible.
+    RoutineMessage{.start = "Failed to transfer socket", .is_whole = true},
+    RoutineMessage{"socketpair: Cannot transfer the fd "},
 };
 
 // These messages are routine only during shutdown. Exit code 143 is expected, because shoal sends HAProxy SIGTERM once
@@ -66,6 +72,7 @@ bool RoutineLines::is_routine(std::string_view line) {
   if (message.starts_with(kMasterStops)) is_stopping_ = true;
   if (message.starts_with(kMasterLoaded)) is_stopping_ = false;
   const auto matches = [message](const RoutineMessage& known) {
+    if (known.is_whole) return message == known.start;
     return message.starts_with(known.start) && message.find(known.part) != std::string_view::npos;
   };
   return std::any_of(kRoutineMessages.begin(), kRoutineMessages.end(), matches) ||

@@ -19,6 +19,14 @@ TEST_CASE("a reload and a change of state are routine, and a failure is not") {
   }
 }
 
+TEST_CASE("a command that misses an exiting worker is routine, and a reload without the old sockets is not") {
+  RoutineLines lines;
+  CHECK(lines.is_routine("[WARNING]  (7) : Failed to transfer socket"));
+  CHECK(lines.is_routine("[ALERT]    (7) : socketpair: Cannot transfer the fd 9 over sockpair@4. Giving up."));
+  CHECK_FALSE(lines.is_routine("[WARNING]  (7) : Failed to transfer sockets"));
+  CHECK_FALSE(lines.is_routine("[ALERT]    (7) : Failed to get the sockets from the old process!"));
+}
+
 TEST_CASE("the end of the current worker is routine only in a stop") {
   constexpr std::string_view kEnded = "[ALERT]    (7) : Current worker (9) exited with code 143 (Terminated)";
   RoutineLines lines;

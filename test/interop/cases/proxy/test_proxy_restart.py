@@ -1,16 +1,18 @@
 """Tests replacing, stopping and restarting a single proxy while clients are connected."""
 import pathlib
+import re
 import signal
 import socket
 import time
 
-from rig import SHOAL, accepts_tcp, check, hold_true, test, wait_until
+from rig import SHOAL, accepts_tcp, check, hold_true, runtime, test, wait_until
 from rig.cli.commands import said
 from rig.clients import HeldRequest
 from rig.proxy.authorities import Authority
 from rig.proxy.client import Client, RoutedLoad, Websocket
 from rig.proxy.proxy import Proxy, serving_task
 from rig.proxy.restarts import idle_http1, idle_http2, replace, start_beside
+from rig.zombie import as_zombie
 
 APP, SECURE = "app.example.com", "secure.example.com"
 # A proxy must exit within this many seconds. It would take up to 25 s if it waited for idle clients.
@@ -172,6 +174,25 @@ def test_a_stop_waits_for_a_request_from_its_first_byte_to_the_last_of_its_respo
         slow_reader.sendall(b"GET /stream?ms=0&parts=3000 HTTP/1.1\r\nHost: a\r\n\r\n")
         slow_reader.recv(1)
         stop_around(lambda: read_to(slow_reader, b"\r\n0\r\n\r\n").endswith(b"\r\n0\r\n\r\n"))
+
+
+@test()
+def test_a_stop_logs_no_warning_if_a_question_reaches_a_haproxy_worker_that_has_just_exited(scene):
+    def log_of_stop(level):
+        proxy = Proxy(scene, f"proxy-{level}", more={"log": {"level": level}})
+        serving_task(scene, proxy, f"web-{level}")
+        held, worker, mark = HeldRequest(scene, proxy.http_port), int(proxy.haproxy_pid()), proxy.log.mark()
+        proxy.signal(signal.SIGTERM)
+        wait_until(lambda: not is_open(proxy), 10, "the port to close")
+        with as_zombie(worker, lambda: check(held.release() == 200, "the request has failed")):
+            # shoal sends such questions during a stop. The test sends its own, because it cannot time shoal's.
+            runtime(f"{proxy.dir}/master.sock", f"@!{worker} show info;quit")
+        check(proxy.wait(SOON) == 0, "the proxy did not stop with 0")
+        return proxy.log.text(mark)
+
+    check(re.search(r"\[(WARNING|ALERT).* transfer ", log_of_stop("debug")), "HAProxy has printed nothing to hide")
+    alarms = re.findall(r"\[(?:WARNING|ALERT).*", log_of_stop("info"))
+    check(not alarms, "\n".join(alarms))
 
 
 @test()
