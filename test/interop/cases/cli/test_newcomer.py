@@ -10,12 +10,14 @@ import subprocess
 
 from rig import PYTHON, SHOAL, WORKER, check, own_run_directory, own_tmpfs, runtime, test, wait_until
 from rig.core.privileges import NOBODY, as_user
+from rig.haproxy.reloads import ABOUT_ROOT
 from rig.hosts import run
 
 ADDRESS = "10.9.0.1"  # This address exists only in the test's isolated network namespace.
 PROXY = ("proxy", "--proxy-http", "8080")
 TASK = ("task", "--route", "app.localhost")
 SERVER = ("--", PYTHON, WORKER)
+PUBLIC_SERVER = ("--", PYTHON, "-m", "http.server", "--bind", "127.0.0.1", "{port}")  # Every user can run this one.
 
 
 class User:
@@ -66,25 +68,36 @@ def new_machine(scene):
     return User(scene)
 
 
+def alarms_of_a_correct_start(scene, user, server):
+    """Runs a proxy and some tasks without a mistake, and returns the warnings and errors in the proxy's log."""
+    proxy = user.start("proxy", *PROXY, "--local")
+    user.is_told(["doctor"], "start `shoal task`", "--local", never=r"sidecar|gossip\.join")
+    user.start("old", *TASK, "--local", "--tag", "v=1", *server).log.wait_for('"accepted"', 30)
+    user.start("shop", "task", "--local", "--route", "shop.localhost", *server).log.wait_for('"accepted"', 30)
+    user.is_told(["share", "app.localhost", "v=2", "0%"], code=0)
+    own = ("--control-socket", scene.path("new.sock"))
+    new = user.start("new", *TASK, "--local", "--tag", "v=2", *own, *server)
+    for words in (["health", "--ready"], ["status"]):
+        user.is_told([*words, *own], "on standby", code=0, never="in rotation")
+    user.is_told(["share", "app.localhost", "v=2", "50%"], code=0)
+    user.is_told(["status", *own], "in rotation in 1", code=0, never="standby")
+    user.is_told(["doctor"], "nothing is wrong", code=0)
+    user.is_told(["share", "app.localhost", "--clear"], code=0)
+    check(new.stop(40) == 0 and proxy.stop(40) == 0, "a stop has failed")
+    return re.findall(r'.*(?:\[WARNING|\[ALERT|"level":"(?:warn|error)).*', proxy.log.text())
+
+
 @test(seconds=120)
 def test_a_newcomer_who_does_everything_right_sees_no_warning(scene):
-    root = new_machine(scene)
-    proxy = root.start("proxy", *PROXY, "--local")
-    root.is_told(["doctor"], "start `shoal task`", "--local", never=r"sidecar|gossip\.join")
-    root.start("old", *TASK, "--local", "--tag", "v=1", *SERVER).log.wait_for('"accepted"', 30)
-    root.start("shop", "task", "--local", "--route", "shop.localhost", *SERVER).log.wait_for('"accepted"', 30)
-    root.is_told(["share", "app.localhost", "v=2", "0%"], code=0)
-    own = ("--control-socket", scene.path("new.sock"))
-    new = root.start("new", *TASK, "--local", "--tag", "v=2", *own, *SERVER)
-    for words in (["health", "--ready"], ["status"]):
-        root.is_told([*words, *own], "on standby", code=0, never="in rotation")
-    root.is_told(["share", "app.localhost", "v=2", "50%"], code=0)
-    root.is_told(["status", *own], "in rotation in 1", code=0, never="standby")
-    root.is_told(["doctor"], "nothing is wrong", code=0)
-    root.is_told(["share", "app.localhost", "--clear"], code=0)
-    check(new.stop(40) == 0 and proxy.stop(40) == 0, "a stop has failed")
-    alarms = re.findall(r'.*(?:\[WARNING|\[ALERT|"level":"(?:warn|error)).*', proxy.log.text())
+    new_machine(scene)
+    alarms = alarms_of_a_correct_start(scene, User(scene, is_root=False), PUBLIC_SERVER)
     check(not alarms, "\n".join(alarms))
+
+
+@test(seconds=120)
+def test_a_newcomer_who_works_as_root_is_warned_of_nothing_else(scene):
+    alarms = alarms_of_a_correct_start(scene, new_machine(scene), SERVER)
+    check(all(ABOUT_ROOT in line for line in alarms), "\n".join(alarms))
 
 
 @test(seconds=120)
@@ -151,8 +164,7 @@ def test_commands_say_that_a_shoal_belongs_to_another_user(scene):
         proxy = owner.start(f"proxy-{name}", *PROXY, "--local")
         for command, code in (("doctor", 1), ("health", 1), ("status", 69), ("routes", 69)):
             guest.is_told([command], "belongs to another user", "sudo", code=code, never="not running|no shoal runs")
-        task = guest.start(f"task-{name}", *TASK, "--local", "--", PYTHON, "-m", "http.server", "--bind", "127.0.0.1",
-                           "{port}")
+        task = guest.start(f"task-{name}", *TASK, "--local", *PUBLIC_SERVER)
         for user in (guest, owner):
             user.is_told(["doctor"], "belongs to another user", "not everything was checked", code=0)
         task.stop(40)
