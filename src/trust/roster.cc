@@ -76,7 +76,8 @@ Peer* Roster::at(const Endpoint& address) {
 bool Roster::contest(const Identity& newcomer) {
   Peer* const holder = at(newcomer.address);
   if (holder == nullptr || !holder->is_alive() || holder->identity.grant.id == newcomer.grant.id) return false;
-  if (holder->misses >= kMissesIfRumoured) return false;
+  // The newcomer's worker may already be getting the holder's requests, so the wait ends at the first firm evidence.
+  if (holder->is_disowned || holder->misses >= kMissesIfRumoured) return false;
   question(*holder);
   return true;
 }
@@ -157,6 +158,7 @@ Peer* Roster::add(Session& session) {
   peer->told_version = 0;
   peer->told_change.reset();
   peer->is_awaited = false;
+  peer->is_disowned = false;
   peer->misses = 0;
   reschedule(*peer);
   return peer;
@@ -191,6 +193,7 @@ void Roster::on_response(Instant now, Peer& peer) {
   peer.heard_at = peer.answered_at = now;
   peer.misses = 0;
   peer.is_in_question = false;
+  peer.is_disowned = false;
   review(now, peer);
 }
 

@@ -39,6 +39,8 @@ struct Peer {
   serf::Status status = serf::Status::kNone;
   bool is_leaving = false;
   bool is_replaced = false;  // True if another process has proved that it is at the peer's address.
+  // True if the process at the peer's address has said that it does not know the peer's newest session.
+  bool is_disowned = false;
   Instant status_since{};
 
   std::uint64_t told_version = 0;              // The peer has acknowledged this version of our profile.

@@ -5,6 +5,8 @@
 #include <array>
 #include <cstddef>
 #include <functional>
+#include <map>
+#include <string>
 #include <utility>
 
 #include "announce/codec.h"
@@ -121,6 +123,63 @@ class Pair {
   bool is_answered_ = false;
 };
 
+/// A Task is a Guard that has just joined through the proxy, with a token and a backend of its own.
+struct Task {
+  Task(std::uint8_t number, Instant now, const Endpoint& seed)
+      : name("task-" + std::to_string(number)), guard(options_of(number, name), host, ledger) {
+    guard.set_self(now, name, address);
+    guard.on_seed(now, seed);
+  }
+  static Options options_of(std::uint8_t number, const std::string& backend) {
+    Options options{.role = Options::Role::kTask, .credential = credential_of(task_grant(number, "", backend))};
+    options.entropy[1] = number;
+    return options;
+  }
+
+  const std::string name;
+  const Endpoint address = place(7);
+  RecordingHost host;
+  Ledger ledger;
+  Guard guard;
+};
+
+/// In this fixture, the proxy has admitted `holder`, and `newcomer` then states the same gossip address.
+struct ContestedAddress {
+  ContestedAddress() { run_for(1s, holder, holder); }
+
+  /// Delivers the queries of `caller` to the proxy. All that the proxy sends to the address goes to `occupant`.
+  void run_for(Duration duration, Task& caller, Task& occupant) {
+    for (const Instant end = now + duration; now < end; now += 10ms) {
+      deliver(caller, proxy, &caller == &occupant);
+      deliver(proxy, occupant, true);
+    }
+  }
+  template <typename Sender, typename Receiver>
+  void deliver(Sender& sender, Receiver& receiver, bool gets_responses) {
+    sender.guard.on_deadline(now);
+    for (serf::QueryToken& token = sent[sender.name]; token < sender.host.queries.size();) {
+      const auto& [name, payload] = sender.host.queries[token++];
+      serf::QueryEvent query = query_from(sender.name, sender.address, name, as_bytes(payload));
+      static_cast<void>(receiver.guard.on_query(now, query));
+      for (const std::string& text : std::exchange(receiver.host.responses, {})) {
+        serf::ResponseEvent response{token};
+        SHOAL_ASSERT(response.payload.assign(as_bytes(text)));
+        if (gets_responses && sender.guard.awaits(token)) static_cast<void>(sender.guard.on_response(now, response));
+      }
+    }
+  }
+  [[nodiscard]] bool is_admitted(const Task& task) const {
+    const Peer* const peer = proxy.guard.roster().named(task.name);
+    return peer != nullptr && peer->is_alive();
+  }
+
+  Instant now = Instant{} + 10s;
+  std::map<std::string, serf::QueryToken> sent;
+  Proxy proxy{1, false};
+  Task holder{1, now, proxy.address};
+  Task newcomer{2, now + 1s, proxy.address};
+};
+
 struct Reporting : Proxy {
   Reporting() : Proxy(1, true) {}
 
@@ -148,6 +207,19 @@ TEST_CASE("two proxies that dial each other at once can ask each other, in whate
     CHECK(pair.can_ask(0));
     CHECK(pair.can_ask(1));
   }
+}
+
+TEST_CASE_FIXTURE(ContestedAddress, "a task at a dead task's address need not wait until that task counts as silent") {
+  CHECK(is_admitted(holder));
+  run_for(500ms, newcomer, newcomer);
+  CHECK(is_admitted(newcomer));
+  CHECK_FALSE(is_admitted(holder));
+}
+
+TEST_CASE_FIXTURE(ContestedAddress, "a task keeps its address against a caller that only states it") {
+  run_for(10s, newcomer, holder);
+  CHECK(is_admitted(holder));
+  CHECK_FALSE(is_admitted(newcomer));
 }
 
 TEST_CASE_FIXTURE(Reporting, "a task without a token is reported even if it announces itself before gossip knows it") {

@@ -4,8 +4,9 @@ Host 1 runs HAProxy and the sidecar (`stage.proxy`). Host 2 has the address that
 stay alive."""
 import time
 
-from rig import POOL, Log, accepts_tcp, check, etcd, free_port, hold_true, merged, test, wait_until
+from rig import KEY_TEXT, POOL, Log, accepts_tcp, check, etcd, free_port, hold_true, merged, test, wait_until
 from rig.address_reuse import OTHER, ReusedAddress
+from rig.chaos.cluster import WITH_TOKENS, token_for
 from rig.hosts import Hosts
 
 GOSSIP_ALONE = "meta l4proto { tcp, udp } th dport 7946-7999"
@@ -47,6 +48,22 @@ def test_reused_address_a_task_that_is_starting_ends_the_last_server_of_the_back
         hosts.heal(2)
         stage.proxy.wait_status("new", "alive", 60)
         wait_until(lambda: not stage.serves(2), 10, "the end of the old server")
+        stage.check_not_reached(1)
+
+
+@test(seconds=120)
+def test_reused_address_a_task_with_another_token_ends_the_last_server_of_the_backend(scene):
+    """The new task takes the address between two of HAProxy's health checks, so no check fails."""
+    tokens = {backend: {"trust": {"token": token_for(backend)}} for backend in (POOL, OTHER)}
+    with Hosts(2) as hosts:
+        settings = {**WITH_TOKENS, "gossip": {"key": KEY_TEXT}}
+        stage = ReusedAddress(scene, hosts, more=settings, server_options="check inter 60s")
+        old = stage.task(2, "old", **tokens[POOL])
+        wait_until(lambda: stage.serves(2), 30, "the old task in rotation")
+        stage.vanish(old)
+        hosts.heal(2)
+        stage.task(2, "new", OTHER, **tokens[OTHER])
+        wait_until(lambda: "new" in stage.answers(0.2, OTHER), 30, "the new task in its own backend")
         stage.check_not_reached(1)
 
 
