@@ -524,7 +524,8 @@ std::optional<std::uint64_t> Guard::on_response(Instant now, serf::ResponseEvent
   const std::optional<Bytes> payload = session->open_response(open.counter, response.payload.view());
   if (!payload) {
     const bool is_lost = as_text(response.payload.view()) == Session::kUnknown && peer->sessions[0] == open.session;
-    // This response has no MAC, but only a process that receives at the peer's address can know the query's id.
+    // We believe this response although it has no MAC, because it repeats our query's random id. Only the process that
+    // has the peer's address has seen that id.
     if (is_lost) peer->is_disowned = true;
     if (is_lost && peer->is_proxy()) dialer_.hint(now, open.to, {false, true, true});
     return std::nullopt;

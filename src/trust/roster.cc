@@ -76,7 +76,8 @@ Peer* Roster::at(const Endpoint& address) {
 bool Roster::contest(const Identity& newcomer) {
   Peer* const holder = at(newcomer.address);
   if (holder == nullptr || !holder->is_alive() || holder->identity.grant.id == newcomer.grant.id) return false;
-  // The newcomer's worker may already be getting the holder's requests, so the wait ends at the first firm evidence.
+  // If the holder is dead, HAProxy may be sending its requests to the newcomer's worker. So we admit the newcomer as
+  // soon as another process responds at the holder's address, or the holder has missed three attempts.
   if (holder->is_disowned || holder->misses >= kMissesIfRumoured) return false;
   question(*holder);
   return true;

@@ -147,15 +147,15 @@ struct Task {
 struct ContestedAddress {
   ContestedAddress() { run_for(1s, holder, holder); }
 
-  /// Delivers the queries of `caller` to the proxy. All that the proxy sends to the address goes to `occupant`.
+  /// Delivers the queries of `caller` to the proxy, and the proxy's queries to `occupant`. All responses arrive.
   void run_for(Duration duration, Task& caller, Task& occupant) {
     for (const Instant end = now + duration; now < end; now += 10ms) {
-      deliver(caller, proxy, &caller == &occupant);
-      deliver(proxy, occupant, true);
+      deliver(caller, proxy);
+      deliver(proxy, occupant);
     }
   }
   template <typename Sender, typename Receiver>
-  void deliver(Sender& sender, Receiver& receiver, bool gets_responses) {
+  void deliver(Sender& sender, Receiver& receiver) {
     sender.guard.on_deadline(now);
     for (serf::QueryToken& token = sent[sender.name]; token < sender.host.queries.size();) {
       const auto& [name, payload] = sender.host.queries[token++];
@@ -164,7 +164,7 @@ struct ContestedAddress {
       for (const std::string& text : std::exchange(receiver.host.responses, {})) {
         serf::ResponseEvent response{token};
         SHOAL_ASSERT(response.payload.assign(as_bytes(text)));
-        if (gets_responses && sender.guard.awaits(token)) static_cast<void>(sender.guard.on_response(now, response));
+        if (sender.guard.awaits(token)) static_cast<void>(sender.guard.on_response(now, response));
       }
     }
   }
