@@ -1,7 +1,7 @@
 """Provides the helpers for the interop tests. Most tests need only those of rig/core/, which are re-exported here."""
 from rig.core.checks import Failure, Skip, TimedOut, check, hold_true, test, wait_until  # noqa: F401
-from rig.core.constants import (GRACE_SECONDS, KEY, KEY_TEXT, POOL, PROGRAMS, PYTHON, ROOT, SEED, SHOAL,  # noqa: F401
-                                WORKER)
+from rig.core.constants import (GRACE_SECONDS, IS_SOAK, KEY, KEY_TEXT, POOL, PROGRAMS, PYTHON, ROOT,  # noqa: F401
+                                SEED, SHOAL, WORKER)
 from rig.core.haproxy import (HAProxy, RotationWatch, Server, in_flight, row_of, runtime, servers_in,  # noqa: F401
                               serves_at)
 from rig.core.namespaces import need_namespaces, own_host, own_network, own_run_directory, own_tmpfs  # noqa: F401

@@ -10,12 +10,11 @@ import sys
 import threading
 import time
 
-from rig import PROGRAMS, PYTHON, check, http_get, wait_until
+from rig import IS_SOAK, PROGRAMS, PYTHON, check, http_get, wait_until
 
 COOKIES = "    cookie WHO insert indirect nocache dynamic\n    dynamic-cookie-key rotation\n"
 # These are rates in requests per second. STEADY is for background load, and DENSE for catching very short outages.
 STEADY, DENSE, UNLIMITED = 200, 500, 0
-IS_FULL_SPEED = bool(os.environ.get("SHOAL_TEST_FULL_SPEED"))
 
 
 class Load:
@@ -29,7 +28,7 @@ class Load:
         self.kind = kind
         self._process = subprocess.Popen(
             [*inside, PYTHON, os.path.join(PROGRAMS, "load.py"), str(port), f"--seconds={seconds}", f"--kind={kind}",
-             f"--clients={clients}", f"--pause-ms={pause_ms}", f"--rate={UNLIMITED if IS_FULL_SPEED else rate}",
+             f"--clients={clients}", f"--pause-ms={pause_ms}", f"--rate={UNLIMITED if IS_SOAK else rate}",
              f"--host={host}", *([] if posts else ["--gets"]), *([] if gets else ["--posts"])],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, start_new_session=True)
         self._process.stdout.readline()

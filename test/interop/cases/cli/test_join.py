@@ -17,7 +17,7 @@ from rig.shares.by_etcd import BASE, RULE, check_share, proxy as etcd_proxy, tag
 from rig.shares.releases import Release
 
 NEW_KEY = base64.b64encode(bytes(range(1, 33))).decode()
-RUNS = int(os.environ.get("SHOAL_TEST_JOIN_RUNS", "12"))
+RUNS = 12
 
 
 def cluster(scene, hosts, tasks=("web-1", "web-2")):

@@ -1,6 +1,5 @@
 """Tests failures of etcd under load. An outage must not remove a working server from HAProxy, and a new server must get
 requests once etcd recovers."""
-import os
 import socket
 import threading
 
@@ -217,7 +216,7 @@ def serve_everywhere():
 
 @test(seconds=240, alone=True)
 def test_ten_thousand_keys(scene):
-    count = int(os.environ.get("SHOAL_TEST_KEYS", "10000"))
+    count = 10000
     cluster = etcd.Cluster(scene)
     port = serve_everywhere()
     names = [f"web-{number:05}" for number in range(count)]

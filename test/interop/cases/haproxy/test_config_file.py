@@ -9,13 +9,13 @@ import socket
 import subprocess
 import time
 
-from rig import (POOL, HAProxy, Server, accepts_tcp, check, etcd, hold_true, http_get, merged, own_tmpfs, runtime, test,
-                 wait_until)
+from rig import (IS_SOAK, POOL, HAProxy, Server, accepts_tcp, check, etcd, hold_true, http_get, merged, own_tmpfs,
+                 runtime, test, wait_until)
 from rig.clients import Load
 from rig.haproxy.reloads import signal_reload, wait_for_master
 from rig.haproxy.written_file import MARKER, REFUSED, Reloading, Written
 
-CHANGES = int(os.environ.get("SHOAL_TEST_CHANGES", "10"))  # The long test run sets this to 50.
+CHANGES = 50 if IS_SOAK else 10
 WRITTEN = '"event":"HAProxy.s configuration file is written"'
 LOADED = '"event":"HAProxy has loaded its configuration file"'
 NOT_RELOADED = '"event":"HAProxy is not reloaded'

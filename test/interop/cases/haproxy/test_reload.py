@@ -1,15 +1,14 @@
 """HAProxy is reloaded under load while a task is replaced, and the hold of packaging/haproxy.cfg makes it invisible."""
-import os
 import subprocess
 import time
 
-from rig import Relay, check, hold_true, test, wait_until
+from rig import IS_SOAK, Relay, check, hold_true, test, wait_until
 from rig.clients import DENSE, Load
 from rig.haproxy.reloads import BY_HAND, BY_MASTER, ReloadedHAProxy
 from rig.limits import HOLD_SECONDS
 
 QUICK_RELOADS, QUICK_PAUSES = 20, (0.4, 0)  # Seconds from one to the next; 0: at once when there is a new process.
-RELOADS = int(os.environ.get("SHOAL_TEST_RELOADS", "1"))  # 5 in the long profile.
+RELOADS = 5 if IS_SOAK else 1
 TASKS = 4
 
 

@@ -1,11 +1,11 @@
 """Tests that the proxy starts and recovers after a power cut has damaged its files.
 
-By default each kind of damage hits all files at once. With SHOAL_TEST_EACH_FILE=1 it also hits each file alone."""
+By default each kind of damage hits all files at once. With SHOAL_TEST_SOAK=1 it also hits each file alone."""
 import os
 import pathlib
 import re
 
-from rig import check, servers_in, test, wait_until
+from rig import IS_SOAK, check, servers_in, test, wait_until
 from rig.certificates import AUTHORITY, Certificate
 from rig.cli.commands import said
 from rig.proxy.authorities import Authority
@@ -15,7 +15,6 @@ from rig.proxy.proxy import Proxy, routed_task
 APP = "app.example.com"
 API = f"{APP}/api"
 ROUTES_LOST = "stored routes are damaged|damaged.*routes.map"
-EACH_FILE = bool(os.environ.get("SHOAL_TEST_EACH_FILE"))
 
 
 def zeroed(data, begin, end):
@@ -48,7 +47,7 @@ def answers(client, wanted):
         return False
 
 
-@test(seconds=900 if EACH_FILE else 180)
+@test(seconds=900 if IS_SOAK else 180)
 def test_the_proxy_recovers_from_any_damage_to_its_files(scene):
     authority = Authority(scene)
     leaf = Certificate.existing(authority.ca_file).issue("middle", AUTHORITY).issue("app", f"subjectAltName=DNS:{APP}")
@@ -66,7 +65,7 @@ def test_the_proxy_recovers_from_any_damage_to_its_files(scene):
     check({"routes.map", "crt.list", "lines.json"} < {path.name for path in whole}, f"the files are {list(whole)}")
     for kind, damage in DAMAGES.items():
         copies = [path for path in whole if path.parent.name == "loaded"]
-        alone = [[path] for path in whole if whole[path]] if EACH_FILE else [copies] * (kind == "cut between items")
+        alone = [[path] for path in whole if whole[path]] if IS_SOAK else [copies] * (kind == "cut between items")
         for hit in [list(whole), *alone]:
             what = f"{[path.name for path in hit]} {kind}"
             for path, data in whole.items():

@@ -1,11 +1,10 @@
 """Tasks come and go without end, under every kind of client at once."""
-import os
 import time
 
-from rig import check, test, wait_until
+from rig import IS_SOAK, check, test, wait_until
 from rig.clients import Load
 
-SECONDS = float(os.environ.get("SHOAL_TEST_CHURN_SECONDS", "8"))  # 60 in the long profile.
+SECONDS = 60 if IS_SOAK else 8
 # task.drain_timeout. Three fifths of it are for the drain: more than the longest request needs, and what a websocket
 # has left.
 BUDGET_SECONDS, DRAIN_SHARE = {"web": 12, "raw": 12, "ws": 8}, 0.6

@@ -1,13 +1,12 @@
 """The sidecar's host is cut off. What the sidecar does not hear says nothing of what HAProxy can reach: the pool is
 kept, and whole again at once afterwards."""
-import os
 import time
 
-from rig import POOL, check, test
+from rig import IS_SOAK, POOL, check, test
 from rig.clients import Load
 from rig.hosts import Hosts, haproxy_on, shoal_on, task_on
 
-SECONDS = float(os.environ.get("SHOAL_TEST_CUT_SECONDS", "15"))  # 60 in the long profile.
+SECONDS = 60 if IS_SOAK else 15
 GOSSIP = ("meta l4proto udp", "tcp dport 7946-7999", "tcp sport 7946-7999")
 EVERYTHING = ("",)
 TASKS = 4

@@ -1,13 +1,12 @@
 """The sidecar is killed at any moment, again and again, while tasks come and go."""
-import os
 import random
 import statistics
 import time
 
-from rig import SEED, Failure, Relay, check, test, wait_until
+from rig import IS_SOAK, SEED, Failure, Relay, check, test, wait_until
 from rig.clients import Load
 
-ALL_ROUNDS = int(os.environ.get("SHOAL_TEST_KILL_ROUNDS", "20"))  # 200 in the long profile.
+ALL_ROUNDS = 200 if IS_SOAK else 20
 ROUNDS = ALL_ROUNDS // 2  # Of each of the two tests.
 LIVING = 3
 

@@ -1,14 +1,13 @@
 """Tests that a task or sidecar stops cleanly at any point while it is handling `shoal share` or `shoal wait`."""
-import os
 import random
 import signal
 import subprocess
 import time
 
-from rig import POOL, SHOAL, check, etcd, merged, test
+from rig import IS_SOAK, POOL, SHOAL, check, etcd, merged, test
 from rig.shares.by_gossip import tagged_task
 
-ROUNDS = int(os.environ.get("SHOAL_TEST_STOP_ROUNDS", "4"))
+ROUNDS = 24 if IS_SOAK else 4
 
 
 def stop_during_commands(scene, settings, frozen_peer):

@@ -4,10 +4,10 @@ import os
 import signal
 import time
 
-from rig import check, children_of, descriptors_of, own_network, test, wait_until
+from rig import IS_SOAK, check, children_of, descriptors_of, own_network, test, wait_until
 from rig.platforms.container import compiled_worker
 
-CYCLES = int(os.environ.get("SHOAL_TEST_CYCLES", "50"))  # 1000 in the long profile.
+CYCLES = 1000 if IS_SOAK else 50
 AT_ONCE = 16
 
 

@@ -5,9 +5,9 @@ import signal
 import threading
 import time
 
-from rig import PROGRAMS, PYTHON, SHOAL, check, free_port, merged, test, wait_until
+from rig import IS_SOAK, PROGRAMS, PYTHON, SHOAL, check, free_port, merged, test, wait_until
 
-MIB = int(os.environ.get("SHOAL_TEST_LOG_MIB", "64"))  # 1024 in the long profile.
+MIB = 1024 if IS_SOAK else 64
 LINE = 128
 
 

@@ -13,6 +13,8 @@ KEY_TEXT = base64.b64encode(KEY).decode()
 # The sidecar waits this long before deleting a departed server. A shorter delay can crash HAProxy 2.6.
 GRACE_SECONDS = 10
 SEED = int(os.environ.get("SHOAL_TEST_SEED", "1"))  # This value seeds the tests' random choices.
+# In a soak run, some tests last longer or do more rounds, and clients send at full speed.
+IS_SOAK = bool(os.environ.get("SHOAL_TEST_SOAK"))
 
 # An ordinary user's PATH lacks haproxy and nft.
 os.environ["PATH"] = os.pathsep.join(dict.fromkeys([*os.get_exec_path(), "/usr/sbin", "/sbin"]))
