@@ -5,7 +5,8 @@
 
 PROGRAM is the released executable, which test/released builds. LOG.MD is that commit's docs/reference/log.md, and its
 metrics.md must be in the same directory. Everything else is recorded by running the program: its settings, help and
-exit codes, and the responses of live tasks and sidecars. Each file is written once, at the time of its release.
+exit codes, and the responses of live tasks and sidecars. Each file is written once, at the time of its release. The
+script needs HAProxy, etcd, lego and Pebble, and permission to create a network namespace.
 
 test_released.py runs the same commands against the current program, and reports what is missing."""
 import functools
@@ -19,8 +20,8 @@ import sys
 import time
 import tomllib
 
-from rig import (KEY_TEXT, ROOT, SHOAL, Failure, Log, Scene, check, documents, free_port, offer_cluster, offer_proxy,
-                 offer_shares, toml_text, wait_until)
+from rig import (KEY_TEXT, ROOT, SHOAL, Failure, Log, Scene, check, documents, free_port, offer_acme, offer_cluster,
+                 offer_options, offer_proxy, offer_shares, offer_tokens, toml_text, wait_until)
 from rig.core.privileges import drop_for_all_children
 from rig.offer_cluster import fields
 
@@ -31,6 +32,9 @@ FIRST_RELEASE = "de8c104"
 # whose existence signals something about a task, for example that it is stopping.
 BEFORE_SHARES = (FIRST_RELEASE, "a81b911")
 BEFORE_PROXY = (*BEFORE_SHARES, "50a9a1b")
+# These releases have no route options, maintenance, local certificate authority or tokens. They cannot serve a task
+# that speaks TLS, and their share rules do not remember which versions were running.
+BEFORE_OPTIONS = (*BEFORE_PROXY, "6494ee9")
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "SHOAL_CONTROL_SOCKET": "off"}
 NEW_KEY = "T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s="
 IN_USE = "PORT-IN-USE"  # In a command's arguments, this is replaced by a local port that is already in use.
@@ -60,13 +64,17 @@ def bound_to(commit, function):
     return run_test
 
 
-def for_later_releases(function, but=(FIRST_RELEASE,)):
-    """Defines a test NAME_since_COMMIT that calls `function(scene, commit)`, for each release not listed in `but`."""
-    for commit in sorted({name.removesuffix(".json") for name in os.listdir(RELEASED)} - set(but)):
+def for_releases(function, commits):
+    """Defines a test NAME_since_COMMIT that calls `function(scene, commit)`, for each release in `commits`."""
+    for commit in sorted(commits):
         made = bound_to(commit, function)
         made.__name__ += f"_since_{commit}"
         made.shoal_test = {**function.shoal_test, "alone": False}
         setattr(sys.modules[function.__module__], made.__name__, made)
+
+
+def for_later_releases(function, but=(FIRST_RELEASE,)):
+    for_releases(function, {name.removesuffix(".json") for name in os.listdir(RELEASED)} - set(but))
 
 
 def for_releases_with_shares(function):
@@ -75,6 +83,14 @@ def for_releases_with_shares(function):
 
 def for_releases_with_proxy(function):
     for_later_releases(function, BEFORE_PROXY)
+
+
+def for_proxies_without_options(function):
+    for_releases(function, set(BEFORE_OPTIONS) - set(BEFORE_PROXY))
+
+
+def for_releases_with_options(function):
+    for_later_releases(function, BEFORE_OPTIONS)
 
 
 def for_each_release(function):
@@ -116,6 +132,8 @@ def as_words(value):
 
 # Each of these settings is valid only together with the settings in the given variables.
 COMPANIONS = {
+    "acme.email": {"SHOAL_ACME_ACCEPT_TERMS": "true", "SHOAL_PROXY_DOMAINS": "example.com"},
+    "proxy.proxy_protocol": {"SHOAL_PROXY_TRUSTED": "10.0.0.0/16"},
     "haproxy.prefer": {"SHOAL_NODE_TAGS": "zone=a"},
     "gossip.enabled": {"SHOAL_ETCD_ENDPOINTS": "127.0.0.1"},
     "etcd.user": {"SHOAL_ETCD_PASSWORD_FILE": "password"}, "etcd.password_file": {"SHOAL_ETCD_USER": "user"},
@@ -128,7 +146,7 @@ COMPANIONS = {
 
 def ways_to_say(setting, value):
     """Yields inputs for printed() that set the same value in the settings file, in a variable and with flags."""
-    role = "sidecar" if setting["for"] == "sidecar" else "task"
+    role = setting["for"] if setting["for"] in ("sidecar", "proxy") else "task"
     is_command = setting["value"].startswith("COMMAND")
     base = {"role": role, "key": setting["key"], "file": "", "variables": {}, "flags": []}
     if role == "task" and setting["key"] not in ("worker.command", "task.attach"):
@@ -328,10 +346,14 @@ def main(log_document):
         events = sorted(documents.events_of(f.read()))
     shares, lease_flags = in_own_scene(offer_shares.shares), in_own_scene(offer_shares.lease_flags)
     proxy = in_own_scene(lambda own: offer_proxy.FullProxy(own).offer())
+    options = in_own_scene(lambda own: offer_options.OptionsProxy(own).offer())
+    tokens = in_own_scene(lambda own: offer_tokens.TokenCluster(own).offer())
+    acme = in_own_scene(lambda own: offer_acme.AcmeProxy(own).offer())
     scene = Scene()
     try:
         found = {
             "shares": shares, "lease flags": lease_flags, "proxy": proxy,
+            "options": options, "tokens": tokens, "acme": acme,
             "version": json.loads(run(["version", "-o", "json"])[1])["version"],
             "settings": settings(), "defaults": defaults(), "values": values(scene.dir), "commands": commands(),
             "ends": [{"words": words, "answer": end_of(words, scene.dir)} for words in ENDS],

@@ -57,6 +57,17 @@ def line_forms(lines):
     return {re.sub(r"\b\d+\b", "N", re.sub(r"(shoal-\S+)-\w+", r"\1-START", line.strip())): "line" for line in lines}
 
 
+def files_in(folder):
+    """Maps the relative path of each file below `folder` to its permissions."""
+    return {str(path.relative_to(folder)): f"{path.stat().st_mode & 0o777:o}"
+            for path in folder.rglob("*") if path.is_file()}
+
+
+def flattened(parts):
+    """Turns {source: {field: value}} into {"source: field": value}."""
+    return {f"{where}: {name}": value for where, part in parts.items() for name, value in part.items()}
+
+
 class FullCluster:
     """Runs a sidecar with all its optional files enabled, and two tasks that use both gossip and etcd.
 
@@ -116,7 +127,7 @@ class FullCluster:
         parts = self.stored()
         for shoal in (self.sidecar, self.tasks[1]):
             parts.update({f"{shoal.settings['role']}, {what}": answer for what, answer in self.answers(shoal)})
-        return {f"{where}: {name}": value for where, part in parts.items() for name, value in part.items()}
+        return flattened(parts)
 
     def steady_offer(self):
         """Returns the entries that two calls of `offer`, 8 s apart, agree on. Use this to record a release."""

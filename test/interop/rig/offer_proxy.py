@@ -6,7 +6,7 @@ import pathlib
 import re
 
 from rig import SHOAL, wait_until
-from rig.offer_cluster import fields, line_forms, metrics_in
+from rig.offer_cluster import fields, flattened, line_forms, metrics_in
 from rig.proxy.authorities import Authority
 from rig.proxy.client import Client
 from rig.proxy.proxy import Proxy, routed_task
@@ -51,4 +51,4 @@ class FullProxy:
                  "GET /v1/routes": fields(self.proxy.get("/v1/routes")),
                  "GET /metrics": {name: kind for name, kind in metrics_in(self.proxy.metrics()).items()
                                   if re.match("shoal_(route|certificate)", name)}}
-        return {f"{where}: {name}": value for where, part in parts.items() for name, value in part.items()}
+        return flattened(parts)

@@ -39,10 +39,13 @@ def shares(scene):
                           for key, value in cluster.get(prefix).items())
 
     wait_until(lambda: STANDBY in state_file.text() and len(keys()) == 4, 30, "the rule in etcd and the file", 0.1)
+    memory = wait_until(lambda: '"memory"' in state_file.text() and cluster.get(f"{BASE}remembered/"), 30,
+                        "the rule's record of versions in etcd and the file", 0.1)
     standby = wait_until(lambda: re.findall(r"server shoal-v2-.* weight 0 .*", written.text()), 30, "standby", 0.1)
     parts = {"etcd": keys(), "haproxy.state_file": fields(json.loads(state_file.text())),
              "haproxy.config_file": line_forms(standby), "GET /v1/shares": fields(sidecar.get("/v1/shares")),
-             "GET /v1/survey": fields(sidecar.get("/v1/survey"))}
+             "GET /v1/survey": fields(sidecar.get("/v1/survey")),
+             "etcd, record of versions": line_forms(f"{key} = {value}" for key, value in memory.items())}
     for words in COMMANDS:
         done = subprocess.run([SHOAL, *words.split(), "-o", "json", "--control-socket", sidecar.control_socket],
                               capture_output=True, text=True, check=False, timeout=60)

@@ -1,28 +1,37 @@
-"""Tests that no released sidecar or proxy sends requests to a task that is protected or speaks TLS."""
+"""Tests that no released sidecar or proxy serves a task whose protection it cannot enforce, or whose TLS it lacks."""
 import pathlib
 import re
 
 import offer
 from rig import RotationWatch, check, etcd, hold_true, merged, test, wait_until
-from rig.proxy.proxy import Proxy, routed_task, serving_task
+from rig.proxy.options import login, user_line
+from rig.proxy.proxy import Proxy, is_of, routed_task, serving_task
 from rig.released import program_of, start
 from rig.tls_tasks import tls_task
 
 APP = "app.example.com"
 # The tests' clients are on loopback, so a proxy that enforces this option answers 403.
 ALLOW = ["allow=192.0.2.0/24"]
+# A sidecar that knows the route options gives this reason for refusing a protected task.
+ONLY_PROXIES = "only `shoal proxy` enforces"
 
 
-def go_through_all_states(scene, haproxy, join, more, wait_refused):
-    """Starts guarded tasks, and lets one be unready, drained, renewed at a new port and stopped."""
+def is_refused(sidecar, task):
+    return any(is_of(row, task) and ONLY_PROXIES in row.get("reason", "")
+               for row in sidecar.get("/v1/servers")["servers"])
+
+
+def go_through_all_states(scene, haproxy, join, more, wait_refused, commit):
+    """Starts tasks that the release must refuse, and lets one be unready, drained, renewed and stopped."""
     watch, status = RotationWatch(haproxy), pathlib.Path(scene.path("status"))
     status.write_text("200", "ascii")
     protected = merged(more, {"task": {"route_option": ALLOW}})
     task = scene.task(join, "protected", ["--bind", "reuse", "--status-file", status], merged(protected, {
         "task": {"route": [APP]},
         "worker": {"socket": "reserve", "health": "http:/status", "health_interval": "200ms"}}))
-    others = [scene.task(join, "backup", more=merged(protected, {"task": {"backup": True}})),
-              tls_task(scene, join, "secure", more=more)]
+    others = [scene.task(join, "backup", more=merged(protected, {"task": {"backup": True}}))]
+    if commit in offer.BEFORE_OPTIONS:
+        others.append(tls_task(scene, join, "secure", more=more))
     wait_refused(task, *others)
     status.write_text("500", "ascii")
     task.log.wait_for("the worker is unhealthy", 20)
@@ -40,13 +49,15 @@ def go_through_all_states(scene, haproxy, join, more, wait_refused):
 @offer.for_each_release
 @test(seconds=120, needs_released=True)
 def test_a_released_sidecar_adds_no_guarded_task_and_the_task_says_why(scene, commit):
-    def wait_refused(task, backup, secure):
+    def wait_refused(task, backup, secure=None):
+        reason = "too old for the route options auth and allow" if commit in offer.BEFORE_OPTIONS else ONLY_PROXIES
         for each in (task, backup):
-            each.log.wait_for("too old for the route options auth and allow", 20)
-        secure.log.wait_for("too old for task.protocol", 20)
+            each.log.wait_for(reason, 20)
+        if secure:
+            secure.log.wait_for("too old for task.protocol", 20)
     haproxy = scene.haproxy()
     sidecar = start(scene.sidecar(haproxy, start=False), program_of(commit))
-    go_through_all_states(scene, haproxy, sidecar, {}, wait_refused)
+    go_through_all_states(scene, haproxy, sidecar, {}, wait_refused, commit)
 
 
 @offer.for_later_releases
@@ -54,10 +65,13 @@ def test_a_released_sidecar_adds_no_guarded_task_and_the_task_says_why(scene, co
 def test_a_released_sidecar_adds_no_guarded_key_of_etcd(scene, commit):
     def wait_refused(*tasks):
         for task in tasks:
-            sidecar.log.wait_for(f"names no backend.*{task.name}", 20)
+            if commit in offer.BEFORE_OPTIONS:
+                sidecar.log.wait_for(f"names no backend.*{task.name}", 20)
+            else:
+                wait_until(lambda one=task: is_refused(sidecar, one), 20, f"the refusal of {task.name}", every=0.1)
     haproxy, cluster = scene.haproxy(), etcd.Cluster(scene)
     sidecar = start(scene.sidecar(haproxy, more=cluster.settings(), start=False), program_of(commit))
-    go_through_all_states(scene, haproxy, [], cluster.settings(value="json"), wait_refused)
+    go_through_all_states(scene, haproxy, [], cluster.settings(value="json"), wait_refused, commit)
 
 
 @offer.for_releases_with_proxy
@@ -93,19 +107,19 @@ def downgrade(scene, commit, more):
     check(not {"web", "rest"} & set(seen.values()), f"a protected task answers: {seen}")
 
 
-@offer.for_releases_with_proxy
+@offer.for_proxies_without_options
 @test(seconds=120, needs_released=True)
 def test_a_downgraded_proxy_restores_no_protected_server(scene, commit):
     downgrade(scene, commit, {})
 
 
-@offer.for_releases_with_proxy
+@offer.for_proxies_without_options
 @test(seconds=120, needs_released=True)
 def test_a_downgraded_proxy_restores_no_protected_server_of_etcd(scene, commit):
     downgrade(scene, commit, etcd.Cluster(scene).settings(value="json"))
 
 
-@offer.for_releases_with_proxy
+@offer.for_proxies_without_options
 @test(seconds=120, needs_released=True)
 def test_a_released_proxy_gives_a_protected_task_neither_a_route_nor_a_server(scene, commit):
     proxy = start(Proxy(scene, start=False), program_of(commit))
@@ -113,3 +127,14 @@ def test_a_released_proxy_gives_a_protected_task_neither_a_route_nor_a_server(sc
         task = routed_task(scene, proxy, name, *routes, route_option=ALLOW)
         task.log.wait_for("too old for the route options auth and allow", 20)
     hold_true(lambda: APP not in proxy.routes() and not protected_servers(proxy), 2, "no route and no server")
+
+
+@offer.for_releases_with_options
+@test(seconds=60, needs_released=True)
+def test_a_released_proxy_enforces_the_protection_of_a_task_of_today(scene, commit):
+    staff = {"proxy.auth": {"staff": "basic " + user_line("alice", "secret")}}
+    proxy = start(Proxy(scene, more=staff, start=False), program_of(commit))
+    proxy.wait_serving(routed_task(scene, proxy, "web", APP, route_option=["auth=staff"]),
+                       routed_task(scene, proxy, "rest", route_option=ALLOW))
+    proxy.client.expect({APP: 401, "other.test": 403})
+    check(proxy.client.get(APP, login("alice", "secret")).worker == "web", "the password is refused")

@@ -6,7 +6,8 @@ import os
 import time
 
 import offer
-from rig import ROOT, check, documents, offer_cluster, offer_proxy, offer_shares, test
+from rig import (ROOT, check, documents, offer_acme, offer_cluster, offer_options, offer_proxy, offer_shares,
+                 offer_tokens, test)
 
 # The first release printed a different default for these settings, but behaved the same. It printed "30s" for
 # task.drain_timeout, but cut a drain short 2 s before task.stop_timeout. The current default states that limit
@@ -144,4 +145,25 @@ def test_released_share_rules_keep_their_form_in_etcd_in_files_and_in_answers(sc
 @test(seconds=90)
 def test_a_proxy_keeps_the_released_form_of_its_files_and_answers(scene, commit):
     wrong = differences(offer.released(commit)["proxy"], offer_proxy.FullProxy(scene).offer())
+    check(not wrong, "\n".join(wrong))
+
+
+@offer.for_releases_with_options
+@test(seconds=90)
+def test_route_options_a_maintenance_and_the_local_authority_keep_their_released_form(scene, commit):
+    wrong = differences(offer.released(commit)["options"], offer_options.OptionsProxy(scene).offer())
+    check(not wrong, "\n".join(wrong))
+
+
+@offer.for_releases_with_options
+@test(seconds=90)
+def test_trust_dir_and_the_token_commands_keep_their_released_form(scene, commit):
+    wrong = differences(offer.released(commit)["tokens"], offer_tokens.TokenCluster(scene).offer())
+    check(not wrong, "\n".join(wrong))
+
+
+@offer.for_releases_with_options
+@test(seconds=180, home="extra")
+def test_acme_dir_and_the_certificate_commands_keep_their_released_form(scene, commit):
+    wrong = differences(offer.released(commit)["acme"], offer_acme.AcmeProxy(scene).offer())
     check(not wrong, "\n".join(wrong))
