@@ -81,9 +81,9 @@ def test_the_release_is_within_its_budget_of_size_and_memory(scene):
     for role, mib in memory_mib(scene, program, 0, private_kib).items():
         scene.say(f"{role}: {mib:.2f} MiB private")
         check(mib <= PRIVATE_MIB[role], f"the {role} has {mib:.2f} MiB of private memory")
-    # The resident size depends on the order of functions in the binary. Its limit therefore applies only under
-    # packaging/release/build, which optimizes that order and sets this variable.
-    is_ordered = "SHOAL_TEST_LINK_ORDER" in os.environ
+    # The resident size depends on the order of functions in the binary. Its limit therefore applies only to a binary
+    # that packaging/release/build has linked with the section that test/bench/order defines.
+    is_ordered = ".text.used" in releases()[0].tool("readelf", "--wide", "--sections", SHOAL)
     starts = [memory_mib(scene, program, number + 1, resident_kib) for number in range(3 if is_ordered else 1)]
     for role in PRIVATE_MIB:
         mib = statistics.median(start[role] for start in starts)
