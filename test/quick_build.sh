@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2034  # The callers use the variables.
-# Configures the quick build that test/run and test/quick share. The build is not optimised, and uses clang, precompiled
-# standard headers and the mold linker. It takes half as long as an unoptimised build with g++.
+# Configures the quick build that test/run, test/quick and the demo share. The build is not optimised, and uses clang,
+# precompiled standard headers and the mold linker. It takes half as long as an unoptimised build with g++.
 
 # ccache caches files that use a precompiled header only if CCACHE_SLOPPINESS has this value.
 PRECOMPILED_SLOPPINESS=pch_defines,time_macros
