@@ -3,7 +3,10 @@
 base=$(realpath -m "${BUILD_DIR:-$root/build-ci}")
 gcc=${BUILD_DIR:+$base/gcc}
 gcc=${gcc:-$root/build}
-amd64=$(shoal_in "$gcc") arm64=$(shoal_in "$base/arm64")
+# ccache shares objects between builds that lie equally deep in the checkout, as these and packaging/release/build's do.
+gcc_arm64=${BUILD_DIR:+$base/arm64}
+gcc_arm64=${gcc_arm64:-$root/build-arm64}
+amd64=$(shoal_in "$gcc") arm64=$(shoal_in "$gcc_arm64")
 sanitizers=print_stacktrace=1:halt_on_error=1
 tarball=$base/tarball/shoal
 debian13=$TEST_CACHE/debian/trixie
@@ -23,12 +26,14 @@ role_units=(announce etcd haproxy proxy route share sidecar task)
 arm64_units=("${gossip_units[@]}" base reactor share)
 debian13_units=("${gossip_units[@]}" "${role_units[@]}" config reactor tls)
 
-prepare_builds() {
+# The tests in test/interop/gate.txt order certificates with lego and Pebble.
+GATE_PACKAGES="$BUILD_PACKAGES $TEST_PACKAGES $QUICK_PACKAGES $TIDY_PACKAGES dpkg-dev lego pebble"
+ALL_PACKAGES="$GATE_PACKAGES $EXTRA_PACKAGES $CI_PACKAGES $ARM64_PACKAGES $ENGINE_PACKAGES"
+
+prepare_builds() {  # Usage: prepare_builds PACKAGE...
   rm -rf "$base/done"
   mkdir -p "$base/done" "$TEST_CACHE/debian"
-  # shellcheck disable=SC2086
-  need_packages $BUILD_PACKAGES $TEST_PACKAGES $EXTRA_PACKAGES $TIDY_PACKAGES $CI_PACKAGES $ARM64_PACKAGES \
-    $ENGINE_PACKAGES $QUICK_PACKAGES
+  need_packages "$@"
 }
 
 # Runs build_NAME for each argument, at most once per test run. A concurrent caller waits for the build in progress. The
@@ -71,17 +76,20 @@ unit_targets() {  # Usage: unit_targets DIRECTORY...
 }
 
 build_mbedtls() { "$root/packaging/release/mbedtls" "$mbedtls"; }
-build_gcc() { need mbedtls && BUILD_OPTIONS=$as_released need_test_build "$gcc"; }
+# Builds these targets of the release build, or all of them. Only one ninja at a time may work in a directory.
+compile_release() { need mbedtls && BUILD_TARGETS=$* BUILD_OPTIONS=$as_released need_test_build "$gcc"; }
+build_program() { compile_release src/app/shoal src/app/LICENSE.third-party test/shoal-counted; }
+build_gcc() { need program && compile_release; }
 build_released() { "$root/test/released"; }
-build_tidy() { "$root/test/lint" --tidy ${CI_CHANGED_ONLY:+--changed}; }
+# shellcheck disable=SC2086  # The gate limits the files and the time with these options.
+build_tidy() { "$root/test/lint" --tidy ${TIDY_OPTIONS:-}; }
 build_partners() { "$root/test/with" sid true && "$root/test/with" trixie true && "$root/test/with" experimental true; }
 
-# These two functions build only shoal or only the simulators. That saves time, because no job of test/long needs both.
-build_program() { BUILD_TARGETS="src/app/shoal src/app/LICENSE.third-party test/shoal-counted" build_gcc; }
+# Builds the simulators without the program, because no job of test/long needs both.
 build_simulators() {
   local folder targets="test/sim/sim test/sim/sim-sidecar test/sim/sim-tests"
   for folder in $(basename -a "$root"/test/sim/*/); do targets+=" test/sim/$folder/sim-${folder//_/-}"; done
-  BUILD_TARGETS=$targets build_gcc
+  compile_release "$targets"
 }
 
 build_platform_tools() {
@@ -100,12 +108,9 @@ build_clang() {
     -Dcpp_args="-gline-tables-only -fno-sanitize-recover=all"
 }
 
-# A cross file names its own compilers, so ccache is enabled by putting Debian's compiler wrappers first in PATH.
-cross_build() {
-  PATH=/usr/lib/ccache:$PATH CROSS_FILE=$root/$cross need_build "$@" -Dstatic=true -Dwerror=true "$as_released"
-}
+cross_build() { CROSS_FILE=$root/$cross need_build "$@" -Dstatic=true -Dwerror=true "$as_released"; }
 
-build_arm64() { need mbedtls && cross_build "$base/arm64" -Dtests=false; }
+build_arm64() { need mbedtls && cross_build "$gcc_arm64" -Dtests=false; }
 
 # Builds for arm64 a second time, from the source tarball, in another directory and with tests. The two executables are
 # compared to check reproducibility, so the builds must not share ccache entries.

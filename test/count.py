@@ -19,7 +19,7 @@ DOCTEST = re.compile(r"\[doctest\] test cases:\s*(\d+)\s*\|\s*(\d+) passed\s*\|\
 DOCTEST_SKIP = re.compile(r"(?m)^SKIP\t(.*)\t(.*)$")  # Printed by support/skip.h.
 CRASH = re.compile(r"(?m)^(?:shoal: bug|SUMMARY): .{1,200}")  # An assertion, a sanitizer or libFuzzer.
 RESULT = re.compile(r"^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$")
-REMARKS = ("retried: ", "skipped: ", "failed: ", "not run: ")
+REMARKS = ("retried: ", "skipped: ", "failed: ", "not run: ", "warning: ")
 EXPECTED_SKIPS = {
     "a_connection_that_breaks_takes_no_living_task_out",  # Needs a kernel with CONFIG_INET_DIAG_DESTROY.
     "a_connection_that_breaks_moves_no_client_off_a_standby_server",  # The same.

@@ -2,6 +2,7 @@
 """Tests that the interop runner and CI's scripts hide no failure, retry or skip, by giving them faulty tests."""
 import json
 import os
+import re
 import shlex
 import shutil
 import subprocess
@@ -9,6 +10,8 @@ import sys
 import tempfile
 import unittest
 from pathlib import Path
+
+import long_plan
 
 HERE = Path(__file__).resolve().parent
 # test_planted runs the injected statement only on its first attempt, so a retry would make it pass.
@@ -30,11 +33,12 @@ def test_planted(scene):
         {}
 """
 TIMED_OUT = "waited 0 s in vain for: nothing; at test_planted.py:16, test_planted.py:6"
+define = "@test()\ndef test_{}(scene): pass\n".format
 
 
 def summary(command, **variables):
     """Runs the command, and returns its exit status and its lines of output."""
-    env = {name: value for name, value in os.environ.items() if name not in ("CI", "SHOAL_TEST_ONLY", "PASSED_TESTS")}
+    env = {name: value for name, value in os.environ.items() if name not in ("CI", "PASSED_TESTS")}
     done = subprocess.run(command, env={**env, **variables}, capture_output=True, text=True, timeout=60, check=False)
     return done.returncode, done.stdout.splitlines()
 
@@ -86,8 +90,29 @@ class Runner(unittest.TestCase):
 
 
 class Plan(unittest.TestCase):
+    def setUp(self):
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        shutil.copytree(HERE, self.root / "test", ignore=shutil.ignore_patterns("unit", "sim", "fuzz"))
+        shutil.copytree(HERE.parent / ".ci", self.root / ".ci")
+        for name in set(os.listdir(HERE.parent)) - {"test", ".ci"}:
+            (self.root / name).symlink_to(HERE.parent / name)
+
+    def add_tests(self, name, text):
+        path = self.root / "test/interop/cases" / name
+        path.parent.mkdir(exist_ok=True)
+        path.write_text(f"import os\nfrom rig import test\n{text}\n")
+
+    def replace(self, name, old, new):
+        (self.root / name).write_text((self.root / name).read_text().replace(old, new))
+
+    def check_linter_says(self, *messages):
+        done = subprocess.run([sys.executable, self.root / "test/tidy/interop.py"], capture_output=True, text=True,
+                              check=False)
+        self.assertEqual(done.returncode, 1)
+        for message in messages:
+            self.assertIn(message, done.stderr)
+
     def test_the_linter_finds_each_way_to_lose_a_test(self):
-        define = "@test()\ndef test_{}(scene): pass\n".format
         planted = {
             "new/test_a.py": (define("stray"), "stray belongs to no part"),
             "cli/test_b.py": ("def test_unmarked(scene): pass", "unmarked is not found"),
@@ -97,21 +122,39 @@ class Plan(unittest.TestCase):
             "cli/test_e.py": (define("maybe") + "if 'SHOAL_TEST_X' not in os.environ: del test_maybe", "maybe depends"),
             "cli/test_f.py": ("from cases.cli import test_b", "test_f.py imports a test"),
         }
-        with tempfile.TemporaryDirectory() as folder:
-            shutil.copytree(HERE, Path(folder, "test"), ignore=shutil.ignore_patterns("unit", "sim", "fuzz"))
-            for name in set(os.listdir(HERE.parent)) - {"test", ".ci"}:
-                Path(folder, name).symlink_to(HERE.parent / name)
-            Path(folder, ".ci").mkdir()
-            script = (HERE.parent / ".ci/run").read_text()
-            Path(folder, ".ci/run").write_text(script.replace("--suite platforms", "").replace("--release", ""))
-            for name, (text, _) in planted.items():
-                path = Path(folder, "test/interop/cases", name)
-                path.parent.mkdir(exist_ok=True)
-                path.write_text(f"import os\nfrom rig import test\n{text}\n")
-            done = subprocess.run([sys.executable, f"{folder}/test/tidy/interop.py"], capture_output=True, text=True,
-                                  check=False)
-        for _, said in [*planted.values(), (None, "its home in runner/suites.py is platforms"), (None, "--release")]:
-            self.assertIn(said, done.stderr)
+        for name, (text, _) in planted.items():
+            self.add_tests(name, text)
+        self.replace(".ci/run", "--suite platforms", "")
+        self.check_linter_says(*(said for _, said in planted.values()), "its home in runner/suites.py is platforms")
+
+    def test_the_linter_guards_the_gates_list_and_its_budget(self):
+        self.add_tests("cli/test_a.py", define("slow") + define("lonely").replace("()", "(alone=True)", 1))
+        self.replace("test/interop/gate.txt", "[haproxy-reloads]",
+                     "[other]\n 9000 1 slow\n 1 9000 slow\n 1 1 lonely\n 1 1 gone")
+        self.check_linter_says(" seconds, which is over the budget", "CPU seconds, which is over the budget",
+                               "slow takes 9000 s", "names slow twice", "lonely, but no other test could run beside it",
+                               "gone, but there is no such test", "needs a test in the section [haproxy-reloads]")
+
+    def test_the_linter_refuses_a_test_without_recorded_seconds(self):
+        for row in ("slow", "0 0 slow"):
+            with self.subTest(row):
+                (self.root / "test/interop/gate.txt").write_text(f"[test/run]\n{row}\n")
+                self.check_linter_says(f"gate.txt:2: '{row}' is not `SECONDS CPU-SECONDS NAME`")
+
+    def test_a_new_test_joins_the_full_run_and_not_the_gate(self):
+        with (self.root / "test/interop/cases/rotation/test_zero_drop.py").open("a") as file:
+            file.write(define("planted"))
+        listing = [sys.executable, self.root / "test/interop/run.py", "--list", "planted"]
+        self.assertNotIn("planted", summary([*listing, "--suite=quick", "--suite=promises"])[1])
+        self.assertIn("planted", summary([*listing, "--suite=main", "--except=promises"])[1])
+
+    def test_the_runner_records_the_seconds_of_tests_that_pass(self):
+        self.add_tests("cli/test_a.py", define("planted_good") + define("planted_bad").replace("pass", "1 / 0"))
+        rows = self.root / "test/interop/gate.txt"
+        rows.write_text("[test/run]\n 900 900  planted_good  # Why.\n 900 900  planted_bad\n")
+        summary([sys.executable, self.root / "test/interop/run.py", "--suite=quick", "--record-seconds"],
+                SHOAL_BIN="/bin/true")
+        self.assertRegex(rows.read_text(), r"\]\n +\d\d? +\d\d?  planted_good  # Why.\n 900 900  planted_bad\n")
 
     def test_each_test_is_in_exactly_one_shard(self):
         self.assertEqual([run_planted("pass", "--list", f"--shard={number}/2") for number in (1, 2)],
@@ -121,90 +164,9 @@ class Plan(unittest.TestCase):
         self.assertEqual(summary([HERE / "long", "--list", "soak", "zoo-2"]), (0, ["soak-1", "soak-2", "zoo-2"]))
         self.assertEqual(summary([HERE / "long", "--list", "zoo-99"]), (2, []))
 
-
-class Inputs(unittest.TestCase):
-    """Tests which CI steps ("parts") a change triggers, in a small repository whose first commit has passed CI."""
-
-    def setUp(self):
-        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.root, self.cache = folder / "repository", folder / "cache"
-        for name in ("packaging/deb/control", "src/share/rule.cc", ".ci/run", "test/deb"):
-            self.write(name, "first")
-        self.write("src/share/book.h", '#include "share/rule.h"\n')
-        self.write("src/share/book.cc", '#include "share/book.h"\n')
-        self.write("src/share/rule.h", "first")
-        self.write("src/share/codec.cc", '#include "shoal.pb.h"\n')
-        for name in ("inputs.py", "parts.sh", "packages.sh", "count.py", "lint"):
-            shutil.copy(HERE / name, self.root / "test")
-        self.git("init")
-        self.commit()
-        self.write(".ci/passed", "# A comment.\n" + self.git("rev-parse", "HEAD"))
-
-    def write(self, name, text):
-        (self.root / name).parent.mkdir(parents=True, exist_ok=True)
-        (self.root / name).write_text(text, encoding="utf-8")
-
-    def git(self, *arguments):
-        return subprocess.run(["git", "-c", "user.name=test", "-c", "user.email=test@localhost", *arguments],
-                              cwd=self.root, capture_output=True, text=True, check=True).stdout
-
-    def commit(self):
-        self.git("add", "--all")
-        self.git("commit", "--message", "change")
-
-    def runs(self, part, command="true"):
-        """Returns whether CI would run the part. Also checks that the summary names the part if it is skipped."""
-        script = f"""
-            . "$root/test/parts.sh"
-            stamp=$("$root/test/inputs.py" {part}) || exit 3
-            part other true; part_if_due "$stamp" {part} {command}; finish"""
-        status, lines = summary(["bash", "-c", script], root=str(self.root), TEST_CACHE=str(self.cache))
-        is_run = f"=== {part}" in lines
-        self.assertEqual(status, int(is_run and command != "true"))
-        self.assertEqual(lines[-2].startswith("not run: ") and lines[-2].endswith(f"[{part}]"), not is_run)
-        return is_run
-
-    def test_a_change_elsewhere_does_not_run_a_part(self):
-        self.write("src/share/rule.cc", "second")
-        self.write("test/deb", "second")
-        self.assertEqual([self.runs("release_files"), self.runs("deb")], [False, True])
-
-    def test_each_kind_of_change_runs_a_part_until_it_has_passed(self):
-        control = self.root / "packaging/deb/control"
-        changes = {
-            "edited": lambda: self.write("packaging/deb/control", "second"),
-            "edited and committed": lambda: (self.write("packaging/deb/control", "third"), self.commit()),
-            "new": lambda: self.write("packaging/deb/postinst", "first"),
-            "executable": lambda: control.chmod(0o755),
-            "moved out": lambda: control.rename(self.root / "control"),
-            "common to all parts": lambda: self.write(".ci/run", "second"),
-        }
-        for name, change in changes.items():
-            with self.subTest(name):
-                change()
-                self.assertEqual([self.runs("deb", "false"), self.runs("deb"), self.runs("deb")], [True, True, False])
-
-    def test_a_part_runs_if_the_history_lacks_the_commit(self):
-        self.write(".ci/passed", "1" * 40)
-        self.assertTrue(self.runs("deb"))
-
-    def test_clang_tidy_gets_the_files_that_a_change_can_affect(self):
-        book, codec, rule = sources = [f"src/share/{name}.cc" for name in ("book", "codec", "rule")]
-        script = f"import runpy; print(*runpy.run_path('test/lint')['affected_files']({sources}))"
-        for changed, expected in (("README.md", []), (rule, [rule]), ("src/share/rule.h", [book]),
-                                  ("proto/shoal.proto", [codec]), (".clang-tidy", sources)):
-            with self.subTest(changed):
-                self.commit()
-                self.write(".ci/passed", self.git("rev-parse", "HEAD"))
-                self.write(changed, "second")
-                _, (line,) = summary(["env", "-C", self.root, sys.executable, "-Bc", script], PYTHONPATH="test")
-                self.assertEqual(line.split(), expected)
-
-    def test_the_linter_finds_an_input_that_names_no_file(self):
-        said = subprocess.run([self.root / "test/inputs.py", "--check"], capture_output=True, text=True, check=False)
-        self.assertEqual(said.returncode, 1)
-        self.assertIn("lists packaging/systemd,", said.stderr)
-        self.assertNotIn("lists packaging/deb,", said.stderr)
+    def test_each_long_group_has_a_function_and_each_function_a_group(self):
+        functions = re.findall(r"(?m)^long_(\w+)\(\)", (HERE / "long").read_text(encoding="utf-8"))
+        self.assertCountEqual([name.replace("_", "-") for name in functions], long_plan.GROUPS)
 
 
 class Builds(unittest.TestCase):

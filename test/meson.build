@@ -21,5 +21,4 @@ endif
 test('install', find_program('/usr/bin/python3', 'python3'), args: [files('install_test.py'), meson.project_build_root()],
   depends: shoal, suite: 'tidy', timeout: 60)
 test('gate', find_program('/usr/bin/python3', 'python3'), args: ['-B', files('gate_test.py')], suite: 'tidy', timeout: 120)
-test('long-plan', find_program('/usr/bin/python3', 'python3'), args: ['-B', files('long_plan_test.py')], suite: 'tidy',
-  timeout: 120)
+test('ci', find_program('/usr/bin/python3', 'python3'), args: ['-B', files('ci_test.py')], suite: 'tidy', timeout: 120)

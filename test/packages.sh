@@ -20,7 +20,7 @@ PROXY_PACKAGES="haproxy python3"
 UNIT_PACKAGES="doctest-dev ccache"
 # The compiler and the linker of the quick build.
 QUICK_PACKAGES="clang mold"
-# For `test/run`, and what `test/run --all` needs beyond that.
+# For `test/run`, and what `test/run --release` needs beyond that.
 TEST_PACKAGES="$UNIT_PACKAGES serf etcd-server etcd-client openssl haproxy procps iproute2 nftables curl socat git
   python3-yaml ca-certificates patch strace bindfs"
 EXTRA_PACKAGES="groff-base systemd python3-grpcio runsc lego pebble libnss3-tools $EXAMPLE_PACKAGES $IMAGE_PACKAGES
@@ -36,7 +36,7 @@ ARM64_PACKAGES="g++-aarch64-linux-gnu qemu-user-static pkgconf:arm64 libuv1-dev:
   libnanopb-dev:arm64 nettle-dev:arm64 libtomlplusplus-dev:arm64 libre2-dev:arm64
   libnghttp2-dev:arm64 libmbedtls-dev:arm64"
 
-# What is slow to make and is the same for every checkout: other Debians, released programs, what has passed.
+# What is slow to make and is the same for every checkout: other Debians, released programs, linted files.
 # Root's is not in its home, because tests start programs out of it as other users.
 if [ "$(id -u)" -eq 0 ]; then
   export TEST_CACHE="${TEST_CACHE:-/var/cache/shoal-tests}"
@@ -114,6 +114,8 @@ compile() {  # compile DIR [TARGET...]
 
 # Configures and compiles. BUILD_TARGETS limits the build to the targets that it names.
 need_build() {  # need_build DIR MESON-OPTION...
+  # A cross file names its own compilers, so ccache is enabled by putting Debian's compiler wrappers first in PATH.
+  local PATH=${CROSS_FILE:+/usr/lib/ccache:}$PATH
   configure_build "$@" && compile "$1" ${BUILD_TARGETS:-}
 }
 

@@ -51,14 +51,8 @@ prepare() {  # Usage: prepare NAME COMMAND...
   rm "$logs/$1"
 }
 
-# Runs a part, and creates the file STAMP if it passes. If STAMP is "", the part is skipped and reported as unchanged.
-part_if_due() {  # Usage: part_if_due STAMP NAME COMMAND...
-  if [ -n "$1" ]; then
-    part "${@:2}" && : >"$1"
-  else
-    printf 'not run: it has passed before, and its inputs have not changed\n0 passed, 0 failed\n' >"$logs/$2"
-  fi
-}
+# Adds a warning to the summary, which fails nothing.
+warn() { printf 'warning: %s\n0 passed, 0 failed\n' "$2" >"$logs/$1"; }  # Usage: warn NAME TEXT
 
 finish() {
   echo "=== summary, after $SECONDS s"

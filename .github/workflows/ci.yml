@@ -1,4 +1,4 @@
-# Runs .ci/run for each push and pull request, and `.ci/run --all` once a week. For a release tag, release.yml calls
+# Runs the gate for each push and pull request, and the full run once a week. For a release tag, release.yml calls
 # this workflow and waits for the result.
 name: ci
 
@@ -26,7 +26,7 @@ jobs:
       # build overlay file systems from directories in their cache. The cache is therefore a volume, because the
       # container's root is already an overlay, and Linux restricts the nesting of overlays.
       options: --privileged --init --volume /var/cache/shoal-tests
-    timeout-minutes: 90
+    timeout-minutes: 180  # The full run takes about two hours from empty caches.
     env:
       CCACHE_DIR: /var/cache/shoal-tests/ccache
       CCACHE_MAXSIZE: 1G
@@ -41,7 +41,6 @@ jobs:
           path: |
             /var/cache/shoal-tests/ccache
             /var/cache/shoal-tests/clang-tidy
-            /var/cache/shoal-tests/passed
             /var/cache/shoal-tests/released
           key: ci-${{ github.sha }}
           restore-keys: ci-

@@ -1,11 +1,8 @@
-# Runs each part of the long test suite (test/long) as a separate job. The weekly run selects only the parts that are
-# due. A manual run selects all parts. So does a release tag, for which release.yml calls this workflow and waits for
-# the result.
+# Runs each part of the long test suite (test/long) as a separate job, on request. For a release tag, release.yml calls
+# this workflow and waits for the result.
 name: long
 
 on:
-  schedule:
-    - cron: "17 2 * * 6"
   workflow_dispatch:
   workflow_call:
 
@@ -19,14 +16,10 @@ jobs:
       parts: ${{ steps.list.outputs.parts }}
     steps:
       - uses: actions/checkout@v4
-        with:
-          fetch-depth: 0  # The weekly run needs the history to find out which files have changed.
       - id: list
         shell: bash
         run: |
-          selection=()
-          if [ "$GITHUB_EVENT_NAME" = schedule ]; then selection=(--weekly); fi
-          parts=$(test/long --list "${selection[@]}" | jq --null-input --raw-input --compact-output '[inputs]')
+          parts=$(test/long --list | jq --null-input --raw-input --compact-output '[inputs]')
           echo "parts=$parts" >>"$GITHUB_OUTPUT"
 
   part:

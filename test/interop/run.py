@@ -27,9 +27,9 @@ os.environ.setdefault("SHOAL_BIN",
 import rig  # noqa: E402
 from count import Tally  # noqa: E402
 from rig.platforms import tools  # noqa: E402
-from runner import schedule  # noqa: E402
+from runner import gate, schedule  # noqa: E402
 from runner.discovery import all_tests, tests_of  # noqa: E402
-from runner.suites import SUITES  # noqa: E402
+from runner.suites import SUITES, is_in, needs_released_programs  # noqa: E402
 from runner.verdict import Verdict, brief_reason, judge  # noqa: E402
 
 
@@ -58,6 +58,7 @@ class Run:
     def __init__(self, tests):
         self.tests = tests
         self._results = {name: (Verdict.FAILED, "") for name in tests}  # Until it has run.
+        self.seconds = {}  # Of the tests that have passed.
         self._finished = set()
         self._lock = threading.Lock()
 
@@ -66,12 +67,15 @@ class Run:
         # It reads that one file: to read them all would cost more than most of the tests do.
         words = [sys.executable, os.path.join(HERE, "run.py"), "--one", test.__module__, name.partition("#")[0]]
         status, text, cpu = run_process(words, test.shoal_test["seconds"])
+        seconds = gate.Seconds(time.monotonic() - begun, cpu)
         word = {Verdict.PASSED: "ok", Verdict.SKIPPED: "skip"}.get(status, "FAILED")
         with self._lock:
             self._results[name] = status, text
             self._finished.add(name)
+            if status == Verdict.PASSED:
+                self.seconds[name] = seconds
             progress = f"[{len(self._finished)}/{len(self.tests)}]"
-            print(f"{word} {name} ({time.monotonic() - begun:.1f} s, CPU {cpu:.1f} s) {progress}",
+            print(f"{word} {name} ({seconds.elapsed:.1f} s, CPU {cpu:.1f} s) {progress}",
                   *(f"   {line}" for line in text.splitlines()), sep="\n", flush=True)
 
     def all(self, jobs_max, retries_max):
@@ -131,15 +135,19 @@ def main(arguments):
     parser.add_argument("--list", action="store_true", help="print the names, and run nothing")
     parser.add_argument("--suite", choices=SUITES, action="append",
                         help="a selection of runner/suites.py; several add up (default: all)")
+    parser.add_argument("--except", dest="left_out", choices=SUITES, metavar="SUITE",
+                        help="leave out the tests of this suite")
     parser.add_argument("--shard", type=shard, default="1/1", metavar="K/N", help="only the Kth of every N tests")
     parser.add_argument("-j", type=int, default=schedule.JOBS_MAX, metavar="N", help="at most so many at a time")
     parser.add_argument("--repeat", type=int, default=1, metavar="N",
                         help="run each test N times and retry none, to find one that fails now and then")
-    parser.add_argument("words", nargs="*", default=os.environ.get("SHOAL_TEST_ONLY", "").split(),
-                        help="only tests whose name holds one of these (default: SHOAL_TEST_ONLY)")
+    parser.add_argument("--record-seconds", action="store_true",
+                        help="write the times of the tests that pass into their rows of gate.txt")
+    parser.add_argument("words", nargs="*", help="only tests whose name holds one of these")
     options = parser.parse_args(arguments)
     tests = dict([(name, test) for name, test in all_tests().items()
-                  if any(SUITES[suite](test) for suite in options.suite or ["all"])
+                  if any(is_in(suite, name, test) for suite in options.suite or ["all"])
+                  and not (options.left_out and is_in(options.left_out, name, test))
                   and any(word in name for word in options.words or [""])][options.shard])
     if options.list:
         print("".join(f"{name}\n" for name in tests), end="")
@@ -156,12 +164,16 @@ def main(arguments):
         if shutil.which(words[0]):
             out = subprocess.run(words, capture_output=True, text=True, check=False).stdout
             print(f"with {words[0]}: {(out.splitlines() or ['?'])[0]}", flush=True)
-    if any(map(SUITES["upgrade"], tests.values())):
+    if any(map(needs_released_programs, tests.values())):
         provide_released_programs()
     provide_tools(tests.values())
     if options.repeat > 1:
         tests = {f"{name}#{turn + 1}": test for turn in range(options.repeat) for name, test in tests.items()}
-    return Run(tests).all(max(options.j, 1), 0 if options.repeat > 1 else RETRIES_MAX).report()
+    run = Run(tests)
+    tally = run.all(max(options.j, 1), 0 if options.repeat > 1 else RETRIES_MAX)
+    if options.record_seconds:
+        gate.record(run.seconds)
+    return tally.report()
 
 
 if __name__ == "__main__":

@@ -1,14 +1,17 @@
 """Assigns the interop tests to suites.
 
 A test's subject is the name of its file without `test_` and `.py`. Each test belongs to one primary suite, its home,
-which determines the build of shoal and the versions of HAProxy, serf and etcd that it runs with. CI runs each test
-once, except that it repeats ZERO_FAILURE and the lists whose names end in _AGAIN in other setups. The script
-test/long runs the remaining combinations."""
+which determines the build of shoal and the versions of HAProxy, serf and etcd that it runs with. The full run
+(`.ci/run --all`) runs each test in its home, and repeats the subjects in AGAIN in other setups. The script test/long
+runs the remaining combinations. The gate (`.ci/run`) runs only the tests that gate.txt names."""
+import functools
+
+from runner import gate
 
 # A test's home comes from `@test(home=...)` if that is given, otherwise from SUBJECTS, and otherwise from FOLDERS.
 FOLDERS = {"main": "cli etcd gossip haproxy process proxy rotation shares trust worker", "extra": "manual upgrade"}
 SUBJECTS = {
-    # `test/run --release` runs these on the release build, with the oldest HAProxy, serf and etcd (Debian 12's).
+    # These run on the release build, with the oldest HAProxy, serf and etcd (Debian 12's).
     "main": "ecs_tags install released",
     # These use the same setup as "main", but are slow, or need large packages or the binaries of earlier releases.
     "extra": """acme acme_challenges acme_recovery background chaos cut ecs examples first_https floor gvisor
@@ -32,36 +35,32 @@ SUBJECTS = {
     "third-party": "oauth2_proxy socketio",
     "long-platforms": "compose_long kubernetes nomad terraform_apply",
 }
-# `test/run --all` runs these suites, with whichever versions of the programs are installed.
+# `test/run --release` runs these suites, with whichever versions of the programs are installed.
 ORDINARY_HOMES = ("main", "extra", "newest", "sanitized", "release")
 CI_HOMES = (*ORDINARY_HOMES, "experimental", "platforms", "third-party")
 LONG_HOMES = ("long-deploys", "long-options", "long-pairs", "long-platforms", "long-rollouts", "long-twin",
               "long-variations", "long-zoo")
 
-# By default, test/run runs the tests of these subjects that pass `is_quick`, on the unoptimised build. They cover
-# shoal's main job: a server enters rotation when it is ready, and leaves without a failed request. They do so for
-# gossip and etcd, and for sidecars and proxies.
-QUICK = """accept attach churn drained etcd_walk first_steps hand_over leave local minimal_task proxy_start recorded
-    reload restart rotation routes serf_agent share_status share_stops status stop stop_signals wait worker_restart
-    zero_drop""".split()
 # These tests measure the release build's memory or allocations, or depend on its size.
 MEASURING = "footprint idle process_limits".split()
 # These tests check that no request fails while tasks start and stop or HAProxy reloads. They run with both the oldest
 # and the newest versions of HAProxy, serf and etcd.
 ZERO_FAILURE = "churn etcd_walk hand_over many_services old_process reload zero_drop".split()
-# These tests also run with the lego and Pebble of Debian sid, because lego's flags and files differ between versions.
-NEWEST_AGAIN = "acme_challenges acme_recovery".split()
-# These tests also run with the HAProxy in Debian experimental.
-EXPERIMENTAL_AGAIN = "first_https hand_over many_services reference zero_drop".split()
-# These tests also run with sanitizers, because together they cover most of src/app, which unit tests do not reach.
-SANITIZED_AGAIN = "attach certificates etcd_sidecar reread rotation route_peers share_stops status".split()
+# Each of these suites also runs the tests of these subjects, whose home is elsewhere.
+AGAIN = {
+    # The tests of ACME are repeated because lego's flags and files differ between versions.
+    "newest": [*ZERO_FAILURE, "acme_challenges", "acme_recovery"],
+    "experimental": "first_https hand_over many_services reference zero_drop".split(),
+    # Together these cover most of src/app, which unit tests do not reach.
+    "sanitized": "attach certificates etcd_sidecar reread rotation route_peers share_stops status".split(),
+}
 # These tests make shoal parse data from other programs, so they are worth running with sanitizers even if they are
 # slow.
 FOREIGN_INPUT = [*SUBJECTS["sanitized"].split(), "network", "serf_agent"]
 # These tests never run with sanitizers, because they test other programs or properties of the release build.
 NOT_SANITIZED = """crash examples gvisor hardening idle image process_limits reference released share_upgrade upgrade
     zoo""".split()
-# test/long makes these tests run for longer, by setting variables such as SHOAL_TEST_CHURN_SECONDS.
+# test/long makes these tests run for longer, by setting SHOAL_TEST_SOAK.
 WITH_LONG_PROFILE = "churn config_file cut cycles logs reload sidecar_killed".split()
 
 
@@ -94,26 +93,30 @@ def can_be_unoptimised(test):
     return is_ordinary(test) and not measures
 
 
-def is_quick(test):
-    """Returns true if test/run runs the test by default. Tests outside "main" are excluded, because they may need large
-    packages or builds of earlier releases."""
-    return subject(test) in QUICK and home(test) == "main" and can_be_unoptimised(test)
+def is_repeated_in(suite, test):
+    suits_build = can_be_sanitized(test) if suite == "sanitized" else is_ordinary(test)
+    return subject(test) in AGAIN.get(suite, ()) and suits_build
 
 
 def needs_released_programs(test):
     return subject(test) in ("share_upgrade", "upgrade") or test.shoal_test["needs_released"]
 
 
-SUITES = {name: lambda test, name=name: home(test) == name for name in (*CI_HOMES, *LONG_HOMES)} | {
+SELECTIONS = {
     "all": is_ordinary,
-    "quick": is_quick,
     "all-unoptimised": can_be_unoptimised,
-    "zero-failure": lambda test: subject(test) in ZERO_FAILURE,
-    "newest-again": lambda test: subject(test) in NEWEST_AGAIN,
-    "experimental-again": lambda test: subject(test) in EXPERIMENTAL_AGAIN and is_ordinary(test),
-    "sanitized-again": lambda test: subject(test) in SANITIZED_AGAIN and can_be_sanitized(test),
     "all-sanitized": can_be_sanitized,
-    "etcd": lambda test: is_ordinary(test) and "etcd" in subject(test) + test.__name__,
     "upgrade": needs_released_programs,
-    "soak": lambda test: subject(test) in WITH_LONG_PROFILE,
+    "soak": lambda test: subject(test) in (*WITH_LONG_PROFILE, *ZERO_FAILURE),
 }
+GATE_SUITES = ("quick", "promises")
+SUITES = (*GATE_SUITES, *CI_HOMES, *LONG_HOMES, *SELECTIONS)
+gate_names = functools.cache(gate.names)
+
+
+def is_in(suite, name, test):
+    if suite in GATE_SUITES:
+        return name in gate_names(is_quick=suite == "quick")
+    if suite in SELECTIONS:
+        return SELECTIONS[suite](test)
+    return home(test) == suite or is_repeated_in(suite, test)
