@@ -26,6 +26,7 @@ os.environ.setdefault("SHOAL_BIN",
                       os.path.abspath(max(filter(os.path.exists, BUILT), key=os.path.getmtime, default=BUILT[0])))
 import rig  # noqa: E402
 from count import Tally  # noqa: E402
+from rig.core.namespaces import MACHINE_STATE  # noqa: E402
 from rig.platforms import tools  # noqa: E402
 from runner import gate, schedule  # noqa: E402
 from runner.discovery import all_tests, tests_of  # noqa: E402
@@ -169,8 +170,10 @@ def main(arguments):
     provide_tools(tests.values())
     if options.repeat > 1:
         tests = {f"{name}#{turn + 1}": test for turn in range(options.repeat) for name, test in tests.items()}
-    run = Run(tests)
+    run, had_state = Run(tests), os.path.exists(MACHINE_STATE)
     tally = run.all(max(options.j, 1), 0 if options.repeat > 1 else RETRIES_MAX)
+    if os.path.exists(MACHINE_STATE) and not had_state:
+        tally.add(f"a test has left {MACHINE_STATE} behind; give its shoal a directory in the scene", False)
     if options.record_seconds:
         gate.record(run.seconds)
     return tally.report()

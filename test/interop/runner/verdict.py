@@ -15,6 +15,7 @@ import tempfile
 import traceback
 
 import rig
+from rig.core.namespaces import hide_machine_state
 
 CRASH_SIGNALS = (signal.SIGABRT, signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE)
 # Logs are searched for these signs of a crash, because we cannot get the exit status of a process that is not our
@@ -137,6 +138,7 @@ def judge(function):
     Verdict."""
     random.seed(f"{rig.SEED} {function.__name__}")
     rig.own_host()
+    hide_machine_state()
     scene, reports = rig.Scene(), SanitizerReports()
     verdict, reason = attempt(function, scene)
     crashes = crashes_in(scene)

@@ -56,7 +56,7 @@ def test_reused_address_a_task_with_another_token_ends_the_last_server_of_the_ba
     """The new task takes the address between two of HAProxy's health checks, so no check fails."""
     tokens = {backend: {"trust": {"token": token_for(backend)}} for backend in (POOL, OTHER)}
     with Hosts(2) as hosts:
-        settings = {**WITH_TOKENS, "gossip": {"key": KEY_TEXT}}
+        settings = merged(WITH_TOKENS, {"gossip": {"key": KEY_TEXT}, "trust": {"dir": scene.path("trust")}})
         stage = ReusedAddress(scene, hosts, more=settings, server_options="check inter 60s")
         old = stage.task(2, "old", **tokens[POOL])
         wait_until(lambda: stage.serves(2), 30, "the old task in rotation")

@@ -1,5 +1,6 @@
 """Gives a test its own network and mount namespaces."""
 import contextlib
+import os
 import subprocess
 
 from rig.core.checks import Skip
@@ -7,6 +8,8 @@ from rig.core.processes import libc
 
 _CLONE_NEWNET = 0x40000000
 _CLONE_NEWNS = 0x00020000
+# A shoal that runs as root stores its state here, unless its settings name another directory.
+MACHINE_STATE = "/var/lib/shoal"
 
 
 def need_namespaces(*flags):
@@ -54,6 +57,13 @@ def own_tmpfs(folder, *options):
     for words in (["--make-rprivate", "/"], ["-t", "tmpfs", *options, "tmpfs", folder]):
         if subprocess.run(["mount", *words], check=False).returncode != 0:
             raise Skip("mounting is not permitted")
+
+
+def hide_machine_state():
+    """Keeps the test from reading or changing what a real shoal on this machine has stored, if that is permitted."""
+    if os.path.isdir(MACHINE_STATE):
+        with contextlib.suppress(Skip):
+            own_tmpfs(MACHINE_STATE)
 
 
 def own_run_directory():
