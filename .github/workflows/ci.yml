@@ -26,7 +26,7 @@ jobs:
       # build overlay file systems from directories in their cache. The cache is therefore a volume, because the
       # container's root is already an overlay, and Linux restricts the nesting of overlays.
       options: --privileged --init --volume /var/cache/shoal-tests
-    timeout-minutes: 180  # The full run takes about two hours from empty caches.
+    timeout-minutes: 180  # This is twice the time of a full run from empty caches.
     env:
       CCACHE_DIR: /var/cache/shoal-tests/ccache
       CCACHE_MAXSIZE: 1G

@@ -22,7 +22,7 @@ class Entry(NamedTuple):
 
 # The runner keeps up to 16 tests going, and starts no more of them above 70% of two cores. On the machine that recorded
 # the seconds (two cores of an AMD EPYC), a full budget therefore takes about six minutes. The builds and the unit tests
-# take about ten, and the gate should also keep to its half hour on a machine that is much slower.
+# take about eleven, and the gate should also keep to its half hour on a machine that is much slower.
 BUDGET = Seconds(elapsed=2400, cpu=480)
 # The longest test sets the least time that a run can take.
 ELAPSED_MAX = 240
