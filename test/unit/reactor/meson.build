@@ -11,6 +11,7 @@ beyond_qemu = ['a worker*family are those in its group*', 'children that ignore 
   'children that ended before the loop ran*', 'a child dies with its parent',
   'a child that is stopped*', 'left behind:*', 'the accept queue tells*',
   'the kernel tells what waits*', 'a blocked listener*', 'a listener on * is blocked*', 'listeners that share a port stay*',
+  'the probe reaches a server whose new connections are blocked', 'connections to the same port at another address*',
   'this program can be executed again*']
 test('unit-reactor', executable('unit-reactor', unit_reactor_sources, link_with: doctest_main,
   implicit_include_directories: false, dependencies: reactor_dep,
