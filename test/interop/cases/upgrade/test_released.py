@@ -28,6 +28,12 @@ def differences(then, now):
             if now.get(name) != value]
 
 
+def check_keeps_form(commit, part, now):
+    """Checks that `now` has each entry that was recorded under `part` for the release."""
+    wrong = differences(offer.released(commit)[part], now)
+    check(not wrong, "\n".join(wrong))
+
+
 def is_named_when_retired(key, setting, folder):
     """Returns whether shoal rejects the removed setting `key` with an error that names it and gives advice."""
     path = os.path.join(folder, "retired.toml")
@@ -137,33 +143,28 @@ def test_released_routes_metrics_etcd_values_and_stored_files_keep_their_form(sc
 @offer.for_releases_with_shares
 @test(seconds=120)
 def test_released_share_rules_keep_their_form_in_etcd_in_files_and_in_answers(scene, commit):
-    wrong = differences(offer.released(commit)["shares"], offer_shares.shares(scene))
-    check(not wrong, "\n".join(wrong))
+    check_keeps_form(commit, "shares", offer_shares.shares(scene))
 
 
 @offer.for_releases_with_proxy
 @test(seconds=90)
 def test_a_proxy_keeps_the_released_form_of_its_files_and_answers(scene, commit):
-    wrong = differences(offer.released(commit)["proxy"], offer_proxy.FullProxy(scene).offer())
-    check(not wrong, "\n".join(wrong))
+    check_keeps_form(commit, "proxy", offer_proxy.FullProxy(scene).offer())
 
 
 @offer.for_releases_with_options
 @test(seconds=90)
 def test_route_options_a_maintenance_and_the_local_authority_keep_their_released_form(scene, commit):
-    wrong = differences(offer.released(commit)["options"], offer_options.OptionsProxy(scene).offer())
-    check(not wrong, "\n".join(wrong))
+    check_keeps_form(commit, "options", offer_options.OptionsProxy(scene).offer())
 
 
 @offer.for_releases_with_options
 @test(seconds=90)
 def test_trust_dir_and_the_token_commands_keep_their_released_form(scene, commit):
-    wrong = differences(offer.released(commit)["tokens"], offer_tokens.TokenCluster(scene).offer())
-    check(not wrong, "\n".join(wrong))
+    check_keeps_form(commit, "tokens", offer_tokens.TokenCluster(scene).offer())
 
 
 @offer.for_releases_with_options
 @test(seconds=180, home="extra")
 def test_acme_dir_and_the_certificate_commands_keep_their_released_form(scene, commit):
-    wrong = differences(offer.released(commit)["acme"], offer_acme.AcmeProxy(scene).offer())
-    check(not wrong, "\n".join(wrong))
+    check_keeps_form(commit, "acme", offer_acme.AcmeProxy(scene).offer())
