@@ -9,9 +9,6 @@ namespace {
 /// backend.
 bool is_served(const ClaimedRoute& claimed) { return !claimed.options.is_on(kRedirectTo); }
 
-/// Returns the route's path, with its mark if the route is exact.
-std::string_view path_with_mark(std::string_view route) { return without_headers(route).substr(host_of(route).size()); }
-
 }  // namespace
 
 void DemandIndex::add(const Claims& claims, bool has_routes) {
@@ -61,6 +58,12 @@ void DemandIndex::tighten(std::string_view route, Options& options) const {
   for (std::string_view path = path_of(route); !path.empty(); path = path.substr(0, path.rfind('/')))
     apply_spreads(path);
   apply_spreads("");
+}
+
+bool DemandIndex::is_claimed_without(std::string_view route, std::string_view option) const {
+  const auto claimed = by_route_.find(route);
+  const auto lacks_it = [option](const Options& wanted) { return wanted.values_of(option).empty(); };
+  return claimed != by_route_.end() && std::any_of(claimed->second.begin(), claimed->second.end(), lacks_it);
 }
 
 }  // namespace shoal::route

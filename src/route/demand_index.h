@@ -23,6 +23,8 @@ class DemandIndex {
   [[nodiscard]] Options oldest_for(std::string_view route) const;
   /// Makes the options of one of the backend's routes at least as strict as each demand.
   void tighten(std::string_view route, Options& options) const;
+  /// Returns true if a demand has claimed the route, and has no value for this option there.
+  [[nodiscard]] bool is_claimed_without(std::string_view route, std::string_view option) const;
 
  private:
   /// A Spread is a set of options that some demands extend to routes that they have not claimed.
@@ -41,5 +43,7 @@ class DemandIndex {
   std::map<std::string, std::map<std::string, Spread>, std::less<>> by_path_;
   std::optional<Options> without_routes_;  // These are the options of the oldest demand that has no routes.
 };
+
+using DemandIndexes = std::map<std::string_view, DemandIndex>;  // The key is the backend.
 
 }  // namespace shoal::route

@@ -79,8 +79,8 @@ bool Demands::protects(std::string_view backend) const {
   return std::any_of(list.begin(), list.end(), [](const Demand& demand) { return demand.declaration.is_protected(); });
 }
 
-std::map<std::string_view, DemandIndex> Demands::indexes() const {
-  std::map<std::string_view, DemandIndex> out;
+DemandIndexes Demands::indexes() const {
+  DemandIndexes out;
   for (const auto& [backend, list] : by_backend_) {
     for (const Demand& demand : list) out[backend].add(demand.claims, !demand.declaration.routes.empty());
   }

@@ -43,7 +43,7 @@ class Demands {
   /// Returns true if the backend has a demand with protection.
   [[nodiscard]] bool protects(std::string_view backend) const;
   /// Returns an index for each backend that has demands.
-  [[nodiscard]] std::map<std::string_view, DemandIndex> indexes() const;
+  [[nodiscard]] DemandIndexes indexes() const;
   [[nodiscard]] std::vector<std::string> backends() const;
   [[nodiscard]] std::vector<Saved> saved() const;
 

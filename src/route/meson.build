@@ -1,6 +1,6 @@
 # This library decides which backend gets the requests for a host and path, and keeps these routes in sync between
 # proxies.
-route_sources = files('claims.cc', 'demand_index.cc', 'demands.cc',
+route_sources = files('claims.cc', 'demand_index.cc', 'demands.cc', 'inheritance.cc',
   'mixed_backends.cc', 'option_table.cc', 'option_values.cc',
   'options.cc', 'path_guards.cc', 'peer_sync.cc', 'percent.cc', 'proxy_map.cc', 'route.cc', 'route_map.cc',
   'route_table.cc', 'router.cc', 'url.cc')

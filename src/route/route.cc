@@ -166,6 +166,8 @@ std::string_view without_headers(std::string_view route) {
   return route.substr(0, start_of_conditions(route) + (is_exact(route) ? kExactMark.size() : 0));
 }
 
+std::string_view path_with_mark(std::string_view route) { return without_headers(route).substr(host_of(route).size()); }
+
 std::vector<std::string> headers_of(std::string_view route) {
   std::vector<std::string> out;
   for (std::string_view rest = route.substr(without_headers(route).size()); !rest.empty();) {

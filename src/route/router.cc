@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "route/inheritance.h"
 #include "route/option_values.h"
 
 namespace shoal::route {
@@ -13,24 +14,6 @@ constexpr std::size_t kNamesShownSize = 100;
 
 bool grants(const Router::Grant& verdict, std::string_view route) {
   return std::find(verdict.granted.begin(), verdict.granted.end(), route) != verdict.granted.end();
-}
-
-/// Gives a route with conditions on headers the protection of the route that it narrows, unless it has its own value
-/// for that option. Otherwise a client could avoid a password by sending the header.
-void inherit_protection(Routes& routes) {
-  for (auto& [route, target] : routes) {
-    const std::string_view plain = without_headers(route);
-    if (plain.size() == route.size()) continue;
-    for (const std::string& candidate : routes_matching(std::string(host_of(route)).append(path_of(route)))) {
-      const auto wider = routes.find(candidate);
-      if (wider == routes.end() || (is_exact(candidate) && !is_exact(route))) continue;
-      // A route on a named host does not inherit from the default route, which belongs to another service.
-      if (candidate == kAnyHost && host_of(route) != kAnyHost) break;
-      const Options inherited(target.options.strips_prefix(), wider->second.options.protection().pairs());
-      target.options = inherited.overridden_by(target.options);
-      break;
-    }
-  }
 }
 
 }  // namespace
@@ -426,6 +409,7 @@ Router::Objection Router::objection_to_removal(std::string_view route) const {
   if (rules_.fixed.contains(route)) return needed("is in proxy.routes; remove it there");
   const Entry* const entry = table_.find(route);
   if (entry == nullptr || entry->is_removed() || is_maintenance_key(route)) {
+    if (in_force().contains(route)) return needed("keeps a wildcard route's protection, and ends with that route");
     return {about_route(route, "does not exist; `shoal routes` lists all")};
   }
   const auto claims = std::count_if(tasks_.begin(), tasks_.end(),
@@ -486,7 +470,7 @@ Options Router::options_in_force(const std::string& route, const Target& target,
 }
 
 Routes Router::in_force() const {
-  std::map<std::string_view, DemandIndex> demands = demands_.indexes();
+  DemandIndexes demands = demands_.indexes();
   Routes out;
   for (const auto& [route, target] : rules_.fixed) {
     out.emplace_hint(out.end(), route,
@@ -498,7 +482,7 @@ Routes Router::in_force() const {
     if (!is_allowed(route) || rules_.reserved.contains(target.backend)) continue;
     out.emplace(route, Target{target.backend, options_in_force(route, target, false, demands[target.backend])});
   }
-  inherit_protection(out);
+  inherit_protection(rules_.fixed, demands, out);
   for (auto& [route, target] : out) {
     if (!target.options.pairs().empty()) target.options = target.options.without_off();
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "route/inheritance.h"
 #include "route/route.h"
 
 namespace shoal::status {
@@ -123,6 +124,24 @@ void add_route_findings(const admin::RouteList& all, const std::set<std::string,
   }
   add_open_twin_finding(all, out);
   add_maintenance_findings(all, out);
+}
+
+void add_exemption_findings(const route::Router& router, std::vector<admin::Finding>& out) {
+  const route::Routes& fixed = router.rules().fixed;
+  if (fixed.empty()) return;
+  for (const auto& [route, row] : router.table().rows()) {
+    const route::Target& target = row.entry.target;
+    for (const std::string_view option : {route::kAuth, route::kAllow}) {
+      if (target.options.value_of(option) != route::kOff) continue;
+      const route::Routes::value_type* const setting = route::demanding_setting(fixed, route, target.backend, option);
+      if (setting == nullptr) continue;
+      const std::string off = std::string(option) + "=off";
+      return out.push_back(
+          {route, "the task's " + off + " has no effect, because proxy.routes protects " + setting->first,
+           "the route refuses clients that it is meant to admit",
+           "if it should be open, add it to proxy.routes with " + off, admin::kWarning, target.backend});
+    }
+  }
 }
 
 }  // namespace shoal::status

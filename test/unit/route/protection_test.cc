@@ -183,6 +183,63 @@ TEST_CASE_FIXTURE(Proxy, "Only routes that compete with a differently protected 
   CHECK(checked == "*/ a.com/ part.w.com/x/ ");
 }
 
+TEST_CASE_FIXTURE(Proxy, "A route inherits each protection from the nearest route of its backend that has a value") {
+  claim(1, "*.a.com x.a.com/m x.a.com/m/n/o x.a.com/m/off x.a.com/m/off/p x.a.com/mm",
+        "1.allow=10.0.0.0/8 1.auth=a 2.auth=b 4.auth=off");
+  claim(2, "x.a.com/m/n", "", "other");
+  CHECK(options_of("x.a.com/m/n/o") == "allow=10.0.0.0/8 auth=b");
+  CHECK(options_of("x.a.com/m/off/p") == "allow=10.0.0.0/8");
+  CHECK(options_of("x.a.com/mm") == "allow=10.0.0.0/8 auth=a");
+  CHECK(options_of("x.a.com/m/n").empty());
+}
+
+TEST_CASE_FIXTURE(Proxy, "A task can add to the protection from the settings, but only the settings can end it") {
+  set_fixed({{"a.com", {"web", Options(false, "allow=10.0.0.0/8 auth=a")}},
+             {"a.com/listed", {"web"}},
+             {"a.com/open", {"web", Options(false, "auth=off")}}});
+  claim(1, "a.com/listed a.com/open/x a.com/x", "1.auth=off 3.allow=0.0.0.0/0 3.auth=b");
+  CHECK(options_of("a.com/listed") == "allow=10.0.0.0/8 auth=a");
+  CHECK(options_of("a.com/open/x") == "allow=10.0.0.0/8");
+  CHECK(options_of("a.com/x") == "allow=10.0.0.0/8 auth=a,b");
+}
+
+TEST_CASE_FIXTURE(Proxy, "A route inherits from a route with headers only if it requires them too") {
+  claim(1, "a.com[h:1] a.com/x[g:1][h:1] a.com/x[g:1]", "1.auth=a");
+  CHECK(options_of("a.com/x[g:1][h:1]") == "auth=a");
+  CHECK(options_of("a.com/x[g:1]").empty());
+}
+
+TEST_CASE_FIXTURE(Proxy, "A host's route is copied to the paths that its wildcard protects or exempts") {
+  claim(1, "a.w.com b.w.com *.w.com/m *.w.com/m/off", "1.timeout=1s 2.auth=b 3.auth=a 4.auth=off");
+  CHECK(options_of("a.w.com") == "timeout=1s");
+  CHECK(options_of("a.w.com/m") == "auth=a timeout=1s");
+  CHECK(options_of("a.w.com/m/off") == "timeout=1s");
+  CHECK_FALSE(router.in_force().contains("b.w.com/m"));
+  CHECK(contains(router.remove_route(now_ms, "a.w.com/m"), "wildcard"));
+}
+
+TEST_CASE_FIXTURE(Proxy, "A host is protected as a whole if copies would change where its requests go") {
+  claim(1, "a.w.com *.w.com/m/n", "2.auth=a");
+  claim(2, "a.w.com[h:1]", "", "canary");
+  CHECK((options_of("a.w.com").empty() && options_of("a.w.com/m/n[h:1]") == "auth=a"));
+  claim(3, "a.w.com/m[g:1]", "", "another");
+  CHECK((options_of("a.w.com") == "auth=a" && !router.in_force().contains("a.w.com/m/n")));
+}
+
+TEST_CASE_FIXTURE(Proxy, "The number of copies is limited, and no host is left open at that limit") {
+  Routes fixed;
+  for (int i = 0; i < 200; ++i) {
+    fixed["h" + std::to_string(i) + ".w.com"] = {"web"};
+    fixed["*.w.com/p" + std::to_string(i)] = {"web", Options(false, "auth=a")};
+  }
+  set_fixed(fixed);
+  const Routes routes = router.in_force();
+  CHECK(routes.size() <= fixed.size() + kRoutesMax);
+  for (const auto& [route, target] : routes) {
+    CHECK((target.options.is_protected() || routes.at(route + "/p7").options.is_protected()));
+  }
+}
+
 TEST_CASE("A canonical path is what any web server might make of a path") {
   for (const char* path : {"//admin/", "/%2561DMIN", "/./admin;x", "/\\admin. ", "/admin%3f/x", "/%20admin%00x"}) {
     CHECK_MESSAGE(canonical_path(path) == "/admin", path);

@@ -139,7 +139,8 @@ def test_no_spelling_of_a_path_gets_around_its_protection(scene):
                    "odd.test", "odd.test/Caf%C3%A9", "odd.test/one[exact]", "*.wild.test/admin",
                    "a.wild.test/x", "*/up",
                    options=[f"{route} auth=staff" for route in (f"{APP}/admin", "closed.test", "odd.test/Caf%C3%A9",
-                                                                "odd.test/one[exact]", "*.wild.test/admin")])
+                                                                "odd.test/one[exact]", "*.wild.test/admin")]
+                   + [f"{route} auth=off" for route in (f"{APP}/admin/open", "closed.test/public")])
     serving(scene, proxy, "default")
     spellings = ["/admin", "/admin/x", "//admin", "/%61dmin", "/%2561dmin", "/%2525252561dmin", "/x/../admin",
                  "/./admin", "/x/%2e%2e/admin", "/x/.%2E%2fadmin", "/x%2f..%2fadmin", "/ADMIN", "/admin%2fx",

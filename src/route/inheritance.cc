@@ -1,0 +1,261 @@
+#include "route/inheritance.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace shoal::route {
+namespace {
+
+using RouteRef = const Routes::value_type*;
+
+std::string_view header_conditions(std::string_view route) { return route.substr(without_headers(route).size()); }
+
+/// Returns the routes without headers that match all requests of `route`, best match first. They need not exist.
+std::vector<std::string> places_covering(std::string_view route) {
+  std::vector<std::string> out;
+  for (const std::string& host : hosts_covering(host_of(route))) {
+    if (is_exact(route)) out.push_back(host + std::string(path_with_mark(route)));
+    for (std::string_view path = path_of(route); !path.empty(); path = path.substr(0, path.rfind('/'))) {
+      out.push_back(host + std::string(path));
+    }
+    out.push_back(host);
+  }
+  return out;
+}
+
+/// Returns the routes that differ from `place` at most in their headers, in the order in which HAProxy tries them.
+std::vector<RouteRef> routes_at(const Routes& routes, const std::string& place) {
+  std::vector<RouteRef> out;
+  const std::string start = place + "[";
+  for (auto row = routes.lower_bound(start); row != routes.end() && row->first.starts_with(start); ++row) {
+    if (without_headers(row->first) == place) out.push_back(&*row);
+  }
+  std::stable_sort(out.begin(), out.end(),
+                   [](RouteRef a, RouteRef b) { return headers_of(a->first).size() > headers_of(b->first).size(); });
+  if (const auto plain = routes.find(place); plain != routes.end()) out.push_back(&*plain);
+  return out;
+}
+
+bool needs_only(const std::vector<std::string>& headers, std::string_view route) {
+  const std::vector<std::string> needed = headers_of(route);
+  return std::all_of(needed.begin(), needed.end(), [&headers](const std::string& header) {
+    return std::find(headers.begin(), headers.end(), header) != headers.end();
+  });
+}
+
+/// Returns the backend's routes that match all requests of `route`, best match first. That route need not exist.
+std::vector<RouteRef> routes_covering(const Routes& routes, std::string_view route, std::string_view backend) {
+  const std::vector<std::string> headers = headers_of(route);
+  std::vector<RouteRef> out;
+  for (const std::string& place : places_covering(route)) {
+    for (const RouteRef row : routes_at(routes, place)) {
+      const bool is_served = row->second.backend == backend && !row->second.options.is_on(kRedirectTo);
+      if (is_served && needs_only(headers, row->first)) out.push_back(row);
+    }
+  }
+  return out;
+}
+
+Options only(std::string_view name, const Options& options) {
+  Options out;
+  out.put(name, options.values_of(name));
+  return out;
+}
+
+/// Returns true if the options have a protection, or turn one off.
+bool states_protection(const Options& options) {
+  const auto is_stated = [&options](const OptionSpec& one) {
+    return one.protects && !options.values_of(one.name).empty();
+  };
+  return options.has_unknown_protection() || std::any_of(option_table().begin(), option_table().end(), is_stated);
+}
+
+class Inheritance {
+ public:
+  Inheritance(const Routes& fixed, const DemandIndexes& demands, Routes& routes)
+      : fixed_(fixed), demands_(demands), stated_(routes), routes_(routes) {}
+
+  void apply(const std::set<std::string>& protected_backends) {
+    for (auto& [route, target] : routes_) {
+      if (protected_backends.contains(target.backend) && !target.options.is_on(kRedirectTo)) {
+        target.options.tighten(protection_of(route, target.backend));
+      }
+    }
+    cover_paths_of_wildcards(protected_backends);
+    for (auto& [route, target] : routes_) {
+      if (!header_conditions(route).empty()) inherit_across_backends(route, target.options);
+    }
+  }
+
+ private:
+  /// A Wildcard sums up a backend's routes for one wildcard host that have a path, and a value for a protection.
+  struct Wildcard {
+    std::set<std::string_view> paths;  // An exact path has its mark.
+    Options protection;
+  };
+
+  /// Returns the protection for the requests that `route` describes, if they go to `backend`. The route need not exist.
+  [[nodiscard]] Options protection_of(std::string_view route, const std::string& backend) const {
+    const std::vector<RouteRef> matches = routes_covering(stated_, route, backend);
+    Options out;
+    for (const RouteRef row : matches) {
+      if (row->second.options.has_unknown_protection()) out.tighten(row->second.options.protection());
+    }
+    for (const OptionSpec& option : option_table()) {
+      if (option.protects) add_option(option.name, matches, out);
+    }
+    return out;
+  }
+
+  void add_option(std::string_view name, const std::vector<RouteRef>& matches, Options& out) const {
+    bool is_decided = false;
+    for (const RouteRef row : matches) {
+      const auto& [route, target] = *row;
+      const auto fixed = fixed_.find(route);
+      const bool is_fixed = fixed != fixed_.end() && !fixed->second.options.values_of(name).empty();
+      if (target.options.values_of(name).empty() || (is_decided && !is_fixed)) continue;
+      out.tighten(only(name, target.options));
+      if (is_fixed) return;
+      // During a deployment, another task may have the same route without a value, and so rely on a wider route's.
+      const auto demands = demands_.find(target.backend);
+      is_decided = demands == demands_.end() || !demands->second.is_claimed_without(route, name);
+    }
+  }
+
+  /// Finds the hosts whose routes hide a path that a wildcard route of the same backend protects.
+  void cover_paths_of_wildcards(const std::set<std::string>& backends) {
+    using BackendAndHost = std::pair<std::string_view, std::string_view>;
+    std::map<BackendAndHost, Wildcard> wildcards;
+    std::map<BackendAndHost, std::vector<std::string_view>> hosts;
+    for (const auto& [route, target] : stated_) {
+      if (!backends.contains(target.backend) || target.options.is_on(kRedirectTo)) continue;
+      const BackendAndHost key(target.backend, host_of(route));
+      hosts[key].push_back(route);
+      if (route.starts_with('*') && !path_of(route).empty() && states_protection(target.options)) {
+        wildcards[key].paths.insert(path_with_mark(route));
+        wildcards[key].protection.tighten(target.options.protection());
+      }
+    }
+    for (const auto& [key, routes] : hosts) {
+      std::vector<const Wildcard*> hidden;
+      for (const std::string& wider : hosts_covering(key.second)) {
+        const auto found = wildcards.find({key.first, wider});
+        if (found != wildcards.end() && wider != key.second) hidden.push_back(&found->second);
+      }
+      if (cover_host(key.second, hidden)) continue;
+      // Without copies, the wildcards' protection has to cover all of the backend's routes on this host.
+      for (const std::string_view route : routes) {
+        for (const Wildcard* wildcard : hidden) routes_.find(route)->second.options.tighten(wildcard->protection);
+      }
+    }
+  }
+
+  /// Returns false if the host's routes could not be copied for each path of the wildcards.
+  bool cover_host(std::string_view host, const std::vector<const Wildcard*>& wildcards) {
+    std::set<std::string_view> paths;  // A path sorts before the paths below it.
+    for (const Wildcard* wildcard : wildcards) {
+      if (wildcard->paths.size() > room_) return false;
+      room_ -= wildcard->paths.size();
+      paths.insert(wildcard->paths.begin(), wildcard->paths.end());
+    }
+    return std::all_of(paths.begin(), paths.end(),
+                       [&](std::string_view path) { return copy_routes_to(std::string(host).append(path)); });
+  }
+
+  /// Copies the routes of the same host that take the requests for `place`, if one of them needs another protection
+  /// there. The copies of the others keep them from losing their requests to that copy. Returns false if the copies
+  /// would rank differently than the originals.
+  bool copy_routes_to(const std::string& place) {
+    std::vector<RouteRef> takers;
+    std::set<std::string_view> places_with_headers;
+    for (const std::string& wider : places_covering(place)) {
+      if (host_of(wider) != host_of(place)) break;
+      for (const RouteRef row : routes_at(routes_, wider)) {
+        takers.push_back(row);
+        if (row->first != wider) places_with_headers.insert(without_headers(row->first));
+      }
+      if (routes_.contains(wider)) break;
+    }
+    bool is_needed = false;
+    std::vector<std::pair<RouteRef, Routes::value_type>> copies;
+    for (const RouteRef taker : takers) {
+      const std::string route = place + std::string(header_conditions(taker->first));
+      const RouteRef original = original_of(taker->first);
+      Target copy = copy_of(*original, route);
+      is_needed = is_needed || copy.options.protection() != taker->second.options.protection();
+      copies.emplace_back(original, Routes::value_type(route, std::move(copy)));
+    }
+    if (!is_needed) return true;
+    if (places_with_headers.size() > 1) return false;
+    for (const auto& [original, copy] : copies) {
+      if (routes_.insert(copy).second) originals_.emplace(copy.first, original);
+    }
+    return true;
+  }
+
+  [[nodiscard]] RouteRef original_of(const std::string& route) const {
+    const auto copied = originals_.find(route);
+    return copied != originals_.end() ? copied->second : &*stated_.find(route);
+  }
+
+  /// Returns a target for `route` that treats requests as the wider `original` does, except for their protection.
+  [[nodiscard]] Target copy_of(const Routes::value_type& original, std::string_view route) const {
+    Target out = original.second;
+    if (out.options.is_on(kRedirectTo)) return out;
+    if (out.options.strips_prefix() && !out.options.is_on(kStripOnly)) {
+      out.options.put(kStripOnly, {std::string(path_of(original.first)) + "/"});
+    }
+    out.options.put(kAddSlash, {});
+    out.options.tighten(protection_of(route, out.backend));
+    return out;
+  }
+
+  /// Gives a route with conditions on headers the protection of the route that it narrows, even if that has another
+  /// backend. Otherwise a client could avoid a password by sending the header.
+  void inherit_across_backends(const std::string& route, Options& options) const {
+    for (const std::string& place : places_covering(route)) {
+      const auto wider = routes_.find(place);
+      if (wider == routes_.end()) continue;
+      // A route on a named host does not inherit from the default route, which belongs to another service.
+      if (place == kAnyHost && host_of(route) != kAnyHost) return;
+      Options inherited = wider->second.options.protection();
+      for (const OptionSpec& option : option_table()) {
+        if (!original_of(route)->second.options.values_of(option.name).empty()) inherited.put(option.name, {});
+      }
+      return options.tighten(inherited);
+    }
+  }
+
+  const Routes& fixed_;
+  const DemandIndexes& demands_;
+  const Routes stated_;  // These are the routes before they have inherited anything.
+  Routes& routes_;
+  std::map<std::string, RouteRef> originals_;  // Maps each copy to its route in stated_.
+  std::size_t room_ = kRoutesMax;              // This many more paths may be examined for copies.
+};
+
+}  // namespace
+
+void inherit_protection(const Routes& fixed, const DemandIndexes& demands, Routes& routes) {
+  std::set<std::string> backends;
+  for (const auto& [route, target] : routes) {
+    if (target.options.is_protected()) backends.insert(target.backend);
+  }
+  if (!backends.empty()) Inheritance(fixed, demands, routes).apply(backends);
+}
+
+const Routes::value_type* demanding_setting(const Routes& fixed, std::string_view route, std::string_view backend,
+                                            std::string_view option) {
+  for (const RouteRef row : routes_covering(fixed, route, backend)) {
+    if (!row->second.options.values_of(option).empty()) return row->second.options.is_on(option) ? row : nullptr;
+  }
+  return nullptr;
+}
+
+}  // namespace shoal::route

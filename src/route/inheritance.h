@@ -1,0 +1,28 @@
+// Passes a route's protection (the options auth and allow) on to the narrower routes of the same backend. Otherwise a
+// route that only raises the limit of uploads under /admin/upload would take them out from under the password of
+// /admin.
+//
+// Several routes of a backend may match a request. For each of the two options, the best match that has a value
+// decides, and that value may be "off". The best match that has a value in the proxy's settings applies as well, so no
+// task can weaken it.
+//
+// A route can also take only a part of a protected route's requests, as a.example.com does of *.example.com/admin. It
+// then gets a copy for that part, a.example.com/admin, which has the protection.
+#pragma once
+
+#include <string_view>
+
+#include "route/demand_index.h"
+#include "route/route.h"
+
+namespace shoal::route {
+
+/// Tightens the options of `routes`, in which "off" is still a value, and adds the copies. `fixed` are the routes as
+/// the settings have them.
+void inherit_protection(const Routes& fixed, const DemandIndexes& demands, Routes& routes);
+/// Returns the route in `fixed` whose value for the protecting `option` applies to `route` whatever its tasks say, or
+/// null if there is none.
+[[nodiscard]] const Routes::value_type* demanding_setting(const Routes& fixed, std::string_view route,
+                                                          std::string_view backend, std::string_view option);
+
+}  // namespace shoal::route
