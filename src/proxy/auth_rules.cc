@@ -5,8 +5,10 @@
 
 #include "config/auth.h"
 #include "haproxy/advice/retry_guard.h"
+#include "haproxy/words.h"
 #include "proxy/route_rules.h"
 #include "route/percent.h"
+#include "route/route.h"
 
 namespace shoal::proxy {
 namespace {
@@ -57,6 +59,37 @@ void write_forward_check(const std::string& name, const config::AuthServer& serv
             needs_scheme(name)});
 }
 
+/// Returns true for a header that names the user only if the authentication server has set it. A client sends its
+/// credentials in two others, and the proxy itself has already replaced the rest.
+bool is_identity_header(const std::string& name) {
+  return !haproxy::is_one_of(name,
+                             "authorization cookie x-forwarded-for x-forwarded-host x-forwarded-port "
+                             "x-forwarded-proto x-real-ip");
+}
+
+/// Returns a pattern for every spelling of these headers. CGI, WSGI and PHP read X-User, X_User and X.User as one.
+std::string identity_pattern(const config::AuthServer& server) {
+  std::string out;
+  for (const std::string& header : server.headers) {
+    const std::string name = route::in_lower_case(header);
+    if (!is_identity_header(name)) continue;
+    out.append(out.empty() ? "" : "|");
+    for (const char c : name) out.append(c == '-' || c == '_' || c == '.' ? "[^a-z0-9]" : std::string(1, c));
+  }
+  return out;
+}
+
+/// Removes the headers that the server sets from the client's request, on every route of a backend that uses the
+/// server.
+void write_identity_removal(const std::string& name, const config::AuthServer& server, const ConfigOptions& options,
+                            ConfigLines& out) {
+  const std::string pattern = identity_pattern(server);
+  if (pattern.empty()) return;
+  out.line({"http-request del-header ^(", pattern, ")$ -m reg if ", needs_scheme(name), " || ",
+            has_option("other_auth"), " { var(txn.shoal_route),field(1,/),concat(:auth/", name, "/),map_beg(",
+            options.files.route_map, ") -m found }"});
+}
+
 void write_server_backend(const std::string& name, const config::AuthServer& server, ConfigLines& out) {
   out.section({"backend shoal_auth_", name});
   out.lines({"timeout server 10s", "http-reuse always", "retry-on conn-failure empty-response", haproxy::kRetryGuard});
@@ -74,6 +107,9 @@ void write_server_backend(const std::string& name, const config::AuthServer& ser
 }  // namespace
 
 void write_auth_checks(const ConfigOptions& options, ConfigLines& out) {
+  for (const auto& [name, scheme] : options.inputs.auth) {
+    if (scheme.server) write_identity_removal(name, *scheme.server, options, out);
+  }
   for (const auto& [name, scheme] : options.inputs.auth) {
     scheme.server ? write_forward_check(name, *scheme.server, options, out)
                   : write_basic_check(name, scheme, options, out);

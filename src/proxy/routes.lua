@@ -272,7 +272,7 @@ local function question_for(txn, server)
     "x-original-method: " .. method, "x-forwarded-for: " .. client, "x-real-ip: " .. client }
   for name, value in txn.sf:req_hdrs():gmatch("([^:\r\n]+): ([^\r\n]*)") do
     local plain = dashed(name)
-    if not (NOT_COPIED[plain] or server.identity[plain] or plain == "x-forwarded-for" or plain == "x-real-ip") then
+    if not (NOT_COPIED[plain] or plain == "x-forwarded-for" or plain == "x-real-ip") then
       lines[#lines + 1] = name .. ": " .. value
     end
   end
@@ -331,11 +331,8 @@ end
 local servers = remembering(function(description)
   local name, host, target, headers, sign_in = description:match("^(.-),(.-),(.-),(.-),(.*)$")
   local server = { name = name, host = decoded(host), target = decoded(target), sign_in = decoded(sign_in),
-    headers = {}, identity = {} }
-  for header in decoded(headers):lower():gmatch("%S+") do
-    table.insert(server.headers, header)
-    server.identity[dashed(header)] = true
-  end
+    headers = {} }
+  for header in decoded(headers):lower():gmatch("%S+") do table.insert(server.headers, header) end
   return server
 end)
 

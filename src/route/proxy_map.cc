@@ -45,6 +45,7 @@ class ProxyMap {
 
   MapEntries build() && {
     add_guards();
+    add_auth_names();
     path_guards_.add_entries(out_);
     std::map<std::string, std::vector<const Routes::value_type*>> by_key;
     bool has_deep_wildcard = false;
@@ -79,6 +80,15 @@ class ProxyMap {
   }
 
   static std::string guard_key(std::string_view backend) { return std::string(backend).append(":guard/"); }
+
+  /// A worker trusts the headers of its authentication server on all of its routes, also where nobody asks that server.
+  void add_auth_names() {
+    for (const auto& [route, target] : routes_) {
+      for (const std::string& name : target.options.values_of(kAuth)) {
+        if (out_.emplace(target.backend + ":auth/" + name + "/", "1").second) ++auth_names_[target.backend];
+      }
+    }
+  }
 
   std::string choice_between(const std::string& key, std::vector<const Routes::value_type*> rows) {
     std::stable_sort(rows.begin(), rows.end(), [](const auto* a, const auto* b) {
@@ -135,12 +145,15 @@ class ProxyMap {
     }
     add("path_check", path_guards_.check_of(route, target));
     if (const auto guard = out_.find(guard_key(target.backend)); guard != out_.end()) add("guard", guard->second);
+    const auto names = auth_names_.find(target.backend);
+    if (names != auth_names_.end() && names->second > target.options.values_of(kAuth).size()) add("other_auth", "1");
     const std::string destination = destination_of(route, target);
     return options.empty() ? destination : "&" + destination + "&" + options;
   }
 
   const Routes& routes_;
   const PathGuards path_guards_;
+  std::map<std::string_view, std::size_t> auth_names_;  // Counts the names that each backend's routes have.
   MapEntries out_;
 };
 

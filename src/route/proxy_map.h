@@ -20,6 +20,8 @@
 //   :allow:ID/DIGITS/HEX   The option allow=ID admits the addresses of that many hex digits that begin with HEX.
 //   BACKEND:guard/         This is a hash of the backend's protected routes. Each of its routes has a copy as the
 //                          option `guard`, and a delayed request gets 503 if the two differ.
+//   BACKEND:auth/NAME/     One of the backend's routes has auth=NAME. A route that lacks one of these names has the
+//                          option `other_auth`.
 //   :path:…, :protected:…  See path_guards.h.
 //   :plain/                Some route has the option plain_http.
 #pragma once

@@ -1,0 +1,161 @@
+"""Tests that a route's protection covers the narrower routes of its backend, and that no client names its user."""
+import dataclasses
+import itertools
+import random
+
+from rig import SEED, check, test, wait_until
+from rig.cli import doctor
+from rig.proxy.options import login, option_task, seen, serving, user_line
+from rig.proxy.proxy import Proxy
+
+APP = "app.test"
+ALICE = login("alice", "secret")
+LISTS = {"one": ("alice", "carol"), "two": ("bob", "carol")}
+RANGES = {"10.1.0.0/16,10.3.0.0/16": ("10.1.0.1", "10.3.0.1"), "10.2.0.0/15": ("10.2.0.1", "10.3.0.1")}
+VALUES = {"auth": ["off", *LISTS], "allow": ["off", *RANGES]}
+
+
+def with_lists(scene, **more):
+    auth = {name: "basic " + " ".join(user_line(user, "secret") for user in users) for name, users in LISTS.items()}
+    return Proxy(scene, more={"proxy": more, "proxy.auth": auth})
+
+
+@test()
+def test_a_narrower_route_keeps_the_protection_of_its_backend(scene):
+    proxy = with_lists(scene, routes=["fixed.test web auth=one"])
+    narrower = {f"{APP}/admin/upload": "max_body=1G", f"{APP}/admin/open": "auth=off", "fixed.test/x": "auth=off"}
+    serving(scene, proxy, "web", APP, f"{APP}/admin", *narrower, backend="web",
+            options=[f"{APP}/admin auth=one", *(f"{route} {option}" for route, option in narrower.items())])
+    serving(scene, proxy, "other", f"{APP}/admin/oauth2", "fixed.test/other")
+    proxy.client.expect({APP: "web", f"{APP}/admin/upload/x": 401, f"{APP}/admin/open": "web", "fixed.test/x": 401,
+                         f"{APP}/admin/oauth2": "other", "fixed.test/other": "other"})
+    check(proxy.client.get(f"{APP}/admin/upload/x", ALICE, method="POST").worker == "web", "the password")
+    check("auth=one" in proxy.routes()[f"{APP}/admin/upload"]["options"], "`shoal routes` shows the protection")
+    doctor.wait_for(proxy, "auth=off.*has no effect.*proxy.routes")
+
+
+@test()
+def test_a_named_host_keeps_the_protected_path_of_its_wildcard(scene):
+    proxy = with_lists(scene)
+    serving(scene, proxy, "web", "*.app.test/shop", "*.app.test/shop/admin", "big.app.test/shop", strip_prefix=True,
+            options=["*.app.test/shop/admin auth=one", "big.app.test/shop request_header=X-Size: big"])
+    serving(scene, proxy, "canary", "big.app.test/shop", options=["match_header=X-Canary: 1"])
+    proxy.client.expect({"big.app.test/shop": "web", "big.app.test/shop/admin/x": 401, "big.app.test/shop//admin": 400})
+    arrived = seen(proxy.client, "big.app.test/shop/admin/x", ALICE)
+    check((arrived["target"], arrived["headers"]["x-size"]) == ("/admin/x", ["big"]), arrived)
+    canary = [("X-Canary", "1")]
+    answers = [proxy.client.get("big.app.test/shop/admin", headers) for headers in (canary, canary + ALICE)]
+    check([answer.worker or answer.status for answer in answers] == [401, "canary"], answers)
+
+
+@test(seconds=120)
+def test_a_task_that_drops_an_exemption_is_protected_at_once(scene):
+    proxy = with_lists(scene)
+    routes = (APP, f"{APP}/api")
+    serving(scene, proxy, "old", *routes, options=[f"{APP} auth=one", f"{APP}/api auth=off"])
+    proxy.client.expect({f"{APP}/api": "old"})
+    serving(scene, proxy, "new", *routes, options=[f"{APP} auth=one"])
+    proxy.client.expect({f"{APP}/api": 401})
+
+
+@test()
+def test_a_client_cannot_send_the_headers_of_the_authentication_server_on_any_route(scene):
+    headers = "X-User,X-Token,Authorization,Cookie"
+    proxy = Proxy(scene, more={"proxy.auth": {"sso": f"forward backend://sso/check headers={headers}"}})
+    server = serving(scene, proxy, "sso", backend="sso")
+    serving(scene, proxy, "web", APP, f"{APP}/api", "alias.test",
+            options=[f"{APP} auth=sso", f"{APP}/api auth=off", "alias.test compress=true"])
+    serving(scene, proxy, "other", "other.test")
+    forged = [(name, "boss") for name in ("X-User", "x_user", "X.User", "X-Users")]
+    own = [("Authorization", "Bearer mine"), ("Cookie", "session=good"), ("Accept-Encoding", "identity")]
+
+    def names_with(value, arrived):
+        return sorted(name for name, values in arrived["headers"].items() if value in values)
+    for url in (f"{APP}/api", "alias.test"):
+        arrived = seen(proxy.client, url, forged + own)
+        check(names_with("boss", arrived) == ["x-users"], f"{url}: {arrived}")
+        check(names_with("Bearer mine", arrived) and names_with("session=good", arrived), f"{url}: {arrived}")
+    check(len(names_with("boss", seen(proxy.client, "other.test", forged))) == 4, "another backend loses the headers")
+    arrived = seen(proxy.client, APP, forged + own)
+    check(names_with("boss", arrived) == ["x-users"] and arrived["headers"]["x-user"] == ["alice"], arrived)
+    asked = server.requests()[-1]
+    check(names_with("boss", asked) == ["x-users"] and names_with("Bearer mine", asked), f"the server gets {asked}")
+
+
+@dataclasses.dataclass
+class Route:
+    """A route of the model. `task` and `settings` map auth and allow to the values that each of the two gives it."""
+    host: str
+    path: str
+    is_exact: bool
+    backend: str
+    task: dict
+    settings: dict
+
+    def __str__(self):
+        return self.host + self.path + ("[exact]" if self.is_exact else "")
+
+    def matches(self, host, path):
+        wildcard, _, domain = self.host.partition(".")
+        has_host = {"*": host.partition(".")[2] == domain, "**": host.endswith("." + domain)}.get(
+            wildcard, host == self.host)
+        return has_host and (path == self.path if self.is_exact else f"{path}/".startswith(f"{self.path}/"))
+
+
+def model(routes, host, path, user, address):
+    """Returns the backend that gets a request, or None, and the status that the client gets."""
+    matching = sorted((route for route in routes if route.matches(host, path)),
+                      key=lambda route: (route.host.count("*"), -len(route.path), not route.is_exact))
+    if not matching:
+        return None, 404
+    backend = matching[0].backend
+    own = [route for route in matching if route.backend == backend]
+    for option, members, client, refusal in (("allow", RANGES, address, 403), ("auth", LISTS, user, 401)):
+        nearest = next(filter(None, (route.settings.get(option) or route.task.get(option) for route in own)), "off")
+        demanded = next(filter(None, (route.settings.get(option) for route in own)), "off")
+        if any(value != "off" and client not in members[value] for value in (nearest, demanded)):
+            return backend, refusal
+    return backend, 200
+
+
+def made_up_routes(rng, domain):
+    def options(chance):
+        return {name: rng.choice(values) for name, values in VALUES.items() if rng.random() < chance}
+    places = [(f"{label}.{domain}", path, is_exact) for label in ("a", "*", "**")
+              for path, is_exact in (("", False), ("/m", False), ("/m", True), ("/m/n", False), ("/o", False))]
+    return [Route(*place, f"{domain}-{int(number >= 6)}", options(0.4), options(0.15))
+            for number, place in enumerate(rng.sample(places, 8))]
+
+
+@test(seconds=180)
+def test_who_gets_in_is_what_a_model_of_inheritance_says(scene):
+    rng = random.Random(SEED)
+    worlds = {f"w{number}.test": made_up_routes(rng, f"w{number}.test") for number in range(8)}
+    every = [route for routes in worlds.values() for route in routes]
+    proxy = with_lists(scene, trusted=["127.0.0.1"], routes=[
+        " ".join([str(route), route.backend, *map("=".join, route.settings.items())])
+        for route in every if route.settings])
+    tasks = []
+    for backend, group in itertools.groupby(every, lambda route: route.backend):
+        own = list(group)
+        options = [f"{route} {name}={value}" for route in own for name, value in route.task.items()]
+        tasks.append(option_task(scene, proxy, backend, *map(str, own), backend=backend, options=options))
+    proxy.wait_serving(*tasks, timeout=90)
+    wait_until(lambda: all(row["state"] == "active" for row in proxy.routes().values()), 30, "all routes")
+
+    statuses = set()
+    for domain, routes in worlds.items():
+        for label, path, user, address in itertools.product(
+                ("a", "b", "a.b"), ("/", "/m", "/m/z", "/m/n/z", "/mm", "/o"), (None, "alice", "bob", "carol"),
+                ("10.1.0.1", "10.2.0.1", "10.3.0.1")):
+            host = f"{label}.{domain}"
+            headers = [("X-Forwarded-For", address), *(login(user, "secret") if user else [])]
+            backend, status = model(routes, host, path, user, address)
+            what = f"with the seed {SEED}, {user} at {address} asks for {host}{path} among {routes}"
+            answer = proxy.client.get(host + path, headers)
+            check((answer.worker, answer.status) == (backend if status == 200 else None, status),
+                  f"{what}, and gets {answer.status} from {answer.worker} instead of {status} from {backend}")
+            if status in (401, 403):
+                check(proxy.client.get(f"{host}/{path}", headers).worker != backend, f"{what}, and two slashes get in")
+            statuses.add(status)
+    check(statuses >= {200, 401, 403}, f"the routes gave only {statuses}")
