@@ -80,7 +80,7 @@ void write_detours(const ConfigOptions& options, const DetourSurroundings& aroun
              "acl shoal_is_compressed var(txn.shoal_options) -m end &via=shoal_compressed"});
   if (logs_inside) out.line({"http-request set-log-level silent unless shoal_is_compressed"});
   out.lines({"# HAProxy compresses no response that has a Content-Encoding. Small and streamed ones get a dummy value.",
-             "acl shoal_is_small res.hdr_val(content-length) lt 512",
+             "acl shoal_is_small res.hdr(content-length),add(0) lt 512",
              "acl shoal_may_stream res.hdr(content-type) -m beg text/plain application/jsonl application/json-seq",
              "acl shoal_is_unencoded res.hdr_cnt(content-encoding) eq 0"});
   out.line({"http-after-response set-header Content-Encoding shoal-none if shoal_is_compressed shoal_is_unencoded ",

@@ -239,7 +239,7 @@ class ConfigText : private ConfigLines {
     line({"# Without this option, HAProxy copies a whole buffer for each request that it may repeat."});
     lines({".if version_atleast(3.4)", "option use-small-buffers l7-retries", ".endif"});
     line({"# HAProxy cannot repeat what does not fit into its buffer, so the first try is the last."});
-    line({"http-request set-var(txn.shoal_tries) int(1) if METH_PUT { req.hdr_val(content-length) gt 65536 }"});
+    line({"http-request set-var(txn.shoal_tries) int(1) if METH_PUT { req.hdr(content-length),add(0) gt 65536 }"});
   }
 
   void write_delivery_limit(std::string_view own_lines) {
@@ -292,6 +292,7 @@ class ConfigText : private ConfigLines {
     line({"# A worker must not find another path in the request than HAProxy does."});
     line({R"(http-request deny status 400 if { req.fhdr(host) -m sub / ? '#' '\' })"});
     line({"http-request set-uri %[pathq] if !{ url_beg / } { fc_http_major 1 } { path_beg / }"});
+    write_tunnel_rules();
     if (options_.answers_challenges) write_challenge_rules();
     write_forwarded_headers();
     if (options_.http && options_.https) write_redirect();
@@ -308,6 +309,13 @@ class ConfigText : private ConfigLines {
     user_lines(last_lines);
     if (has_late_rules) rules_.write_request_rules(true);
     write_switch();
+  }
+
+  void write_tunnel_rules() {
+    line({"# HAProxy would check none of the requests that a client sends through a tunnel."});
+    if (!mentions(lines_for(lines_, "frontend"), "CONNECT")) line({haproxy::kConnectGuard});
+    line({haproxy::kUpgradeGuard});
+    line({"http-response deny if { status 101 } !{ res.hdr(upgrade) -m found }"});
   }
 
   void write_forwarded_headers() {

@@ -91,14 +91,24 @@ void RouteRules::write_client_address() {
   }
 }
 
+/// Sets txn.shoal_address to the client's address in 8 or 32 hex digits. Only a header can turn text into an address
+/// unchanged: since HAProxy 3.0, the converter `ipmask` takes 2002:a00:1::5 for 10.0.0.1, and ::1 for 0.0.0.1.
+void RouteRules::write_address_digits() {
+  const bool is_source = options_.trusted.empty();
+  if (!is_source)
+    write_rules_of(route::kAllow, "http-request set-header Shoal-Client %[var(txn.shoal_client)] if @has");
+  out_.line({"http-request set-var(txn.shoal_address) ", is_source ? "src" : "req.hdr_ip(Shoal-Client)",
+             ",hex,regsub(^00000000000000000000FFFF,) if ", has_option(route::kAllow)});
+  if (!is_source) write_rules_of(route::kAllow, "http-request del-header Shoal-Client if @has");
+}
+
 void RouteRules::write_check(const route::OptionSpec& option) {
   const std::string_view name = option.name;
   write_rules_of(name, option.rules.check);
   if (name == route::kRedirectTo) write_rules_of(name, "http-request allow if @has");
   if (name == route::kAllow) {
+    write_address_digits();
     write_rules_of(name,
-                   "http-request set-var(txn.shoal_address) var(txn.shoal_client),ipmask(32,128),hex,"
-                   "regsub(^00000000000000000000FFFF,) if @has\n"
                    "http-request set-var-fmt(txn.shoal_range) "
                    ":allow:%[@value]/%[var(txn.shoal_address),length]/%[var(txn.shoal_address)] if @has\n"
                    "http-request deny deny_status 403 if @has !{ var(txn.shoal_range),map_beg(" +

@@ -55,6 +55,7 @@ class RouteRules {
   void write_passing_on();
   void write_path_check();
   void write_client_address();
+  void write_address_digits();
   void write_redirect_backend();
 
   const ConfigOptions& options_;

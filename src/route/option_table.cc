@@ -44,7 +44,7 @@ constexpr OptionSpec kRouteOptions[] = {
      .for_haproxy = &size_in_bytes,
      .rules = {.check = "http-request set-var(txn.shoal_max_body) @value if @has\n"
                         "http-request deny deny_status 413"
-                        " if { req.hdr_val(content-length),sub(txn.shoal_max_body) gt 0 }"}},
+                        " if { req.hdr(content-length),sub(txn.shoal_max_body) gt 0 }"}},
     {.name = kAuth,
      .parse = &parse_auth_name,
      .form = Form::kSet,

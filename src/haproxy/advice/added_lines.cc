@@ -20,6 +20,8 @@ constexpr std::array kAddedLines = std::to_array<AddedLine>({
     {"option redispatch", Sharing::kOption, "A retry goes to another server.", "option redispatch"},
     {"retry-on conn-failure empty-response", Sharing::kOption, "A request is repeated if its worker dies.", "retry-on"},
     {kRetryGuard, Sharing::kHarmless, "Only idempotent requests are sent twice."},
+    {kUpgradeGuard, Sharing::kHarmless, "A client cannot switch to a protocol whose requests no rule sees."},
+    {kConnectGuard, Sharing::kRule, "A client cannot open a tunnel to a worker."},
     {kUploadGuard, Sharing::kHarmless, "A refused HTTP/2 upload cannot take in the next client's request."},
     {"http-request lua.shoal_hold if", Sharing::kRule, "The hold: requests wait until shoal has added the servers."},
     {"http-request pause", Sharing::kRule},

@@ -173,6 +173,7 @@ std::vector<ConfigAdvice> advise_on_config(const Configuration& config, const Si
   review_process(review);
   review_idle_clients(review);
   review_connection_limits(review);
+  review_guards(review);
   review_retries(review);
   review_hold(review);
   review_requests(review);

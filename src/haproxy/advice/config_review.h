@@ -179,6 +179,7 @@ void review_routing(ConfigReview& review);
 void review_process(ConfigReview& review);
 void review_idle_clients(ConfigReview& review);
 void review_connection_limits(ConfigReview& review);
+void review_guards(ConfigReview& review);
 void review_retries(ConfigReview& review);
 // This must run after review_connection_limits, which sets `low_maxconn`. The hold rules that we write for a HAProxy
 // without Lua depend on that value.

@@ -1,4 +1,4 @@
-// Defines haproxy.cfg rules that protect workers (the backend servers) from truncated uploads and from repeated
+// Defines haproxy.cfg rules that protect workers (the backend servers) from truncated uploads, tunnels and repeated
 // retries. packaging/haproxy.cfg and `shoal proxy` use them, and `shoal doctor` adds them to the user's configuration.
 #pragma once
 
@@ -10,9 +10,18 @@ namespace shoal::haproxy {
 
 /// Closes the connection to the worker after an HTTP/2 upload. Some HAProxy releases before 3.4, such as 2.6.12 and
 /// 3.0.11, reuse the connection even if the client sent less than its Content-Length. The worker then reads another
-/// client's request as the rest of the body.
+/// client's request as the rest of the body. The converter `add` reads the length with 64 bits, whereas `hdr_val`
+/// overflows at 2 GiB.
 inline constexpr std::string_view kUploadGuard =
-    "http-request set-header Connection close if { fc_http_major 2 } { req.hdr_val(content-length) gt 0 }";
+    "http-request set-header Connection close if { fc_http_major 2 } { req.hdr(content-length),add(0) gt 0 }";
+
+/// After a worker has accepted a CONNECT or an upgrade, HAProxy only copies bytes. Many workers answer 200 to any
+/// method and then read the next request, and some switch to HTTP/2. These two rules keep clients from sending requests
+/// that no other rule sees. Upgrades to other protocols, such as websockets, still work.
+inline constexpr std::string_view kConnectGuard = "http-request deny deny_status 405 if METH_CONNECT";
+inline constexpr std::string_view kUpgradeGuard =
+    "http-request del-header ^(upgrade|connection|http2-settings)$ -m reg"
+    " if { req.fhdr(upgrade) -i -m reg (^|[^a-z0-9])(h2|http/|tls/) }";
 
 /// Together, kLastTryDelay and kLastTryRule let an idempotent request reach at most two workers, and any other request
 /// one, regardless of `retries`. On the last allowed attempt, the rule waits for the worker's response, and answers 502

@@ -4,7 +4,8 @@
     option_worker.py NAME LOG
 
 It appends each complete request to LOG as a line of JSON, and answers with that line. These query parameters change the
-answer: `ms` delays it, `size` pads it, `type` is its content type, and `chunked` leaves out its length.
+answer: `ms` delays it, `size` pads it, `type` is its content type, `chunked` leaves out its length, and `status`
+replaces it with an empty one that has this status.
 
 The path /check makes it an authentication server, which admits the cookie `session=good`."""
 import http.server
@@ -58,11 +59,13 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return self.judge()
         query = dict(urllib.parse.parse_qsl(target.partition("?")[2]))
         time.sleep(int(query.get("ms", 0)) / 1000)
+        if "status" in query:
+            return self.send(int(query["status"]), [], b"")
         headers = [("X-Worker", NAME), ("Content-Type", query.get("type", "application/json")),
                    ("X-Powered-By", "test")]
         return self.send(200, headers, seen.encode().ljust(int(query.get("size", 0))), "chunked" in query)
 
-    do_GET = do_POST = do_PUT = do_OPTIONS = answer
+    do_CONNECT = do_GET = do_POST = do_PUT = do_OPTIONS = answer
 
     def log_message(self, *_):
         pass

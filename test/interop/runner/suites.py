@@ -49,10 +49,11 @@ ZERO_FAILURE = "churn etcd_walk hand_over many_services old_process reload zero_
 # Each of these suites also runs the tests of these subjects, whose home is elsewhere.
 AGAIN = {
     # The tests of ACME are repeated because lego's flags and files differ between versions.
-    "newest": [*ZERO_FAILURE, "acme_challenges", "acme_recovery"],
-    "experimental": "first_https hand_over many_services reference zero_drop".split(),
+    "newest": [*ZERO_FAILURE, "acme_challenges", "acme_recovery", "inheritance", "option_bounds"],
+    "experimental": "first_https hand_over many_services option_bounds reference zero_drop".split(),
     # Together these cover most of src/app, which unit tests do not reach.
-    "sanitized": "attach certificates etcd_sidecar reread rotation route_peers share_stops status".split(),
+    "sanitized": """attach certificates etcd_sidecar option_bounds reread rotation route_peers share_stops
+        status""".split(),
 }
 # These tests make shoal parse data from other programs, so they are worth running with sanitizers even if they are
 # slow.

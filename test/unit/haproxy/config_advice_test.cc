@@ -210,6 +210,25 @@ TEST_CASE("a backend that can mix a refused upload with the next request is repo
                {without + "option http-server-close\n", ""}});
 }
 
+TEST_CASE("a tunnel is reported only where it would get past one of the user's rules") {
+  const std::string rule = "http-request deny if { path_beg /admin }";
+  const std::string no_connect = changed("http-request deny deny_status 405");
+  const std::string no_upgrade = changed("http-request del-header ^(upgrade");
+  check_cases({{with_frontend(rule, packaged()), ""},
+               {no_connect, ""},
+               {with_frontend(rule, no_connect), "if METH_CONNECT"},
+               {no_connect + rule + "\n", "if METH_CONNECT"},
+               {with_frontend(rule + "\nhttp-request deny if { method CONNECT }", no_connect), ""},
+               {with_frontend(rule, no_upgrade), "req.fhdr(upgrade)"},
+               {with_frontend(rule, no_upgrade), "", [](SidecarUse& sidecar) { sidecar.version = "3.2.10"; }}});
+}
+
+TEST_CASE("a rule that reads a request's length with 32 bits is reported") {
+  check_cases({{replaced(packaged(), "hdr(content-length),add(0)", "hdr_val(content-length)"), "overflows"},
+               {with_frontend("acl big req.hdr_val(Content-Length) gt 9", packaged()), "hdr(Content-Length),add(0)"},
+               {with_frontend("acl big res.hdr_val(content-length) gt 9", packaged()), ""}});
+}
+
 TEST_CASE("sections, their defaults and comments are read as HAProxy does") {
   const std::string text =
       "global\n stats socket /s expose-fd listeners # x\n hard-stop-after 60s\n"
