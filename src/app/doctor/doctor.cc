@@ -15,8 +15,10 @@
 #include "cli/findings_text.h"
 #include "config/config.h"
 #include "doctor/host_findings.h"
+#include "doctor/shared_secrets.h"
 #include "gossip/exposure.h"
 #include "reactor/dns/resolver.h"
+#include "reactor/fs/file.h"
 #include "reactor/net/connect_probe.h"
 #include "reactor/system.h"
 
@@ -211,7 +213,16 @@ Asked look_at_shoals(const std::vector<std::string>& sockets, const config::Hapr
   return asked;
 }
 
+/// Only root can read the file, and only hosts with the shipped systemd units have it.
+void look_at_shared_environment(Findings& out) {
+  constexpr std::size_t kSizeMax = std::size_t{1} << 20;
+  const Result<std::string> bytes = reactor::read_file(std::string(doctor::kSharedEnvironmentFile), kSizeMax);
+  if (!bytes.ok()) return;
+  for (Finding& finding : doctor::shared_secret_findings(bytes.value())) out.push_back(std::move(finding));
+}
+
 Asked look_at_host(const config::Loaded& loaded, Findings& out) {
+  look_at_shared_environment(out);
   std::vector<std::string> sockets = control_sockets_here(loaded);
   const Asked asked = look_at_shoals(sockets, loaded.config.haproxy, out);
   const std::vector<ControlPlace> closed = other_users_places(loaded);
