@@ -15,8 +15,10 @@ endforeach
 meson.add_install_script('links', doc_dir)
 meson.override_find_program('shoal', shoal_executable)  # Let projects that use shoal as a subproject find it.
 # Point the systemd units at the path where this build installs shoal.
-foreach unit : ['shoal-proxy.service', 'shoal-proxy-cleanup.service', 'shoal-sidecar.service', 'shoal-task@.service']
+foreach unit : ['shoal-proxy.service', 'shoal-proxy-cleanup.service', 'shoal-sidecar.service', 'shoal-task@.service',
+  'shoal-task-user@.service']
   configure_file(input: 'systemd' / unit, output: unit, capture: true,
-    command: ['sed', 's|/usr/bin/shoal|' + get_option('prefix') / get_option('bindir') / 'shoal|', '@INPUT@'],
+    command: ['sed', '-e', 's|/usr/bin/shoal|' + get_option('prefix') / get_option('bindir') / 'shoal|',
+      '-e', 's|/usr/share/shoal|' + get_option('prefix') / get_option('datadir') / 'shoal|', '@INPUT@'],
     install: true, install_dir: get_option('prefix') / 'lib' / 'systemd' / 'system')
 endforeach

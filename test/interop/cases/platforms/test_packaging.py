@@ -153,7 +153,7 @@ def test_an_installed_unit_starts_the_program_that_is_installed_with_it(scene):
     told = subprocess.run(["meson", "introspect", "--installed", build], capture_output=True, check=True)
     plan = json.loads(told.stdout)
     units = [source for source, target in plan.items() if target.startswith("/opt/shoal/lib/systemd/system/")]
-    units = [source for source in units if "cleanup" not in source]  # That one starts no shoal.
+    units = [source for source in units if not re.search("cleanup|task-user", source)]  # Those start no shoal.
     check(len(units) == len(UNITS) and "/opt/shoal/bin/shoal" in plan.values(), f"{plan}")
     for unit in units:
         with open(unit, encoding="utf-8") as f:

@@ -1,0 +1,141 @@
+"""Tests that each task's unit has a user and secrets of its own, on a machine that is upgraded from a package in which
+all tasks had one user. test/deb calls it."""
+import os
+import subprocess
+
+from rig import check, wait_until
+
+# The worker appends to a file in its state directory for each request, and answers whether that has worked.
+WORKER = """#!/usr/bin/perl
+use IO::Socket; $SIG{TERM} = sub { exit 0 };
+my $listener = IO::Socket::INET->new_from_fd(3, "r+");
+while (1) {
+  my $client = $listener->accept or next;
+  while (<$client>) { last if /^\\r?$/ }
+  my $word = open(my $file, ">>", ($ENV{STATE_DIRECTORY} // "/tmp") . "/data") ? "ok" : "no";
+  print $client "HTTP/1.1 200 OK\\r\\nContent-Length: 2\\r\\nConnection: close\\r\\n\\r\\n$word";
+  close $client;
+}
+"""
+SHARING = ("web", "jobs")
+ODD_NAMES = ("app.example.com", "app.example.com:api", "a" * 26, "a" * 27, "task")
+
+
+def older(package, folder):
+    """Returns the path of a copy of the package that has a lower version, and gives all tasks the same user."""
+    root = os.path.join(folder, "older")
+    subprocess.run(["dpkg-deb", "--raw-extract", package, root], check=True)
+    subprocess.run(["sed", "-i", "s/^Version: .*/&~old/", f"{root}/DEBIAN/control"], check=True)
+    template = f"{root}/usr/lib/systemd/system/shoal-task@.service"
+    subprocess.run(["sed", "-i", "s/ shoal-task-user@%i.service//", template], check=True)
+    subprocess.run(["dpkg-deb", "--root-owner-group", "-Znone", "--build", root, f"{folder}/older.deb"], check=True,
+                   stdout=subprocess.DEVNULL)
+    return f"{folder}/older.deb"
+
+
+class Services:
+    """Manages the task units of a machine. Each has a host name, a token and a password of its own."""
+
+    def __init__(self, machine):
+        self.machine, self.hosts = machine, {}
+
+    def add(self, name, lines=""):
+        host = self.hosts[name] = f"s{len(self.hosts)}.example.com"
+        self.machine.write(f"/etc/shoal/{name}.toml", 'role = "task"\n[worker]\ncommand = ["/usr/local/bin/worker"]\n')
+        token = self.machine.says(f"shoal token --route {host}")
+        self.machine.write(f"/etc/shoal/{name}.env", f"SHOAL_TOKEN={token}\nPASSWORD=of-{name}\n", "600")
+        if lines:
+            self.machine.write(f"/etc/systemd/system/shoal-task@{name}.service.d/override.conf",
+                               f"[Service]\n{lines}\n")
+
+    def systemctl(self, verb, *names):
+        """Applies the verb to the units, and checks that every running worker can still write its data."""
+        self.machine.run(f"systemctl {verb} " + " ".join(f"shoal-task@{name}" for name in names))
+        for name, host in self.hosts.items():
+            if self.pid(name) != "0":
+                ask = f"curl -sf -H 'Host: {host}' http://127.0.0.1/"
+                answer = wait_until(lambda ask=ask: self.machine.run(ask, fails=None).stdout, 20, f"{name} to answer")
+                check(answer == "ok", f"after the {verb} of {names}, {name} cannot write its data")
+
+    def pid(self, name):
+        return self.machine.says(f"systemctl show --property MainPID --value shoal-task@{name}")
+
+    def uid(self, name):
+        return self.machine.says(f"ps -o uid= -p {self.pid(name)}")
+
+    def readable_by(self, name, other):
+        """Returns what the user of one unit can read of the environments of another's processes."""
+        uid = self.uid(name)
+        return self.machine.run(f"for pid in {self.pid(other)} $(pgrep -P {self.pid(other)}); do setpriv --reuid {uid} "
+                                f"--regid {uid} --clear-groups cat /proc/$pid/environ; done", fails=None).stdout
+
+
+def upgrade_running_units(services, package):
+    machine = services.machine
+    for name in SHARING:
+        services.add(name, "StateDirectory=site")
+    services.add("blog", "StateDirectory=blog")
+    services.systemctl("start", *SHARING, "blog")
+    check("of-web" in services.readable_by("blog", "web"), "the older package already keeps the units apart")
+    machine.run(f"apt-get install -y ~root/{os.path.basename(package)}")
+    for verb in ("start", "reload", "restart", "reload"):
+        for name in (*SHARING, "blog"):
+            services.systemctl(verb, name)
+    check(services.uid("web") == services.uid("jobs") != services.uid("blog"), "the users after the upgrade")
+    check(not services.readable_by("blog", "web"), "a worker can read the environment of another service")
+
+
+def start_new_units(services):
+    # Without the drop-ins in /run, the machine is as it would be after a boot.
+    services.systemctl("stop", *SHARING, "blog")
+    services.machine.run("rm -r /run/systemd/system/shoal-task@*")
+    for name in ODD_NAMES:
+        services.add(name)
+    for name in ("one", "two"):
+        services.add(name, "User=pair")
+    services.machine.run("systemctl daemon-reload")
+    services.systemctl("start", *services.hosts)
+    by_user = {}
+    for name in services.hosts:
+        by_user.setdefault(services.uid(name), []).append(name)
+    check(sorted(names for names in by_user.values() if len(names) > 1) == [["one", "two"], list(SHARING)], by_user)
+    check(services.machine.says("systemctl show --property User --value shoal-task@blog") == "shoal-blog", "the name")
+
+    uid, pid = services.uid("blog"), services.pid("blog")
+    services.machine.run(f"kill -9 {pid}")
+    wait_until(lambda: services.pid("blog") not in ("0", pid), 20, "systemd to restart the unit")
+    services.systemctl("start", "blog")
+    check(services.uid("blog") == uid, "a crash has changed the user")
+    check(not services.machine.says("systemctl list-units --failed --plain --no-legend 'shoal*'"), "a unit has failed")
+
+
+def keep_secrets_apart(services):
+    machine = services.machine
+    machine.run("echo DO_AUTH_TOKEN=v4lue >>/etc/shoal/shoal.env")
+    said = machine.run("shoal doctor", fails=True).stdout
+    check("DO_AUTH_TOKEN" in said and "proxy.env" in said and "v4lue" not in said, f"`shoal doctor` says {said}")
+    machine.run("sed -i /DO_AUTH_TOKEN/d /etc/shoal/shoal.env")
+    machine.write("/etc/shoal/proxy.env", "DO_AUTH_TOKEN=v4lue\n", "600")
+    machine.run("systemctl restart shoal-proxy")
+    services.systemctl("restart", "blog")
+    machine.run("grep -qz v4lue /proc/$(systemctl show --property MainPID --value shoal-proxy)/environ")
+    own = services.readable_by("blog", "blog")
+    check("of-blog" in own and "v4lue" not in own, "a task gets the proxy's credential")
+    check("shoal.env" not in machine.run("shoal doctor", fails=None).stdout, "`shoal doctor` still reports the file")
+
+
+def check_units(machine, package, folder):
+    """Yields a description of each step that passes. `machine` has the package's file in root's home directory."""
+    machine.give(older(package, folder), "cat >/run/older.deb")
+    machine.run("systemctl disable --now haproxy && apt-get install -y /run/older.deb")
+    machine.run("echo SHOAL_LOCAL=true >>/etc/shoal/shoal.env")
+    machine.write("/etc/shoal/proxy.toml", 'role = "proxy"\n[trust]\nrequire_token = true\n')
+    machine.write("/usr/local/bin/worker", WORKER, "755")
+    machine.run("systemctl start shoal-proxy")
+    services = Services(machine)
+    upgrade_running_units(services, package)
+    yield "separates the users of running tasks at their next restart, except for those that share data"
+    start_new_units(services)
+    yield "gives each task a user of its own, whatever its name"
+    keep_secrets_apart(services)
+    yield "keeps the proxy's secrets from the tasks"
