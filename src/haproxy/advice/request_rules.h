@@ -17,7 +17,8 @@ inline constexpr std::string_view kUploadGuard =
 
 /// After a worker has accepted a CONNECT or an upgrade, HAProxy only copies bytes. Many workers answer 200 to any
 /// method and then read the next request, and some switch to HTTP/2. These two rules keep clients from sending requests
-/// that no other rule sees. Upgrades to other protocols, such as websockets, still work.
+/// that no other rule sees. Upgrades to other protocols, such as websockets, still work. The header Connection goes
+/// too, because HAProxy 2.6 would otherwise send a malformed request to a worker that speaks HTTP/2.
 inline constexpr std::string_view kConnectGuard = "http-request deny deny_status 405 if METH_CONNECT";
 inline constexpr std::string_view kUpgradeGuard =
     "http-request del-header ^(upgrade|connection|http2-settings)$ -m reg"

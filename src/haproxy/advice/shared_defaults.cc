@@ -35,6 +35,7 @@ const AddedLine* sharable_row(const ConfigLine& line) {
   const AddedLine* const row = find_added_line(line.text());
   const auto needs_no_quotes = [](const std::string& word) { return config_word(word) == word; };
   const bool can_share = row != nullptr && row->sharing != AddedLine::Sharing::kNever;
+  if (can_share && row->beginning == line.text()) return row;  // The table has this line as it must be written.
   return can_share && std::all_of(line.words.begin(), line.words.end(), needs_no_quotes) ? row : nullptr;
 }
 

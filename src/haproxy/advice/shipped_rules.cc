@@ -1,5 +1,7 @@
 #include "haproxy/advice/shipped_rules.h"
 
+#include "haproxy/advice/request_rules.h"
+
 namespace shoal::haproxy {
 namespace {
 
@@ -88,7 +90,8 @@ void write_hold(const ConfigReview& review, Fix& fix, const ConfigSection& secti
 
 bool runs_in_both_processes(const ConfigLine& line) {
   return line.mentions("shoal_") || line.word(1) == "pause" || line.word(1) == "disable-l7-retry" ||
-         line.starts_with("http-request set-header Connection close");
+         line.starts_with("http-request set-header Connection close") || line.starts_with(kConnectGuard) ||
+         line.starts_with(kUpgradeGuard);
 }
 
 bool routes_by_bind_name(const Configuration& config, const ConfigSection& frontend) {

@@ -56,3 +56,17 @@ def test_no_tunnel_gets_past_a_rule_as_packaged_or_as_doctor_advises(scene):
         statuses = statuses_on_one_connection(haproxy.http_port, "/", "/admin")
         statuses.append(raw_status(Client(haproxy.http_port), f"CONNECT {APP}:80 HTTP/1.1\r\nHost: {APP}:80\r\n\r\n"))
         check(statuses == ["200", "403", 405], f"{name}: {statuses}")
+
+
+@test()
+def test_doctor_shares_the_rules_against_tunnels_and_keeps_the_hold(scene):
+    config = pathlib.Path(scene.path("haproxy.cfg"))
+    config.write_text(f"global\n stats socket {scene.path('admin.sock')} level admin\ndefaults\n mode http\n"
+                      "frontend www\n bind :8080\n http-request deny if { path /admin }\n"
+                      " use_backend api if { path /api }\n default_backend web\n"
+                      "backend web\n http-request allow if { path /up }\n server old 127.0.0.1:9000 check\n"
+                      "backend api\n server old 127.0.0.1:9000 check\n")
+    apply_diff(scene.dir, config.name)
+    text = config.read_text()
+    skips_hold = re.search(r"(?m)^ +http-request allow.*\n( .*\n)* +http-request lua.shoal_hold", text)
+    check(text.count("METH_CONNECT") == text.count("lua.shoal_hold if") == 1 and not skips_hold, text)

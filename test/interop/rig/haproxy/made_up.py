@@ -18,7 +18,7 @@ HTTP_RULES = [["cookie S insert indirect"], ["retry-on 503"], ["stats auth me:SE
 FRONTEND_RULES = [["tcp-request connection reject if { src 10.0.0.9 }"],
                   ["monitor-uri /up;acl dead nbsrv(web) lt 1;monitor fail if dead"],
                   ["http-request set-var(txn.n) str(web),nbsrv", "http-request set-header N %[nbsrv(api)]"],
-                  ["redirect prefix /b if LOCALHOST"],
+                  ["http-request deny if { path /private }"], ["redirect prefix /b if LOCALHOST"],
                   ["use_backend api if { nbsrv(web) eq 0 }", "use_backend %[path] if { path,nbsrv gt 0 }"]]
 SETTINGS = ['role = "sidecar"', '[haproxy];backend = "web";backends = [;"web", "api",;"db.example",;]',
             "haproxy.eject = true;haproxy.backend.web.server_options = 'check';[log];level = 'info'",
