@@ -83,14 +83,10 @@ class Inheritance {
 
   void apply(const std::set<std::string>& protected_backends) {
     for (auto& [route, target] : routes_) {
-      if (protected_backends.contains(target.backend) && !target.options.is_on(kRedirectTo)) {
-        target.options.tighten(protection_of(route, target.backend));
-      }
+      const bool may_inherit = protected_backends.contains(target.backend) || !header_conditions(route).empty();
+      if (may_inherit) inherit(*stated_.find(route), route, target.options);
     }
     cover_paths_of_wildcards(protected_backends);
-    for (auto& [route, target] : routes_) {
-      if (!header_conditions(route).empty()) inherit_across_backends(route, target.options);
-    }
   }
 
  private:
@@ -99,6 +95,31 @@ class Inheritance {
     std::set<std::string_view> paths;  // An exact path has its mark.
     Options protection;
   };
+
+  /// Tightens `options` for those requests of `original` that `route` describes. The two differ only for a copy.
+  void inherit(const Routes::value_type& original, std::string_view route, Options& options) const {
+    const Target& target = original.second;
+    if (target.options.is_on(kRedirectTo)) return;
+    options.tighten(protection_of(route, target.backend));
+    // Any client can send a header, so a route that requires one must not be a way around another backend's password.
+    const RouteRef narrowed = narrowed_route(stated_, route);
+    if (narrowed == nullptr) return;
+    const std::string& backend = narrowed->second.backend;
+    Options inherited = protection_of(without_headers(route), backend);
+    for (const OptionSpec& option : option_table()) {
+      if (!option.protects || target.options.values_of(option.name).empty()) continue;
+      const RouteRef setting = is_fixed(original.first, option.name)
+                                   ? nullptr
+                                   : demanding_setting(fixed_, without_headers(route), backend, option.name);
+      inherited.put(option.name, setting == nullptr ? Values() : setting->second.options.values_of(option.name));
+    }
+    options.tighten(inherited);
+  }
+
+  [[nodiscard]] bool is_fixed(const std::string& route, std::string_view option) const {
+    const auto fixed = fixed_.find(route);
+    return fixed != fixed_.end() && !fixed->second.options.values_of(option).empty();
+  }
 
   /// Returns the protection for the requests that `route` describes, if they go to `backend`. The route need not exist.
   [[nodiscard]] Options protection_of(std::string_view route, const std::string& backend) const {
@@ -117,29 +138,32 @@ class Inheritance {
     bool is_decided = false;
     for (const RouteRef row : matches) {
       const auto& [route, target] = *row;
-      const auto fixed = fixed_.find(route);
-      const bool is_fixed = fixed != fixed_.end() && !fixed->second.options.values_of(name).empty();
-      if (target.options.values_of(name).empty() || (is_decided && !is_fixed)) continue;
+      if (target.options.values_of(name).empty() || (is_decided && !is_fixed(route, name))) continue;
       out.tighten(only(name, target.options));
-      if (is_fixed) return;
+      if (is_fixed(route, name)) return;
       // During a deployment, another task may have the same route without a value, and so rely on a wider route's.
       const auto demands = demands_.find(target.backend);
       is_decided = demands == demands_.end() || !demands->second.is_claimed_without(route, name);
     }
   }
 
-  /// Finds the hosts whose routes hide a path that a wildcard route of the same backend protects.
+  /// Finds the hosts whose routes hide a path that a wildcard route protects. A route with conditions on headers can
+  /// inherit from any backend, so it is listed under kAnyBackend, as every wildcard is too.
   void cover_paths_of_wildcards(const std::set<std::string>& backends) {
+    constexpr std::string_view kAnyBackend = "*";
     using BackendAndHost = std::pair<std::string_view, std::string_view>;
     std::map<BackendAndHost, Wildcard> wildcards;
     std::map<BackendAndHost, std::vector<std::string_view>> hosts;
     for (const auto& [route, target] : stated_) {
-      if (!backends.contains(target.backend) || target.options.is_on(kRedirectTo)) continue;
-      const BackendAndHost key(target.backend, host_of(route));
-      hosts[key].push_back(route);
-      if (route.starts_with('*') && !path_of(route).empty() && states_protection(target.options)) {
-        wildcards[key].paths.insert(path_with_mark(route));
-        wildcards[key].protection.tighten(target.options.protection());
+      if (target.options.is_on(kRedirectTo)) continue;
+      if (!header_conditions(route).empty()) hosts[{kAnyBackend, host_of(route)}].push_back(route);
+      if (!backends.contains(target.backend)) continue;
+      hosts[{target.backend, host_of(route)}].push_back(route);
+      if (!route.starts_with('*') || path_of(route).empty() || !states_protection(target.options)) continue;
+      for (const std::string_view backend : {std::string_view(target.backend), kAnyBackend}) {
+        Wildcard& wildcard = wildcards[{backend, host_of(route)}];
+        wildcard.paths.insert(path_with_mark(route));
+        wildcard.protection.tighten(target.options.protection());
       }
     }
     for (const auto& [key, routes] : hosts) {
@@ -212,24 +236,8 @@ class Inheritance {
       out.options.put(kStripOnly, {std::string(path_of(original.first)) + "/"});
     }
     out.options.put(kAddSlash, {});
-    out.options.tighten(protection_of(route, out.backend));
+    inherit(original, route, out.options);
     return out;
-  }
-
-  /// Gives a route with conditions on headers the protection of the route that it narrows, even if that has another
-  /// backend. Otherwise a client could avoid a password by sending the header.
-  void inherit_across_backends(const std::string& route, Options& options) const {
-    for (const std::string& place : places_covering(route)) {
-      const auto wider = routes_.find(place);
-      if (wider == routes_.end()) continue;
-      // A route on a named host does not inherit from the default route, which belongs to another service.
-      if (place == kAnyHost && host_of(route) != kAnyHost) return;
-      Options inherited = wider->second.options.protection();
-      for (const OptionSpec& option : option_table()) {
-        if (!original_of(route)->second.options.values_of(option.name).empty()) inherited.put(option.name, {});
-      }
-      return options.tighten(inherited);
-    }
   }
 
   const Routes& fixed_;
@@ -254,6 +262,16 @@ const Routes::value_type* demanding_setting(const Routes& fixed, std::string_vie
                                             std::string_view option) {
   for (const RouteRef row : routes_covering(fixed, route, backend)) {
     if (!row->second.options.values_of(option).empty()) return row->second.options.is_on(option) ? row : nullptr;
+  }
+  return nullptr;
+}
+
+const Routes::value_type* narrowed_route(const Routes& routes, std::string_view route) {
+  if (header_conditions(route).empty()) return nullptr;
+  for (const std::string& place : places_covering(route)) {
+    // A route on a named host does not narrow the default route, which belongs to another service.
+    if (place == kAnyHost && host_of(route) != kAnyHost) break;
+    if (const auto wider = routes.find(place); wider != routes.end()) return &*wider;
   }
   return nullptr;
 }

@@ -6,6 +6,9 @@
 // decides, and that value may be "off". The best match that has a value in the proxy's settings applies as well, so no
 // task can weaken it.
 //
+// A route with conditions on headers, such as a canary's, also inherits from the route that it narrows, whatever the
+// backend of that route.
+//
 // A route can also take only a part of a protected route's requests, as a.example.com does of *.example.com/admin. It
 // then gets a copy for that part, a.example.com/admin, which has the protection.
 #pragma once
@@ -24,5 +27,8 @@ void inherit_protection(const Routes& fixed, const DemandIndexes& demands, Route
 /// null if there is none.
 [[nodiscard]] const Routes::value_type* demanding_setting(const Routes& fixed, std::string_view route,
                                                           std::string_view backend, std::string_view option);
+/// Returns the route that gets the requests of `route` if they lack its headers. Returns null if there is none, or if
+/// `route` requires no headers.
+[[nodiscard]] const Routes::value_type* narrowed_route(const Routes& routes, std::string_view route);
 
 }  // namespace shoal::route

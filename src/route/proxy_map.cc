@@ -5,11 +5,13 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "base/endpoint.h"
 #include "base/hash.h"
 #include "base/words.h"
+#include "route/inheritance.h"
 #include "route/path_guards.h"
 #include "route/percent.h"
 
@@ -82,11 +84,22 @@ class ProxyMap {
   static std::string guard_key(std::string_view backend) { return std::string(backend).append(":guard/"); }
 
   /// A worker trusts the headers of its authentication server on all of its routes, also where nobody asks that server.
+  /// A canary runs the same application as the backend whose route it narrows.
   void add_auth_names() {
+    std::set<std::pair<std::string_view, std::string_view>> canaries;
     for (const auto& [route, target] : routes_) {
-      for (const std::string& name : target.options.values_of(kAuth)) {
-        if (out_.emplace(target.backend + ":auth/" + name + "/", "1").second) ++auth_names_[target.backend];
+      for (std::string& name : target.options.values_of(kAuth)) auth_names_[target.backend].insert(std::move(name));
+      if (const auto* const wider = narrowed_route(routes_, route)) {
+        canaries.emplace(target.backend, wider->second.backend);
       }
+    }
+    const auto own = auth_names_;
+    for (const auto& [canary, backend] : canaries) {
+      const auto names = own.find(backend);
+      if (names != own.end()) auth_names_[canary].insert(names->second.begin(), names->second.end());
+    }
+    for (const auto& [backend, names] : auth_names_) {
+      for (const std::string& name : names) out_[std::string(backend).append(":auth/").append(name).append("/")] = "1";
     }
   }
 
@@ -146,14 +159,15 @@ class ProxyMap {
     add("path_check", path_guards_.check_of(route, target));
     if (const auto guard = out_.find(guard_key(target.backend)); guard != out_.end()) add("guard", guard->second);
     const auto names = auth_names_.find(target.backend);
-    if (names != auth_names_.end() && names->second > target.options.values_of(kAuth).size()) add("other_auth", "1");
+    if (names != auth_names_.end() && names->second.size() > target.options.values_of(kAuth).size())
+      add("other_auth", "1");
     const std::string destination = destination_of(route, target);
     return options.empty() ? destination : "&" + destination + "&" + options;
   }
 
   const Routes& routes_;
   const PathGuards path_guards_;
-  std::map<std::string_view, std::size_t> auth_names_;  // Counts the names that each backend's routes have.
+  std::map<std::string_view, std::set<std::string>> auth_names_;  // The key is a backend.
   MapEntries out_;
 };
 

@@ -422,7 +422,26 @@ Router::Objection Router::objection_to_removal(std::string_view route) const {
     return needed("is wanted by the backend `" + claimant.task.backend +
                   "`, which lacks its lines; give it those lines, or stop its tasks first");
   }
+  if (const std::string heir = heir_of(route, *entry); !heir.empty()) {
+    return needed("protects " + heir + "; first give that route its own auth or allow, which may be off");
+  }
   if (!knows_tasks_of(*entry)) return {"the proxy has just started, and may not know all tasks; try again in a minute"};
+  return {};
+}
+
+std::string Router::heir_of(std::string_view route, const Entry& entry) const {
+  if (!entry.target.options.is_protected()) return {};
+  const Routes before = in_force();
+  for (const auto& [other, target] : in_force_without(route)) {
+    const auto was = before.find(other);
+    if (was == before.end() || (tasks_of(target.backend) == 0 && !rules_.fixed.contains(other))) continue;
+    const auto is_claimed_or_fixed = [&, &other = other, &target = target] {
+      return rules_.fixed.contains(other) || is_claimed(other, backends_.find(target.backend)->second);
+    };
+    for (const std::string_view option : {kAuth, kAllow}) {
+      if (was->second.options.is_on(option) && !target.options.is_on(option) && is_claimed_or_fixed()) return other;
+    }
+  }
   return {};
 }
 
@@ -469,7 +488,9 @@ Options Router::options_in_force(const std::string& route, const Target& target,
   return options;
 }
 
-Routes Router::in_force() const {
+Routes Router::in_force() const { return in_force_without({}); }
+
+Routes Router::in_force_without(std::string_view removed) const {
   DemandIndexes demands = demands_.indexes();
   Routes out;
   for (const auto& [route, target] : rules_.fixed) {
@@ -478,7 +499,8 @@ Routes Router::in_force() const {
   }
   for (const auto& [route, row] : table_.rows()) {
     const Target& target = row.entry.target;
-    if (row.entry.is_removed() || is_maintenance_key(route) || rules_.fixed.contains(route)) continue;
+    if (row.entry.is_removed() || route == removed || is_maintenance_key(route) || rules_.fixed.contains(route))
+      continue;
     if (!is_allowed(route) || rules_.reserved.contains(target.backend)) continue;
     out.emplace(route, Target{target.backend, options_in_force(route, target, false, demands[target.backend])});
   }

@@ -206,6 +206,9 @@ class Router {
   void retire_all_demands();
   [[nodiscard]] Options options_in_force(const std::string& route, const Target& target, bool is_fixed,
                                          const DemandIndex& demands) const;
+  [[nodiscard]] Routes in_force_without(std::string_view removed) const;
+  /// Returns a route in use that would lose a protection if `route` were removed, or an empty string.
+  [[nodiscard]] std::string heir_of(std::string_view route, const Entry& entry) const;
   void write(std::int64_t now_ms, std::string_view route, const Target& target);
 
   Rules rules_;

@@ -47,22 +47,28 @@ std::string backend_options_of(const RouteRow& row) {
 
 bool is_protected(const RouteRow& row) { return row.option(route::kAuth) || row.option(route::kAllow); }
 
-/// Reports a path that has a protected route on one host, while another host leads to the same worker without one.
+/// Returns the part of the route's path that the worker does not see.
+std::string_view stripped_part_of(const RouteRow& row) {
+  if (!row.strip_prefix) return {};
+  const std::string_view path = route::path_of(row.route);
+  const std::string_view part = path.substr(0, row.option(route::kStripOnly).value_or(path).size());
+  return part.substr(0, part.find_last_not_of('/') + 1);
+}
+
+/// Reports a path of a worker that has a protected route, while another host or prefix leads there without one.
 void add_open_twin_finding(const admin::RouteList& all, std::vector<admin::Finding>& out) {
   std::map<std::string_view, const RouteRow*> rows;
   std::map<std::string_view, std::map<std::string_view, const RouteRow*>> protected_paths;
   for (const RouteRow& row : all.routes) {
     rows.emplace(row.route, &row);
-    if (is_protected(row) && !row.strip_prefix && route::path_of(row.route).size() > 1) {
-      protected_paths[row.backend].emplace(route::path_of(row.route), &row);
-    }
+    const std::string_view path = route::path_of(row.route).substr(stripped_part_of(row).size());
+    if (is_protected(row) && path.size() > 1) protected_paths[row.backend].emplace(path, &row);
   }
   for (const RouteRow& open : all.routes) {
     const auto paths = protected_paths.find(open.backend);
-    if (paths == protected_paths.end() || is_protected(open) || open.strip_prefix || open.option(route::kRedirectTo))
-      continue;
+    if (paths == protected_paths.end() || is_protected(open) || open.option(route::kRedirectTo)) continue;
     for (const auto& [path, guarded] : paths->second) {
-      const std::string twin = std::string(route::host_of(open.route)).append(path);
+      const std::string twin = std::string(route::host_of(open.route)).append(stripped_part_of(open)).append(path);
       const std::vector<std::string> matching = route::routes_matching(twin);
       const auto taken =
           std::find_if(matching.begin(), matching.end(), [&](const auto& one) { return rows.contains(one); });
@@ -128,18 +134,18 @@ void add_route_findings(const admin::RouteList& all, const std::set<std::string,
 
 void add_exemption_findings(const route::Router& router, std::vector<admin::Finding>& out) {
   const route::Routes& fixed = router.rules().fixed;
-  if (fixed.empty()) return;
+  constexpr std::size_t kFindingsMax = 8;
+  const std::size_t end = out.size() + kFindingsMax;
   for (const auto& [route, row] : router.table().rows()) {
     const route::Target& target = row.entry.target;
     for (const std::string_view option : {route::kAuth, route::kAllow}) {
       if (target.options.value_of(option) != route::kOff) continue;
       const route::Routes::value_type* const setting = route::demanding_setting(fixed, route, target.backend, option);
-      if (setting == nullptr) continue;
+      if (setting == nullptr || out.size() == end) continue;
       const std::string off = std::string(option) + "=off";
-      return out.push_back(
-          {route, "the task's " + off + " has no effect, because proxy.routes protects " + setting->first,
-           "the route refuses clients that it is meant to admit",
-           "if it should be open, add it to proxy.routes with " + off, admin::kWarning, target.backend});
+      out.push_back({route, "the task's " + off + " has no effect, because proxy.routes protects " + setting->first,
+                     "the route refuses clients that it is meant to admit",
+                     "if it should be open, add it to proxy.routes with " + off, admin::kWarning, target.backend});
     }
   }
 }

@@ -16,7 +16,7 @@ namespace shoal::status {
 /// share one finding, because a proxy may have thousands of routes.
 void add_route_findings(const admin::RouteList& all, const std::set<std::string, std::less<>>& own_backends,
                         std::vector<admin::Finding>& out);
-/// Reports a task's route whose auth=off or allow=off is overruled by a wider route in the settings.
+/// Reports the tasks' routes whose auth=off or allow=off is overruled by a wider route in the settings.
 void add_exemption_findings(const route::Router& router, std::vector<admin::Finding>& out);
 
 }  // namespace shoal::status

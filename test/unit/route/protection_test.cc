@@ -226,6 +226,33 @@ TEST_CASE_FIXTURE(Proxy, "A host is protected as a whole if copies would change 
   CHECK((options_of("a.w.com") == "auth=a" && !router.in_force().contains("a.w.com/m/n")));
 }
 
+TEST_CASE_FIXTURE(Proxy, "A canary for a named host gets the protected paths of the wildcard that it narrows") {
+  claim(1, "*.w.com *.w.com/m", "2.auth=a");
+  claim(2, "a.w.com[h:1]", "", "canary");
+  CHECK((options_of("a.w.com[h:1]").empty() && options_of("a.w.com/m[h:1]") == "auth=a"));
+  CHECK_FALSE(router.in_force().contains("a.w.com/m"));
+  CHECK((map().contains("canary:auth/a/") && contains(map().at("a.w.com/"), "&other_auth=")));
+}
+
+TEST_CASE_FIXTURE(Proxy, "A canary can replace the protection of a task, but not that of the settings") {
+  set_fixed(
+      {{"fixed.com", {"web", Options(false, "auth=a")}}, {"fixed.com[h:3]", {"own", Options(false, "auth=off")}}});
+  claim(1, "a.com", "auth=a", "other");
+  claim(2, "a.com[h:1] fixed.com[h:1] fixed.com[h:2]", "1.auth=off 2.auth=off 3.auth=b", "canary");
+  CHECK((options_of("a.com[h:1]").empty() && options_of("fixed.com[h:3]").empty()));
+  CHECK((options_of("fixed.com[h:1]") == "auth=a" && options_of("fixed.com[h:2]") == "auth=a,b"));
+}
+
+TEST_CASE_FIXTURE(Proxy, "A route cannot be removed while a route in use relies on its protection") {
+  claim(1, "a.com", "auth=a");
+  claim(2, "a.com[h:1]", "", "canary");
+  stop(1);
+  CHECK(contains(router.remove_route(++now_ms, "a.com"), "protects a.com[h:1]"));
+  claim(3, "a.com[h:1]", "auth=off", "canary");
+  stop(2);
+  CHECK(router.remove_route(++now_ms, "a.com").empty());
+}
+
 TEST_CASE_FIXTURE(Proxy, "The number of copies is limited, and no host is left open at that limit") {
   Routes fixed;
   for (int i = 0; i < 200; ++i) {

@@ -48,6 +48,14 @@ def test_a_named_host_keeps_the_protected_path_of_its_wildcard(scene):
     check([answer.worker or answer.status for answer in answers] == [401, "canary"], answers)
 
 
+@test()
+def test_doctor_finds_a_second_prefix_that_leads_to_a_protected_page(scene):
+    proxy = with_lists(scene)
+    serving(scene, proxy, "web", f"{APP}/wiki", f"{APP}/wiki/admin", f"{APP}/docs", strip_prefix=True,
+            options=[f"{APP}/wiki/admin auth=one"])
+    doctor.wait_for(proxy, "same tasks as app.test/wiki/admin.*add the route app.test/docs/admin ")
+
+
 @test(seconds=120)
 def test_a_task_that_drops_an_exemption_is_protected_at_once(scene):
     proxy = with_lists(scene)
@@ -66,6 +74,7 @@ def test_a_client_cannot_send_the_headers_of_the_authentication_server_on_any_ro
     serving(scene, proxy, "web", APP, f"{APP}/api", "alias.test",
             options=[f"{APP} auth=sso", f"{APP}/api auth=off", "alias.test compress=true"])
     serving(scene, proxy, "other", "other.test")
+    serving(scene, proxy, "canary", f"{APP}/api", options=["match_header=X-Canary: 1"])
     forged = [(name, "boss") for name in ("X-User", "x_user", "X.User", "X-Users")]
     own = [("Authorization", "Bearer mine"), ("Cookie", "session=good"), ("Accept-Encoding", "identity")]
 
@@ -75,6 +84,8 @@ def test_a_client_cannot_send_the_headers_of_the_authentication_server_on_any_ro
         arrived = seen(proxy.client, url, forged + own)
         check(names_with("boss", arrived) == ["x-users"], f"{url}: {arrived}")
         check(names_with("Bearer mine", arrived) and names_with("session=good", arrived), f"{url}: {arrived}")
+    arrived = seen(proxy.client, f"{APP}/api", [*forged, ("X-Canary", "1")])
+    check((arrived["worker"], names_with("boss", arrived)) == ("canary", ["x-users"]), arrived)
     check(len(names_with("boss", seen(proxy.client, "other.test", forged))) == 4, "another backend loses the headers")
     arrived = seen(proxy.client, APP, forged + own)
     check(names_with("boss", arrived) == ["x-users"] and arrived["headers"]["x-user"] == ["alice"], arrived)
