@@ -216,8 +216,8 @@ end
 function Meter:http_payload(txn, message)
   local size = message:input()
   self.room = self.room - size
-  -- The mark of the body's end counts as one byte.
-  if self.room >= (message:eom() and -1 or 0) then return size end
+  -- HAProxy may end the body with a mark, which counts as one byte.
+  if self.room >= 0 or (self.room == -1 and #(message:body() or "") < size) then return size end
   txn:set_var("txn.shoal_is_too_large", true)
   error("a request's body exceeds max_body", 0)
 end

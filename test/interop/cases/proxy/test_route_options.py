@@ -113,7 +113,7 @@ def test_max_body_counts_bodies_with_and_without_a_length(scene):
             before = len(task.requests())
             check(upload(proxy, "/up/file", limit, version, *how) == 200, f"a body at the limit, {version} {how}")
             # curl reports no status if HAProxy resets the stream before curl has sent everything.
-            check(upload(proxy, "/up/file", limit + 2, version, *how) in (413, 0), f"a larger one, {version} {how}")
+            check(upload(proxy, "/up/file", limit + 1, version, *how) in (413, 0), f"a larger one, {version} {how}")
             got = [(one["target"], one["size"]) for one in task.requests()[before:]]
             check(got == [("/file", limit)], f"with {version} {how}, the worker has received {got}")
     serving(scene, proxy, "small", "small.test", options=["max_body=10", "plain_http=true"])
