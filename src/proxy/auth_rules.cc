@@ -15,12 +15,6 @@ namespace {
 
 std::string needs_scheme(const std::string& name) { return "{ var(txn.shoal_auth) -m sub :" + name + ": }"; }
 
-std::string authority_of(const config::AuthServer& server) {
-  if (!server.backend.empty()) return server.backend.substr(0, server.backend.find(':'));
-  const bool is_usual_port = server.port == (server.uses_tls ? 443 : 80);
-  return is_usual_port ? server.host : server.host + ":" + std::to_string(server.port);
-}
-
 /// Hashing a password takes milliseconds, during which HAProxy's thread serves nobody. So a login that has succeeded is
 /// remembered until the next reload, and the other requests take turns.
 void write_basic_check(const std::string& name, const config::AuthScheme& scheme, const ConfigOptions& options,
@@ -106,6 +100,12 @@ void write_server_backend(const std::string& name, const config::AuthServer& ser
 
 }  // namespace
 
+std::string authority_of(const config::AuthServer& server) {
+  if (!server.backend.empty()) return server.backend.substr(0, server.backend.find(':'));
+  const bool is_usual_port = server.port == (server.uses_tls ? 443 : 80);
+  return is_usual_port ? server.host : server.host + ":" + std::to_string(server.port);
+}
+
 void write_auth_checks(const ConfigOptions& options, ConfigLines& out) {
   for (const auto& [name, scheme] : options.inputs.auth) {
     if (scheme.server) write_identity_removal(name, *scheme.server, options, out);
@@ -114,7 +114,12 @@ void write_auth_checks(const ConfigOptions& options, ConfigLines& out) {
     scheme.server ? write_forward_check(name, *scheme.server, options, out)
                   : write_basic_check(name, scheme, options, out);
   }
-  out.line({"http-request deny deny_status 503 if { var(txn.shoal_auth) -m len 2: }"});
+  constexpr std::string_view kIsUnchecked = " if { var(txn.shoal_auth) -m len 2: }";
+  const auto has_server = [](const auto& one) { return one.second.server.has_value(); };
+  if (std::any_of(options.inputs.auth.begin(), options.inputs.auth.end(), has_server)) {
+    out.line({"http-request set-var(proc.shoal_auth_failures) var(proc.shoal_auth_failures,0),add(1)", kIsUnchecked});
+  }
+  out.line({"http-request deny deny_status 503", kIsUnchecked});
 }
 
 void write_auth_sections(const ConfigOptions& options, ConfigLines& out) {

@@ -12,6 +12,8 @@
 
 namespace shoal::proxy {
 
+/// Returns the Host header of the requests to the server.
+[[nodiscard]] std::string authority_of(const config::AuthServer& server);
 /// Writes the frontend rules that check the names in txn.shoal_auth.
 void write_auth_checks(const ConfigOptions& options, ConfigLines& out);
 /// Writes the lists of users, and the frontend and backends through which routes.lua asks authentication servers.

@@ -7,7 +7,7 @@ proxy_sources += files('chain_verdict.cc', 'handshake_book.cc', 'handshake_judge
 proxy_sources += files('certificate_chain.cc', 'certificate_directory.cc', 'haproxy_variables.cc', 'pem_blocks.cc')
 proxy_sources += files('account_exchange.cc')
 proxy_sources += files('local_leaves.cc', 'local_scope.cc', 'local_signer.cc')
-proxy_sources += files('auth_rules.cc', 'detours.cc', 'error_pages.cc', 'route_rules.cc')
+proxy_sources += files('auth_probe.cc', 'auth_rules.cc', 'detours.cc', 'error_pages.cc', 'route_rules.cc')
 routes_script_cc = custom_target('routes_script.cc', input: 'routes.lua', output: 'routes_script.cc', capture: true,
   command: ['sh', '-c', 'echo "$1" && printf %s "$2" && cat "$0" && echo "$3"', '@INPUT@',
     '#include "proxy/route_rules.h"', 'std::string_view shoal::proxy::routes_script_text() { return R"lua(', ')lua"; }'])

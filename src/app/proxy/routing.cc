@@ -50,6 +50,7 @@ void Routing::start(const sidecar::Core& core, ConfigWriter& writer, RouteDesk::
   desk_ = std::make_unique<RouteDesk>(loop_, config_, log_, core, router_, reloads_.get(), std::move(tell_core));
   if (reloads_ == nullptr) return;
   tables_.set_loaded_lines(reloads_->lines());
+  auth_ = std::make_unique<AuthWatch>(loop_, config_, log_, *desk_, *reloads_);
   if (config_.proxy.https) {
     https_ = std::make_unique<HttpsService>(loop_, config_, log_, core, *reloads_, [this] { return served_hosts(); });
   }
@@ -95,6 +96,7 @@ void Routing::on_hangup() {
   router_.set_rules(router_rules(config_));
   if (desk_ != nullptr) desk_->mixed_backends().on_tasks_changed();
   if (reloads_ != nullptr) reloads_->on_hangup();
+  if (auth_ != nullptr) auth_->on_hangup();
   if (https_ != nullptr) https_->on_hangup();
 }
 
@@ -102,6 +104,7 @@ void Routing::close() {
   is_closed_ = true;
   if (desk_ != nullptr) desk_->close();
   if (reloads_ != nullptr) reloads_->close();
+  if (auth_ != nullptr) auth_->close();
   if (https_ != nullptr) https_->close();
 }
 
@@ -135,7 +138,10 @@ void Routing::handle_requests(admin::ApiDispatcher& api) {
     reply.json(to_json(all));
   });
   api.handle("/v1/routes/lookup", [this](const admin::ApiRequest& request, admin::ApiReply reply) {
-    reply.json(to_json(look_up(request.body_as<admin::ReportsRequest>().question)));
+    const auto answer = [this, reply, url = request.body_as<admin::ReportsRequest>().question] {
+      reply.json(to_json(look_up(url)));
+    };
+    auth_ == nullptr ? answer() : auth_->check_now(answer);
   });
   api.handle("/v1/routes/remove", [this](const admin::ApiRequest& request, admin::ApiReply reply) {
     const std::string wrong = remove_route(request.body_as<admin::RouteRemoval>().route);
@@ -144,8 +150,14 @@ void Routing::handle_requests(admin::ApiDispatcher& api) {
   if (https_ != nullptr) https_->handle_requests(api);
 }
 
-admin::RouteList Routing::list() const {
+admin::RouteList Routing::list_states() const {
   admin::RouteList out = desk_->list();
+  if (auth_ != nullptr) auth_->amend(out);
+  return out;
+}
+
+admin::RouteList Routing::list() const {
+  admin::RouteList out = list_states();
   if (https_ != nullptr) https_report().amend(out);
   return out;
 }
@@ -218,11 +230,15 @@ void Routing::add_blockers(admin::Blockers& out) const {
 }
 
 void Routing::prepare_findings(const std::function<void()>& done) {
-  https_ == nullptr ? done() : https_->check_now(done);
+  const auto after_both = [done, pending = std::make_shared<int>(2)] {
+    if (--*pending == 0) done();
+  };
+  auth_ == nullptr ? after_both() : auth_->check_now(after_both);
+  https_ == nullptr ? after_both() : https_->check_now(after_both);
 }
 
 void Routing::find_trouble(std::vector<admin::Finding>& out) const {
-  status::add_route_findings(desk_->list(), proxy::own_sections(config_.proxy.lines, "backend"), out);
+  status::add_route_findings(list_states(), proxy::own_sections(config_.proxy.lines, "backend"), out);
   status::add_exemption_findings(router_, out);
   desk_->mixed_backends().find_trouble(out);
   if (reloads_ != nullptr && has_caught_up()) tables_.find_trouble(out);
@@ -230,7 +246,7 @@ void Routing::find_trouble(std::vector<admin::Finding>& out) const {
 }
 
 void Routing::measure(admin::Exposition& out) const {
-  const admin::RouteList all = desk_->list();
+  const admin::RouteList all = list_states();
   out.gauge("shoal_routes", "Routes by state; one that is empty, unavailable or in maintenance answers 503.");
   for (const admin::RouteState state : admin::known_values<admin::RouteState>()) {
     const auto has_it = [state](const admin::RouteRow& row) { return row.state == state; };

@@ -12,6 +12,7 @@
 #include "admin/servers.h"
 #include "admin/shares.h"
 #include "app/control/report_teller.h"
+#include "app/proxy/auth_watch.h"
 #include "app/proxy/https_service.h"
 #include "app/proxy/proxy_reloads.h"
 #include "app/proxy/route_desk.h"
@@ -62,7 +63,7 @@ class Routing final : public RouteOwner {
   void amend(std::vector<admin::Server>& servers) const;
   void amend(admin::BackendShares& shares) const;
   void add_blockers(admin::Blockers& out) const;
-  /// Repeats the handshakes that the findings about certificates rest on, and then calls `done`.
+  /// Repeats the handshakes and the probes of authentication servers that the findings rest on, and then calls `done`.
   void prepare_findings(const std::function<void()>& done);
   void find_trouble(std::vector<admin::Finding>& out) const;
   void measure(admin::Exposition& out) const;
@@ -72,6 +73,8 @@ class Routing final : public RouteOwner {
   /// Returns the names that need a certificate. With `needs_https`, routes with the option plain_http do not count.
   [[nodiscard]] std::set<std::string> served_hosts(bool needs_https = false) const;
   [[nodiscard]] HttpsReport https_report() const;
+  /// Is like list(), but leaves out what concerns certificates.
+  [[nodiscard]] admin::RouteList list_states() const;
   /// Returns an error message, or an empty string on success.
   [[nodiscard]] std::string grant_wish(const admin::MaintenanceRequest& request, std::string_view from);
 
@@ -85,6 +88,7 @@ class Routing final : public RouteOwner {
   std::unique_ptr<ProxyReloads> reloads_;  // This is null except in `shoal proxy`.
   std::unique_ptr<RouteDesk> desk_;
   std::unique_ptr<HttpsService> https_;  // This is null unless proxy.https is set.
+  std::unique_ptr<AuthWatch> auth_;      // This is null except in `shoal proxy`.
   const route::Routes* seen_routes_ = nullptr;
   bool is_closed_ = false;
 };

@@ -1,0 +1,53 @@
+"""Tests that shoal names an authentication server that fails."""
+import json
+import subprocess
+
+from rig import SHOAL, check, free_port, hold_true, test, wait_until
+from rig.cli import doctor
+from rig.proxy.options import serving
+from rig.proxy.proxy import Proxy
+
+GOOD = [("Cookie", "session=good")]
+FAILS, WORKS = "an authentication server fails", "an authentication server works again"
+
+
+def explained(proxy, url):
+    done = subprocess.run([SHOAL, "explain", "-o", "json", "--control-socket", proxy.settings["control"]["socket"],
+                           f"http://{url}"], capture_output=True, text=True, timeout=30, check=False)
+    return json.loads(done.stdout)
+
+
+@test(seconds=120)
+def test_a_dead_authentication_server_is_named_until_it_is_back(scene):
+    port = free_port()
+    proxy = Proxy(scene, more={"proxy.auth": {"sso": "forward backend://sso/check", "unused": "forward backend://no/",
+                                              "api": f"forward http://127.0.0.1:{port}/check"}})
+    server = serving(scene, proxy, "sso", backend="sso", listen=f"127.0.0.1:{port}")
+    serving(scene, proxy, "web", "app.test", "api.test", "open.test",
+            options=["app.test auth=sso", "api.test auth=api"])
+    hold_true(lambda: not server.requests(), 4, "a server that works is not probed")
+    # One request that crashes the server does not make it a dead one.
+    check(proxy.client.get("app.test", [("Cookie", "session=crash")]).status == 503, "the crash")
+    wait_until(lambda: any(one["headers"].get("user-agent") == ["shoal"] for one in server.requests()), 20, "a probe")
+    check("fault" not in str(proxy.routes()) and FAILS not in proxy.log.text(), "a server that works is reported")
+
+    check(server.stop() == 0, "the server's exit code")
+    check(proxy.client.get("api.test", GOOD).status == 503, "the route is open")
+    proxy.log.wait_for(f"{FAILS}.*auth=api at 127.0.0.1:{port} does not answer", 20)
+    doctor.wait_for(proxy, "the authentication server of auth=api .*1 more like it")
+    verdict = explained(proxy, "app.test")
+    check("auth=sso in the backend sso" in str(verdict) and "503" in str(verdict), verdict)
+    check({route: row["state"] for route, row in proxy.routes().items() if route.endswith(".test")}
+          == {"app.test": "unavailable", "api.test": "unavailable", "open.test": "active"}, proxy.routes())
+
+    serving(scene, proxy, "sso-2", backend="sso", listen=f"127.0.0.1:{port}")
+    wait_until(lambda: proxy.log.text().count(WORKS) == 2, 20, "both servers to be reported as working")
+    check(proxy.log.text().count(FAILS) == 2 and "fault" not in str(proxy.routes()), proxy.routes())
+
+
+@test()
+def test_doctor_finds_a_wrong_url_before_any_client_does(scene):
+    proxy = Proxy(scene, more={"proxy.auth": {"sso": "forward backend://sso/?status=500"}})
+    serving(scene, proxy, "sso", backend="sso")
+    serving(scene, proxy, "web", "*.app.test", options=["auth=sso"])
+    doctor.wait_for(proxy, "auth=sso in the backend sso answers 500")
