@@ -86,6 +86,7 @@ class TunnelReview {
     Fix fix = review_.report(kAllowsTunnels, section, section.header, {review_.config.location(*passed)});
     if (!everywhere.handles_connect) fix.write(section, kConnectGuard);
     if (!everywhere.handles_upgrades) fix.write(section, kUpgradeGuard);
+    fix.note("workers then get neither CONNECT nor an upgrade to HTTP/2; remove the rule if they need that");
   }
 
  private:
@@ -99,7 +100,8 @@ void review_lengths(ConfigReview& review, const ConfigSection& section) {
       const std::string fetch = concat({"hdr_val(", name, ")"});
       if (!line.mentions(fetch) || line.mentions("res." + fetch) || line.mentions("s" + fetch)) continue;
       review.report(kMisreadsLength, section, line, {fetch})
-          .replace_text(line, fetch, concat({"hdr(", name, "),add(0)"}));
+          .replace_text(line, fetch, concat({"hdr(", name, "),add(0)"}))
+          .note("the rule then also applies to lengths of 2 GiB and more");
     }
   }
 }
