@@ -116,7 +116,9 @@ class UrlJudge {
                       "start another task; the log of a held task says whether it is stopping, or why it fails");
     }
     if (in_rotation > 0 || (row.state == admin::RouteState::kActive && !lookup_.is_own_backend)) {
-      return conclude(UrlResult::kServed, 0, "a worker gets the request, so a 404 or 503 comes from the application",
+      return conclude(UrlResult::kServed, 0,
+                      option(route::kAuth) ? "a worker gets the request if the authentication admits it"
+                                           : "a worker gets the request, so a 404 or 503 comes from the application",
                       "");
     }
     if (lookup_.is_own_backend || lookup_.has_static_servers) {

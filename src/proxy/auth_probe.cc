@@ -34,21 +34,27 @@ std::string auth_probe_request(std::string_view name, const config::AuthServer& 
 
 bool has_status_line(std::string_view answer) { return answer.find('\n') != std::string_view::npos; }
 
-std::string auth_probe_fault(std::string_view name, const config::AuthServer& server, std::string_view answer) {
+std::string auth_server_text(std::string_view name, const config::AuthServer& server) {
+  const std::string place = server.backend.empty() ? " at " + server.host + ":" + std::to_string(server.port)
+                                                   : " in the backend " + server.backend;
+  return "the authentication server of auth=" + std::string(name) + place;
+}
+
+AuthVerdict judge_auth_probe(std::string_view name, const config::AuthServer& server, std::string_view answer) {
   take_word(answer);
-  const std::string_view status = take_word(answer);
+  const std::string status(take_word(answer));
   const bool has_status = status.size() == 3 && std::all_of(status.begin(), status.end(), is_ascii_digit);
+  const std::string who = auth_server_text(name, server);
+  if (status == "404" || status == "405") return {false, who + " answers " + status, "correct the URL in proxy.auth"};
   if (has_status && status < "500") return {};
-  std::string out = "the authentication server of auth=" + std::string(name);
-  out += server.backend.empty() ? " at " + server.host + ":" + std::to_string(server.port)
-                                : " in the backend " + server.backend;
   // HAProxy itself answers with these three if it gets no valid response.
   if (has_status && status != "502" && status != "503" && status != "504") {
-    return out.append(" answers ").append(status).append("; read that server's log");
+    return {true, who + " answers " + status, "read that server's log"};
   }
-  out += " does not answer within " + std::to_string(to_ms(kAuthProbeTimeout) / 1000) + " s, or is unavailable; ";
-  if (!server.backend.empty()) return out + "start a task for that backend, or read the log of its tasks";
-  return out + "start it, or correct its URL" + (server.uses_tls ? " or ca_file" : "") + " in proxy.auth";
+  const std::string fix = !server.backend.empty() ? "start a task for that backend, or read the log of its tasks"
+                          : server.uses_tls       ? "start it, or correct its URL or ca_file in proxy.auth"
+                                                  : "start it, or correct its URL in proxy.auth";
+  return {true, who + " does not answer, or is unavailable", fix};
 }
 
 }  // namespace shoal::proxy

@@ -117,7 +117,7 @@ void write_auth_checks(const ConfigOptions& options, ConfigLines& out) {
   constexpr std::string_view kIsUnchecked = " if { var(txn.shoal_auth) -m len 2: }";
   const auto has_server = [](const auto& one) { return one.second.server.has_value(); };
   if (std::any_of(options.inputs.auth.begin(), options.inputs.auth.end(), has_server)) {
-    out.line({"http-request set-var(proc.shoal_auth_failures) var(proc.shoal_auth_failures,0),add(1)", kIsUnchecked});
+    out.line({"http-request set-var-fmt(proc.shoal_auth_failure) %[uuid]%[var(txn.shoal_auth)]", kIsUnchecked});
   }
   out.line({"http-request deny deny_status 503", kIsUnchecked});
 }

@@ -4,17 +4,20 @@
 // client's request has got 503, a command asks, or the last probe has failed.
 #pragma once
 
+#include <cstddef>
 #include <functional>
 #include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "admin/findings.h"
 #include "admin/route_list.h"
 #include "app/common/haproxy_request.h"
 #include "app/proxy/proxy_reloads.h"
 #include "app/proxy/route_desk.h"
 #include "base/log.h"
+#include "proxy/auth_probe.h"
 
 namespace shoal::app {
 
@@ -26,25 +29,34 @@ class AuthWatch {
 
   /// Call this after SIGHUP has reloaded the settings.
   void on_hangup() { timer_.at(loop_.now()); }
-  /// Probes the servers unless that has just been done, and then calls `done`.
+  /// Probes the servers unless that has just been done. Calls `done` when all have answered, or after a few seconds.
   void check_now(std::function<void()> done);
-  /// Marks the routes whose authentication server fails.
+  /// Marks the routes whose authentication server is down.
   void amend(admin::RouteList& list) const;
+  /// Reports the servers that are not down, but are slow, fail some requests, or do not know their URL.
+  void find_trouble(std::vector<admin::Finding>& out) const;
   void close();
 
  private:
-  struct Probe {
-    std::string name;
-    config::AuthServer server;
-    std::string text;
-    std::unique_ptr<HaproxyRequest> request{};
+  /// A Server holds what is known about one name in proxy.auth that a route uses.
+  struct Server {
+    config::AuthServer settings;
+    std::string probe_text{};
+    std::unique_ptr<HaproxyRequest> probe{};
+    bool is_probed = false;  // True while the probe awaits its answer.
+    Instant probed_at{};
+    proxy::AuthVerdict verdict{};
+    // A client's request has got 503 for this name, and is reported until then.
+    Instant failure_counts_until = Instant::min();
+    // After an outage, the failures that HAProxy reports until then still belong to it.
+    Instant outage_counts_until = Instant::min();
   };
 
   void on_timer();
-  void on_failure_count(const std::string& reply);
+  void on_last_failure(const std::string& reply);
   void start_probes();
-  void on_answer(const Probe& probe, const HaproxyRequest::Reply& reply);
-  void end_probes();
+  void on_answer(const std::string& name, Server& server, const HaproxyRequest::Reply& reply);
+  void release_commands();
 
   reactor::Loop& loop_;
   const config::Config& config_;
@@ -52,14 +64,13 @@ class AuthWatch {
   const RouteDesk& desk_;
   const ProxyReloads& reloads_;
   const config::RuntimeSocket auth_socket_;
-  HaproxyRequest count_request_;
+  HaproxyRequest failure_request_;
   reactor::Timer timer_;
-  std::string failure_count_;  // This is HAProxy's last reply about the requests that have got 503.
-  std::vector<std::unique_ptr<Probe>> probes_;
-  std::size_t unanswered_ = 0;
-  Instant fresh_until_ = Instant::min();
+  reactor::Timer command_timer_;
+  std::string last_failure_;  // This is HAProxy's last reply to proxy::kAuthFailureCommand.
+  std::map<std::string, Server, std::less<>> servers_;
+  Instant probed_at_ = Instant::min();
   std::vector<std::function<void()>> waiting_;
-  std::map<std::string, std::string, std::less<>> faults_;  // The key is a name in proxy.auth.
   bool is_closed_ = false;
 };
 

@@ -240,6 +240,7 @@ void Routing::prepare_findings(const std::function<void()>& done) {
 void Routing::find_trouble(std::vector<admin::Finding>& out) const {
   status::add_route_findings(list_states(), proxy::own_sections(config_.proxy.lines, "backend"), out);
   status::add_exemption_findings(router_, out);
+  if (auth_ != nullptr) auth_->find_trouble(out);
   desk_->mixed_backends().find_trouble(out);
   if (reloads_ != nullptr && has_caught_up()) tables_.find_trouble(out);
   if (https_ != nullptr) https_report().find_trouble(out);

@@ -30,13 +30,15 @@ TEST_CASE("The probe describes a request that the route could get") {
   CHECK(contains(auth_probe_request("sso", local_server(), "a.com"), "x-original-url: https://a.com/\r\n"));
 }
 
-TEST_CASE("Only a status below 500 shows that the server works") {
+TEST_CASE("A server is down if it answers with 5xx or not at all") {
+  const auto judge = [](const char* answer) { return judge_auth_probe("sso", local_server(), answer); };
   for (const char* answer : {"HTTP/1.1 200 OK\r\n", "HTTP/1.1 302\r\n", "HTTP/1.0 401 Unauthorized\r\n"}) {
-    CHECK_MESSAGE(auth_probe_fault("sso", local_server(), answer).empty(), answer);
+    CHECK_MESSAGE((!judge(answer).is_down && judge(answer).seen.empty()), answer);
   }
-  CHECK(contains(auth_probe_fault("sso", local_server(), "HTTP/1.1 500 Oops\r\n"), "at 127.0.0.1:4180 answers 500"));
+  CHECK((!judge("HTTP/1.1 404 No\r\n").is_down && contains(judge("HTTP/1.1 404 No\r\n").fix, "URL")));
+  CHECK(contains(judge("HTTP/1.1 500 Oops\r\n").seen, "at 127.0.0.1:4180 answers 500"));
   for (const char* answer : {"", "HTTP/1.1 503 No\r\n", "HTTP/1.1 20", "nonsense\n"}) {
-    CHECK_MESSAGE(contains(auth_probe_fault("sso", local_server(), answer), "does not answer"), answer);
+    CHECK_MESSAGE((judge(answer).is_down && contains(judge(answer).seen, "does not answer")), answer);
   }
 }
 
@@ -46,7 +48,7 @@ TEST_CASE("A fault repeats nothing of the answer but its status") {
   for (int round = 0; round < 2000; ++round) {
     std::string answer;
     for (std::uint64_t size = rng.below(12); size > 0; --size) answer += kLetters[rng.below(kLetters.size())];
-    REQUIRE(auth_probe_fault("sso", local_server(), answer).find_first_of("\r\n<") == std::string::npos);
+    REQUIRE(judge_auth_probe("sso", local_server(), answer).seen.find_first_of("\r\n<") == std::string::npos);
   }
 }
 

@@ -8,7 +8,7 @@ from rig.proxy.options import serving
 from rig.proxy.proxy import Proxy
 
 GOOD = [("Cookie", "session=good")]
-FAILS, WORKS = "an authentication server fails", "an authentication server works again"
+FAILS, WORKS = "an authentication server is down", "an authentication server works again"
 
 
 def explained(proxy, url):
@@ -30,24 +30,32 @@ def test_a_dead_authentication_server_is_named_until_it_is_back(scene):
     check(proxy.client.get("app.test", [("Cookie", "session=crash")]).status == 503, "the crash")
     wait_until(lambda: any(one["headers"].get("user-agent") == ["shoal"] for one in server.requests()), 20, "a probe")
     check("fault" not in str(proxy.routes()) and FAILS not in proxy.log.text(), "a server that works is reported")
+    proxy.log.wait_for('an authentication server has failed a request.*"sso"', 20)
+    doctor.wait_for(proxy, "auth=sso in the backend sso has failed a client's request")
 
     check(server.stop() == 0, "the server's exit code")
     check(proxy.client.get("api.test", GOOD).status == 503, "the route is open")
     proxy.log.wait_for(f"{FAILS}.*auth=api at 127.0.0.1:{port} does not answer", 20)
-    doctor.wait_for(proxy, "the authentication server of auth=api .*1 more like it")
+    doctor.wait_for(proxy, "the authentication server of auth=api .*1 more like it", 40)
     verdict = explained(proxy, "app.test")
     check("auth=sso in the backend sso" in str(verdict) and "503" in str(verdict), verdict)
     check({route: row["state"] for route, row in proxy.routes().items() if route.endswith(".test")}
           == {"app.test": "unavailable", "api.test": "unavailable", "open.test": "active"}, proxy.routes())
 
     serving(scene, proxy, "sso-2", backend="sso", listen=f"127.0.0.1:{port}")
-    wait_until(lambda: proxy.log.text().count(WORKS) == 2, 20, "both servers to be reported as working")
+    wait_until(lambda: proxy.log.text().count(WORKS) == 2, 40, "both servers to be reported as working")
     check(proxy.log.text().count(FAILS) == 2 and "fault" not in str(proxy.routes()), proxy.routes())
+    check("authentication server" not in str(doctor.of(proxy)), "doctor still reports the outage")
 
 
-@test()
-def test_doctor_finds_a_wrong_url_before_any_client_does(scene):
-    proxy = Proxy(scene, more={"proxy.auth": {"sso": "forward backend://sso/?status=500"}})
+@test(seconds=120)
+def test_doctor_tells_a_broken_server_from_a_slow_one_and_a_wrong_url_before_any_client_does(scene):
+    queries = {"broken": "status=500", "lost": "status=404", "slow": "ms=6000"}
+    proxy = Proxy(scene, more={"proxy.auth": {name: f"forward backend://sso/?{query}"
+                                              for name, query in queries.items()}})
     serving(scene, proxy, "sso", backend="sso")
-    serving(scene, proxy, "web", "*.app.test", options=["auth=sso"])
-    doctor.wait_for(proxy, "auth=sso in the backend sso answers 500")
+    serving(scene, proxy, "web", *(f"*.{name}.test" for name in queries),
+            options=[f"*.{name}.test auth={name}" for name in queries])
+    for pattern in ("broken .* answers 500", "lost .* answers 404", "slow .* has not answered"):
+        doctor.wait_for(proxy, f"auth={pattern}", 30)
+    check([name for name in queries if "fault" in proxy.routes()[f"*.{name}.test"]] == ["broken"], proxy.routes())
