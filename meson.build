@@ -112,6 +112,7 @@ summary('tests', builds_tests ? 'built' : 'not built; they need doctest (Debian:
 uv = dependency(is_static ? 'libuv-static' : 'libuv', version: '>=1.44', static: is_static)
 cares = dependency('libcares', version: '>=1.18', static: is_static)
 nettle = dependency('nettle', version: '>=3.7', static: is_static)
+crypt = cc.find_library('crypt', static: is_static, has_headers: 'crypt.h')
 re2 = dependency('re2', static: is_static)
 nghttp2 = dependency('libnghttp2', version: '>=1.52', static: is_static)
 tls_option = get_option('tls')

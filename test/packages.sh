@@ -1,6 +1,6 @@
 # Sourced by test/run, packaging/demo/run and .ci/run: what Debian 12 must have, and how it gets it.
 BUILD_PACKAGES="g++ meson ninja-build pkg-config libuv1-dev libc-ares-dev libnanopb-dev nanopb protobuf-compiler
-  nettle-dev libtomlplusplus-dev libnghttp2-dev libmbedtls-dev libre2-dev python3"
+  nettle-dev libtomlplusplus-dev libnghttp2-dev libmbedtls-dev libre2-dev libcrypt-dev python3"
 # What the workers of packaging/examples, and the one real application that CI deploys, are made of.
 EXAMPLE_PACKAGES="gunicorn uvicorn nodejs gccgo-12 nginx-light busybox node-express node-ws"
 # What looks at the image.
@@ -34,7 +34,7 @@ ENGINE_PACKAGES="podman runc netavark aardvark-dns iptables mmdebstrap"
 # What builds for arm64 on amd64, and runs it.
 ARM64_PACKAGES="g++-aarch64-linux-gnu qemu-user-static pkgconf:arm64 libuv1-dev:arm64 libc-ares-dev:arm64
   libnanopb-dev:arm64 nettle-dev:arm64 libtomlplusplus-dev:arm64 libre2-dev:arm64
-  libnghttp2-dev:arm64 libmbedtls-dev:arm64"
+  libnghttp2-dev:arm64 libmbedtls-dev:arm64 libcrypt-dev:arm64"
 
 # What is slow to make and is the same for every checkout: other Debians, released programs, linted files.
 # Root's is not in its home, because tests start programs out of it as other users.

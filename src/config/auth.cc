@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <set>
 #include <utility>
 
 #include "base/saved_text.h"
@@ -16,9 +17,6 @@ namespace shoal::config {
 namespace {
 
 constexpr std::size_t kAuthSchemesMax = 64;
-// HAProxy serves no other request on a thread while it computes a hash there. This is a little more than bcrypt takes
-// with the cost 10.
-constexpr std::int64_t kHashingMicrosecondsMax = 100'000;
 constexpr std::string_view kHowToHash = "make the hash with `htpasswd -B` or `openssl passwd -5`";
 constexpr std::string_view kBackendScheme = "backend://";
 
@@ -27,8 +25,8 @@ std::int64_t leading_number(std::string_view text, std::int64_t otherwise) {
   return otherwise;
 }
 
-/// Parses NAME:HASH.
-std::string read_user(std::string_view text, std::vector<AuthUser>& out) {
+/// Parses NAME:HASH. `names` holds the names in `out`.
+std::string read_user(std::string_view text, std::set<std::string>& names, std::vector<AuthUser>& out) {
   if (text.find(':') == std::string_view::npos) return "has an entry that is not NAME:HASH; " + std::string(kHowToHash);
   const std::string name(take_until(text, ':'));
   const std::string hash(take_until(text, ':'));  // An htpasswd file may have a comment after a second colon.
@@ -41,13 +39,11 @@ std::string read_user(std::string_view text, std::vector<AuthUser>& out) {
   }
   if (cost > kHashingMicrosecondsMax) {
     return "has a hash of " + name +
-           " that would stall HAProxy; use a bcrypt cost of at most 10, as `htpasswd -B` does";
+           " that takes too long to check; use a bcrypt cost of at most 10, as `htpasswd -B` does";
   }
   if (out.size() == kAuthUsersMax) return "has more than " + std::to_string(kAuthUsersMax) + " users";
   // HAProxy warns of a name that is listed twice. As in Apache, the first password counts.
-  const bool is_known =
-      std::any_of(out.begin(), out.end(), [&name](const AuthUser& user) { return user.name == name; });
-  if (!is_known) out.push_back({name, hash});
+  if (names.insert(name).second) out.push_back({name, hash});
   return {};
 }
 
@@ -58,8 +54,9 @@ std::string read_basic(std::string_view words, AuthScheme& out) {
     out.users_file = words;
     return check_file_path(words);
   }
+  std::set<std::string> names;
   for (std::string_view word; !(word = take_word(words, " \t\r\n,")).empty();) {
-    if (std::string wrong = read_user(word, out.users); !wrong.empty()) return wrong;
+    if (std::string wrong = read_user(word, names, out.users); !wrong.empty()) return wrong;
   }
   return {};
 }
@@ -140,10 +137,11 @@ std::string read_htpasswd(std::string_view text, std::vector<AuthUser>& out) {
   const std::string saved = text_from_file(text);
   std::size_t number = 0;
   std::string first_fault;
+  std::set<std::string> names;
   for (const std::string_view line : split(saved, '\n')) {
     ++number;
     if (trimmed(line).empty() || trimmed(line).starts_with('#')) continue;
-    const std::string wrong = read_user(trimmed(line), out);
+    const std::string wrong = read_user(trimmed(line), names, out);
     if (!wrong.empty() && first_fault.empty()) first_fault = "line " + std::to_string(number) + " " + wrong;
   }
   return first_fault;

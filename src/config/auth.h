@@ -19,10 +19,13 @@
 namespace shoal::config {
 
 inline constexpr std::size_t kAuthUsersMax = 10'000;
+// Logins wait for each other's hashes. This is a little more than bcrypt takes with the cost 10.
+inline constexpr std::int64_t kHashingMicrosecondsMax = 100'000;
 
-/// Parses the lines of an htpasswd file, and appends its valid users to `out`. Reports the first invalid line.
+/// Parses the lines of an htpasswd file, and puts its valid users into `out`, which must be empty. Reports the first
+/// invalid line.
 [[nodiscard]] std::string read_htpasswd(std::string_view text, std::vector<AuthUser>& out);
-/// Estimates for how many microseconds HAProxy is busy when it compares a password with this hash.
+/// Estimates how many microseconds it takes to compare a password with this hash. Returns 0 for an unknown format.
 [[nodiscard]] std::int64_t hashing_microseconds(std::string_view hash);
 
 /// This is the settings table's callback (Setting::apply) for proxy.auth.

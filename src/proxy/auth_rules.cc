@@ -2,7 +2,10 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
+#include <set>
 
+#include "base/hash.h"
 #include "config/auth.h"
 #include "haproxy/advice/retry_guard.h"
 #include "haproxy/words.h"
@@ -13,16 +16,38 @@
 namespace shoal::proxy {
 namespace {
 
+// The lists in haproxy.cfg may delay each `haproxy -c` and each reload by this much together.
+constexpr std::int64_t kLoadingMicrosecondsMax = 500'000;
+
 std::string needs_scheme(const std::string& name) { return "{ var(txn.shoal_auth) -m sub :" + name + ": }"; }
 
-/// Hashing a password takes milliseconds, during which HAProxy's thread serves nobody. So a login that has succeeded is
-/// remembered until the next reload, and the other requests take turns.
-void write_basic_check(const std::string& name, const config::AuthScheme& scheme, const ConfigOptions& options,
-                       ConfigLines& out) {
+/// Returns the names of the lists whose passwords HAProxy can check by itself, for the time when shoal does not answer.
+/// HAProxy computes a hash for each user of a `userlist` whenever it loads its configuration, so long lists stay out.
+std::set<std::string> lists_in_haproxy(const ConfigOptions& options) {
+  std::multimap<std::int64_t, std::string> by_cost;
+  for (const auto& [name, scheme] : options.inputs.auth) {
+    std::int64_t cost = 0;
+    for (const config::AuthUser& user : scheme.users) cost += config::hashing_microseconds(user.hash);
+    if (!scheme.server) by_cost.emplace(cost, name);
+  }
+  std::set<std::string> out;
+  std::int64_t total = 0;
+  for (const auto& [cost, name] : by_cost) {
+    total += cost;
+    if (total <= kLoadingMicrosecondsMax || options.is_for_editing) out.insert(name);
+  }
+  return out;
+}
+
+/// A login that has succeeded is remembered until the next reload. About any other, routes.lua asks shoal.
+void write_basic_check(const std::string& name, const config::AuthScheme& scheme, bool is_in_haproxy,
+                       const ConfigOptions& options, ConfigLines& out) {
   const std::string needs = " if " + needs_scheme(name);
   const std::string& logins = options.files.logins_map;
   const std::string challenge = "http-request auth realm " + name + needs;
   const std::string pass = "http-request set-var(txn.shoal_auth) var(txn.shoal_auth),regsub(:" + name + ":,:)" + needs;
+  const std::string hash = "http_auth_user,concat(:" + name + "),map_str(" + logins + ")";
+  const auto verdict = [](const char* word) { return std::string(" { var(txn.shoal_verdict) -m str ") + word + " }"; };
   std::int64_t slowest = 0;
   for (const config::AuthUser& user : scheme.users)
     slowest = std::max(slowest, config::hashing_microseconds(user.hash));
@@ -34,13 +59,18 @@ void write_basic_check(const std::string& name, const config::AuthScheme& scheme
               needs});
     out.line({pass, " { var(txn.shoal_login),map_str(", logins, ") -m found }"});
   }
-  out.line({challenge, " !{ http_auth_user,concat(:", name, "),map_str(", logins, ") -m found }"});
+  out.line({challenge, " !{ ", hash, " -m found }"});
   out.line({challenge, " { http_auth_pass,length gt 256 }"});
-  out.line({"http-request lua.shoal_await_turn ", std::to_string(slowest), needs});
-  out.line({"http-request deny deny_status 429", needs, " !{ var(txn.shoal_has_turn) -m found }"});
-  out.line({challenge, " !{ http_auth(shoal_users_", name, ") }"});
-  if (options.has_tls) out.line({"http-request set-map(", logins, ") %[var(txn.shoal_login)] 1", needs});
-  out.line({pass});
+  out.line({"http-request set-var(txn.shoal_hash) ", hash, needs});
+  out.line({"http-request unset-var(txn.shoal_verdict)", needs});
+  out.line({"http-request lua.shoal_check_password unix@", options.files.password_socket, " ", name, " ",
+            std::to_string(is_in_haproxy ? slowest : 0), needs});
+  out.line({"http-request deny deny_status 429", needs, verdict("busy")});
+  out.line({challenge, verdict("wrong")});
+  if (is_in_haproxy) out.line({challenge, verdict("turn"), " !{ http_auth(shoal_users_", name, ") }"});
+  const std::string is_right = verdict(is_in_haproxy ? "right turn" : "right");
+  if (options.has_tls) out.line({"http-request set-map(", logins, ") %[var(txn.shoal_login)] 1", needs, is_right});
+  out.line({pass, is_right});
 }
 
 void write_forward_check(const std::string& name, const config::AuthServer& server, const ConfigOptions& options,
@@ -84,6 +114,19 @@ void write_identity_removal(const std::string& name, const config::AuthServer& s
             options.files.route_map, ") -m found }"});
 }
 
+void write_user_lists(const ConfigOptions& options, ConfigLines& out) {
+  for (const std::string& name : lists_in_haproxy(options)) {
+    out.section({"userlist shoal_users_", name});
+    for (const config::AuthUser& user : options.inputs.auth.at(name).users) {
+      out.line({"user ", user.name, " password '", user.hash, "'"});
+    }
+  }
+  // This comment makes the template change with every list, so that a reload that was missed is noticed.
+  const std::string users = logins_map_text(options.inputs.auth);
+  if (!users.empty())
+    out.section({"# The users in logins.map have the checksum ", std::to_string(hash64(as_bytes(users)))});
+}
+
 void write_server_backend(const std::string& name, const config::AuthServer& server, ConfigLines& out) {
   out.section({"backend shoal_auth_", name});
   out.lines({"timeout server 10s", "http-reuse always", "retry-on conn-failure empty-response", haproxy::kRetryGuard});
@@ -110,9 +153,10 @@ void write_auth_checks(const ConfigOptions& options, ConfigLines& out) {
   for (const auto& [name, scheme] : options.inputs.auth) {
     if (scheme.server) write_identity_removal(name, *scheme.server, options, out);
   }
+  const std::set<std::string> in_haproxy = lists_in_haproxy(options);
   for (const auto& [name, scheme] : options.inputs.auth) {
     scheme.server ? write_forward_check(name, *scheme.server, options, out)
-                  : write_basic_check(name, scheme, options, out);
+                  : write_basic_check(name, scheme, in_haproxy.contains(name), options, out);
   }
   constexpr std::string_view kIsUnchecked = " if { var(txn.shoal_auth) -m len 2: }";
   const auto has_server = [](const auto& one) { return one.second.server.has_value(); };
@@ -125,12 +169,9 @@ void write_auth_checks(const ConfigOptions& options, ConfigLines& out) {
 void write_auth_sections(const ConfigOptions& options, ConfigLines& out) {
   std::vector<std::string> switches;
   bool needs_dns = false;
+  write_user_lists(options, out);
   for (const auto& [name, scheme] : options.inputs.auth) {
-    if (!scheme.server) {
-      out.section({"userlist shoal_users_", name});
-      for (const config::AuthUser& user : scheme.users) out.line({"user ", user.name, " password '", user.hash, "'"});
-      continue;
-    }
+    if (!scheme.server) continue;
     const config::AuthServer& server = *scheme.server;
     const std::string backend = server.backend.empty() ? "shoal_auth_" + name : server.backend;
     switches.push_back(std::string("use_backend ")
@@ -156,7 +197,9 @@ void write_auth_sections(const ConfigOptions& options, ConfigLines& out) {
 std::string logins_map_text(const config::AuthSchemes& schemes) {
   std::string out;
   for (const auto& [name, scheme] : schemes) {
-    for (const config::AuthUser& user : scheme.users) out.append(user.name).append(":").append(name).append(" 1\n");
+    for (const config::AuthUser& user : scheme.users) {
+      out.append(user.name).append(":").append(name).append(" ").append(user.hash).append("\n");
+    }
   }
   return out;
 }

@@ -18,7 +18,7 @@ namespace shoal::proxy {
 void write_auth_checks(const ConfigOptions& options, ConfigLines& out);
 /// Writes the lists of users, and the frontend and backends through which routes.lua asks authentication servers.
 void write_auth_sections(const ConfigOptions& options, ConfigLines& out);
-/// Returns the first contents of Files::logins_map, which are the names of all users.
+/// Returns the first contents of Files::logins_map, which are the names and hashes of all users.
 [[nodiscard]] std::string logins_map_text(const config::AuthSchemes& schemes);
 /// Returns true if an authentication server may add headers, such as a token of some kilobytes, to requests.
 [[nodiscard]] bool copies_auth_headers(const config::AuthSchemes& schemes);

@@ -8,10 +8,11 @@ proxy_sources += files('certificate_chain.cc', 'certificate_directory.cc', 'hapr
 proxy_sources += files('account_exchange.cc')
 proxy_sources += files('local_leaves.cc', 'local_scope.cc', 'local_signer.cc')
 proxy_sources += files('auth_probe.cc', 'auth_rules.cc', 'detours.cc', 'error_pages.cc', 'route_rules.cc')
+proxy_sources += files('password_check.cc', 'password_queue.cc')
 routes_script_cc = custom_target('routes_script.cc', input: 'routes.lua', output: 'routes_script.cc', capture: true,
   command: ['sh', '-c', 'echo "$1" && printf %s "$2" && cat "$0" && echo "$3"', '@INPUT@',
     '#include "proxy/route_rules.h"', 'std::string_view shoal::proxy::routes_script_text() { return R"lua(', ')lua"; }'])
 proxy_lib = static_library('proxy', proxy_sources, routes_script_cc, implicit_include_directories: false, cpp_args: proxy_root,
-  dependencies: [admin_dep, base_dep, config_dep, haproxy_dep, route_dep, tls_dep])
+  dependencies: [admin_dep, base_dep, config_dep, haproxy_dep, route_dep, tls_dep, crypt])
 proxy_dep = declare_dependency(link_with: proxy_lib, compile_args: proxy_root,
   dependencies: [admin_dep, base_dep, config_dep, route_dep])

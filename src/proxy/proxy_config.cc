@@ -491,6 +491,7 @@ Files::Files(const std::string& directory)
       reroute_socket(directory + "/reroute.sock"),
       challenge_socket(directory + "/acme.sock"),
       auth_socket(directory + "/auth.sock"),
+      password_socket(directory + "/login.sock"),
       detour_socket(directory + "/detour.sock"),
       lock(directory + "/lock"),
       closed_mark(directory + "/gossip-closed") {

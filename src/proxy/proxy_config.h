@@ -40,6 +40,7 @@ struct Files {
   std::string reroute_socket;
   std::string challenge_socket;
   std::string auth_socket;
+  std::string password_socket;
   std::string detour_socket;
   std::string lock;
   // This empty file exists if the last `shoal proxy` in this directory had its gossip closed to strangers (encrypted,

@@ -75,10 +75,8 @@ void RouteRules::write_path_check() {
 /// Sets txn.shoal_client to the last address on the request's way that is not in proxy.trusted. Earlier addresses in
 /// X-Forwarded-For are the client's own claims. The proxy has already appended the connection's address to that header.
 void RouteRules::write_client_address() {
-  const bool asks_servers = std::any_of(options_.inputs.auth.begin(), options_.inputs.auth.end(),
-                                        [](const auto& one) { return one.second.server.has_value(); });
   out_.line({"http-request set-var(txn.shoal_client) src,concat() if ", has_option(route::kAllow),
-             asks_servers ? " || " + has_option(route::kAuth) : ""});
+             options_.inputs.auth.empty() ? "" : " || " + has_option(route::kAuth)});
   if (options_.trusted.empty()) return;
   for (const Cidr& range : options_.trusted) {
     out_.line({"acl shoal_is_balancer var(txn.shoal_client) -m ip ", to_text(range.addr).view(), "/",

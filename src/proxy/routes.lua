@@ -228,21 +228,54 @@ core.register_filter("shoal_meter", Meter, function(meter) return meter end)
 
 local HASHING_SHARE = 0.25 -- A thread spends at most this part of its time on passwords, and serves others in the rest.
 local LONGEST_TURN_MS = 2000
+local PASSWORD_PATIENCE_MS = 5000
 local next_turn_ms = 0
 
--- Makes a request wait for its turn to have its password hashed, which takes about `microseconds`.
-action("shoal_await_turn", 1, function(txn, microseconds)
+local function now_ms()
   local clock = core.now()
-  local now = clock.sec * 1000 + clock.usec // 1000
+  return clock.sec * 1000 + clock.usec // 1000
+end
+
+-- Makes a request wait until HAProxy itself may hash its password, which takes about `microseconds`.
+local function await_turn(password, microseconds)
+  local now = now_ms()
   local wait = math.max(next_turn_ms - now, 0)
   -- A much longer wait can only mean that the system's clock was set back.
   if wait > 2 * LONGEST_TURN_MS then wait = 0 end
-  if wait > LONGEST_TURN_MS then return end
+  if wait > LONGEST_TURN_MS then return "busy" end
   -- SHA-crypt took ten times as long for a password of 500 bytes as for a short one.
-  local cost_ms = tonumber(microseconds) / 1000 * (1 + #txn.sf:http_auth_pass() / 50)
+  local cost_ms = microseconds / 1000 * (1 + #password / 50)
   next_turn_ms = now + wait + math.ceil(cost_ms / HASHING_SHARE)
   if wait > 0 then core.msleep(wait) end
-  txn:set_var("txn.shoal_has_turn", true)
+  return "turn"
+end
+
+-- Returns shoal's answer to a question about a password (src/proxy/password_queue.h), or nil.
+local function ask_shoal(address, question)
+  local socket = core.tcp()
+  socket:settimeout(PASSWORD_PATIENCE_MS // 1000 + 1)
+  local verdict = socket:connect(address) and socket:send(question) and socket:receive("*l")
+  socket:close()
+  return verdict ~= "" and verdict or nil
+end
+
+-- Sets txn.shoal_verdict to right, wrong or busy. If shoal does not answer and HAProxy has the list, the verdict is
+-- turn, and HAProxy checks the password. `microseconds` is 0 if HAProxy does not have the list.
+action("shoal_check_password", 3, function(txn, address, list, microseconds)
+  local password, cost = txn.sf:http_auth_pass(), tonumber(microseconds)
+  local words = { list, (txn:get_var("txn.shoal_client") or ""):sub(1, 64), txn.sf:http_auth_user(),
+    txn:get_var("txn.shoal_hash"), txn:get_var("txn.shoal_login") or "", password }
+  for index, word in ipairs(words) do words[index] = encoded(word) end
+  local question, began, pause = table.concat(words, " ") .. "\n", now_ms(), 50
+  local verdict = ask_shoal(address, question)
+  -- A connection fails at once while shoal restarts.
+  while (verdict == "again" or not verdict and cost == 0) and math.abs(now_ms() - began) < PASSWORD_PATIENCE_MS do
+    core.msleep(pause)
+    pause = math.min(pause * 2, 400)
+    verdict = ask_shoal(address, question)
+  end
+  if not verdict and cost > 0 then verdict = await_turn(password, cost) end
+  if verdict then txn:set_var("txn.shoal_verdict", verdict == "again" and "busy" or verdict) end
 end)
 
 local function set_of(words)

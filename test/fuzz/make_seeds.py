@@ -246,6 +246,7 @@ def add_etcd(seeds: Seeds, folder: pathlib.Path) -> None:
 
 
 def add_proxy(seeds: Seeds, pem: pathlib.Path) -> None:
+    seeds.add("proxy_files", "password", b"staff 2001%3Adb8%3A%3A1 bob %245%24salt%24" + b"h" * 43 + b" AB12 se%20cret")
     seeds.add("routes", "announcement", ANNOUNCE["announcement"] + protobuf({23: 1, 31: "a.com *.a.com/api", 32: 1}))
     seeds.add("routes", "page", b"\x09" + bytes(range(8)) + protobuf({2: 7, 3: 1, 4: "a.com/api api 5 7 strip\n"}))
     for name in ("server", "rsa", "below-chain"):

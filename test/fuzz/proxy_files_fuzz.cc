@@ -1,6 +1,6 @@
 // Fuzzes the parsers of these files of the proxy: certificates with their private keys, orders.json (the state of ACME
 // orders) and lines.json (custom lines for haproxy.cfg). The input is tried both as PEM and as a DER certificate, and
-// also as the output of lego and as an authority's directory.
+// also as the output of lego, as an authority's directory and as HAProxy's question about a password.
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -15,6 +15,7 @@
 #include "proxy/lego.h"
 #include "proxy/lego_output.h"
 #include "proxy/order_planner.h"
+#include "proxy/password_check.h"
 #include "proxy/proxy_config.h"
 #include "proxy/wildcard_advice.h"
 #include "target.h"
@@ -98,6 +99,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   check_directory(text);
   check_registration(text);
   check_orders(text);
+  if (const auto question = proxy::parse_password_question(text)) {
+    SHOAL_ASSERT(question->hash.starts_with('$') && question->client.find(' ') == std::string::npos);
+  }
   if (const std::optional<proxy::Lines> lines = proxy::lines_from_json(text)) {
     SHOAL_ASSERT(proxy::lines_from_json(proxy::to_json(*lines)).has_value());
     SHOAL_ASSERT(!proxy::config_template({proxy::Files("/state")}, *lines, {"web"}).empty());

@@ -73,6 +73,7 @@ THIRD_PARTY = {  # Header, as a regular expression: the one folder that may see 
     r"re2/.*": "serf",
     r"nettle/base64\.h": "base",
     r"nettle/(?!base64).*": "wire",
+    r"crypt\.h": "proxy",
     r"nghttp2/.*": "etcd",
     r"(mbedtls|psa)/.*": "tls",
     r"toml\+\+/.*|toml\.hpp": "config",

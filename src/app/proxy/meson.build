@@ -6,7 +6,7 @@ app_proxy_sources = files('acme_dir.cc', 'acme_holdings.cc', 'https_report.cc', 
   'cli_session.cc', 'https_service.cc', 'lines_check.cc', 'proxy_files.cc', 'proxy_inputs.cc', 'proxy_reloads.cc',
   'proxy_setup.cc', 'publisher.cc', 'route_desk.cc', 'route_peers.cc', 'routing.cc')
 app_proxy_sources += files('damaged_files.cc', 'withheld_variables.cc')
-app_proxy_sources += files('auth_watch.cc', 'mixed_backend_watch.cc')
+app_proxy_sources += files('auth_watch.cc', 'mixed_backend_watch.cc', 'password_server.cc')
 app_proxy_sources += files('certificate_publisher.cc')
 app_proxy_sources += files('handshake_batch.cc', 'handshake_watch.cc')
 app_proxy_sources += files('account_registration.cc')

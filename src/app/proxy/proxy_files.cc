@@ -16,6 +16,19 @@
 #include "route/proxy_map.h"
 
 namespace shoal::app {
+namespace {
+
+/// Returns a path in /dev/shm if `dir` is on a remote mount. Use it for a socket to which any client can make HAProxy
+/// connect. If the mount hung, looking up the socket's path would block HAProxy, and with it all other requests.
+std::optional<std::string> socket_off_remote_mount(const std::string& dir, const char* suffix) {
+  if (reactor::RemoteMounts().remote_mount_of(dir).empty()) return std::nullopt;
+  const std::string local = reactor::real_path("/dev/shm") + "/shoal-" + std::to_string(::geteuid());
+  const bool is_ours = reactor::make_directory(local, kPrivateDirectory).ok() && reactor::real_path(local) == local &&
+                       reactor::owner_of(local) == ::geteuid();
+  return is_ours ? std::optional(local + "/" + std::to_string(hash64(as_bytes(dir))) + suffix) : std::nullopt;
+}
+
+}  // namespace
 
 Result<void> update_file(const std::string& path, std::string_view text, mode_t mode) {
   const Result<std::string> present = reactor::read_file(path, text.size());
@@ -46,23 +59,24 @@ std::string saved_default_certificate(const proxy::Files& files) {
 }
 
 std::string challenge_socket_of(const config::Config& config) {
-  const std::string& dir = config.proxy.dir;
-  if (config.acme.email.empty() || reactor::RemoteMounts().remote_mount_of(dir).empty()) {
-    return proxy::Files(dir).challenge_socket;
-  }
-  // proxy.dir is on a remote mount, so put the socket in /dev/shm. Any client can make HAProxy connect to this socket
-  // by requesting an ACME challenge URL. If the mount hung, looking up the socket's path would block HAProxy, and with
-  // it all other requests.
-  const std::string local = reactor::real_path("/dev/shm") + "/shoal-" + std::to_string(::geteuid());
-  const bool is_ours = reactor::make_directory(local, kPrivateDirectory).ok() && reactor::real_path(local) == local &&
-                       reactor::owner_of(local) == ::geteuid();
-  return is_ours ? local + "/" + std::to_string(hash64(as_bytes(dir))) + ".sock" : proxy::Files(dir).challenge_socket;
+  const std::string usual = proxy::Files(config.proxy.dir).challenge_socket;
+  return config.acme.email.empty() ? usual : socket_off_remote_mount(config.proxy.dir, ".sock").value_or(usual);
+}
+
+std::string password_socket_of(const config::Config& config) {
+  const std::string usual = proxy::Files(config.proxy.dir).password_socket;
+  return has_passwords(config) ? socket_off_remote_mount(config.proxy.dir, "-login.sock").value_or(usual) : usual;
+}
+
+bool has_passwords(const config::Config& config) {
+  return std::ranges::any_of(config.proxy.auth, [](const auto& one) { return !one.second.server; });
 }
 
 proxy::ConfigOptions config_options(const config::Config& config, const proxy::Inputs& inputs) {
   const config::Proxy& settings = config.proxy;
   proxy::Files files(settings.dir);
   files.challenge_socket = challenge_socket_of(config);
+  files.password_socket = password_socket_of(config);
   return {.files = std::move(files),
           .http = settings.http,
           .https = settings.https,

@@ -51,9 +51,16 @@ void Routing::start(const sidecar::Core& core, ConfigWriter& writer, RouteDesk::
   if (reloads_ == nullptr) return;
   tables_.set_loaded_lines(reloads_->lines());
   auth_ = std::make_unique<AuthWatch>(loop_, config_, log_, *desk_, *reloads_);
+  serve_passwords();
   if (config_.proxy.https) {
     https_ = std::make_unique<HttpsService>(loop_, config_, log_, core, *reloads_, [this] { return served_hosts(); });
   }
+}
+
+void Routing::serve_passwords() {
+  if (is_closed_ || reloads_ == nullptr || !has_passwords(config_)) return;
+  if (passwords_ == nullptr) passwords_ = std::make_unique<PasswordServer>(loop_, log_);
+  passwords_->listen(password_socket_of(config_));
 }
 
 bool Routing::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
@@ -97,6 +104,7 @@ void Routing::on_hangup() {
   if (desk_ != nullptr) desk_->mixed_backends().on_tasks_changed();
   if (reloads_ != nullptr) reloads_->on_hangup();
   if (auth_ != nullptr) auth_->on_hangup();
+  serve_passwords();
   if (https_ != nullptr) https_->on_hangup();
 }
 
@@ -105,6 +113,7 @@ void Routing::close() {
   if (desk_ != nullptr) desk_->close();
   if (reloads_ != nullptr) reloads_->close();
   if (auth_ != nullptr) auth_->close();
+  if (passwords_ != nullptr) passwords_->close();
   if (https_ != nullptr) https_->close();
 }
 
@@ -241,6 +250,7 @@ void Routing::find_trouble(std::vector<admin::Finding>& out) const {
   status::add_route_findings(list_states(), proxy::own_sections(config_.proxy.lines, "backend"), out);
   status::add_exemption_findings(router_, out);
   if (auth_ != nullptr) auth_->find_trouble(out);
+  if (passwords_ != nullptr) passwords_->find_trouble(out);
   desk_->mixed_backends().find_trouble(out);
   if (reloads_ != nullptr && has_caught_up()) tables_.find_trouble(out);
   if (https_ != nullptr) https_report().find_trouble(out);

@@ -14,6 +14,7 @@
 #include "app/control/report_teller.h"
 #include "app/proxy/auth_watch.h"
 #include "app/proxy/https_service.h"
+#include "app/proxy/password_server.h"
 #include "app/proxy/proxy_reloads.h"
 #include "app/proxy/route_desk.h"
 #include "app/proxy/route_peers.h"
@@ -69,6 +70,7 @@ class Routing final : public RouteOwner {
   void measure(admin::Exposition& out) const;
 
  private:
+  void serve_passwords();
   void on_announcement(std::string_view node, Bytes payload);
   /// Returns the names that need a certificate. With `needs_https`, routes with the option plain_http do not count.
   [[nodiscard]] std::set<std::string> served_hosts(bool needs_https = false) const;
@@ -87,8 +89,9 @@ class Routing final : public RouteOwner {
   proxy::BackendTables tables_{config_, log_, router_};
   std::unique_ptr<ProxyReloads> reloads_;  // This is null except in `shoal proxy`.
   std::unique_ptr<RouteDesk> desk_;
-  std::unique_ptr<HttpsService> https_;  // This is null unless proxy.https is set.
-  std::unique_ptr<AuthWatch> auth_;      // This is null except in `shoal proxy`.
+  std::unique_ptr<HttpsService> https_;        // This is null unless proxy.https is set.
+  std::unique_ptr<AuthWatch> auth_;            // This is null except in `shoal proxy`.
+  std::unique_ptr<PasswordServer> passwords_;  // This is null until proxy.auth has passwords.
   const route::Routes* seen_routes_ = nullptr;
   bool is_closed_ = false;
 };

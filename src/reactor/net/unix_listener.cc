@@ -135,16 +135,16 @@ void UnixConnection::read_some() {
   }
 }
 
-UnixListener::UnixListener(Loop& loop, UnixListenerHandler& handler)
+UnixListener::UnixListener(Loop& loop, UnixListenerHandler& handler, std::uint32_t connections_max)
     : loop_(loop),
       handler_(handler),
       watch_(
           loop, [](void* self, Watch::Ready) { static_cast<UnixListener*>(self)->on_readable(); }, this),
       read_buffer_(kReadBufferBytes),
-      connections_(kConnectionsMax),
+      connections_(connections_max),
       timer_(loop, [this] { on_timer(); }),
       retry_(loop, [this] { freed(); }) {
-  for (std::uint32_t i = 0; i < kConnectionsMax; ++i) {
+  for (std::uint32_t i = 0; i < connections_max; ++i) {
     connections_.push_back(std::make_unique<UnixConnection>(*this, i));
   }
 }
@@ -203,7 +203,7 @@ void UnixListener::close() {
 
 void UnixListener::on_readable() {
   while (watch_.is_open()) {
-    if (in_use_ == kConnectionsMax) return watch_.want(false, false);
+    if (in_use_ == connections_.size()) return watch_.want(false, false);
     OwnedFd fd(::accept4(watch_.fd(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (!fd.open()) {
       if (errno == EAGAIN || errno == EWOULDBLOCK) return;

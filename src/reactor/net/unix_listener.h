@@ -24,7 +24,7 @@ class UnixConnection {
  public:
   UnixConnection(UnixListener& listener, std::uint32_t index);
 
-  /// Which slot, below UnixListener::kConnectionsMax; and which connection, never used twice.
+  /// Which slot, below the listener's `connections_max`; and which connection, never used twice.
   [[nodiscard]] std::uint32_t index() const { return index_; }
   [[nodiscard]] std::uint64_t id() const { return id_; }
   [[nodiscard]] bool is_open() const { return watch_.is_open(); }
@@ -75,7 +75,7 @@ class UnixListener {
   static constexpr Duration kIdleMost = 5s;
 
   /// The handler must outlive the listener.
-  UnixListener(Loop& loop, UnixListenerHandler& handler);
+  UnixListener(Loop& loop, UnixListenerHandler& handler, std::uint32_t connections_max = kConnectionsMax);
   ~UnixListener();
 
   /// `name` is a path or, with '@' in front, an abstract name. The error names it and the fix; EADDRINUSE when another

@@ -7,6 +7,6 @@ unit_proxy_sources += files('certificate_directory_test.cc', 'haproxy_variables_
 unit_proxy_sources += files('account_exchange_test.cc')
 unit_proxy_sources += files('local_leaves_test.cc', 'local_scope_test.cc')
 unit_proxy_sources += has_tls ? files('local_signer_test.cc') : []
-unit_proxy_sources += files('auth_probe_test.cc', 'handshake_book_test.cc')
+unit_proxy_sources += files('auth_probe_test.cc', 'handshake_book_test.cc', 'password_queue_test.cc')
 test('unit-proxy', executable('unit-proxy', unit_proxy_sources, link_with: doctest_main, implicit_include_directories: false,
   cpp_args: doctest_args, dependencies: [proxy_dep, haproxy_dep, tls_dep]), timeout: 120, suite: 'unit')
