@@ -286,7 +286,7 @@ class ConfigText : private ConfigLines {
     write_https_binds();
     if (options_.has_access_log) block(kAccessLogLines);
     for (const Cidr& range : options_.trusted) {
-      line({"acl shoal_trusted src ", to_text(range.addr).view(), "/", std::to_string(range.bits)});
+      line({"acl shoal_trusted src ", acl_pattern(range)});
     }
     if (options_.expects_proxy_protocol) line({"tcp-request connection expect-proxy layer4 if shoal_trusted"});
     line({"# A worker must not find another path in the request than HAProxy does."});

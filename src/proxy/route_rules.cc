@@ -72,6 +72,13 @@ void RouteRules::write_path_check() {
                  "http-request deny deny_status 400 if { var(txn.shoal_path_check) -m found }");
 }
 
+std::string acl_pattern(const Cidr& range) {
+  constexpr int kMappedPrefixBits = 96;
+  const int bits = range.bits + (range.addr.raw().size() == 4 ? kMappedPrefixBits : 0);
+  return std::string(range.addr.is_v4() ? "::ffff:" : "").append(to_text(range.addr).view()) + "/" +
+         std::to_string(bits);
+}
+
 /// Sets txn.shoal_client to the last address on the request's way that is not in proxy.trusted. Earlier addresses in
 /// X-Forwarded-For are the client's own claims. The proxy has already appended the connection's address to that header.
 void RouteRules::write_client_address() {
@@ -79,8 +86,7 @@ void RouteRules::write_client_address() {
              options_.inputs.auth.empty() ? "" : " || " + has_option(route::kAuth)});
   if (options_.trusted.empty()) return;
   for (const Cidr& range : options_.trusted) {
-    out_.line({"acl shoal_is_balancer var(txn.shoal_client) -m ip ", to_text(range.addr).view(), "/",
-               std::to_string(range.bits)});
+    out_.line({"acl shoal_is_balancer var(txn.shoal_client) -m ip ", acl_pattern(range)});
   }
   for (int hop = 1; hop <= kTrustedHopsMax; ++hop) {
     // Some load balancers write the client's port after its address.
