@@ -24,6 +24,11 @@ bool is_same_question(const PasswordQuestion& a, const PasswordQuestion& b) {
   return a.hash == b.hash && a.login == b.login && a.password == b.password;
 }
 
+template <typename Key>
+auto ordered_by(const Key& key) {
+  return [&key](const auto& a, const auto& b) { return key(a) < key(b); };
+}
+
 }  // namespace
 
 void PasswordQueue::ask(Instant now, std::uint32_t asker, PasswordQuestion question) {
@@ -47,9 +52,9 @@ void PasswordQueue::make_room() {
   const auto crowd = [&counts](const Waiting& one) {
     return std::array{counts[one.accounts[0]], counts[one.accounts[1]], counts[one.accounts[2]]};
   };
-  const Waiting& last = *std::ranges::max_element(waiting_.rbegin(), waiting_.rend(), {}, crowd);
+  const Waiting& last = *std::max_element(waiting_.rbegin(), waiting_.rend(), ordered_by(crowd));
   const auto is_same = [&last](const Waiting& one) { return is_same_question(one.question, last.question); };
-  const bool has_twin = std::ranges::count_if(waiting_, is_same) > 1;
+  const bool has_twin = std::count_if(waiting_.begin(), waiting_.end(), is_same) > 1;
   answer_all([asker = last.asker](const Waiting& one) { return one.asker == asker; },
              has_twin ? PasswordAnswer::kAgain : PasswordAnswer::kBusy);
 }
@@ -71,7 +76,7 @@ const PasswordQuestion* PasswordQueue::start_next(Instant now) {
   const auto usage = [&spent_by](const Waiting& one) {
     return std::array{spent_by(one.accounts[0]), spent_by(one.accounts[1]), spent_by(one.accounts[2])};
   };
-  Waiting& next = running_.emplace(*std::ranges::min_element(waiting_, {}, usage));
+  Waiting& next = running_.emplace(*std::min_element(waiting_.begin(), waiting_.end(), ordered_by(usage)));
   next.since = now;
   return &next.question;
 }

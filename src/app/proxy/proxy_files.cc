@@ -69,7 +69,8 @@ std::string password_socket_of(const config::Config& config) {
 }
 
 bool has_passwords(const config::Config& config) {
-  return std::ranges::any_of(config.proxy.auth, [](const auto& one) { return !one.second.server; });
+  return std::any_of(config.proxy.auth.begin(), config.proxy.auth.end(),
+                     [](const auto& one) { return !one.second.server; });
 }
 
 proxy::ConfigOptions config_options(const config::Config& config, const proxy::Inputs& inputs) {
