@@ -17,6 +17,7 @@
 #include "config/exit_codes.h"
 #include "config/settings_file.h"
 #include "reactor/fs/output_relay.h"
+#include "reactor/process/process_info.h"
 #include "reactor/system.h"
 
 namespace shoal::app {
@@ -59,6 +60,9 @@ int run_role(CommandContext& context, bool replaces) {
     print_warnings(loaded);
     return fail_with(loaded);
   }
+  // The worker has our user, and could otherwise read the token from /proc. This must precede every helper process that
+  // stays. A task without a token gains nothing by it, because its control socket tells the worker the gossip key.
+  if (loaded.config.role == config::Role::kTask && !loaded.config.trust.token.empty()) reactor::make_undumpable();
   set_audience(loaded);
   if (replaces && !loaded.config.proxy.is_on) {
     return fail_with(Error{config::kExitUsage, "--replace applies only to shoal proxy"});

@@ -24,8 +24,8 @@ std::string control_socket_of(pid_t pid, const reactor::WorkerSockets& sockets) 
     // Resolve the path through /proc, because the task may have a private /tmp or another working directory.
     return process + (socket.path[0] == '/' ? "/root" : "/cwd/") + socket.path;
   }
-  // Fall back to the default socket locations, because /proc hides the file descriptors of a process that has more
-  // capabilities than we do.
+  // Fall back to the default socket locations, because /proc hides the file descriptors of a process that has a
+  // token, or more capabilities than we do.
   for (const std::string& socket : control_sockets_here({})) {
     if (process_at(socket) == pid) return socket;
   }
@@ -63,20 +63,29 @@ cli::Outcome reload_by_signal(cli::Format format, pid_t pid, cli::TaskRenewal ta
 
 }  // namespace
 
-cli::Outcome run_reload(const RenewRun& run, pid_t pid) {
+cli::Outcome run_reload(const RenewRun& run, pid_t pid, const std::function<config::Control()>& configured) {
   const std::string process = "process " + std::to_string(pid);
-  if (!reactor::text_of(pid, "comm").starts_with("shoal")) {
+  const std::string name = reactor::text_of(pid, "comm");
+  const bool is_shoal = name.starts_with("shoal");
+  const reactor::WorkerSockets sockets({pid});
+  // If /proc is mounted with hidepid, as by systemd's ProtectProc, even the name of a task with a token is hidden.
+  std::string socket = is_shoal || name.empty() ? control_socket_of(pid, sockets) : "";
+  if (socket.empty() && !is_shoal) {
     return cli::failed(kExitUnavailable, process + " is not a running shoal; --reload takes the pid of `shoal task`");
   }
-  const reactor::WorkerSockets sockets({pid});
-  const std::string socket = control_socket_of(pid, sockets);
-  if (socket.empty()) {
-    if (!sockets.are_all_seen()) {
-      return cli::failed(kExitUnavailable,
-                         "the control socket of " + process + " cannot be found; run this as its user");
+  if (socket.empty() && !sockets.are_all_seen()) {
+    const config::Control control = configured();
+    if (control.kind == config::Control::Kind::kSocket && process_at(control.socket) == pid) {
+      socket = control.socket;
+    } else if (control.kind != config::Control::Kind::kOff) {
+      return cli::failed(kExitUnavailable, "the control socket of " + process +
+                                               " cannot be found; run this as its user, in its directory and with its "
+                                               "variables, and check its settings file");
     }
+  }
+  if (socket.empty()) {
     cli::TaskRenewal task{process, {}};
-    task.report = {{}, "it has no control socket", "restart the task with control.socket = \"auto\""};
+    task.report = {{}, "it has no control socket", "restart the task without control.socket = \"off\""};
     return reload_by_signal(run.format, pid, task);
   }
   std::optional<cli::TaskRenewal> task = task_at(socket);

@@ -5,12 +5,19 @@
 
 #include <sys/types.h>
 
+#include <functional>
+
 #include "app/cli/renew_driver.h"
+#include "config/config.h"
 
 namespace shoal::app {
 
 /// Falls back to sending SIGHUP if the task has no control socket or is too old for `shoal renew`, but refuses if the
 /// task would forward the signal to the user's server and probably kill it.
-[[nodiscard]] cli::Outcome run_reload(const RenewRun& run, pid_t pid);
+///
+/// /proc hides the sockets of a task that has a token. Only in such a case is `configured` called, which returns the
+/// control socket that the task's settings name.
+[[nodiscard]] cli::Outcome run_reload(const RenewRun& run, pid_t pid,
+                                      const std::function<config::Control()>& configured);
 
 }  // namespace shoal::app

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "app/cli/output.h"
@@ -14,8 +15,15 @@
 #include "app/cli/renew_driver.h"
 #include "app/cli/renew_targets.h"
 #include "app/command_context.h"
+#include "app/command_settings.h"
+#include "base/words.h"
 #include "cli/command.h"
+#include "cli/command_line.h"
 #include "cli/flag_values.h"
+#include "config/limits.h"
+#include "reactor/fs/file.h"
+#include "reactor/fs/input_file.h"
+#include "reactor/process/process_info.h"
 
 namespace shoal::app::renew_command {
 
@@ -74,11 +82,35 @@ inline std::string read_operands(const cli::Invocation& invocation, Options& opt
   return options.reload_pid != 0 && chooses ? "--reload names its task, and goes only with --timeout and -o" : "";
 }
 
+/// Returns the control socket that the task `pid` would get from its command line, its settings file and our variables.
+/// A service manager gives the task and its reload command the same variables and directory.
+inline config::Control configured_control_of(pid_t pid, const CommandContext& context) {
+  const std::string line = reactor::text_of(pid, "cmdline");
+  std::string_view rest = line;
+  take_until(rest, '\0');  // This is the program's name.
+  std::vector<std::string> words;
+  while (!rest.empty()) words.emplace_back(take_until(rest, '\0'));
+  auto parsed = cli::parse_command_line(context.commands(), words);
+  auto* const started = std::get_if<cli::Invocation>(&parsed);
+  if (started == nullptr) return {};
+  // Settings that came through a pipe cannot be read again.
+  if (reactor::descriptor_named(started->file) || !reactor::read_file(started->file, config::kFileBytesMax).ok()) {
+    started->file.clear();
+  }
+  SettingsInput input;
+  return load_command_settings(*started, context.start().environment, input).config.control;
+}
+
 inline int run(const Options& options, CommandContext& context) {
   const RenewRun how{context.format(), options.timeout,
                      !options.names.empty() || (options.tags.empty() && options.backend.empty()),
                      options.reload_pid != 0};
-  if (how.is_reload) return print_outcome(run_reload(how, static_cast<pid_t>(options.reload_pid)));
+  // In a task's unit or container, this command has the task's variables and the worker's user, and runs for seconds.
+  reactor::make_undumpable();
+  if (how.is_reload) {
+    const auto pid = static_cast<pid_t>(options.reload_pid);
+    return print_outcome(run_reload(how, pid, [&] { return configured_control_of(pid, context); }));
+  }
   return context.with_client([&](const ControlClient& client) {
     std::vector<cli::TaskRenewal> tasks;
     const auto failure = find_tasks_to_renew({"renew", options.names, options.tags, options.backend}, client, tasks);

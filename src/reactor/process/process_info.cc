@@ -214,4 +214,6 @@ const char* own_program() {
 
 void set_process_name(const char* name) { ::prctl(PR_SET_NAME, name); }
 
+void make_undumpable() { ::prctl(PR_SET_DUMPABLE, 0UL); }
+
 }  // namespace shoal::reactor

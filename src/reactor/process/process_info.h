@@ -54,5 +54,8 @@ struct OwnUsage {
 [[nodiscard]] const char* own_program();
 /// What ps and top show, at most 15 bytes.
 void set_process_name(const char* name);
+/// Hides this process's environment, memory and descriptors from all processes without CAP_SYS_PTRACE, and turns off
+/// its core dumps. A forked child stays hidden until it executes a program. The command line remains public.
+void make_undumpable();
 
 }  // namespace shoal::reactor
