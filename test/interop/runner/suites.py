@@ -31,8 +31,8 @@ SUBJECTS = {
     "release": "crash hardening image pid1",
     # These run deployment platforms' own tools, which need root and are installed by test/tools.
     "platforms": "compose platform_files terraform",
-    # These run applications that Debian lacks behind the proxy. test/tools installs them from conda-forge and npm.
-    "third-party": "oauth2_proxy socketio",
+    # These run programs that Debian lacks, behind or beside the proxy. test/tools gets them from conda-forge and npm.
+    "third-party": "oauth2_proxy reference_auth socketio",
     "long-platforms": "compose_long kubernetes nomad terraform_apply",
 }
 # `test/run --release` runs these suites, with whichever versions of the programs are installed.

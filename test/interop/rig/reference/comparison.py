@@ -53,15 +53,15 @@ def fault_of(exchange, front):
         return str(error)[:80] or repr(error)
 
 
-def compare(scene, group, tested, references):
+def compare(scene, group, tested, references, at_once=None):
     """Runs the exchanges of `group` through all proxies. Each of the shoal proxies `tested` must pass what any of the
-    proxies `references` passes."""
+    proxies `references` passes. A group that is not in GROUPS needs `at_once`, the number of parallel exchanges."""
     exchanges, fronts = [exchange for exchange in EXCHANGES if exchange.group == group], [*tested, *references]
     if group == "browser":
         chromium = Browser(scene, "tls.test", fronts[0].ca_file)
         for front in fronts:
             front.browser = chromium
-    with ThreadPoolExecutor(GROUPS[group].at_once) as pool:
+    with ThreadPoolExecutor(at_once or GROUPS[group].at_once) as pool:
         rows = [[pool.submit(fault_of, exchange, front) for front in fronts] for exchange in exchanges]
     scene.say(f"{len(exchanges)} exchanges, HAProxy {tested[0].haproxy}: " + " | ".join(front.name for front in fronts))
     worse = []

@@ -119,10 +119,10 @@ class ScriptedWorker(socketserver.ThreadingTCPServer):
     If a request arrives on a connection that was idle for more than `idle_seconds`, the worker closes the connection
     without responding. This reproduces the race in which a real worker's keep-alive timeout expires just as the proxy
     sends a request."""
-    daemon_threads, request_queue_size = True, 512
+    daemon_threads, request_queue_size, host = True, 512, "127.0.0.1"
 
     def __init__(self, idle_seconds=None):
-        super().__init__(("127.0.0.1", 0), socketserver.BaseRequestHandler)
+        super().__init__((self.host, 0), socketserver.BaseRequestHandler)
         self.port, self._idle_seconds = self.server_address[1], idle_seconds
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
