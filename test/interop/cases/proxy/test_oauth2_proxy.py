@@ -1,4 +1,6 @@
 """Tests forward authentication with the real oauth2-proxy, which signs users in at a local OpenID Connect provider."""
+import base64
+import hashlib
 import http.client
 import json
 import pathlib
@@ -12,6 +14,7 @@ from rig.proxy.authorities import Authority
 from rig.proxy.client import Client
 from rig.proxy.echo import EchoWorker, attached_task
 from rig.proxy.identity import CLIENT_ID, CLIENT_SECRET, IdentityProvider
+from rig.proxy.options import login
 from rig.proxy.proxy import Proxy, routed_task
 
 TOOLS = ["oauth2"]
@@ -81,11 +84,12 @@ class Visitor:
 
 
 class Site:
-    """A protected application on HTTPS. The proxy asks the server at `url` about each request."""
+    """A protected application on HTTPS. The proxy asks the server at `url` about each request. `settings` follow
+    that URL in the proxy's settings, and `flags` are added to oauth2-proxy's command."""
 
-    def __init__(self, scene, url):
-        self.scene, self.provider, self.worker = scene, IdentityProvider(scene), EchoWorker("app")
-        self.proxy = Proxy(scene, https=True, more={"proxy.auth": {"sso": f"forward {url}/oauth2/auth {SETTINGS}"}})
+    def __init__(self, scene, url, settings=SETTINGS, flags=()):
+        self.scene, self.provider, self.worker, self._flags = scene, IdentityProvider(scene), EchoWorker("app"), flags
+        self.proxy = Proxy(scene, https=True, more={"proxy.auth": {"sso": f"forward {url}/oauth2/auth {settings}"}})
         authority = Authority(scene)
         pathlib.Path(self.proxy.certificates, "app.pem").write_text("".join(authority.issue(HOST)), encoding="ascii")
         self.secure = Client(self.proxy.https_port, authority.ca_file)
@@ -97,7 +101,8 @@ class Site:
         return [f"{tools.folder_of('oauth2')}/bin/oauth2-proxy", f"--http-address={address}", "--provider=oidc",
                 f"--oidc-issuer-url={self.provider.url}", f"--client-id={CLIENT_ID}",
                 f"--client-secret={CLIENT_SECRET}", f"--cookie-secret={'0123456789abcdef' * 2}",
-                "--email-domain=example.com", "--reverse-proxy", "--set-xauthrequest", f"--whitelist-domain={HOST}"]
+                "--email-domain=example.com", "--reverse-proxy", "--set-xauthrequest", f"--whitelist-domain={HOST}",
+                *self._flags]
 
     def start_as_task(self, name):
         return self.proxy.wait_serving(routed_task(
@@ -176,3 +181,45 @@ def test_oauth2_proxy_at_an_address_signs_users_in_and_the_route_closes_without_
     site.check_is_closed(alice, Visitor(site))
     site.start_by_itself(port)
     check(alice.identity()["user"] == "alice", "the session has not survived the crash")
+
+
+def subject_of(authorization):
+    """Returns the user whom the bearer token in this value of an Authorization header names."""
+    check(authorization.startswith("Bearer ") and authorization.count(".") == 2, f"not one token: {authorization}")
+    return json.loads(base64.urlsafe_b64decode(authorization.split(".")[1] + "=="))["sub"]
+
+
+@test(seconds=120)
+def test_oauth2_proxy_gets_the_clients_authorization_and_the_worker_gets_that_of_oauth2_proxy(scene):
+    own_network()
+    users = pathlib.Path(scene.path("users.htpasswd"))
+    users.write_text(f"robot:{{SHA}}{base64.b64encode(hashlib.sha1(b'secret').digest()).decode()}\n", encoding="ascii")
+    site = Site(scene, "backend://sso", SETTINGS.replace("headers=", "headers=Authorization,"),
+                ["--set-authorization-header", "--skip-jwt-bearer-tokens", f"--htpasswd-file={users}"])
+    site.start_as_task("sso")
+
+    def bearer(user, **claims):
+        token = site.provider.token({"sub": user, "email": f"{user}@example.com", **claims})
+        return [("Authorization", f"Bearer {token}")]
+
+    def seen(visitor, headers=()):
+        found = visitor.seen_by_worker(PAGE, headers)["headers"]
+        return found.get("x-auth-request-user"), found.get("authorization")
+
+    program = Visitor(site)  # This client has no session, so only its Authorization header can admit it.
+    for headers in (login("robot", "wrong"), bearer("carol", exp=1), [("Authorization", "Bearer made.up.token")]):
+        program.check_is_sent_to_sign_in(headers)
+    check(not site.worker.requests, f"wrong credentials have reached the worker: {site.worker.requests}")
+    groups = [random.randbytes(16).hex() for _ in range(100)]
+    for headers in (bearer("carol"), bearer("carol", groups=groups)):
+        check((found := seen(program, headers)) == ("carol", headers[0][1]), f"with a token, the worker sees {found}")
+    # oauth2-proxy has no token for a user from the htpasswd file, so nothing takes the place of the password.
+    found = seen(program, login("robot", "secret"))
+    check(found == ("robot", None), f"with a password, the worker sees {found}")
+
+    # A browser has only its cookies. The worker gets the session's token, whatever the browser adds.
+    for user, claims in (("alice", {}), ("bob", {"groups": groups})):
+        visitor = Visitor(site).sign_in(user, **claims)
+        for headers in ((), [("Authorization", "Bearer forged")]):
+            name, authorization = seen(visitor, headers)
+            check(name == user == subject_of(authorization or ""), f"the worker sees {name} with {authorization}")
