@@ -98,7 +98,9 @@ build_platform_tools() {
   "$root/test/base-images" debian python
 }
 
-build_third_party() { "$root/test/tools" oauth2 && "$root/test/tools" socketio; }
+build_third_party() {
+  for name in oauth2 traefik socketio; do "$root/test/tools" $name || return 1; done
+}
 
 # The sanitizer build uses clang, so it also tests a second compiler. The first sanitizer report ends the process, so
 # the code to recover from a report is left out.
