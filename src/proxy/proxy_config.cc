@@ -156,6 +156,8 @@ class ConfigText : private ConfigLines {
            "hard-stop-after 24h   # Websockets outlive the reload for another service.", "tune.http.maxhdr 500",
            "tune.h2.max-concurrent-streams 250"});
     write_buffer_sizes();
+    // HAProxy can loop until its watchdog kills it if it pauses a request's rules after a script has slept.
+    lines({".if version_atleast(3.2)", "tune.max-rules-at-once 100000", ".endif"});
     lines({".if version_atleast(3.4)", "tune.bufsize.small 4096   # The copy of a usual request fits.", ".endif"});
     if (options_.has_lua) {
       lines({".if version_atleast(3.1)", "tune.lua.bool-sample-conversion normal", ".endif"});
