@@ -159,8 +159,7 @@ void write_auth_checks(const ConfigOptions& options, ConfigLines& out) {
                   : write_basic_check(name, scheme, in_haproxy.contains(name), options, out);
   }
   constexpr std::string_view kIsUnchecked = " if { var(txn.shoal_auth) -m len 2: }";
-  const auto has_server = [](const auto& one) { return one.second.server.has_value(); };
-  if (std::any_of(options.inputs.auth.begin(), options.inputs.auth.end(), has_server)) {
+  if (asks_auth_servers(options.inputs.auth)) {
     out.line({"http-request set-var-fmt(proc.shoal_auth_failure) %[uuid]%[var(txn.shoal_auth)]", kIsUnchecked});
   }
   out.line({"http-request deny deny_status 503", kIsUnchecked});
@@ -204,9 +203,8 @@ std::string logins_map_text(const config::AuthSchemes& schemes) {
   return out;
 }
 
-bool copies_auth_headers(const config::AuthSchemes& schemes) {
-  return std::any_of(schemes.begin(), schemes.end(),
-                     [](const auto& one) { return one.second.server && !one.second.server->headers.empty(); });
+bool asks_auth_servers(const config::AuthSchemes& schemes) {
+  return std::any_of(schemes.begin(), schemes.end(), [](const auto& one) { return one.second.server.has_value(); });
 }
 
 }  // namespace shoal::proxy

@@ -180,10 +180,10 @@ class ConfigText : private ConfigLines {
   /// A request's body may fill the buffer up to the reserve tune.maxrewrite, so the headers that the proxy adds must
   /// fit into that reserve. HAProxy's default is 1 kB.
   void write_buffer_sizes() {
-    const bool adds_tokens = copies_auth_headers(options_.inputs.auth);
-    line({"tune.bufsize ", adds_tokens ? "77824" : "65536", "    # A request's or a response's headers have to fit."});
+    const bool adds_tokens = asks_auth_servers(options_.inputs.auth);
+    line({"tune.bufsize ", adds_tokens ? "77824" : "69632", "    # A request's or a response's headers have to fit."});
     if (!mentions(lines_for(lines_, "global"), "tune.bufsize"))
-      line({"tune.maxrewrite ", adds_tokens ? "16384" : "4096"});
+      line({"tune.maxrewrite ", adds_tokens ? "16384" : "8192"});
   }
 
   [[nodiscard]] bool has_page(std::string_view name) const { return options_.inputs.pages.contains(name); }

@@ -288,7 +288,8 @@ local HOP_HEADERS = "connection keep-alive proxy-connection te trailer transfer-
 local NOT_RELAYED = set_of(HOP_HEADERS)
 local NOT_COPIED = set_of(HOP_HEADERS .. "host expect accept-encoding shoal-auth x-forwarded-host " ..
   "x-forwarded-method x-forwarded-uri x-original-url x-original-uri x-original-method")
-local ANSWER_SIZE_MAX = 48000 -- The answer must fit into one of HAProxy's buffers.
+-- A refusal loses its body if that is too long, or if the whole does not fit into one of HAProxy's buffers.
+local ANSWER_SIZE_MAX, BODY_SIZE_MAX, REFUSAL_SIZE_MAX = 128000, 48000, 60000
 
 local function dashed(name) return (name:lower():gsub("_", "-")) end
 
@@ -339,8 +340,9 @@ local function ask(address, question)
     headers[name:lower()] = headers[name:lower()] or {}
     table.insert(headers[name:lower()], value)
   end
-  if #text >= ANSWER_SIZE_MAX then body = "" end
-  return tonumber(status), headers, headers["transfer-encoding"] and unchunked(body) or body
+  if headers["transfer-encoding"] then body = unchunked(body) end
+  if #text >= ANSWER_SIZE_MAX or #body > BODY_SIZE_MAX or #head + #body > REFUSAL_SIZE_MAX then body = "" end
+  return tonumber(status), headers, body
 end
 
 local function admit(txn, server, headers)
