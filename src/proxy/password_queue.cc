@@ -33,8 +33,8 @@ auto ordered_by(const Key& key) {
 
 void PasswordQueue::ask(Instant now, std::uint32_t asker, PasswordQuestion question) {
   if (remembered_.contains(question.login + question.hash)) return answer_(asker, question, PasswordAnswer::kRight);
-  const std::string client = question.list + " " + question.client;
-  Accounts accounts = {question.list, client, client + " " + question.user};
+  Accounts accounts = {question.list, question.list + " from " + question.client,
+                       question.list + " as " + question.user};
   waiting_.push_back({asker, now, std::move(question), std::move(accounts)});
   if (waiting_.size() > kWaitingMax) make_room();
 }
@@ -43,14 +43,14 @@ void PasswordQueue::withdraw(std::uint32_t asker) {
   std::erase_if(waiting_, [asker](const Waiting& one) { return one.asker == asker; });
 }
 
-/// Removes the newest question of the list, client and user that have the most.
+/// Removes the newest question of the list that has the most, and there of the client and user that have the most.
 void PasswordQueue::make_room() {
   std::map<std::string_view, int> counts;
   for (const Waiting& one : waiting_) {
     for (const std::string& account : one.accounts) ++counts[account];
   }
   const auto crowd = [&counts](const Waiting& one) {
-    return std::array{counts[one.accounts[0]], counts[one.accounts[1]], counts[one.accounts[2]]};
+    return std::array{counts[one.accounts[0]], counts[one.accounts[1]] + counts[one.accounts[2]]};
   };
   const Waiting& last = *std::max_element(waiting_.rbegin(), waiting_.rend(), ordered_by(crowd));
   const auto is_same = [&last](const Waiting& one) { return is_same_question(one.question, last.question); };
@@ -74,7 +74,7 @@ const PasswordQuestion* PasswordQueue::start_next(Instant now) {
     return found == spent_.end() ? Duration{} : found->second;
   };
   const auto usage = [&spent_by](const Waiting& one) {
-    return std::array{spent_by(one.accounts[0]), spent_by(one.accounts[1]), spent_by(one.accounts[2])};
+    return std::array{spent_by(one.accounts[0]), spent_by(one.accounts[1]) + spent_by(one.accounts[2])};
   };
   Waiting& next = running_.emplace(*std::min_element(waiting_.begin(), waiting_.end(), ordered_by(usage)));
   next.since = now;

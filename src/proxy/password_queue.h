@@ -1,7 +1,7 @@
 // PasswordQueue decides whose password is hashed next, so that somebody who guesses delays nobody else for long.
 //
 // One password is hashed at a time. The queue measures how long each takes. The next turn goes to the list that has
-// lately had the least of that time, within the list to the client with the least, and then to the user.
+// lately had the least of that time, and within the list to the client and the user that together have had the least.
 #pragma once
 
 #include <array>
@@ -46,7 +46,7 @@ class PasswordQueue {
   [[nodiscard]] Instant next_deadline() const;
 
  private:
-  /// A question's time is charged to three accounts: its list, its client in that list, and its user of that client.
+  /// A question's time is charged to three accounts: its list, and its client and its user in that list.
   using Accounts = std::array<std::string, 3>;
   struct Waiting {
     std::uint32_t asker = 0;

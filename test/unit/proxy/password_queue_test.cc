@@ -2,8 +2,11 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
+#include <array>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "base/rng.h"
 #include "route/percent.h"
@@ -52,16 +55,24 @@ struct QueueStage {
 };
 
 TEST_CASE("passwords: a login waits for one guess at most, if its list, client or user is another") {
-  for (const int level : {0, 1, 2}) {
-    CAPTURE(level);
+  // Each pair has the list, client and user of the guesses and of the login. A star is a new value each time.
+  using Who = std::array<std::string, 3>;
+  const std::vector<std::pair<Who, Who>> cases = {{{"a", "*", "*"}, {"b", "*", "*"}},
+                                                  {{"a", "guesser", "*"}, {"a", "other", "*"}},
+                                                  {{"a", "guesser", "bob"}, {"a", "guesser", "*"}},
+                                                  {{"a", "*", "bob"}, {"a", "*", "*"}}};
+  for (const auto& one : cases) {
     QueueStage stage;
+    const auto send = [&stage](Who who, const std::string& password) {
+      std::replace(who.begin(), who.end(), std::string("*"), std::to_string(stage.asked));
+      return stage.ask(who[0], who[1], who[2], password);
+    };
     for (int round = 0; round < 20; ++round) {
-      // At the level of lists, each guess comes from a new address.
-      for (int i = 0; i < 200; ++i) stage.guess("a", level == 0 ? std::to_string(stage.asked) : "guesser", "bob");
-      for (int i = 0; i < 10; ++i) stage.step();
-      for (int i = 0; i < 200; ++i) stage.guess("a", level == 0 ? std::to_string(stage.asked) : "guesser", "bob");
-      const std::uint32_t login =
-          stage.ask(level == 0 ? "b" : "a", level == 1 ? "other" : "guesser", std::to_string(round), "right");
+      for (int i = 0; i < 400; ++i) {
+        send(one.first, std::to_string(stage.asked));
+        if (i % 40 == 0) stage.step();
+      }
+      const std::uint32_t login = send(one.second, "right");
       CHECK(stage.await(login) <= 5 * 70ms);
       CHECK(stage.answers.at(login) == PasswordAnswer::kRight);
     }
