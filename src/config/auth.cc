@@ -137,14 +137,15 @@ std::string read_htpasswd(std::string_view text, std::vector<AuthUser>& out) {
   const std::string saved = text_from_file(text);
   std::size_t number = 0;
   std::string first_fault;
+  std::size_t faults = 0;
   std::set<std::string> names;
   for (const std::string_view line : split(saved, '\n')) {
     ++number;
     if (trimmed(line).empty() || trimmed(line).starts_with('#')) continue;
     const std::string wrong = read_user(trimmed(line), names, out);
-    if (!wrong.empty() && first_fault.empty()) first_fault = "line " + std::to_string(number) + " " + wrong;
+    if (!wrong.empty() && faults++ == 0) first_fault = "line " + std::to_string(number) + " " + wrong;
   }
-  return first_fault;
+  return faults > 1 ? first_fault + " (" + std::to_string(faults) + " lines are wrong in all)" : first_fault;
 }
 
 std::string set_auth(const Setting& /*setting*/, const Words& words, const Destination& to) {

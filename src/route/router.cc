@@ -141,6 +141,13 @@ bool Router::is_claimed(std::string_view route, const Backend& backend) const {
                      [&](TaskId id) { return grants(*verdict(id), route); });
 }
 
+bool Router::is_left_over(std::string_view route) const {
+  const auto row = table_.rows().find(route);
+  if (row == table_.rows().end() || rules_.fixed.contains(route) || !knows_tasks_of(row->second.entry)) return false;
+  const auto backend = backends_.find(row->second.entry.target.backend);
+  return backend != backends_.end() && !is_claimed(route, backend->second);
+}
+
 Router::Claim Router::weigh(std::int64_t now_ms, TaskId id, const std::string& route, const Target& wanted) const {
   const auto refused = [&route](const std::string& why) { return Claim{Outcome::kRefused, about_route(route, why)}; };
   if (const auto fixed = rules_.fixed.find(route); fixed != rules_.fixed.end()) {

@@ -141,6 +141,8 @@ class Router {
   [[nodiscard]] std::uint64_t changes() const { return table_.changes() + rule_changes_; }
   /// Returns the number of tasks that may receive the backend's requests.
   [[nodiscard]] std::size_t tasks_of(std::string_view backend) const;
+  /// Returns true if the route is in the table, and its backend has tasks of which none claims it.
+  [[nodiscard]] bool is_left_over(std::string_view route) const;
   /// Returns true if the backend `from` has a custom line that `to` lacks.
   [[nodiscard]] bool loses_lines(std::string_view from, std::string_view to) const;
   [[nodiscard]] const RouteTable& table() const { return table_; }

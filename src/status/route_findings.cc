@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "base/words.h"
 #include "route/inheritance.h"
 #include "route/route.h"
 
@@ -82,6 +83,29 @@ void add_open_twin_finding(const admin::RouteList& all, std::vector<admin::Findi
   }
 }
 
+/// Returns the route's names for authentication, separated by commas.
+std::string auth_names_of(const RouteRow& row) {
+  std::string out;
+  for (std::string_view option : row.options) {
+    if (take_until(option, '=') == route::kAuth) out.append(out.empty() ? "" : ",").append(option);
+  }
+  return out;
+}
+
+/// Returns true if some of the names are lists of users, and no user is in all of those.
+bool has_no_common_user(std::string_view names, const config::AuthSchemes& schemes) {
+  std::map<std::string_view, int> memberships;
+  int lists = 0;
+  while (!names.empty()) {
+    const auto scheme = schemes.find(take_until(names, ','));
+    if (scheme == schemes.end() || scheme->second.server) continue;
+    ++lists;
+    for (const config::AuthUser& user : scheme->second.users) ++memberships[user.name];
+  }
+  const auto is_in_all = [lists](const auto& one) { return one.second == lists; };
+  return lists > 0 && std::none_of(memberships.begin(), memberships.end(), is_in_all);
+}
+
 void add_maintenance_findings(const admin::RouteList& all, std::vector<admin::Finding>& out) {
   std::set<std::string_view> told;
   for (const RouteRow& row : all.routes) {
@@ -130,6 +154,29 @@ void add_route_findings(const admin::RouteList& all, const std::set<std::string,
   }
   add_open_twin_finding(all, out);
   add_maintenance_findings(all, out);
+}
+
+void add_lockout_findings(const admin::RouteList& all, const route::Router& router, const config::AuthSchemes& schemes,
+                          std::vector<admin::Finding>& out) {
+  std::map<std::string, bool> judged;
+  const RouteGroup impassable(all, [&](const RouteRow& row) {
+    const auto [known, is_new] = judged.try_emplace(auth_names_of(row));
+    if (is_new) known->second = has_no_common_user(known->first, schemes);
+    return known->second;
+  });
+  if (const RouteRow* const row = impassable.first()) {
+    out.push_back(impassable.finding("no user is in every list of the route's auth=" + auth_names_of(*row),
+                                     "every client gets 401",
+                                     "add the users to those lists, or stop the tasks that still name an old list"));
+  }
+  const RouteGroup left_over(all, [&router](const RouteRow& row) {
+    return router.is_left_over(row.route) && router.table().rows().at(row.route).entry.target.options.is_protected();
+  });
+  if (left_over.first() != nullptr) {
+    out.push_back(left_over.finding("the route is protected, and no running task claims it",
+                                    "it keeps the protection that an earlier task has given it",
+                                    "if that is not meant, remove it with `shoal routes --remove`", admin::kInfo));
+  }
 }
 
 void add_exemption_findings(const route::Router& router, std::vector<admin::Finding>& out) {

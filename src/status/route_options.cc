@@ -16,7 +16,8 @@ std::optional<std::string> fault_of(const route::Options& options, const route::
   }
   for (const std::string& name : options.values_of(route::kAuth)) {
     if (rules.auth_names.contains(name)) continue;
-    return "the route has auth=" + name + ", which the proxy does not define; add that name to proxy.auth";
+    return "the route has auth=" + name +
+           ", which the proxy does not define; add that name to proxy.auth, or correct the route";
   }
   return std::nullopt;
 }

@@ -52,7 +52,8 @@ bool complete_scheme(const std::string& name, const config::Proxy& settings, con
   const Result<std::string> text = reactor::read_file(scheme.users_file, kInputFileSizeMax);
   if (!text.ok()) return close(text.error().message + "; give a file that the proxy's user can read");
   if (const std::string wrong = config::read_htpasswd(text.value(), scheme.users); !wrong.empty()) {
-    faults.push_back({"proxy.auth", name + ": " + scheme.users_file + " " + wrong, "that user cannot log in"});
+    faults.push_back(
+        {"proxy.auth", name + ": " + scheme.users_file + " " + wrong, "the user of a wrong line cannot log in"});
   }
   return true;
 }

@@ -57,6 +57,7 @@ class ProxyReloads {
   [[nodiscard]] bool may_be_outdated() const;
   /// Returns the latest value of proxy.lines that passed `haproxy -c`.
   [[nodiscard]] const proxy::Lines& lines() const { return lines_; }
+  [[nodiscard]] const proxy::Inputs& inputs() const { return read_.inputs; }
   /// Returns true if the running HAProxy process has loaded the current value of lines().
   [[nodiscard]] bool has_loaded_lines() const { return !is_reload_due() && !is_forced_ && fault().empty(); }
   /// Returns true if the backend belongs in HAProxy's configuration, even if HAProxy has not loaded it yet.

@@ -247,8 +247,10 @@ void Routing::prepare_findings(const std::function<void()>& done) {
 }
 
 void Routing::find_trouble(std::vector<admin::Finding>& out) const {
-  status::add_route_findings(list_states(), proxy::own_sections(config_.proxy.lines, "backend"), out);
+  const admin::RouteList all = list_states();
+  status::add_route_findings(all, proxy::own_sections(config_.proxy.lines, "backend"), out);
   status::add_exemption_findings(router_, out);
+  if (reloads_ != nullptr) status::add_lockout_findings(all, router_, reloads_->inputs().auth, out);
   if (auth_ != nullptr) auth_->find_trouble(out);
   if (passwords_ != nullptr) passwords_->find_trouble(out);
   desk_->mixed_backends().find_trouble(out);

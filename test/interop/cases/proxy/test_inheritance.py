@@ -170,3 +170,18 @@ def test_who_gets_in_is_what_a_model_of_inheritance_says(scene):
                 check(proxy.client.get(f"{host}/{path}", headers).worker != backend, f"{what}, and two slashes get in")
             statuses.add(status)
     check(statuses >= {200, 401, 403}, f"the routes gave only {statuses}")
+
+
+@test()
+def test_doctor_names_the_protections_that_lock_clients_out_by_accident(scene):
+    users = scene.path("old.htpasswd")
+    with open(users, "w", encoding="ascii") as f:
+        f.write("a:$apr1$x$y\nb:$apr1$x$y\nc\n")
+    proxy = Proxy(scene, more={"proxy.auth": {"one": "basic " + user_line("alice", "secret"),
+                                              "two": "basic " + user_line("bob", "secret"), "old": f"basic {users}"}})
+    doctor.wait_for(proxy, r"line 1 has a password of a.*\(3 lines are wrong in all\)")
+    serving(scene, proxy, "v1", APP, options=["auth=one"])
+    v2 = serving(scene, proxy, "v2", APP, f"{APP}/blog", options=["auth=two"])
+    doctor.wait_for(proxy, "no user is in every list of the route's auth=one,two")
+    check(v2.stop() == 0, "the task's exit code")
+    doctor.wait_for(proxy, "the route is protected, and no running task claims it")
