@@ -79,6 +79,9 @@ void RouteReport::amend(const sidecar::TaskRecord& record, const std::optional<B
   if (reload && (standing.proxies_up == 0 ? reload->is_loading : !core.instance(0).has_read())) {
     return sidecar::because(standing, Reason::kNone, "HAProxy is being reloaded");
   }
+  if (standing.proxies_up == 0 && record.is_unrouted && verdict->is_admitted) {
+    return lacks_route(Reason::kNone, "its protected routes wait until HAProxy answers");
+  }
   if (standing.proxies_up == 0 || record.reachability.was_unreachable()) return;
   const std::string_view backend = record.announcement->pool.view();
   if (verdict->waits) return lacks_route(Reason::kNone, "its routes wait until the proxy knows that they are free");
