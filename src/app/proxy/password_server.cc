@@ -36,7 +36,7 @@ void PasswordServer::listen(const std::string& socket) {
   const Result<void> listens = listener_.listen(socket, kPasswordBacklog);
   // The listener's advice, which follows a semicolon, is about control.socket.
   listen_fault_ = listens.ok() ? "" : listens.error().message.substr(0, listens.error().message.find(';'));
-  if (!listens.ok()) log_.error("shoal cannot check passwords for HAProxy", {{"reason", listen_fault_}});
+  if (!listens.ok()) log_.error("passwords cannot be checked outside HAProxy", {{"reason", listen_fault_}});
 }
 
 void PasswordServer::on_accepted(reactor::UnixConnection& connection) { arriving_[connection.index()].emplace(); }
@@ -86,7 +86,7 @@ void PasswordServer::on_answer(std::uint32_t index, const proxy::PasswordQuestio
 void PasswordServer::find_trouble(std::vector<admin::Finding>& out) const {
   if (overload_ && loop_.now() < overload_counts_until_) out.push_back(*overload_);
   if (listen_fault_.empty()) return;
-  out.push_back({"proxy.auth", "shoal cannot check passwords for HAProxy: " + listen_fault_,
+  out.push_back({"proxy.auth", "passwords cannot be checked outside HAProxy: " + listen_fault_,
                  "new logins slow all routes down, or get 503 if their list is long",
                  "remove the cause, and send the proxy SIGHUP"});
 }
