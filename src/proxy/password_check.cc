@@ -45,7 +45,8 @@ std::optional<PasswordQuestion> parse_password_question(std::string_view line) {
 bool is_right_password(const PasswordQuestion& question) {
   if (question.password.find('\0') != std::string::npos) return false;
   const auto memory = std::make_unique<crypt_data>();
-  const char* const hash = ::crypt_r(question.password.c_str(), question.hash.c_str(), memory.get());
+  const char* const hash =
+      ::crypt_rn(question.password.c_str(), question.hash.c_str(), memory.get(), sizeof(crypt_data));
   return hash != nullptr && question.hash == hash;
 }
 

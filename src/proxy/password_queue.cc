@@ -81,7 +81,7 @@ const PasswordQuestion* PasswordQueue::start_next(Instant now) {
   return &next.question;
 }
 
-void PasswordQueue::finish(Instant now, bool is_right) {
+void PasswordQueue::finish(Instant now, PasswordAnswer result) {
   if (!running_) SHOAL_UNREACHABLE();
   const Waiting done = std::move(*running_);
   running_.reset();
@@ -89,7 +89,7 @@ void PasswordQueue::finish(Instant now, bool is_right) {
   const Duration took = std::min(now - done.since, kChargedMax);
   charge(done.accounts, took);
 
-  const bool is_remembered = is_right && !question.login.empty();
+  const bool is_remembered = result == PasswordAnswer::kRight && !question.login.empty();
   if (is_remembered) {
     if (remembered_.size() == kRememberedLoginsMax) remembered_.clear();
     remembered_.insert(question.login + question.hash);
@@ -99,8 +99,7 @@ void PasswordQueue::finish(Instant now, bool is_right) {
   if (!is_remembered || question.password.size() >= kBcryptPasswordSize) {
     rested_at_ = std::max(rested_at_, now - took) + took * kGuessingParts;
   }
-  answer_all([&question](const Waiting& one) { return is_same_question(one.question, question); },
-             is_right ? PasswordAnswer::kRight : PasswordAnswer::kWrong);
+  answer_all([&question](const Waiting& one) { return is_same_question(one.question, question); }, result);
 }
 
 void PasswordQueue::charge(const Accounts& accounts, Duration took) {

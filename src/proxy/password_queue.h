@@ -23,8 +23,9 @@ namespace shoal::proxy {
 enum class PasswordAnswer : std::uint8_t {
   kRight,
   kWrong,
-  kBusy,   // The question has found no room, or has waited too long.
-  kAgain,  // The question has found no room, but the same one is waiting. Its answer will be known soon.
+  kBusy,     // The question has found no room, or has waited too long.
+  kAgain,    // The question has found no room, but the same one is waiting. Its answer will be known soon.
+  kUnknown,  // The process that hashes has failed.
 };
 
 class PasswordQueue {
@@ -41,7 +42,7 @@ class PasswordQueue {
   /// Refuses the questions that have waited too long. Returns the question to hash now, if there is one.
   [[nodiscard]] const PasswordQuestion* start_next(Instant now);
   /// Reports the result for the question that start_next() has returned.
-  void finish(Instant now, bool is_right);
+  void finish(Instant now, PasswordAnswer result);
   /// Returns the time at which start_next() should be called even if nothing happens.
   [[nodiscard]] Instant next_deadline() const;
 

@@ -14,6 +14,7 @@ std::string_view word_for_haproxy(proxy::PasswordAnswer answer) {
     case proxy::PasswordAnswer::kRight: return "right\n";
     case proxy::PasswordAnswer::kWrong: return "wrong\n";
     case proxy::PasswordAnswer::kAgain: return "again\n";
+    case proxy::PasswordAnswer::kUnknown: return "\n";  // HAProxy then acts as if shoal were away.
     case proxy::PasswordAnswer::kBusy: break;
   }
   return "busy\n";
@@ -28,7 +29,7 @@ PasswordServer::PasswordServer(reactor::Loop& loop, Log& log)
         on_answer(index, question, answer);
       }),
       listener_(loop, *this, kConnectionsMax),
-      hashing_(loop, [this](const Result<void>& /*hashed*/) { on_hashed(); }),
+      hashing_(loop, [this](const Result<void>& hashed) { on_hashed(hashed.ok()); }),
       timer_(loop, [this] { advance(); }) {}
 
 void PasswordServer::listen(const std::string& socket) {
@@ -56,8 +57,10 @@ void PasswordServer::on_bytes(reactor::UnixConnection& connection, Bytes bytes) 
   advance();
 }
 
-void PasswordServer::on_hashed() {
-  queue_.finish(loop_.now(), hashing_.take_output() == "right");
+void PasswordServer::on_hashed(bool has_result) {
+  using Answer = proxy::PasswordAnswer;
+  const Answer result = hashing_.take_output() == "right" ? Answer::kRight : Answer::kWrong;
+  queue_.finish(loop_.now(), has_result ? result : Answer::kUnknown);
   advance();
 }
 

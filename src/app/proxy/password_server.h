@@ -36,7 +36,7 @@ class PasswordServer final : private reactor::UnixListenerHandler {
   void on_gone(reactor::UnixConnection& connection) override { queue_.withdraw(connection.index()); }
   void on_timeout(reactor::UnixConnection& connection) override { queue_.withdraw(connection.index()); }
   void on_answer(std::uint32_t index, const proxy::PasswordQuestion& question, proxy::PasswordAnswer answer);
-  void on_hashed();
+  void on_hashed(bool has_result);
   void advance();
 
   reactor::Loop& loop_;

@@ -36,7 +36,7 @@ struct QueueStage {
     const Duration took = next->list == "quick" ? 2ms : 70ms;
     spent[next->list] += took;
     now += took;
-    queue.finish(now, next->password == "right");
+    queue.finish(now, next->password == "right" ? PasswordAnswer::kRight : PasswordAnswer::kWrong);
   }
   /// Returns how long the asker has waited for its answer.
   Duration await(std::uint32_t asker) {

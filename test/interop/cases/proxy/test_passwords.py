@@ -1,6 +1,7 @@
 """Tests that checking passwords harms nobody else: not by guesses, not by long lists, and not while shoal is away."""
 import collections
 import concurrent.futures
+import contextlib
 import itertools
 import os
 import signal
@@ -126,6 +127,26 @@ def test_logins_go_on_while_shoal_restarts_or_hangs(scene):
     os.kill(sidecar, signal.SIGCONT)
     check(statuses == [200, 200, 401, 503, 503], f"while shoal hangs, logins get {statuses}")
     check(status(proxy, "long", 1) == 200, "a first login afterwards")
+
+
+@test()
+def test_a_password_is_not_called_wrong_when_the_process_that_hashes_it_is_killed(scene):
+    proxy = proxy_with(scene, long=100)
+    sidecar, killed = proxy.sidecar_pid, 0
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        for user in range(100):
+            answer, before = pool.submit(status, proxy, "long", user), killed
+            while not answer.done() and killed == before:
+                with open(f"/proc/{sidecar}/task/{sidecar}/children", encoding="ascii") as f:
+                    for pid in f.read().split():
+                        with contextlib.suppress(ProcessLookupError):
+                            os.kill(int(pid), signal.SIGKILL)
+                            killed += 1
+                time.sleep(0.005)
+            check(answer.result() == 200, f"a right password gets {answer.result()}")
+            if killed >= 3:
+                return
+    check(False, "no process has hashed a password")
 
 
 @test()
