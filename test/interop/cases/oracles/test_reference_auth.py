@@ -28,5 +28,4 @@ def test_reference_forward_authentication_with_copied_headers_fares_as_behind_tr
 
 @test(seconds=300)
 def test_reference_forward_authentication_by_itself_fares_as_behind_traefik_or_caddy(scene):
-    """The proxy gives HAProxy smaller buffers if no headers are copied."""
     compare_with_others(scene, [])

@@ -24,6 +24,8 @@ DIFFERENCES = [
     Difference("lines of HTML that arrive one by one", None, "timed out",
                "With `compress`, HAProxy 2.6 holds back the last bytes of each part of a streamed page", before=(3, 0),
                option="compress"),
+    Difference("a refused POST", None, "curl: (92) HTTP/2 stream 1 was not closed cleanly: CANCEL (err 8)",
+               "an HTTP/2 client may get a reset instead of the status", before=(3, 0)),
     Difference("a refusal with a body of 100 kB", None, "a body of 0 bytes, not 100000", "with a body of up to 48 kB",
                section=FORWARD_AUTH),
     Difference("a response of 2 MB, and 40 kB of cookies from the server", None, "the client gets another set-cookie",
