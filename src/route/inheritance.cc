@@ -14,8 +14,6 @@ namespace {
 
 using RouteRef = const Routes::value_type*;
 
-std::string_view header_conditions(std::string_view route) { return route.substr(without_headers(route).size()); }
-
 /// Returns the routes without headers that match all requests of `route`, best match first. They need not exist.
 std::vector<std::string> places_covering(std::string_view route) {
   std::vector<std::string> out;

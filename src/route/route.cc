@@ -166,11 +166,13 @@ std::string_view without_headers(std::string_view route) {
   return route.substr(0, start_of_conditions(route) + (is_exact(route) ? kExactMark.size() : 0));
 }
 
+std::string_view header_conditions(std::string_view route) { return route.substr(without_headers(route).size()); }
+
 std::string_view path_with_mark(std::string_view route) { return without_headers(route).substr(host_of(route).size()); }
 
 std::vector<std::string> headers_of(std::string_view route) {
   std::vector<std::string> out;
-  for (std::string_view rest = route.substr(without_headers(route).size()); !rest.empty();) {
+  for (std::string_view rest = header_conditions(route); !rest.empty();) {
     out.push_back(leniently_decoded(take_until(rest, ']').substr(1)));
   }
   return out;

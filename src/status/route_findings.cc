@@ -83,15 +83,6 @@ void add_open_twin_finding(const admin::RouteList& all, std::vector<admin::Findi
   }
 }
 
-/// Returns the route's names for authentication, separated by commas.
-std::string auth_names_of(const RouteRow& row) {
-  std::string out;
-  for (std::string_view option : row.options) {
-    if (take_until(option, '=') == route::kAuth) out.append(out.empty() ? "" : ",").append(option);
-  }
-  return out;
-}
-
 /// Returns true if some of the names are lists of users, and no user is in all of those.
 bool has_no_common_user(std::string_view names, const config::AuthSchemes& schemes) {
   std::map<std::string_view, int> memberships;
@@ -158,6 +149,7 @@ void add_route_findings(const admin::RouteList& all, const std::set<std::string,
 
 void add_lockout_findings(const admin::RouteList& all, const route::Router& router, const config::AuthSchemes& schemes,
                           std::vector<admin::Finding>& out) {
+  const auto auth_names_of = [](const RouteRow& row) { return std::string(row.option(route::kAuth).value_or("")); };
   std::map<std::string, bool> judged;
   const RouteGroup impassable(all, [&](const RouteRow& row) {
     const auto [known, is_new] = judged.try_emplace(auth_names_of(row));

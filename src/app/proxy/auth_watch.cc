@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/words.h"
+#include "proxy/auth_rules.h"
 
 namespace shoal::app {
 namespace {
@@ -39,11 +40,8 @@ AuthWatch::AuthWatch(reactor::Loop& loop, const config::Config& config, Log& log
 }
 
 void AuthWatch::on_timer() {
-  const config::AuthSchemes& schemes = config_.proxy.auth;
   if (is_closed_) return;
-  if (std::none_of(schemes.begin(), schemes.end(), [](const auto& one) { return one.second.server.has_value(); })) {
-    return servers_.clear();
-  }
+  if (!proxy::asks_auth_servers(config_.proxy.auth)) return servers_.clear();
   timer_.at(loop_.now() + kAuthWatchInterval);
   failure_request_.start();
   if (std::any_of(servers_.begin(), servers_.end(), [](const auto& one) { return one.second.verdict.is_down; })) {

@@ -8,13 +8,10 @@ import signal
 import threading
 import time
 
-from rig import check, freeze, test, wait_until
+from rig import check, children_of, freeze, test, wait_until
 from rig.cli import doctor
-from rig.proxy.options import login, serving, user_line
+from rig.proxy.options import SLOW_HASH, login, serving, user_line
 from rig.proxy.proxy import Proxy
-
-# This is a hash of "secret" in the format of `htpasswd -B`, with the cost 10.
-SLOW_HASH = "$2y$10$abcdefghijklmnopqrstuuqflPDzB6gcMhKa1rZqKiun2YGL5sa2u"
 
 
 def users_file(scene, name, count, hashed=SLOW_HASH):
@@ -137,11 +134,10 @@ def test_a_password_is_not_called_wrong_when_the_process_that_hashes_it_is_kille
         for user in range(100):
             answer, before = pool.submit(status, proxy, "long", user), killed
             while not answer.done() and killed == before:
-                with open(f"/proc/{sidecar}/task/{sidecar}/children", encoding="ascii") as f:
-                    for pid in f.read().split():
-                        with contextlib.suppress(ProcessLookupError):
-                            os.kill(int(pid), signal.SIGKILL)
-                            killed += 1
+                for pid in children_of(sidecar):
+                    with contextlib.suppress(ProcessLookupError):
+                        os.kill(pid, signal.SIGKILL)
+                        killed += 1
                 time.sleep(0.005)
             check(answer.result() == 200, f"a right password gets {answer.result()}")
             if killed >= 3:

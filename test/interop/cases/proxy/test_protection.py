@@ -8,14 +8,11 @@ import time
 
 from rig import check, free_port, hold_true, test, wait_until
 from rig.cli import doctor
-from rig.proxy.options import login, option_task, raw_status, seen, serving, user_line
+from rig.proxy.options import QUICK_HASH, SLOW_HASH, login, option_task, raw_status, seen, serving, user_line
 from rig.proxy.proxy import Proxy
 
 APP = "app.test"
 ALICE = login("alice", "p\u00e4ss: word")
-# These are hashes of "secret" in the format of `htpasswd -B`, with the costs 5 and 10.
-QUICK_HASH = "$2y$05$abcdefghijklmnopqrstuuOQiyCxlgf/oeuTqixKmWdcYUh4Hjl0a"
-SLOW_HASH = "$2y$10$abcdefghijklmnopqrstuuqflPDzB6gcMhKa1rZqKiun2YGL5sa2u"
 GOOD = [("Cookie", "session=good")]
 
 

@@ -7,6 +7,10 @@ import subprocess
 from rig import PROGRAMS, PYTHON, check, merged
 from rig.proxy.proxy import routed_task
 
+# These are hashes of "secret" in the format of `htpasswd -B`, with the costs 5 and 10.
+QUICK_HASH = "$2y$05$abcdefghijklmnopqrstuuOQiyCxlgf/oeuTqixKmWdcYUh4Hjl0a"
+SLOW_HASH = "$2y$10$abcdefghijklmnopqrstuuqflPDzB6gcMhKa1rZqKiun2YGL5sa2u"
+
 
 def option_task(scene, proxies, name, *routes, options=(), more=None, **task):
     """Creates a task with these routes and options. Its attribute `requests` returns what the worker has received."""
