@@ -19,7 +19,7 @@
 namespace shoal::config {
 
 inline constexpr std::size_t kAuthUsersMax = 10'000;
-// Logins wait for each other's hashes. This is a little more than bcrypt takes with the cost 10.
+// A slower hash is refused, because other logins wait for it. bcrypt with the cost 10 takes a little less.
 inline constexpr std::int64_t kHashingMicrosecondsMax = 100'000;
 
 /// Parses the lines of an htpasswd file, and puts its valid users into `out`, which must be empty. Reports the first

@@ -16,7 +16,7 @@
 namespace shoal::proxy {
 namespace {
 
-// The lists in haproxy.cfg may delay each `haproxy -c` and each reload by this much together.
+// HAProxy hashes each user of a `userlist` when it loads haproxy.cfg. All such lists together may take this long.
 constexpr std::int64_t kLoadingMicrosecondsMax = 500'000;
 
 std::string needs_scheme(const std::string& name) { return "{ var(txn.shoal_auth) -m sub :" + name + ": }"; }
@@ -39,7 +39,7 @@ std::set<std::string> lists_in_haproxy(const ConfigOptions& options) {
   return out;
 }
 
-/// A login that has succeeded is remembered until the next reload. About any other, routes.lua asks shoal.
+/// HAProxy remembers a successful login until its next reload. routes.lua asks shoal to check any other password.
 void write_basic_check(const std::string& name, const config::AuthScheme& scheme, bool is_in_haproxy,
                        const ConfigOptions& options, ConfigLines& out) {
   const std::string needs = " if " + needs_scheme(name);

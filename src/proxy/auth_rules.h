@@ -20,7 +20,7 @@ void write_auth_checks(const ConfigOptions& options, ConfigLines& out);
 void write_auth_sections(const ConfigOptions& options, ConfigLines& out);
 /// Returns the first contents of Files::logins_map, which are the names and hashes of all users.
 [[nodiscard]] std::string logins_map_text(const config::AuthSchemes& schemes);
-/// Returns true if an authentication server is defined. Its tokens and cookies can add some kilobytes to a message.
+/// Returns true if an authentication server is defined. Its headers can add kilobytes to a request or a response.
 [[nodiscard]] bool asks_auth_servers(const config::AuthSchemes& schemes);
 
 }  // namespace shoal::proxy

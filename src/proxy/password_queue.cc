@@ -9,7 +9,7 @@
 namespace shoal::proxy {
 namespace {
 
-// Wrong passwords get one part in this many of a processor's time, after a burst of about a second.
+// Hashing wrong passwords may use a quarter of a processor. The credit allows a first second without any pause.
 constexpr int kGuessingParts = 4;
 constexpr Duration kGuessingCredit = 3s;
 // A hash that takes longer than this was held up by something else, such as a suspended machine.
@@ -43,7 +43,7 @@ void PasswordQueue::withdraw(std::uint32_t asker) {
   std::erase_if(waiting_, [asker](const Waiting& one) { return one.asker == asker; });
 }
 
-/// Removes the newest question of the list that has the most, and there of the client and user that have the most.
+/// Turns one question away. It is the newest one of the busiest client and user in the list with the most questions.
 void PasswordQueue::make_room() {
   std::map<std::string_view, int> counts;
   for (const Waiting& one : waiting_) {

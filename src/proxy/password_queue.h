@@ -61,10 +61,12 @@ class PasswordQueue {
   void charge(const Accounts& accounts, Duration took);
 
   Answer answer_;
-  std::vector<Waiting> waiting_;    // The oldest is the first. A question stays here while it is hashed.
-  std::optional<Waiting> running_;  // Its `since` is the start of the hashing.
-  std::map<std::string, Duration> spent_;
-  Instant rested_at_{};  // By this time, the pauses that wrong passwords have earned will have passed.
+  // These questions are unanswered, oldest first. They include the one whose password is being hashed.
+  std::vector<Waiting> waiting_;
+  std::optional<Waiting> running_;         // This copy of that question has the start of the hashing as `since`.
+  std::map<std::string, Duration> spent_;  // Maps each account to the time that its recent hashes have taken.
+  // Each wrong password moves this time ahead. Hashing pauses while it is more than a few seconds in the future.
+  Instant rested_at_{};
   // These logins and hashes were right. HAProxy remembers them too, but forgets them at each reload.
   std::set<std::string> remembered_;
 };

@@ -66,7 +66,7 @@ Options only(std::string_view name, const Options& options) {
   return out;
 }
 
-/// Returns true if the options have a protection, or turn one off.
+/// Returns true if the options have a value for a protecting option such as auth or allow, even if it is "off".
 bool states_protection(const Options& options) {
   const auto is_stated = [&options](const OptionSpec& one) {
     return one.protects && !options.values_of(one.name).empty();

@@ -167,7 +167,8 @@ class ProxyMap {
 
   const Routes& routes_;
   const PathGuards path_guards_;
-  std::map<std::string_view, std::set<std::string>> auth_names_;  // The key is a backend.
+  // Maps each backend to the values of the option auth on its routes.
+  std::map<std::string_view, std::set<std::string>> auth_names_;
   MapEntries out_;
 };
 

@@ -36,7 +36,7 @@ inline constexpr std::size_t kStateFileSizeMax = std::size_t{64} << 20;
 /// Returns the path of the socket on which HAProxy forwards ACME challenges to the sidecar. May create the socket's
 /// directory.
 [[nodiscard]] std::string challenge_socket_of(const config::Config& config);
-/// Is like challenge_socket_of(), for the socket on which HAProxy asks the sidecar about passwords.
+/// Returns the path of the socket on which HAProxy asks the sidecar to check passwords. May create its directory.
 [[nodiscard]] std::string password_socket_of(const config::Config& config);
 /// Returns true if proxy.auth has a name for basic authentication.
 [[nodiscard]] bool has_passwords(const config::Config& config);

@@ -46,7 +46,7 @@ TunnelRules tunnel_rules_of(const ConfigReview& review, const ConfigSection& sec
   return out;
 }
 
-/// Returns true if only HAProxy's own user can connect to the frontend, so that its requests come from another one.
+/// Returns true if only HAProxy's own user can connect to the frontend. Its requests have then passed another frontend.
 bool is_inner_frontend(const ConfigReview& review, const ConfigSection& frontend) {
   const std::vector<const ConfigLine*> binds = review.config.find_all(frontend, "bind");
   return !binds.empty() && std::all_of(binds.begin(), binds.end(), [](const ConfigLine* bind) {
