@@ -20,7 +20,7 @@ as_released=-Dmbedtls_source=$mbedtls
 gossip_units=(wire swim serf)
 gossip_decoders=(compound coordinates keys lzw messages msgpack node packet serf_state snapshot stream tags user_events)
 # These unit tests cover the logic of `shoal task`, `shoal sidecar` and `shoal proxy`.
-role_units=(announce etcd haproxy proxy route share sidecar task)
+role_units=(announce certificates etcd haproxy proxy route share sidecar task)
 # On arm64, test gossip and the code that depends on the processor or kernel. On Debian 13, test gossip, the task, the
 # sidecar and the code that depends on a library.
 arm64_units=("${gossip_units[@]}" base reactor share)

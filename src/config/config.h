@@ -290,7 +290,7 @@ struct AuthServer {
   std::string host;
   std::uint16_t port = 0;
   bool uses_tls = false;
-  bool needs_dns = false;  // This is no setting: app/proxy/proxy_inputs finds it out.
+  bool needs_dns = false;  // This is no setting: app/proxy/haproxy/proxy_inputs finds it out.
   std::string ca_file;               // If this is empty, the system's authorities are trusted.
   std::string target;                // This is the path and query of the request to the server.
   std::vector<std::string> headers;  // These headers of the server's answer are copied into the client's request.
@@ -302,7 +302,7 @@ struct AuthServer {
 struct AuthScheme {
   std::optional<AuthServer> server;
   std::vector<AuthUser> users;
-  std::string users_file;  // app/proxy/proxy_inputs reads this file's users into `users`.
+  std::string users_file;  // app/proxy/haproxy/proxy_inputs reads this file's users into `users`.
   friend bool operator==(const AuthScheme&, const AuthScheme&) = default;
 };
 using AuthSchemes = std::map<std::string, AuthScheme, std::less<>>;

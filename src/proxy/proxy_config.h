@@ -70,7 +70,7 @@ inline constexpr std::string_view kStickyCookiePrefix = "shoal_";
 
 using Backends = std::set<std::string, std::less<>>;
 
-/// Inputs holds what the proxy has read from the user's files (see app/proxy/proxy_inputs.h).
+/// Inputs holds what the proxy has read from the user's files (see app/proxy/haproxy/proxy_inputs.h).
 struct Inputs {
   config::AuthSchemes auth{};
   std::map<std::string, std::string, std::less<>> pages{};  // This has the HTML for names in error_pages.h.

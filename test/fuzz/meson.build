@@ -27,7 +27,7 @@ fuzz_targets = {
   'msgpack': [wire_dep, 'gossip'],
   'node': [serf_dep, 'gossip'],
   'packet': [wire_dep, 'gossip'],
-  'proxy_files': [[proxy_dep, tls_dep], 'proxy'],
+  'proxy_files': [[certificates_dep, tls_dep], 'proxy'],
   'regexp': [[serf_dep, re2], 'regexp'],
   'resolv_conf': [reactor_dep, ''],
   'routes': [announce_dep, 'route'],

@@ -8,16 +8,16 @@
 #include "base/base64.h"
 #include "base/check.h"
 #include "base/safe_text.h"
+#include "certificates/acme/account_exchange.h"
+#include "certificates/acme/lego.h"
+#include "certificates/acme/lego_output.h"
+#include "certificates/acme/order_planner.h"
+#include "certificates/acme/wildcard_advice.h"
+#include "certificates/certificate_directory.h"
+#include "certificates/certificate_list.h"
 #include "input.h"
-#include "proxy/account_exchange.h"
-#include "proxy/certificate_directory.h"
-#include "proxy/certificate_list.h"
-#include "proxy/lego.h"
-#include "proxy/lego_output.h"
-#include "proxy/order_planner.h"
 #include "proxy/password_check.h"
 #include "proxy/proxy_config.h"
-#include "proxy/wildcard_advice.h"
 #include "target.h"
 
 namespace {
@@ -32,21 +32,21 @@ std::string block(const std::string& label, Bytes der) {
 }
 
 void check_bundle(const std::vector<std::string>& files) {
-  const Result<proxy::Bundle> read = proxy::read_bundle(files);
+  const Result<certificates::Bundle> read = certificates::read_bundle(files);
   if (!read.ok()) return;
-  const proxy::Bundle& bundle = read.value();
+  const certificates::Bundle& bundle = read.value();
   // The PEM text is sent to HAProxy as the payload of a command, and an empty line would end that payload.
   SHOAL_ASSERT(bundle.pem.find("\n\n") == std::string::npos);
-  const proxy::Bundle again = proxy::read_bundle({bundle.pem}).value();
+  const certificates::Bundle again = certificates::read_bundle({bundle.pem}).value();
   SHOAL_ASSERT(again.pem == bundle.pem && again.certificate == bundle.certificate);
-  const proxy::CertificateList list({{"/copy", bundle}}, bundle.certificate.renew_at_ms());
+  const certificates::CertificateList list({{"/copy", bundle}}, bundle.certificate.renew_at_ms());
   const std::string line = list.file_text();
   SHOAL_ASSERT(line.find_first_of("\n\r;[]!#\\") == line.size() - 1);
   for (const std::string& name : bundle.certificate.names) SHOAL_ASSERT(list.find(name) != nullptr);
 }
 
 void check_directory(const std::string& text) {
-  proxy::CertificateDirectory directory(0);
+  certificates::CertificateDirectory directory(0);
   directory.add("a.crt", text);
   directory.add("b.crt", block("CERTIFICATE", as_bytes(text)));
   directory.add("c.key", block("PRIVATE KEY", as_bytes(text)));
@@ -57,8 +57,8 @@ void check_directory(const std::string& text) {
 
 /// Gives the input to the registration of an account, as the authority's directory.
 void check_registration(const std::string& text) {
-  static_cast<void>(proxy::parse_https_url(text));
-  proxy::AccountExchange exchange;
+  static_cast<void>(certificates::parse_https_url(text));
+  certificates::AccountExchange exchange;
   const auto fill = [](MutableBytes out) { std::fill(out.begin(), out.end(), 7); };
   if (!text.starts_with('{') || !exchange.open({"https://ca.test/dir", "a@b.test", "kid", "a2V5", fill}).ok()) return;
   admin::HttpResponse response;
@@ -72,22 +72,22 @@ void check_registration(const std::string& text) {
 
 void check_orders(const std::string& text) {
   constexpr std::int64_t kNowMs = 1'800'000'000'000;
-  proxy::OrderBook book = proxy::OrderBook::from_json(text);
-  SHOAL_ASSERT(proxy::OrderBook::from_json(book.to_json()) == book);
-  const proxy::OrderOutcome outcome = proxy::read_lego_output(text, proxy::LegoEnd::kFailure);
+  certificates::OrderBook book = certificates::OrderBook::from_json(text);
+  SHOAL_ASSERT(certificates::OrderBook::from_json(book.to_json()) == book);
+  const certificates::OrderOutcome outcome = certificates::read_lego_output(text, certificates::LegoEnd::kFailure);
   SHOAL_ASSERT(outcome.has_failed() && plain_text(outcome.failure.text) == outcome.failure.text);
-  static_cast<void>(proxy::is_waiting_out_rate_limit(text));
-  static_cast<void>(proxy::account_format_of(text));
+  static_cast<void>(certificates::is_waiting_out_rate_limit(text));
+  static_cast<void>(certificates::account_format_of(text));
   const config::Config config;
-  proxy::OrderPlanner planner(config, kNowMs, false);
-  const proxy::Holdings holdings{.wanted = {"a.example.com"}, .stored = {}, .damaged = {}, .supplied = {}};
+  certificates::OrderPlanner planner(config, kNowMs, false);
+  const certificates::Holdings holdings{.wanted = {"a.example.com"}, .stored = {}, .damaged = {}, .supplied = {}};
   Rng rng(1);
   planner.prepare(kNowMs, book);
-  const proxy::OrderStep step = planner.next_step(kNowMs, holdings, book);
+  const certificates::OrderStep step = planner.next_step(kNowMs, holdings, book);
   planner.on_begin(kNowMs, step, book, rng);
   planner.on_end(kNowMs, step, outcome, nullptr, book, rng);
-  SHOAL_ASSERT(planner.next_step(kNowMs, holdings, proxy::OrderBook::from_json(book.to_json())).at_ms > kNowMs);
-  static_cast<void>(proxy::crowded_domains(kNowMs, book, {}));
+  SHOAL_ASSERT(planner.next_step(kNowMs, holdings, certificates::OrderBook::from_json(book.to_json())).at_ms > kNowMs);
+  static_cast<void>(certificates::crowded_domains(kNowMs, book, {}));
 }
 
 }  // namespace

@@ -17,7 +17,8 @@ LAYERS = {
     "base": set(),
     "share": {"base"},
     "route": {"base"},
-    "proxy": {"base", "admin", "config", "haproxy", "route", "tls"},
+    "proxy": {"base", "admin", "config", "haproxy", "route"},
+    "certificates": {"base", "admin", "config", "haproxy", "proxy", "route", "tls"},
     "config": {"base", "haproxy", "route", "share"},
     "wire": {"base"},
     "swim": {"base", "wire"},
@@ -34,23 +35,22 @@ LAYERS = {
     "gossip": {"base", "config", "wire", "swim", "serf", "announce", "admin"},
     "trust": {"base", "route", "share", "wire", "swim", "serf", "announce", "admin"},
     "doctor": {"base", "config", "haproxy", "admin"},
-    "diagnosis": {"base", "admin", "config", "haproxy", "proxy", "route", "sidecar", "task"},
     "status": {"base", "admin", "announce", "config", "haproxy", "route", "share", "sidecar", "task"},
     "cli": {"base", "admin", "config", "route", "share"},
     "reactor": {"base"},
 }
-APP_LAYERS = {  # Each may also include base, config, reactor, route, share, diagnosis and app/common.
+APP_LAYERS = {  # Each may also include base, config, reactor, route, share and app/common.
     "app/common": {"admin", "trust"},
     "app/gossip": {"gossip", "trust", "wire", "swim", "serf", "announce", "admin"},
     "app/control": {"app/gossip", "trust", "wire", "serf", "rpc", "announce", "admin", "cli"},
     "app/etcd": {"app/control", "etcd", "tls", "admin"},
-    "app/worker": {"task", "admin", "tls"},
+    "app/worker": {"task", "admin", "status", "tls"},
     "app/task": {"app/gossip", "app/control", "app/etcd", "app/worker", "gossip", "task", "announce", "etcd", "admin",
                  "status"},
     "app/inspect": {"doctor", "haproxy", "admin"},
-    "app/haproxy": {"app/inspect", "haproxy", "sidecar", "task", "admin"},
+    "app/haproxy": {"app/inspect", "haproxy", "sidecar", "task", "admin", "status"},
     "app/proxy": {"app/gossip", "app/control", "app/haproxy", "app/inspect", "proxy", "sidecar", "haproxy", "announce",
-                  "admin", "status", "tls"},
+                  "admin", "certificates", "status", "tls"},
     "app/sidecar": {"app/gossip", "app/control", "app/etcd", "app/haproxy", "app/inspect", "app/proxy", "sidecar",
                     "haproxy", "etcd", "admin", "gossip", "trust", "doctor", "status"},
     "app/keeper": {"app/haproxy", "keeper", "task"},
@@ -58,10 +58,11 @@ APP_LAYERS = {  # Each may also include base, config, reactor, route, share, dia
     "app/doctor": {"app/cli", "app/haproxy", "app/inspect", "admin", "haproxy", "cli", "gossip", "doctor"},
     "app/observer": {"app/gossip", "app/control", "app/etcd", "trust", "wire", "serf", "announce", "admin", "cli"},
 }
-LAYERS |= {folder: more | {"base", "config", "reactor", "route", "share", "diagnosis", "app/common"}
+LAYERS |= {folder: more | {"base", "config", "reactor", "route", "share", "app/common"}
            for folder, more in APP_LAYERS.items()}
 LAYERS["app"] = LAYERS["app/commands"] = {*LAYERS, "app", "app/commands"}
 SUBFOLDERS = {  # Of one layer; "" is its top. Each may include only those before it.
+    "certificates": ["", "local_ca", "acme", "handshake", "report"],
     "haproxy": ["", "runtime", "config", "advice"],
     "reactor": ["", "fs", "net", "dns", "process"],
     "sidecar": ["tasks", "policy", "gossip", "table", "rotation", "runtime", "", "file"],
@@ -178,9 +179,10 @@ def folder_of(path):
 
 
 def layer_of(folder):
-    """The folder's layer, and its position among that layer's subfolders."""
-    top, _, below = (folder or "").partition(os.sep)
-    return (top, SUBFOLDERS[top].index(below)) if below in SUBFOLDERS.get(top, ()) else (folder, 0)
+    """Returns the folder's layer, and its position among that layer's subfolders, which is 0 if they have no order."""
+    layer = max((name for name in LAYERS if f"{folder}/".startswith(name + "/")), key=len, default=folder)
+    below = (folder or "")[len(layer or "") + 1:]
+    return layer, SUBFOLDERS[layer].index(below) if layer in SUBFOLDERS else 0
 
 
 def check_includes(tidy, path, text):

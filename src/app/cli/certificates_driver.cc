@@ -5,7 +5,7 @@
 #include "app/cli/control_exchange.h"
 #include "base/backoff.h"
 #include "base/safe_text.h"
-#include "cli/certificates_text.h"
+#include "cli/show/certificates_text.h"
 
 namespace shoal::app {
 namespace {

@@ -5,9 +5,9 @@
 #include "app/cli/control_exchange.h"
 #include "app/common/process.h"
 #include "base/safe_text.h"
+#include "cli/client/member_views.h"
 #include "cli/control_text.h"
-#include "cli/member_views.h"
-#include "cli/task_choice.h"
+#include "cli/tasks/task_choice.h"
 
 namespace shoal::app {
 namespace {

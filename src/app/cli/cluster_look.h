@@ -8,7 +8,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "cli/wait_verdict.h"
+#include "cli/wait/wait_verdict.h"
 
 namespace shoal::app {
 

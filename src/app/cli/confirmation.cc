@@ -1,6 +1,6 @@
 #include "app/cli/confirmation.h"
 
-#include "cli/consent_text.h"
+#include "cli/steer/consent_text.h"
 #include "config/text.h"
 #include "reactor/process/terminal.h"
 

@@ -7,7 +7,7 @@
 
 #include "admin/servers.h"
 #include "app/cli/control_exchange.h"
-#include "cli/steer_options.h"
+#include "cli/steer/steer_options.h"
 
 namespace shoal::app {
 

@@ -8,7 +8,7 @@
 
 #include "admin/endpoints.h"
 #include "base/time.h"
-#include "cli/control_answer.h"
+#include "cli/show/control_answer.h"
 #include "cli/outcome.h"
 #include "config/load.h"
 
@@ -21,7 +21,7 @@ struct ControlQuestion {
   std::optional<Duration> timeout{};
 };
 
-/// cli/control_answer.h has functions of this type.
+/// cli/show/control_answer.h has functions of this type.
 using TellReply = std::function<cli::Outcome(const cli::ControlReply&, cli::Format)>;
 
 /// Calls `tell` with the reply. If none comes, the outcome says why.

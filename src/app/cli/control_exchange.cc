@@ -10,7 +10,7 @@
 
 #include "admin/http_client.h"
 #include "app/common/process.h"
-#include "cli/member_views.h"
+#include "cli/client/member_views.h"
 #include "config/exit_codes.h"
 #include "config/text.h"
 #include "config/values.h"

@@ -12,8 +12,8 @@
 #include "app/control/control_socket.h"
 #include "base/result.h"
 #include "base/time.h"
-#include "cli/control_answer.h"
 #include "cli/outcome.h"
+#include "cli/show/control_answer.h"
 #include "config/load.h"
 
 namespace shoal::app {

@@ -2,7 +2,7 @@
 // share`, `shoal rollout` and `shoal drain`.
 #pragma once
 
-#include "cli/deploy_options.h"
+#include "cli/deploy/deploy_options.h"
 #include "cli/outcome.h"
 #include "config/load.h"
 

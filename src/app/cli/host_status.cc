@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <string>
 
-#include "cli/control_answer.h"
 #include "cli/control_text.h"
+#include "cli/show/control_answer.h"
 
 namespace shoal::app {
 namespace {

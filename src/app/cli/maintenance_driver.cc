@@ -8,7 +8,7 @@
 #include "app/cli/confirmation.h"
 #include "app/cli/wait_driver.h"
 #include "base/backoff.h"
-#include "cli/maintenance_verdict.h"
+#include "cli/steer/maintenance_verdict.h"
 #include "route/option_values.h"
 
 namespace shoal::app {

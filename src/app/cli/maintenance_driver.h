@@ -3,7 +3,7 @@
 #pragma once
 
 #include "app/cli/control_exchange.h"
-#include "cli/steer_options.h"
+#include "cli/steer/steer_options.h"
 
 namespace shoal::app {
 

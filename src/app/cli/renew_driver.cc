@@ -9,7 +9,7 @@
 #include "app/cli/output.h"
 #include "app/cli/renew_targets.h"
 #include "base/safe_text.h"
-#include "cli/renew_rotation.h"
+#include "cli/renew/renew_rotation.h"
 #include "config/text.h"
 #include "config/values.h"
 #include "reactor/process/subprocess.h"

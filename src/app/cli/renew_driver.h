@@ -6,7 +6,7 @@
 
 #include "base/time.h"
 #include "cli/outcome.h"
-#include "cli/renew_text.h"
+#include "cli/renew/renew_text.h"
 
 namespace shoal::app {
 

@@ -9,10 +9,10 @@
 #include "app/cli/control_exchange.h"
 #include "app/cli/output.h"
 #include "app/cli/share_client.h"
+#include "cli/client/member_views.h"
 #include "cli/control_text.h"
-#include "cli/member_views.h"
-#include "cli/renew_rotation.h"
-#include "cli/task_choice.h"
+#include "cli/renew/renew_rotation.h"
+#include "cli/tasks/task_choice.h"
 #include "config/exit_codes.h"
 
 namespace shoal::app {

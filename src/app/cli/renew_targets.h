@@ -8,8 +8,8 @@
 
 #include "app/cli/control_client.h"
 #include "base/result.h"
-#include "cli/renew_text.h"
-#include "cli/steer_options.h"
+#include "cli/renew/renew_text.h"
+#include "cli/steer/steer_options.h"
 
 namespace shoal::app {
 

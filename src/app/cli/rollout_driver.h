@@ -6,7 +6,7 @@
 #include <string>
 
 #include "app/cli/control_exchange.h"
-#include "cli/rollout_options.h"
+#include "cli/rollout/rollout_options.h"
 #include "config/load.h"
 
 namespace shoal::app {

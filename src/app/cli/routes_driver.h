@@ -6,7 +6,7 @@
 
 #include "admin/route_list.h"
 #include "app/cli/control_exchange.h"
-#include "cli/routes_text.h"
+#include "cli/show/routes_text.h"
 
 namespace shoal::app {
 

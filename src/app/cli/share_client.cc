@@ -6,8 +6,8 @@
 #include "app/cli/cluster_look.h"
 #include "app/cli/control_exchange.h"
 #include "base/safe_text.h"
-#include "cli/task_choice.h"
-#include "cli/task_names.h"
+#include "cli/tasks/task_choice.h"
+#include "cli/tasks/task_names.h"
 
 namespace shoal::app {
 namespace {

@@ -6,8 +6,8 @@
 
 #include "base/backoff.h"
 #include "base/safe_text.h"
-#include "cli/share_answer.h"
-#include "cli/share_report.h"
+#include "cli/share/share_answer.h"
+#include "cli/share/share_report.h"
 #include "config/text.h"
 #include "reactor/loop.h"
 

@@ -6,7 +6,7 @@
 
 #include "app/cli/control_exchange.h"
 #include "app/cli/share_client.h"
-#include "cli/share_change.h"
+#include "cli/share/share_change.h"
 #include "config/load.h"
 
 namespace shoal::app {

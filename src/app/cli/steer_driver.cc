@@ -10,10 +10,10 @@
 #include "app/cli/ejection_report.h"
 #include "app/cli/share_client.h"
 #include "app/cli/wait_driver.h"
-#include "cli/consent_text.h"
-#include "cli/control_answer.h"
 #include "cli/control_text.h"
-#include "cli/task_choice.h"
+#include "cli/show/control_answer.h"
+#include "cli/steer/consent_text.h"
+#include "cli/tasks/task_choice.h"
 
 namespace shoal::app {
 namespace {

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "app/cli/control_exchange.h"
-#include "cli/steer_options.h"
-#include "cli/wait_verdict.h"
+#include "cli/steer/steer_options.h"
+#include "cli/wait/wait_verdict.h"
 
 namespace shoal::app {
 

@@ -5,7 +5,7 @@
 #include "app/common/trust_settings.h"
 #include "app/gossip/gossip_keys.h"
 #include "base/base64.h"
-#include "cli/token_text.h"
+#include "cli/show/token_text.h"
 #include "config/exit_codes.h"
 #include "config/text.h"
 #include "reactor/system.h"

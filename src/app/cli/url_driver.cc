@@ -7,8 +7,8 @@
 #include "app/cli/cluster_reports.h"
 #include "app/cli/routes_driver.h"
 #include "base/safe_text.h"
-#include "cli/explanation.h"
-#include "cli/url_text.h"
+#include "cli/explain/explanation.h"
+#include "cli/explain/url_text.h"
 #include "route/route.h"
 
 namespace shoal::app {

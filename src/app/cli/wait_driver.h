@@ -9,7 +9,7 @@
 #include "app/cli/control_exchange.h"
 #include "app/cli/local_tasks.h"
 #include "base/json.h"
-#include "cli/wait_verdict.h"
+#include "cli/wait/wait_verdict.h"
 
 namespace shoal::app {
 

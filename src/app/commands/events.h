@@ -11,7 +11,7 @@
 #include "app/cli/output.h"
 #include "app/command_context.h"
 #include "cli/command.h"
-#include "cli/event_text.h"
+#include "cli/show/event_text.h"
 
 namespace shoal::app::events_command {
 

@@ -13,7 +13,7 @@
 #include "app/cli/url_driver.h"
 #include "app/command_context.h"
 #include "cli/command.h"
-#include "cli/explanation.h"
+#include "cli/explain/explanation.h"
 
 namespace shoal::app::explain_command {
 

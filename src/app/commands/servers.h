@@ -11,11 +11,11 @@
 #include "app/cli/control_exchange.h"
 #include "app/cli/output.h"
 #include "app/command_context.h"
+#include "cli/client/member_views.h"
 #include "cli/command.h"
 #include "cli/control_text.h"
 #include "cli/flag_values.h"
-#include "cli/member_views.h"
-#include "cli/task_choice.h"
+#include "cli/tasks/task_choice.h"
 
 namespace shoal::app::servers_command {
 

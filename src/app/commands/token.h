@@ -15,7 +15,7 @@
 #include "base/duration.h"
 #include "cli/command.h"
 #include "cli/flag_values.h"
-#include "cli/token_text.h"
+#include "cli/show/token_text.h"
 #include "config/text.h"
 #include "config/values.h"
 #include "route/route.h"

@@ -8,7 +8,7 @@
 #include "app/control/membership_api.h"
 #include "app/control/metrics.h"
 #include "base/words.h"
-#include "cli/task_names.h"
+#include "cli/tasks/task_names.h"
 #include "config/private_ranges.h"
 #include "config/settings.h"
 #include "reactor/system.h"

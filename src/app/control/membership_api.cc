@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-#include "cli/task_names.h"
+#include "cli/tasks/task_names.h"
 
 namespace shoal::app {
 namespace {

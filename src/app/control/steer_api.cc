@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "app/control/membership_api.h"
-#include "cli/task_names.h"
+#include "cli/tasks/task_names.h"
 
 namespace shoal::app {
 namespace {

@@ -10,13 +10,13 @@
 #include "app/haproxy/pool_file.h"
 #include "base/packed.h"
 #include "config/server_options.h"
-#include "diagnosis/file_log.h"
 #include "reactor/fs/stall_guard.h"
 #include "reactor/process/process.h"
 #include "reactor/system.h"
 #include "sidecar/file/file_servers.h"
 #include "sidecar/file/first_file.h"
 #include "sidecar/tasks/last_pool.h"
+#include "status/haproxy_file/file_log.h"
 
 namespace shoal::app {
 namespace {
@@ -306,7 +306,7 @@ bool ConfigWriter::is_write_due() const {
 
 void ConfigWriter::handle(const ConfigSync::Event& event) {
   using Kind = ConfigSync::Event::Kind;
-  diagnosis::log_file_event(log_, config_, event, sync_->file_servers().size());
+  status::log_file_event(log_, config_, event, sync_->file_servers().size());
   // A stopping sidecar starts no reload, because it would exit before the reload has finished.
   if (!reload_ || finished_) return;
   if (event.kind == Kind::kWritten || event.kind == Kind::kWrittenFromFallback) {
@@ -386,7 +386,7 @@ std::string_view ConfigWriter::options_of(std::string_view pool) const {
 void ConfigWriter::advise() const {
   const haproxy::Configuration config =
       check_.configuration_with(sync_->last_good()->render({}, [](auto) { return std::string_view(); }).text);
-  diagnosis::warn_of_lossy_reloads(log_, config, !haproxy_.reload_command.empty());
+  status::warn_of_lossy_reloads(log_, config, !haproxy_.reload_command.empty());
 }
 
 }  // namespace shoal::app

@@ -16,7 +16,6 @@
 #include "app/haproxy/haproxy_reload.h"
 #include "base/log.h"
 #include "config/config.h"
-#include "diagnosis/file_blockers.h"
 #include "haproxy/config/reduced_options.h"
 #include "reactor/fs/file.h"
 #include "reactor/loop.h"
@@ -24,6 +23,7 @@
 #include "reactor/process/reaper.h"
 #include "sidecar/core.h"
 #include "sidecar/file/config_sync.h"
+#include "status/haproxy_file/file_blockers.h"
 
 namespace shoal::app {
 
@@ -100,9 +100,9 @@ class ConfigWriter {
   const sidecar::Core* core_ = nullptr;
   std::function<void()> prepared_;
   std::function<void()> finished_;
-  std::optional<sidecar::ConfigSync> sync_;          // `follow` or `prepare` sets this.
-  std::optional<HaproxyReload> reload_;              // `follow` sets this if haproxy.mode is "reload".
-  std::optional<diagnosis::FileBlockers> blockers_;  // Only `follow` sets this.
+  std::optional<sidecar::ConfigSync> sync_;       // `follow` or `prepare` sets this.
+  std::optional<HaproxyReload> reload_;           // `follow` sets this if haproxy.mode is "reload".
+  std::optional<status::FileBlockers> blockers_;  // Only `follow` sets this.
   std::unique_ptr<reactor::Reaper> reaper_;
   FileCheck check_;
   reactor::StagedFile staged_;

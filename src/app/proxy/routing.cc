@@ -4,13 +4,13 @@
 #include <utility>
 
 #include "announce/route_codec.h"
-#include "app/proxy/proxy_files.h"
+#include "app/proxy/haproxy/proxy_files.h"
 #include "base/words.h"
+#include "certificates/acme/http_challenge.h"
 #include "haproxy/words.h"
-#include "proxy/acme.h"
 #include "reactor/system.h"
-#include "status/maintenance_report.h"
-#include "status/route_findings.h"
+#include "status/routes/maintenance_report.h"
+#include "status/routes/route_findings.h"
 
 namespace shoal::app {
 namespace {
@@ -180,7 +180,8 @@ admin::RouteLookup Routing::look_up(std::string_view host_and_path) const {
   if (const std::string_view path = route::path_of(host_and_path);
       !config_.acme.email.empty() && path.starts_with(proxy::kChallengePath)) {
     out.is_challenge = !config_.proxy.has_lua;
-    out.is_routed_challenge = config_.proxy.has_lua && !proxy::challenge_token_in("GET " + std::string(path)).empty();
+    out.is_routed_challenge =
+        config_.proxy.has_lua && !certificates::challenge_token_in("GET " + std::string(path)).empty();
   }
   if (https_ != nullptr) https_->report().amend(std::string(route::host_of(host_and_path)), out);
   return out;

@@ -12,12 +12,12 @@
 #include "admin/servers.h"
 #include "admin/shares.h"
 #include "app/control/report_teller.h"
-#include "app/proxy/auth_watch.h"
-#include "app/proxy/https_service.h"
-#include "app/proxy/password_server.h"
-#include "app/proxy/proxy_reloads.h"
-#include "app/proxy/route_desk.h"
-#include "app/proxy/route_peers.h"
+#include "app/proxy/auth/auth_watch.h"
+#include "app/proxy/auth/password_server.h"
+#include "app/proxy/certificates/https_service.h"
+#include "app/proxy/haproxy/proxy_reloads.h"
+#include "app/proxy/routes/route_desk.h"
+#include "app/proxy/routes/route_peers.h"
 #include "proxy/backend_tables.h"
 
 namespace shoal::app {

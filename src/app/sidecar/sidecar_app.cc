@@ -40,7 +40,7 @@
 #include "sidecar/sidecar.h"
 #include "sidecar/stop.h"
 #include "sidecar/table/backend_configs.h"
-#include "status/sidecar_log.h"
+#include "status/sidecar/sidecar_log.h"
 
 namespace shoal::app {
 namespace {

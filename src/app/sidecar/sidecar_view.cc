@@ -6,11 +6,11 @@
 #include <vector>
 
 #include "reactor/system.h"
-#include "status/server_list.h"
-#include "status/share_report.h"
-#include "status/share_status.h"
-#include "status/sidecar_findings.h"
-#include "status/sidecar_metrics.h"
+#include "status/servers/server_list.h"
+#include "status/shares/share_report.h"
+#include "status/shares/share_status.h"
+#include "status/sidecar/sidecar_findings.h"
+#include "status/sidecar/sidecar_metrics.h"
 
 namespace shoal::app {
 

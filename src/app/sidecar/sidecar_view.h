@@ -19,7 +19,7 @@
 #include "reactor/system.h"
 #include "sidecar/core.h"
 #include "sidecar/stop.h"
-#include "status/sidecar_summary.h"
+#include "status/sidecar/sidecar_summary.h"
 
 namespace shoal::app {
 

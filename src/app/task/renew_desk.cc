@@ -107,7 +107,7 @@ admin::RenewReport RenewDesk::report_on(std::uint32_t generation) const {
   return {admin::RenewState::kRunning, renewal_step_text(progress.stage)};
 }
 
-void RenewDesk::on_ended(const task::RenewalProgress& progress, const diagnosis::WorkerTrouble& trouble) {
+void RenewDesk::on_ended(const task::RenewalProgress& progress, const status::WorkerTrouble& trouble) {
   if (ended_.size() == kRenewReportsKept) ended_.erase(ended_.begin());
   ended_.push_back({progress.generation, {admin::RenewState::kRenewed}});
   admin::RenewReport& report = ended_.back().report;

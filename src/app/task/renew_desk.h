@@ -12,7 +12,7 @@
 #include "app/control/renew_api.h"
 #include "base/log.h"
 #include "config/config.h"
-#include "diagnosis/worker_advice.h"
+#include "status/task/worker_advice.h"
 #include "task/renewal_progress.h"
 
 namespace shoal::app {
@@ -37,7 +37,7 @@ class RenewDesk {
 
   /// Records the result of a renewal. `trouble` holds further details of a failure, and may be empty. Call this before
   /// starting another worker, because a failure report quotes the newest worker's output.
-  void on_ended(const task::RenewalProgress& progress, const diagnosis::WorkerTrouble& trouble);
+  void on_ended(const task::RenewalProgress& progress, const status::WorkerTrouble& trouble);
 
  private:
   struct Request {

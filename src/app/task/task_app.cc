@@ -482,7 +482,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
 
   TaskView::Source view_source() {
     return {[this] { return view_facts(); }, [this](Instant now, admin::TaskStatus& out) { fill_status(now, out); },
-            [this]() -> const diagnosis::WorkerTrouble& { return workers_->trouble(); }};
+            [this]() -> const status::WorkerTrouble& { return workers_->trouble(); }};
   }
 
   [[nodiscard]] status::TaskCondition view_facts() const {

@@ -147,7 +147,7 @@ const TrialCheck* TaskRenewal::open_check() const {
   return nullptr;
 }
 
-diagnosis::WorkerTrouble TaskRenewal::trouble_of(const task::RenewalProgress& outcome) const {
+status::WorkerTrouble TaskRenewal::trouble_of(const task::RenewalProgress& outcome) const {
   using Fault = task::RenewalFault;
   if (outcome.fault == Fault::kExited || outcome.fault == Fault::kNotReady) return task_.workers.trouble();
   if (outcome.fault == Fault::kUnhealthy && open_check() != nullptr) return {open_check()->failure(), {}};

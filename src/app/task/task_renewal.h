@@ -12,8 +12,8 @@
 #include "app/task/task_drain.h"
 #include "app/task/task_parts.h"
 #include "app/task/trial_check.h"
-#include "diagnosis/worker_advice.h"
 #include "etcd/roll_call.h"
+#include "status/task/worker_advice.h"
 #include "task/renewer.h"
 
 namespace shoal::app {
@@ -35,7 +35,7 @@ class TaskRenewal {
   void follow(const task::SupervisorOutbox& out);
 
   /// Returns details of why a renewal has just failed, beyond the fault code in `outcome`.
-  [[nodiscard]] diagnosis::WorkerTrouble trouble_of(const task::RenewalProgress& outcome) const;
+  [[nodiscard]] status::WorkerTrouble trouble_of(const task::RenewalProgress& outcome) const;
   /// Returns the supervisor state to show in health and status reports. While a renewal stops the old worker, kEnding
   /// is shown as kChanging, so that the planned stop does not look like a crash.
   [[nodiscard]] task::Supervisor::State shown_state() const;

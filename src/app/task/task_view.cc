@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "config/audience.h"
-#include "status/task_metrics.h"
+#include "status/task/task_metrics.h"
 
 namespace shoal::app {
 
@@ -52,8 +52,8 @@ std::vector<admin::Server> TaskView::servers(Instant now) const {
 
 void TaskView::find_trouble(Instant now, Instant since, std::vector<admin::Finding>& out) const {
   const admin::TaskStatus task = own_status(now);
-  const diagnosis::WorkerTrouble& trouble = source_.worker_trouble();
-  status::HostFacts host{announcements_.own_address(), trouble.seen, trouble.fix, {}, diagnosis::kListenOnLoopback};
+  const status::WorkerTrouble& trouble = source_.worker_trouble();
+  status::HostFacts host{announcements_.own_address(), trouble.seen, trouble.fix, {}, status::kListenOnLoopback};
   host.join = join_;
   for (const admin::ServiceRow& service : task.services) {
     const std::optional<Endpoint> listen = Endpoint::parse(service.listen);

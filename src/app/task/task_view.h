@@ -8,9 +8,9 @@
 #include "app/task/announcements.h"
 #include "app/worker/worker.h"
 #include "config/config.h"
-#include "status/task_findings.h"
-#include "status/task_line.h"
-#include "status/task_report.h"
+#include "status/task/task_findings.h"
+#include "status/task/task_line.h"
+#include "status/task/task_report.h"
 
 namespace shoal::app {
 
@@ -21,7 +21,7 @@ class TaskView final : public RoleView {
   struct Source {
     std::function<status::TaskCondition()> facts;
     std::function<void(Instant now, admin::TaskStatus& out)> fill;
-    std::function<const diagnosis::WorkerTrouble&()> worker_trouble;  // Of one that is not ready yet.
+    std::function<const status::WorkerTrouble&()> worker_trouble;  // Of one that is not ready yet.
   };
 
   TaskView(Announcements& announcements, const config::Config& config, Source source);

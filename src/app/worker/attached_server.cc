@@ -99,7 +99,7 @@ void AttachedServer::look_at(std::size_t service) {
     note_absence(service,
                  {"it listens on " + std::string(to_text(Endpoint{*elsewhere, wanted.port}).view()) +
                       " only, but HAProxy connects to " + std::string(to_text(*port.for_proxies).view()),
-                  diagnosis::fix_for_listener(*elsewhere, *port.for_proxies)},
+                  status::fix_for_listener(*elsewhere, *port.for_proxies)},
                  true);
   } else if (check == task::Attachment::Check::kStop || port.absence.seen.empty()) {
     note_absence(service,
@@ -117,8 +117,8 @@ void AttachedServer::look_at(std::size_t service) {
   tell(service);
 }
 
-void AttachedServer::note_absence(std::size_t service, diagnosis::WorkerTrouble absence, bool is_wrong) {
-  diagnosis::WorkerTrouble& known = ports_[service].absence;
+void AttachedServer::note_absence(std::size_t service, status::WorkerTrouble absence, bool is_wrong) {
+  status::WorkerTrouble& known = ports_[service].absence;
   if (absence.seen == known.seen) return;
   known = std::move(absence);
   log_.write(is_wrong ? LogLevel::kWarn : LogLevel::kInfo, "waiting for the attached server",
@@ -155,7 +155,7 @@ std::uint32_t AttachedServer::accepts(std::uint32_t generation) const {
   return services;
 }
 
-const diagnosis::WorkerTrouble& AttachedServer::trouble() const {
+const status::WorkerTrouble& AttachedServer::trouble() const {
   const Port& first = ports_.front();
   return first.attachment.listens() ? first.probe->trouble() : first.absence;
 }

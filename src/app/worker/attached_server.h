@@ -28,7 +28,7 @@ class AttachedServer final : public Worker {
   void advertised_at(const IpAddress& address) override;
   void stop_watching() override;
   [[nodiscard]] std::uint32_t accepts(std::uint32_t generation) const override;
-  [[nodiscard]] const diagnosis::WorkerTrouble& trouble() const override;
+  [[nodiscard]] const status::WorkerTrouble& trouble() const override;
   [[nodiscard]] std::string_view why_not_ready() const override;
   [[nodiscard]] CheckContext& checks() override { return checks_; }
   [[nodiscard]] bool any_runs() const override { return ports_.front().attachment.listens(); }
@@ -46,13 +46,13 @@ class AttachedServer final : public Worker {
     // This is the address that HAProxy connects to. It is set only if HAProxy reaches the socket directly, without NAT.
     std::optional<IpAddress> for_proxies{};
     // This explains why no usable listener was found. It is empty if there is a listener.
-    diagnosis::WorkerTrouble absence{};
+    status::WorkerTrouble absence{};
   };
 
   [[nodiscard]] bool is_away() const { return was_ready_ && !ports_.front().attachment.serves(); }
   void look();
   void look_at(std::size_t service);
-  void note_absence(std::size_t service, diagnosis::WorkerTrouble absence, bool is_wrong);
+  void note_absence(std::size_t service, status::WorkerTrouble absence, bool is_wrong);
   void on_ready(std::size_t service, task::ReadyBy by);
   void tell(std::size_t service);
 

@@ -192,7 +192,7 @@ void PortFinder::follow(Search& search, const task::PortVerdict& verdict, const 
   if (search.is_ready && verdict.kind != Kind::kOffered) return;
   if (std::exchange(search.told, verdict.kind) != verdict.kind) {
     search.told_at = loop_.now();
-    handler_.on_port_trouble(diagnosis::say_no_port_chosen(log_, config_.worker, verdict, look, search.wanted));
+    handler_.on_port_trouble(status::say_no_port_chosen(log_, config_.worker, verdict, look, search.wanted));
   }
   if (verdict.kind == Kind::kOffered) return probe_at(search, search.offered);
   if (verdict.kind == Kind::kOwn) {

@@ -21,7 +21,7 @@ class PortFinderHandler {
   /// The worker should be probed at this socket from now on.
   virtual void on_port_found(const ServiceSocket& socket) = 0;
   /// Reports why no port can be chosen. The reason is already logged. An empty `trouble` clears the previous report.
-  virtual void on_port_trouble(const diagnosis::WorkerTrouble& trouble) = 0;
+  virtual void on_port_trouble(const status::WorkerTrouble& trouble) = 0;
   /// Reports that the worker has bound the offered port on an address that HAProxy cannot reach. If restarted without
   /// that offer, the worker might use the passed socket instead.
   virtual void on_offer_misused() = 0;

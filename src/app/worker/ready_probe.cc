@@ -20,13 +20,13 @@ task::ReadyMode mode_of(config::Ready ready) {
   SHOAL_UNREACHABLE();
 }
 
-diagnosis::ReadyCheck ready_check_of(const config::Config& config, std::size_t service) {
+status::ReadyCheck ready_check_of(const config::Config& config, std::size_t service) {
   const config::Service& own = config.task.services[service];
   if (service == 0 && !own.ready) return {config.worker.ready, config.worker.ready_path, config.worker.ready_check};
   return {own.ready.value_or(config::Ready::kAuto), own.ready_path, own.ready_check};
 }
 
-task::Readiness::Options options_of(const config::Config& config, const diagnosis::ReadyCheck& ready) {
+task::Readiness::Options options_of(const config::Config& config, const status::ReadyCheck& ready) {
   task::Readiness::Options options;
   options.mode = ready.is_elsewhere() ? task::ReadyMode::kCheck : mode_of(ready.how);
   options.check_timeout = config.worker.ready_check_timeout;
@@ -107,7 +107,7 @@ void ReadyProbe::stop() {
 
 void ReadyProbe::worker_ended(bool by_itself) {
   if (by_itself && readiness_.is_watching() && service_ == 0) {
-    diagnosis::say_ended_early(log_, config_.worker, worker_.has_offer || worker_.listener_fd < 0);
+    status::say_ended_early(log_, config_.worker, worker_.has_offer || worker_.listener_fd < 0);
   }
   stop();
 }
@@ -210,29 +210,29 @@ void ReadyProbe::say_late(const task::NotReadyYet& late) {
   if (is_explained_) return;
   const config::Service& service = config_.task.services[service_];
   const auto probed_port = [this] {
-    return diagnosis::ProbedPort{.number = worker_.port.port,
+    return status::ProbedPort{.number = worker_.port.port,
                                  .is_passed = worker_.listener_fd >= 0,
                                  .accepts = probe_.accepted() == reactor::Accepted::kTaken,
                                  .is_queued = probe_.is_queued(),
                                  .is_optional = worker_.has_offer && worker_.listener_fd >= 0};
   };
   if (ready_.is_elsewhere() && !late.claims) {
-    trouble_ = diagnosis::say_check_fails(log_, service, check_failure_.empty() ? "no answer yet" : check_failure(),
+    trouble_ = status::say_check_fails(log_, service, check_failure_.empty() ? "no answer yet" : check_failure(),
                                           late.elapsed);
   } else if (!probe_.tls_failure().empty()) {
-    trouble_ = diagnosis::say_check_fails(log_, service, probe_.tls_failure(), late.elapsed);
+    trouble_ = status::say_check_fails(log_, service, probe_.tls_failure(), late.elapsed);
   } else if (late.http_status != 0 && (service_ > 0 || ready_.check.statuses != StatusSet())) {
-    trouble_ = diagnosis::say_check_fails(log_, service, status_failure(late.http_status), late.elapsed);
+    trouble_ = status::say_check_fails(log_, service, status_failure(late.http_status), late.elapsed);
   } else if (config_.task.attach && late.http_status == 0) {
     const bool accepts = probe_.accepted() == reactor::Accepted::kTaken;
-    trouble_ = diagnosis::say_check_fails(
+    trouble_ = status::say_check_fails(
         log_, service,
         accepts ? "it accepts connections but does not respond" : "it listens but does not accept connections",
         late.elapsed);
   } else if (service_ > 0) {
-    diagnosis::say_nobody_accepts(log_, service, probed_port(), late.elapsed);
+    status::say_nobody_accepts(log_, service, probed_port(), late.elapsed);
   } else {
-    trouble_ = diagnosis::say_not_ready(log_, config_.worker, ready_, probed_port(), late,
+    trouble_ = status::say_not_ready(log_, config_.worker, ready_, probed_port(), late,
                                         [this] { return survey_listeners(worker_); });
   }
   if (service_ > 0) on_late_();

@@ -36,7 +36,7 @@ class ReadyProbe final {
   /// Looks for the same worker at another socket. `on_ready` is called again if it has been before.
   void move_to(const ServiceSocket& socket, bool is_shared);
   /// Sets why the worker is not ready, and keeps the probe from logging a guess. An empty trouble undoes that.
-  void explain(const diagnosis::WorkerTrouble& trouble) {
+  void explain(const status::WorkerTrouble& trouble) {
     trouble_ = trouble;
     is_explained_ = !trouble.seen.empty();
   }
@@ -46,7 +46,7 @@ class ReadyProbe final {
   /// Of the last watch: connections of ours that were not accepted by the worker that is watched.
   [[nodiscard]] std::uint32_t taken_by_others() const { return readiness_.taken_by_others(); }
   /// What the log has said last of the worker that is watched, when it was not ready for some seconds; else empty.
-  [[nodiscard]] const diagnosis::WorkerTrouble& trouble() const { return trouble_; }
+  [[nodiscard]] const status::WorkerTrouble& trouble() const { return trouble_; }
   /// Why the check of that worker last failed, until it passes; may be empty.
   [[nodiscard]] std::string_view check_failure() const { return check_failure_; }
 
@@ -71,7 +71,7 @@ class ReadyProbe final {
   const config::Config& config_;
   Log& log_;
   const std::size_t service_;
-  const diagnosis::ReadyCheck ready_;
+  const status::ReadyCheck ready_;
   CheckContext& context_;
   task::Readiness readiness_;
   task::ReadinessOutbox out_;
@@ -87,7 +87,7 @@ class ReadyProbe final {
   WorkerNotify notify_;
   std::string mark_;
   WatchedWorker worker_;
-  diagnosis::WorkerTrouble trouble_;
+  status::WorkerTrouble trouble_;
   bool is_explained_ = false;
 };
 

@@ -64,7 +64,7 @@ class Worker {
   /// Returns a mask in which bit i is set if the generation has been seen to accept connections for service i.
   [[nodiscard]] virtual std::uint32_t accepts(std::uint32_t generation) const = 0;
   /// Returns the diagnosis, if one has been made, of why the newest generation is not ready.
-  [[nodiscard]] virtual const diagnosis::WorkerTrouble& trouble() const = 0;
+  [[nodiscard]] virtual const status::WorkerTrouble& trouble() const = 0;
   /// Returns a short reason why the worker is not ready, for `shoal health`. The result may be empty.
   [[nodiscard]] virtual std::string_view why_not_ready() const = 0;
   /// Returns the context for running checks against the serving generation.

@@ -122,10 +122,10 @@ task::Doubt doubt_about(const WatchedWorker& worker) {
   return waits || !sockets.are_all_seen() ? task::Doubt::kNone : task::Doubt::kIdle;
 }
 
-diagnosis::ListenerSurvey survey_listeners(const WatchedWorker& worker) {
+status::ListenerSurvey survey_listeners(const WatchedWorker& worker) {
   const reactor::WorkerSockets sockets(worker.family.processes());
   const std::vector<ListeningSocket> others = other_listeners(sockets, worker);
-  diagnosis::ListenerSurvey survey;
+  status::ListenerSurvey survey;
   for (const ListeningSocket& other : others) {
     survey.elsewhere.push_back(other.path.empty() ? std::string(to_text(other.at).view()) : other.path);
   }
@@ -150,7 +150,7 @@ void say_if_not_local(Log& log, const WatchedWorker& worker) {
   const std::string places = wildcard_listeners_at(worker.port.port);
   if (places.empty()) return;
   log.warn("the worker listens outside loopback, so clients can bypass the proxy",
-           {{"listens_on", std::string_view(places)}, {"fix", diagnosis::kListenOnLoopback}});
+           {{"listens_on", std::string_view(places)}, {"fix", status::kListenOnLoopback}});
 }
 
 }  // namespace shoal::app

@@ -1,5 +1,5 @@
 // Inspects the sockets and program files of a worker (the user's server process) to find out where and how it listens.
-// diagnosis/worker_advice turns the results into messages.
+// status/task/worker_advice turns the results into messages.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,7 @@
 #include "app/worker/worker_notify.h"
 #include "base/endpoint.h"
 #include "base/log.h"
-#include "diagnosis/worker_advice.h"
+#include "status/task/worker_advice.h"
 #include "task/readiness.h"
 
 namespace shoal::app {
@@ -25,7 +25,7 @@ struct WatchedWorker {
 
 /// Returns how strongly the worker's sockets suggest that it will not accept connections.
 [[nodiscard]] task::Doubt doubt_about(const WatchedWorker& worker);
-[[nodiscard]] diagnosis::ListenerSurvey survey_listeners(const WatchedWorker& worker);
+[[nodiscard]] status::ListenerSurvey survey_listeners(const WatchedWorker& worker);
 
 /// Returns true if the process's executable, or a script in its arguments, contains strings such as LISTEN_FDS that
 /// suggest support for an inherited socket. This may read megabytes.

@@ -119,7 +119,7 @@ void WorkerProcesses::start(std::uint32_t generation, ServicePorts& ports, IpAdd
   watch(generation);
 }
 
-void WorkerProcesses::report_no_start(const diagnosis::WorkerTrouble& trouble, int exit_code) {
+void WorkerProcesses::report_no_start(const status::WorkerTrouble& trouble, int exit_code) {
   log_.error("the worker cannot be started",
              {{"reason", trouble.seen}, {"fix", trouble.fix}, {"exit_code", exit_code}});
   probes_.front()->explain(trouble);
@@ -226,7 +226,7 @@ bool WorkerProcesses::wants_second_start(const Generation& generation, const rea
 bool WorkerProcesses::start_again() {
   using Plan = SecondStart::Plan;
   const Plan plan = std::exchange(second_start_.plan, Plan::kRuledOut);
-  diagnosis::WorkerTrouble first_trouble;
+  status::WorkerTrouble first_trouble;
   if (plan == Plan::kWithoutOffer) {
     first_trouble = trouble();
     ports_->withdraw_offer(watched_);

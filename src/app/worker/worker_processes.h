@@ -55,7 +55,7 @@ class WorkerProcesses final : public Worker, private PortFinderHandler {
   void stop_watching() override;
   [[nodiscard]] std::uint32_t accepts(std::uint32_t generation) const override;
   [[nodiscard]] std::uint32_t taken_by_others() const override { return probes_.front()->taken_by_others(); }
-  [[nodiscard]] const diagnosis::WorkerTrouble& trouble() const override { return probes_.front()->trouble(); }
+  [[nodiscard]] const status::WorkerTrouble& trouble() const override { return probes_.front()->trouble(); }
   /// Why its ready check last failed, where that is a command or on another port.
   [[nodiscard]] std::string_view why_not_ready() const override { return probes_.front()->check_failure(); }
   [[nodiscard]] CheckContext& checks() override { return checks_; }
@@ -102,12 +102,12 @@ class WorkerProcesses final : public Worker, private PortFinderHandler {
 
   // PortFinderHandler
   void on_port_found(const ServiceSocket& socket) override;
-  void on_port_trouble(const diagnosis::WorkerTrouble& trouble) override { probes_.front()->explain(trouble); }
+  void on_port_trouble(const status::WorkerTrouble& trouble) override { probes_.front()->explain(trouble); }
   void on_offer_misused() override;
 
   /// Returns 0 if the process runs. Otherwise it logs why not, and returns the exit code.
   [[nodiscard]] int spawn(std::uint32_t generation);
-  void report_no_start(const diagnosis::WorkerTrouble& trouble, int exit_code);
+  void report_no_start(const status::WorkerTrouble& trouble, int exit_code);
   void watch(std::uint32_t generation);
   [[nodiscard]] bool wants_second_start(const Generation& generation, const reactor::ExitStatus& status);
   [[nodiscard]] bool start_again();

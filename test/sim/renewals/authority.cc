@@ -23,18 +23,19 @@ std::string Authority::limit_for(std::int64_t now_ms, const std::string& name, b
   return count_within(issued->second, now_ms, kWeek) >= 5 ? "5 equal certificates a week" : "";
 }
 
-proxy::OrderOutcome Authority::order(std::int64_t now_ms, const std::string& name, const proxy::Certificate* replaced,
-                                     proxy::Certificate& issued) {
-  if (is_down) return {.failure = {proxy::Cause::kUnreachable, "connection refused"}};
+certificates::OrderOutcome Authority::order(std::int64_t now_ms, const std::string& name,
+                                            const certificates::Certificate* replaced,
+                                            certificates::Certificate& issued) {
+  if (is_down) return {.failure = {certificates::Cause::kUnreachable, "connection refused"}};
   if (const std::string limit = limit_for(now_ms, name, replaced != nullptr && has_revoked(*replaced));
       !limit.empty()) {
     if (reached_limit.empty()) reached_limit = name + " has reached the limit of " + limit;
-    return {.failure = {proxy::Cause::kRateLimit, limit}};
+    return {.failure = {certificates::Cause::kRateLimit, limit}};
   }
   orders_ms_.push_back(now_ms);
   if (unreachable_names.contains(name)) {
     failures_ms_[name].push_back(now_ms);
-    return {.failure = {proxy::Cause::kNoConnection, "connection refused"}, .has_ordered = true};
+    return {.failure = {certificates::Cause::kNoConnection, "connection refused"}, .has_ordered = true};
   }
   if (!issued_ms_.contains(name)) new_names_ms_.push_back(now_ms);
   issued_ms_[name].push_back(now_ms);
@@ -43,14 +44,15 @@ proxy::OrderOutcome Authority::order(std::int64_t now_ms, const std::string& nam
   return {.is_issued = true, .has_ordered = true};
 }
 
-proxy::Advice Authority::advice(std::int64_t now_ms, const proxy::Certificate& certificate, Rng& rng) const {
-  if (is_down) return proxy::Advice::kNone;
+certificates::Advice Authority::advice(std::int64_t now_ms, const certificates::Certificate& certificate,
+                                       Rng& rng) const {
+  if (is_down) return certificates::Advice::kNone;
   // The window spans 2% of the lifetime, around the usual time of renewal. lego picks a random moment in it.
   const std::int64_t life_ms = certificate.not_after_ms - certificate.not_before_ms;
   const std::int64_t middle_ms = certificate.not_after_ms - life_ms / (life_ms < to_ms(10 * 24h) ? 2 : 3);
   const auto offset_ms = static_cast<std::int64_t>(rng.below(static_cast<std::uint64_t>(life_ms / 50)));
   const bool is_time = has_revoked(certificate) || now_ms >= middle_ms - life_ms / 100 + offset_ms;
-  return is_time ? proxy::Advice::kRenew : proxy::Advice::kWait;
+  return is_time ? certificates::Advice::kRenew : certificates::Advice::kWait;
 }
 
 }  // namespace shoal::test::renewals

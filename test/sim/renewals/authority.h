@@ -9,20 +9,21 @@
 #include <vector>
 
 #include "base/rng.h"
-#include "proxy/certificate.h"
-#include "proxy/order_failure.h"
+#include "certificates/acme/order_failure.h"
+#include "certificates/certificate.h"
 
 namespace shoal::test::renewals {
 
 class Authority {
  public:
   /// Places an order. `replaced` is the certificate that the order names, or null. A success fills in `issued`.
-  proxy::OrderOutcome order(std::int64_t now_ms, const std::string& name, const proxy::Certificate* replaced,
-                            proxy::Certificate& issued);
+  certificates::OrderOutcome order(std::int64_t now_ms, const std::string& name,
+                                   const certificates::Certificate* replaced, certificates::Certificate& issued);
   /// Returns the advice that lego would derive from the certificate's renewal window.
-  [[nodiscard]] proxy::Advice advice(std::int64_t now_ms, const proxy::Certificate& certificate, Rng& rng) const;
-  void revoke(const proxy::Certificate& certificate) { revoked_.insert(id_of(certificate)); }
-  [[nodiscard]] bool has_revoked(const proxy::Certificate& one) const { return revoked_.contains(id_of(one)); }
+  [[nodiscard]] certificates::Advice advice(std::int64_t now_ms, const certificates::Certificate& certificate,
+                                            Rng& rng) const;
+  void revoke(const certificates::Certificate& certificate) { revoked_.insert(id_of(certificate)); }
+  [[nodiscard]] bool has_revoked(const certificates::Certificate& one) const { return revoked_.contains(id_of(one)); }
 
   Duration life{};
   bool is_down = false;
@@ -32,7 +33,7 @@ class Authority {
 
  private:
   using Id = std::pair<std::string, std::int64_t>;
-  [[nodiscard]] static Id id_of(const proxy::Certificate& one) { return {one.names.front(), one.not_after_ms}; }
+  [[nodiscard]] static Id id_of(const certificates::Certificate& one) { return {one.names.front(), one.not_after_ms}; }
   [[nodiscard]] std::string limit_for(std::int64_t now_ms, const std::string& name, bool is_exempt) const;
 
   std::vector<std::int64_t> orders_ms_;

@@ -5,15 +5,15 @@
 
 namespace shoal::test::renewals {
 
-using Kind = proxy::OrderStep::Kind;
+using Kind = certificates::OrderStep::Kind;
 
 World::World(std::uint64_t seed, Plant plant) : rng(seed), plant_(plant), proxies_(1 + rng.below(std::uint64_t{2})) {
   config_.acme.server = "https://acme-v02.api.letsencrypt.org/directory";
   for (auto& planner : proxies_) restart(planner);
 }
 
-void World::restart(std::unique_ptr<proxy::OrderPlanner>& planner) {
-  planner = std::make_unique<proxy::OrderPlanner>(config_, now_ms, false);
+void World::restart(std::unique_ptr<certificates::OrderPlanner>& planner) {
+  planner = std::make_unique<certificates::OrderPlanner>(config_, now_ms, false);
   if (plant_ == Plant::kRestartLosesBook) book.attempts.clear();
 }
 
@@ -46,41 +46,43 @@ void World::run_for(Duration time) {
   }
 }
 
-void World::take_step(std::unique_ptr<proxy::OrderPlanner>& planner) {
+void World::take_step(std::unique_ptr<certificates::OrderPlanner>& planner) {
   planner->prepare(now_ms, book);
   planner->on_prepared();
   for (const auto& [name, stored] : holdings.stored) {
     if (book.origin_of(name, stored.certificate.not_after_ms) != nullptr) continue;
     book.origins[name] = planner->origin_from(stored.certificate, config_.acme.server);
   }
-  const proxy::OrderStep step = planner->next_step(now_ms, holdings, book);
+  const certificates::OrderStep step = planner->next_step(now_ms, holdings, book);
   if (step.at_ms > now_ms) return;
   planner->on_begin(now_ms, step, book, rng);
   if (step.kind == Kind::kRetire) {
     holdings.stored.erase(step.name);
     return;
   }
-  proxy::Certificate issued;
-  proxy::OrderOutcome outcome = run_lego(step, issued);
+  certificates::Certificate issued;
+  certificates::OrderOutcome outcome = run_lego(step, issued);
   now_ms += to_ms(1s + rng.below(Duration(20s)));
   const bool is_killed = rng.chance_ppm(kills_ppm);
   // A proxy that is killed loses the new certificate unless it has just stored it.
   if (outcome.is_issued && (!is_killed || rng.one_in(2))) holdings.stored[step.name] = {issued};
   if (is_killed) return restart(planner);
   if (plant_ == Plant::kOutageCountsAsFailedOrder && authority.is_down) {
-    outcome = {.failure = {proxy::Cause::kOther, "it has failed"}, .has_ordered = true};
+    outcome = {.failure = {certificates::Cause::kOther, "it has failed"}, .has_ordered = true};
   }
   planner->on_end(now_ms, step, outcome, &issued, book, rng);
 }
 
-proxy::OrderOutcome World::run_lego(const proxy::OrderStep& step, proxy::Certificate& issued) {
-  const proxy::Holdings::Stored* const stored = holdings.find(step.name);
-  const proxy::Certificate* const replaced = can_ask && step.kind != Kind::kOrder ? &stored->certificate : nullptr;
-  const proxy::Advice advice = replaced == nullptr || plant_ == Plant::kAdviceIgnored
-                                   ? proxy::Advice::kNone
-                                   : authority.advice(now_ms, *replaced, rng);
-  const bool orders = step.kind != Kind::kAsk || advice == proxy::Advice::kRenew;
-  proxy::OrderOutcome outcome = orders ? authority.order(now_ms, step.name, replaced, issued) : proxy::OrderOutcome();
+certificates::OrderOutcome World::run_lego(const certificates::OrderStep& step, certificates::Certificate& issued) {
+  const certificates::Holdings::Stored* const stored = holdings.find(step.name);
+  const certificates::Certificate* const replaced =
+      can_ask && step.kind != Kind::kOrder ? &stored->certificate : nullptr;
+  const certificates::Advice advice = replaced == nullptr || plant_ == Plant::kAdviceIgnored
+                                          ? certificates::Advice::kNone
+                                          : authority.advice(now_ms, *replaced, rng);
+  const bool orders = step.kind != Kind::kAsk || advice == certificates::Advice::kRenew;
+  certificates::OrderOutcome outcome =
+      orders ? authority.order(now_ms, step.name, replaced, issued) : certificates::OrderOutcome();
   outcome.advice = advice;
   outcome.can_ask = can_ask;
   return outcome;

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "proxy/order_planner.h"
+#include "certificates/acme/order_planner.h"
 #include "sim/renewals/authority.h"
 
 namespace shoal::test::renewals {
@@ -33,20 +33,21 @@ class World {
   Rng rng;
   std::int64_t now_ms = 1'800'000'000'000;
   Authority authority;
-  proxy::Holdings holdings;
-  proxy::OrderBook book;
+  certificates::Holdings holdings;
+  certificates::OrderBook book;
   bool can_ask = true;          // False for a lego that is too old to ask for the authority's advice.
   std::uint32_t kills_ppm = 0;  // This is the chance that a proxy is killed while lego runs.
   std::string fault;
 
  private:
-  void restart(std::unique_ptr<proxy::OrderPlanner>& planner);
-  void take_step(std::unique_ptr<proxy::OrderPlanner>& planner);
-  [[nodiscard]] proxy::OrderOutcome run_lego(const proxy::OrderStep& step, proxy::Certificate& issued);
+  void restart(std::unique_ptr<certificates::OrderPlanner>& planner);
+  void take_step(std::unique_ptr<certificates::OrderPlanner>& planner);
+  [[nodiscard]] certificates::OrderOutcome run_lego(const certificates::OrderStep& step,
+                                                    certificates::Certificate& issued);
 
   const Plant plant_;
   config::Config config_;
-  std::vector<std::unique_ptr<proxy::OrderPlanner>> proxies_;
+  std::vector<std::unique_ptr<certificates::OrderPlanner>> proxies_;
 };
 
 }  // namespace shoal::test::renewals

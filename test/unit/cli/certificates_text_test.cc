@@ -1,4 +1,4 @@
-#include "cli/certificates_text.h"
+#include "cli/show/certificates_text.h"
 
 #include <doctest/doctest.h>
 

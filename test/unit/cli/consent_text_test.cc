@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "answers.h"
-#include "cli/consent_text.h"
+#include "cli/steer/consent_text.h"
 
 namespace shoal::cli::consent_text_test {
 

@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "answers.h"
-#include "cli/control_answer.h"
+#include "cli/client/member_views.h"
 #include "cli/control_text.h"
-#include "cli/member_views.h"
-#include "cli/status_text.h"
+#include "cli/show/control_answer.h"
+#include "cli/show/status_text.h"
 
 namespace shoal::cli::control_answer_test {
 

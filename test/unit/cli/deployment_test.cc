@@ -1,10 +1,10 @@
-#include "cli/deployment.h"
+#include "cli/deploy/deployment.h"
 
 #include <doctest/doctest.h>
 
 #include <functional>
 
-#include "cli/exit_watch.h"
+#include "cli/wait/exit_watch.h"
 #include "share/rule_memory.h"
 
 namespace shoal::cli::deployment_test {

@@ -1,5 +1,5 @@
 // Tests how the CLI prints events and servers.
-#include "cli/event_text.h"
+#include "cli/show/event_text.h"
 
 #include <doctest/doctest.h>
 

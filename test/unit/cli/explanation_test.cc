@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "answers.h"
-#include "cli/explanation.h"
+#include "cli/explain/explanation.h"
 
 namespace shoal::cli::explanation_test {
 

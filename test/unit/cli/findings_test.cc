@@ -2,8 +2,8 @@
 
 #include <vector>
 
-#include "cli/cluster_findings.h"
-#include "cli/findings_text.h"
+#include "cli/show/cluster_findings.h"
+#include "cli/show/findings_text.h"
 
 namespace shoal::cli::findings_test {
 

@@ -1,5 +1,5 @@
 // Tests the results of `shoal maint --backend` that are hard to bring about with real proxies.
-#include "cli/maintenance_verdict.h"
+#include "cli/steer/maintenance_verdict.h"
 
 #include <doctest/doctest.h>
 

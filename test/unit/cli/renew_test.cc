@@ -5,8 +5,8 @@
 #include "admin/output_lines.h"
 #include "base/rng.h"
 #include "base/safe_text.h"
-#include "cli/renew_rotation.h"
-#include "cli/renew_text.h"
+#include "cli/renew/renew_rotation.h"
+#include "cli/renew/renew_text.h"
 
 namespace shoal::cli::renew_test {
 namespace {

@@ -3,9 +3,9 @@
 #include <string>
 
 #include "answers.h"
-#include "cli/rollout_look.h"
-#include "cli/rollout_notes.h"
-#include "cli/rollout_text.h"
+#include "cli/rollout/rollout_look.h"
+#include "cli/rollout/rollout_notes.h"
+#include "cli/rollout/rollout_text.h"
 
 namespace shoal::cli::rollout_test {
 namespace {

@@ -1,7 +1,7 @@
 #include <doctest/doctest.h>
 
 #include "answers.h"
-#include "cli/routes_text.h"
+#include "cli/show/routes_text.h"
 
 namespace shoal::cli::routes_text_test {
 

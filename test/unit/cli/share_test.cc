@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "answers.h"
-#include "cli/share_answer.h"
-#include "cli/share_change.h"
-#include "cli/share_report.h"
+#include "cli/share/share_answer.h"
+#include "cli/share/share_change.h"
+#include "cli/share/share_report.h"
 
 namespace shoal::cli::share_test {
 namespace {

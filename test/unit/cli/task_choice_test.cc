@@ -1,4 +1,4 @@
-#include "cli/task_choice.h"
+#include "cli/tasks/task_choice.h"
 
 #include <doctest/doctest.h>
 #include <fnmatch.h>

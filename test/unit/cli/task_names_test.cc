@@ -1,4 +1,4 @@
-#include "cli/task_names.h"
+#include "cli/tasks/task_names.h"
 
 #include <doctest/doctest.h>
 

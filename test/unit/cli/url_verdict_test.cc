@@ -1,10 +1,10 @@
 // Tests judge_url(), which explains how the proxy would handle a URL, in cases that are hard to set up with a real
 // proxy. test_explain_urls.py checks the remaining cases against a real HAProxy.
-#include "cli/url_verdict.h"
+#include "cli/explain/url_verdict.h"
 
 #include <doctest/doctest.h>
 
-#include "cli/url_text.h"
+#include "cli/explain/url_text.h"
 
 namespace shoal::cli::url_verdict_test {
 namespace {

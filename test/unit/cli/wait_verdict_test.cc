@@ -1,4 +1,4 @@
-#include "cli/wait_verdict.h"
+#include "cli/wait/wait_verdict.h"
 
 #include <doctest/doctest.h>
 

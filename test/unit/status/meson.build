@@ -1,5 +1,8 @@
 # Builds the unit tests of src/status/ as one doctest binary. They reuse the harness in test/unit/sidecar/.
 unit_status_sources = files(
+  'file_blockers_test.cc',
+  'file_log_test.cc',
+  'mixed_backend_finding_test.cc',
   'routes_test.cc',
   'server_list_test.cc',
   'server_status_test.cc',
@@ -7,6 +10,7 @@ unit_status_sources = files(
   'sidecar_findings_test.cc',
   'sidecar_log_test.cc',
   'task_report_test.cc',
+  'worker_advice_test.cc',
 )
 test('unit-status', executable('unit-status', unit_status_sources, link_with: doctest_main,
   implicit_include_directories: false, cpp_args: doctest_args,

@@ -3,9 +3,9 @@
 
 #include <string>
 
-#include "status/declared_routes.h"
-#include "status/route_admission.h"
-#include "status/route_status.h"
+#include "status/routes/declared_routes.h"
+#include "status/routes/route_admission.h"
+#include "status/routes/route_status.h"
 #include "unit/sidecar/harness.h"
 
 namespace shoal::status::routes_test {

@@ -1,14 +1,14 @@
-#include "status/server_list.h"
+#include "status/servers/server_list.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 #include <vector>
 
-#include "status/sidecar_findings.h"
-#include "status/sidecar_metrics.h"
-#include "status/sidecar_summary.h"
-#include "status/traffic_report.h"
+#include "status/servers/traffic_report.h"
+#include "status/sidecar/sidecar_findings.h"
+#include "status/sidecar/sidecar_metrics.h"
+#include "status/sidecar/sidecar_summary.h"
 #include "unit/sidecar/harness.h"
 #include "unit/sidecar/parts.h"
 

@@ -1,4 +1,4 @@
-#include "status/server_status.h"
+#include "status/servers/server_status.h"
 
 #include <doctest/doctest.h>
 

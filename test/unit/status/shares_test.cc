@@ -5,10 +5,10 @@
 #include <string>
 #include <vector>
 
-#include "status/server_list.h"
-#include "status/share_report.h"
-#include "status/share_status.h"
-#include "status/sidecar_summary.h"
+#include "status/servers/server_list.h"
+#include "status/shares/share_report.h"
+#include "status/shares/share_status.h"
+#include "status/sidecar/sidecar_summary.h"
 #include "unit/sidecar/harness.h"
 
 namespace shoal::status::shares_test {

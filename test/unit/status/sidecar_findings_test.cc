@@ -1,5 +1,5 @@
 // Tests the diagnostic that a sidecar reports when a task's clock is ahead of the sidecar's.
-#include "status/sidecar_findings.h"
+#include "status/sidecar/sidecar_findings.h"
 
 #include <doctest/doctest.h>
 

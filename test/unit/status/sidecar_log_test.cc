@@ -1,4 +1,4 @@
-#include "status/sidecar_log.h"
+#include "status/sidecar/sidecar_log.h"
 
 #include <doctest/doctest.h>
 

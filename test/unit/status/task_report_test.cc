@@ -1,4 +1,4 @@
-#include "status/task_report.h"
+#include "status/task/task_report.h"
 
 #include <doctest/doctest.h>
 
@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "announce/codec.h"
-#include "status/task_findings.h"
-#include "status/task_line.h"
-#include "status/task_metrics.h"
+#include "status/task/task_findings.h"
+#include "status/task/task_line.h"
+#include "status/task/task_metrics.h"
 
 namespace shoal::status::task_report_test {
 namespace {

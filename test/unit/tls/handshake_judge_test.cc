@@ -1,4 +1,4 @@
-#include "proxy/handshake_judge.h"
+#include "certificates/handshake/handshake_judge.h"
 
 #include <doctest/doctest.h>
 
@@ -8,7 +8,7 @@
 #include "base/words.h"
 #include "pair.h"
 
-namespace shoal::proxy::handshake_judge_test {
+namespace shoal::certificates::handshake_judge_test {
 namespace {
 
 using Kind = HandshakeVerdict::Kind;
@@ -230,4 +230,4 @@ TEST_CASE("no handshake is begun for a chain that Mbed TLS cannot take") {
 }
 
 }  // namespace
-}  // namespace shoal::proxy::handshake_judge_test
+}  // namespace shoal::certificates::handshake_judge_test

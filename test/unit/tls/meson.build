@@ -7,6 +7,6 @@ if has_tls
     cpp_args: doctest_args), timeout: 120, suite: 'unit')
   # These tests judge real handshakes with the same server, so they cover the proxy's verdicts together with src/tls.
   test('unit-tls-handshakes', executable('unit-tls-handshakes', files('handshake_judge_test.cc', 'pair.cc'),
-    link_with: doctest_main, implicit_include_directories: false, dependencies: [proxy_dep, tls_dep] + mbedtls,
+    link_with: doctest_main, implicit_include_directories: false, dependencies: [certificates_dep, tls_dep] + mbedtls,
     cpp_args: doctest_args), timeout: 120, suite: 'unit')
 endif

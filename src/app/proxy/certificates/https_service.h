@@ -1,0 +1,72 @@
+// HttpsService manages a proxy's TLS certificates. It connects the parts that obtain certificates, watch their files,
+// load them into HAProxy, and check the result by handshakes.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "admin/api_dispatcher.h"
+#include "app/proxy/certificates/acme/challenge_server.h"
+#include "app/proxy/certificates/certificate_publisher.h"
+#include "app/proxy/certificates/https_report.h"
+
+namespace shoal::app {
+
+class HttpsService {
+ public:
+  /// Returns the hosts, including wildcards, whose route either has tasks or is defined in the settings.
+  using RoutedHosts = std::function<std::set<std::string>()>;
+
+  /// All references must outlive this object.
+  HttpsService(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
+               ProxyReloads& reloads, RoutedHosts routed_hosts);
+
+  void handle_requests(admin::ApiDispatcher& api);
+  /// Call this after each iteration of the event loop.
+  void poll() { publisher_.poll(); }
+  void on_hosts_changed();
+  void on_hangup();
+  void close();
+
+  /// Repeats the handshakes, and calls `done` within a moment.
+  void check_now(std::function<void()> done);
+  /// `plain_hosts` are the hosts for which a missing certificate is no fault.
+  [[nodiscard]] HttpsReport report(std::set<std::string> plain_hosts = {}) const;
+  void add_blockers(admin::Blockers& out) const { publisher_.add_blockers(out); }
+
+ private:
+  /// A Renewal is one that an operator has asked for.
+  struct Renewal {
+    std::string name;             // This name is ordered or issued. It may be the host's wildcard.
+    std::string old_copy;         // HAProxy served this file for the host before.
+    Instant give_up_at = kNever;  // Once the order has ended, HAProxy has until then to serve its result.
+  };
+
+  void look_at_hosts();
+  void watch_hosts();
+  [[nodiscard]] std::set<std::string> orderable_hosts() const;
+  [[nodiscard]] std::string served_copy(const std::string& host) const;
+  [[nodiscard]] std::string renew(const std::string& host);
+  [[nodiscard]] admin::CertificateTable table();
+  [[nodiscard]] bool is_under_way(const admin::CertificateRow& row, Renewal& renewal) const;
+
+  reactor::Loop& loop_;
+  const config::Config& config_;
+  const sidecar::Core& core_;
+  const ProxyReloads& reloads_;
+  RoutedHosts routed_hosts_;
+  std::set<std::string> hosts_;  // These were the routed hosts at the last look.
+  CertificateStore store_;
+  CertificatePublisher publisher_;
+  HandshakeWatch handshakes_;
+  std::optional<ChallengeServer> challenges_;  // `challenges_` and `orders_` are set only if ACME is enabled.
+  std::optional<AcmeOrders> orders_;
+  std::optional<LocalAuthority> local_authority_;
+  std::map<std::string, Renewal> renewals_;  // The key is the host that the operator has named.
+  reactor::Timer timer_;
+};
+
+}  // namespace shoal::app

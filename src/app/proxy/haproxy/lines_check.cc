@@ -1,0 +1,47 @@
+#include "app/proxy/haproxy/lines_check.h"
+
+#include <utility>
+
+#include "app/haproxy/haproxy_program.h"
+#include "app/proxy/haproxy/proxy_files.h"
+#include "config/text.h"
+#include "haproxy/config/config_template.h"
+#include "proxy/haproxy_variables.h"
+#include "proxy/route_rules.h"
+
+namespace shoal::app {
+
+void LinesCheck::start(const proxy::Lines& lines, const proxy::Backends& backends, const proxy::Inputs& inputs,
+                       Done done) {
+  files_ = {};
+  proxy::ConfigOptions options = config_options(config_, inputs);
+  const std::map<std::string, std::string> side_files = proxy::side_files(options);
+  options.files.logins_map = files_.add(options.files.logins_map, "");
+  for (auto& [name, path] : options.files.pages) {
+    if (const auto page = side_files.find(path); page != side_files.end()) path = files_.add(path, page->second);
+  }
+  options.files.routes_script = files_.add(options.files.routes_script, proxy::routes_script_text());
+  options.files.hold_script = files_.add(options.files.hold_script, hold_script_text());
+  options.files.challenge_script = files_.add(options.files.challenge_script, proxy::challenge_script_text());
+  for (std::string* file : {&options.files.route_map, &options.files.https_map, &options.files.crt_list}) {
+    *file = files_.add(*file, "");
+  }
+  std::string text = proxy::config_template(options, lines, backends);
+  const std::string path = files_.add("haproxy.cfg", text);
+  const auto on_answer = [this, path, text = std::move(text),
+                          withheld = proxy::withheld_variable_fault(lines, withheld_variables()),
+                          done = std::move(done)](const reactor::ProcessResult& answer) {
+    if (!withheld.empty()) return done(withheld);
+    const auto parsed = haproxy::ConfigTemplate::parse(text, config_.haproxy.server_prefix);
+    if (answer.timed_out) return done("`haproxy -c` timed out");
+    if (answer.status == 0) return done(parsed.ok() ? "" : "the configuration " + parsed.error().message);
+    const std::string alerts =
+        files_.with_real_names(haproxy::summarize_alerts(answer.output, path, "haproxy.cfg", {}));
+    const std::string_view line = config::trimmed(haproxy::line_named_in(answer.output, path, text));
+    done("HAProxy refuses " + (line.empty() ? "them" : config::in_quotes(line)) + ": " +
+         (alerts.empty() ? answer.output.substr(0, answer.output.find('\n')) : alerts));
+  };
+  start_config_check(command_, {.program = config_.haproxy.command.front(), .files = {path}}, on_answer);
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,143 @@
+#include "app/proxy/haproxy/proxy_files.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <utility>
+
+#include "app/haproxy/haproxy_program.h"
+#include "base/hash.h"
+#include "certificates/certificate_list.h"
+#include "proxy/route_rules.h"
+#include "reactor/fs/directory.h"
+#include "reactor/fs/file.h"
+#include "reactor/fs/mounts.h"
+#include "route/proxy_map.h"
+
+namespace shoal::app {
+namespace {
+
+/// Returns a path in /dev/shm if `dir` is on a remote mount. Use it for a socket to which any client can make HAProxy
+/// connect. If the mount hung, looking up the socket's path would block HAProxy, and with it all other requests.
+std::optional<std::string> socket_off_remote_mount(const std::string& dir, const char* suffix) {
+  if (reactor::RemoteMounts().remote_mount_of(dir).empty()) return std::nullopt;
+  const std::string local = reactor::real_path("/dev/shm") + "/shoal-" + std::to_string(::geteuid());
+  const bool is_ours = reactor::make_directory(local, kPrivateDirectory).ok() && reactor::real_path(local) == local &&
+                       reactor::owner_of(local) == ::geteuid();
+  return is_ours ? std::optional(local + "/" + std::to_string(hash64(as_bytes(dir))) + suffix) : std::nullopt;
+}
+
+}  // namespace
+
+Result<void> update_file(const std::string& path, std::string_view text, mode_t mode) {
+  const Result<std::string> present = reactor::read_file(path, text.size());
+  return present.ok() && present.value() == text ? Result<void>() : reactor::replace_file(path, text, mode);
+}
+
+Result<void> save_scripts(const proxy::Files& files) {
+  Result<void> saved = update_file(files.hold_script, hold_script_text(), kPublicFile);
+  if (saved.ok()) saved = update_file(files.routes_script, proxy::routes_script_text(), kPublicFile);
+  return saved.ok() ? update_file(files.challenge_script, proxy::challenge_script_text(), kPublicFile) : saved;
+}
+
+Result<void> save_side_files(const proxy::ConfigOptions& options) {
+  for (const auto& [path, text] : proxy::side_files(options)) {
+    if (Result<void> saved = update_file(path, text, kPrivateFile); !saved.ok()) return saved;
+  }
+  return {};
+}
+
+std::vector<std::string> certificates_in(const std::string& list_file) {
+  const Result<std::string> text = reactor::read_file(list_file, kStateFileSizeMax);
+  return certificates::CertificateList::files_in(text.ok() ? text.value() : "");
+}
+
+std::string saved_default_certificate(const proxy::Files& files) {
+  const std::vector<std::string> listed = certificates_in(files.default_list);
+  return listed.empty() ? "" : listed.front();
+}
+
+std::string challenge_socket_of(const config::Config& config) {
+  const std::string usual = proxy::Files(config.proxy.dir).challenge_socket;
+  return config.acme.email.empty() ? usual : socket_off_remote_mount(config.proxy.dir, ".sock").value_or(usual);
+}
+
+std::string password_socket_of(const config::Config& config) {
+  const std::string usual = proxy::Files(config.proxy.dir).password_socket;
+  return has_passwords(config) ? socket_off_remote_mount(config.proxy.dir, "-login.sock").value_or(usual) : usual;
+}
+
+bool has_passwords(const config::Config& config) {
+  return std::any_of(config.proxy.auth.begin(), config.proxy.auth.end(),
+                     [](const auto& one) { return !one.second.server; });
+}
+
+proxy::ConfigOptions config_options(const config::Config& config, const proxy::Inputs& inputs) {
+  const config::Proxy& settings = config.proxy;
+  proxy::Files files(settings.dir);
+  files.challenge_socket = challenge_socket_of(config);
+  files.password_socket = password_socket_of(config);
+  return {.files = std::move(files),
+          .http = settings.http,
+          .https = settings.https,
+          .trusted = settings.trusted,
+          .has_ipv6 = settings.has_ipv6,
+          .has_lua = settings.has_lua,
+          .has_tls = settings.has_tls,
+          .has_access_log = settings.access_log,
+          .answers_challenges = !config.acme.email.empty(),
+          .expects_proxy_protocol = settings.expects_proxy_protocol,
+          .inputs = inputs};
+}
+
+route::Router::Rules router_rules(const config::Config& config) {
+  route::Router::Rules rules{
+      config.proxy.domains, config.proxy.routes, config.proxy.is_on ? config.haproxy.backend : "",
+      proxy::own_sections(config.proxy.lines, "frontend"), config.proxy.is_on && config.proxy.has_lua};
+  for (const auto& [name, scheme] : config.proxy.auth) rules.auth_names.insert(name);
+  return rules;
+}
+
+route::MapEntries map_entries_for(const route::Router::Rules& rules, const route::Routes& routes) {
+  return rules.applies_options ? route::proxy_map_entries(routes) : route::map_entries(routes);
+}
+
+proxy::Backends wanted_backends(const config::Config& config, const proxy::Lines& lines, const route::Routes& routes) {
+  proxy::Backends backends(config.haproxy.backends.begin(), config.haproxy.backends.end());
+  backends.insert(config.haproxy.backend);
+  for (const auto& [route, target] : routes) backends.insert(target.backend);
+  for (const auto& [name, scheme] : config.proxy.auth) {
+    if (scheme.server && !scheme.server->backend.empty()) backends.insert(scheme.server->backend);
+  }
+  for (const auto& [place, text] : lines) {
+    if (place.starts_with(proxy::kOneBackend)) backends.insert(place.substr(proxy::kOneBackend.size()));
+  }
+  std::erase_if(backends, [](const std::string& name) { return name.starts_with(route::kReservedPrefix); });
+  return backends;
+}
+
+void warn_of_damaged_routes(Log& log, const config::Config& config, std::size_t count) {
+  if (count == 0) return;
+  log.warn("some stored routes are damaged, and left out until a task or another proxy brings them",
+           {{"file", config.haproxy.route_map}, {"left_out", count}});
+}
+
+Result<std::size_t> load_routes(const config::Config& config, route::Router& router) {
+  router.set_rules(router_rules(config));
+  const Result<std::string> text = reactor::read_file(config.haproxy.route_map, kStateFileSizeMax);
+  if (!text.ok()) return text.error().code == ENOENT ? Result<std::size_t>(0) : text.error();
+  const Result<route::MapFile> file = route::parse_map_file(text.value());
+  if (!file.ok()) return Error{0, config.haproxy.route_map + " " + file.error().message};
+  std::size_t left_out = file.value().damaged_lines;
+  for (const auto& [route, entry] : file.value().entries) left_out += router.load(route, entry) ? 0 : 1;
+  for (const route::Demands::Saved& demand : file.value().demands) router.load(demand);
+  return left_out;
+}
+
+std::optional<proxy::Lines> last_good_lines(const proxy::Files& files) {
+  const Result<std::string> text = reactor::read_file(files.good_lines, kStateFileSizeMax);
+  return text.ok() ? proxy::lines_from_json(text.value()) : std::nullopt;
+}
+
+}  // namespace shoal::app

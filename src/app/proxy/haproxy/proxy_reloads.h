@@ -1,0 +1,122 @@
+// ProxyReloads regenerates the proxy's haproxy.cfg template and reloads HAProxy when a backend is added, or when the
+// default certificate or the user's custom configuration (proxy.lines) changes. An update has these steps:
+//
+//   1. Validate proxy.lines, if they may have changed.
+//   2. Write the template.
+//   3. Have ConfigWriter generate and validate haproxy.cfg.
+//   4. Mark the running HAProxy process as replaced, so that it will forward its last requests to the new process.
+//   5. Reload HAProxy.
+//
+// Changes that arrive during an update are batched into the next update, so a burst of new services causes few reloads.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "admin/blockers.h"
+#include "app/haproxy/config_writer.h"
+#include "app/haproxy/haproxy_reload.h"
+#include "app/proxy/haproxy/cli_session.h"
+#include "app/proxy/haproxy/lines_check.h"
+#include "app/proxy/haproxy/proxy_inputs.h"
+#include "base/retry_state.h"
+#include "certificates/certificate_list.h"
+#include "reactor/process/background_job.h"
+
+namespace shoal::app {
+
+class ProxyReloads {
+ public:
+  /// All references must outlive this object. REQUIRES: writer.follow(core) has been called.
+  ProxyReloads(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
+               ConfigWriter& writer);
+
+  void set_routes(const route::Routes& routes);
+  /// Reloads HAProxy if the default certificate has changed. Each later reload first restores the list's lost files.
+  void set_certificates(std::shared_ptr<const certificates::CertificateList> list) { certificates_ = std::move(list); }
+  /// Handles SIGHUP: reads the users and error pages again, validates proxy.lines, and reloads HAProxy. Then signals
+  /// the parent process, which supervises HAProxy, that it need not reload HAProxy itself.
+  void on_hangup();
+  /// Forces a reload, for a change to HAProxy's files that cannot be applied through the runtime socket.
+  void request_reload() { is_forced_ = true; }
+  /// Is like request_reload(), but does nothing if HAProxy is about to be told to reload anyway.
+  void ensure_reload() { is_forced_ = is_forced_ || (stage_ != Stage::kMarking && reload_.reloader().is_idle()); }
+  /// Call this after each iteration of the event loop.
+  void poll();
+  void close();
+
+  [[nodiscard]] bool is_loading() const { return reload_.reloader().is_loading(); }
+  /// Returns true if a reload is being prepared or has not yet succeeded.
+  [[nodiscard]] bool is_reload_due() const { return stage_ != Stage::kIdle || !reload_.reloader().is_idle(); }
+  /// Returns true if a reload has been requested or is under way, and nothing has gone wrong with it.
+  [[nodiscard]] bool expects_reload() const { return (is_forced_ || is_reload_due()) && fault().empty(); }
+  /// Returns true if HAProxy may still run with the configuration of an earlier shoal process, for example after
+  /// --replace. Such an HAProxy may not pass ACME challenges to the sidecar, so orders should wait.
+  [[nodiscard]] bool may_be_outdated() const;
+  /// Returns the latest value of proxy.lines that passed `haproxy -c`.
+  [[nodiscard]] const proxy::Lines& lines() const { return lines_; }
+  [[nodiscard]] const proxy::Inputs& inputs() const { return read_.inputs; }
+  /// Returns true if the running HAProxy process has loaded the current value of lines().
+  [[nodiscard]] bool has_loaded_lines() const { return !is_reload_due() && !is_forced_ && fault().empty(); }
+  /// Returns true if the backend belongs in HAProxy's configuration, even if HAProxy has not loaded it yet.
+  [[nodiscard]] bool wants(std::string_view backend) const { return backends_.contains(backend); }
+  /// Returns the error that keeps new backends from reaching HAProxy, or an empty string.
+  [[nodiscard]] std::string_view fault() const;
+  void add_blockers(admin::Blockers& out) const;
+
+ private:
+  enum class Stage : std::uint8_t { kIdle, kCheckingLines, kWriting, kRendering, kMarking };
+
+  void reload_if_adopted();
+  void check_lines();
+  void write_template();
+  void on_written(const Result<void>& written);
+  void reload_if_needed();
+  void compare();
+  [[nodiscard]] bool has_all_backends() const;
+  [[nodiscard]] bool has_other_default() const;
+
+  reactor::Loop& loop_;
+  const config::Config& config_;
+  Log& log_;
+  const sidecar::Core& core_;
+  ConfigWriter& writer_;
+  const proxy::Files files_;
+  Rng rng_;
+  LinesCheck lines_check_;
+  reactor::BackgroundJob writing_;
+  CliSession session_;
+  HaproxyReload reload_;
+  reactor::Timer timer_;  // The timer only wakes the event loop, so that poll() runs.
+
+  Stage stage_ = Stage::kIdle;
+  proxy::Lines lines_;
+  std::string lines_fault_;
+  ReadInputs read_;
+  proxy::Backends routed_;    // Holds the backends named by routes, or by settings other than proxy.lines.
+  proxy::Backends backends_;  // Holds `routed_` plus the backends named in proxy.lines.
+  // Holds the backends in the written template. An unneeded backend stays until the template is next written.
+  proxy::Backends written_backends_;
+  std::shared_ptr<const certificates::CertificateList>
+      certificates_;             // This is null until the certificates have been read.
+  std::string written_default_;  // This is the path of the default certificate in the written template, if any.
+  std::uint64_t written_hash_ = 0;
+  bool must_check_lines_ = false;
+  bool must_write_ = false;
+  bool is_forced_ = false;
+  bool is_reply_owed_ = false;
+  RetryState disk_retry_;
+  std::string disk_fault_;
+  Instant write_at_ = Instant::min();
+  Instant compare_at_{};
+  const Instant started_at_ = loop_.now();
+  // A restarted shoal reloads the running HAProxy once, in case its configuration is outdated, but first waits for the
+  // known `shoal task` processes to reconnect. This is the last time at which one of them was still missing.
+  Instant tasks_missed_at_ = started_at_;
+  bool has_checked_origin_ = false;
+  std::optional<std::uint64_t> adopted_pid_;  // This is the HAProxy process that an earlier shoal process has started.
+};
+
+}  // namespace shoal::app

@@ -1,0 +1,183 @@
+#include "app/proxy/routes/route_desk.h"
+
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "app/proxy/haproxy/proxy_files.h"
+#include "reactor/system.h"
+#include "route/route_map.h"
+#include "status/routes/route_lookup.h"
+
+namespace shoal::app {
+namespace {
+
+/// A task that asks for another backend's route may get it after a wait of 5 s (route::Router::kNewOwnerWaitMs). No
+/// event marks the end of such a wait, so undecided routes are reviewed at this interval.
+constexpr Duration kReviewInterval = 250ms;
+/// Dropping the route declarations of departed tasks only frees space, so it can run rarely.
+constexpr Duration kSweepInterval = 1min;
+// One update logs at most this many routes at level info, so that it cannot flood the log.
+constexpr std::size_t kRoutesLoggedMax = 100;
+
+/// Lists the options without their values, because a header's value may be a secret.
+std::string option_names(const route::Options& options) {
+  std::string out;
+  for (const route::OptionSpec& option : route::option_table()) {
+    if (options.is_on(option.name)) out.append(out.empty() ? "" : " ").append(option.name);
+  }
+  return out;
+}
+
+}  // namespace
+
+class RouteDesk::Snapshot final : public Publication {
+ public:
+  Snapshot(const config::Config& config, const route::Router& router, std::shared_ptr<const route::Routes> in_force)
+      : routes(std::move(in_force)), changes(router.changes()), file_(config.haproxy.route_map), router_(router) {}
+
+  [[nodiscard]] Result<void> save() const override {
+    return update_file(file_, route::map_file_text(entries(), router_.table(), router_.demands()), kPublicFile);
+  }
+  [[nodiscard]] std::vector<std::string> queries() const override { return {"show map " + file_}; }
+  [[nodiscard]] Result<std::vector<std::string>> commands(std::span<const std::string> replies) const override {
+    return route::map_commands(file_, replies[0], entries());
+  }
+
+  const std::shared_ptr<const route::Routes> routes;
+  const std::uint64_t changes;
+
+ private:
+  [[nodiscard]] route::MapEntries entries() const { return map_entries_for(router_.rules(), *routes); }
+
+  const std::string& file_;
+  const route::Router& router_;
+};
+
+RouteDesk::RouteDesk(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
+                     route::Router& router, ProxyReloads* reloads, TellCore tell_core)
+    : loop_(loop),
+      config_(config),
+      log_(log),
+      core_(core),
+      router_(router),
+      reloads_(reloads),
+      tell_core_(std::move(tell_core)),
+      declared_(4 * std::size_t{config.gossip.members_max}),
+      admission_(core, declared_, router),
+      mixed_(loop, log, core.registry(), router),
+      routes_(std::make_shared<const route::Routes>(router.in_force())),
+      logged_routes_(routes_),
+      publisher_(loop, config.haproxy, config.haproxy.route_map,
+                 {[this] { return make_snapshot(); }, [this] { on_published(); }, [] {}}),
+      timer_(loop, [this] { tick(); }),
+      seen_changes_(router.changes()),
+      started_ms_(reactor::wall_clock_ms()) {
+  publisher_.invalidate();
+}
+
+void RouteDesk::on_declared(status::DeclaredRoutes::Key key, const route::Declaration& declaration) {
+  const std::uint32_t first = core_.registry().find(key.node);
+  if (!declared_.put(loop_.now(), std::move(key), declaration)) return;
+  core_.registry().each_of_node(first, [this](std::uint32_t record) { news_.push_back(record); });
+}
+
+bool RouteDesk::admits(const sidecar::TaskRecord& record, bool is_allowed, bool is_ready) {
+  mixed_.on_tasks_changed();
+  const auto* const published = static_cast<const Snapshot*>(publisher_.published());
+  const std::uint64_t changes = published == nullptr ? 0 : published->changes;
+  return admission_.admits(reactor::wall_clock_ms(), {published_routes(), changes}, record, is_allowed, is_ready);
+}
+
+void RouteDesk::amend(const sidecar::TaskRecord& record, announce::Standing& standing) const {
+  std::optional<status::BackendReload> reload;
+  if (reloads_ != nullptr) {
+    reload = {reloads_->is_loading(), reloads_->wants(record.announcement->pool.view()), reloads_->fault()};
+  }
+  report().amend(record, reload, standing);
+}
+
+status::RouteReport RouteDesk::report() const { return {core_, router_, published_routes(), publisher_.fault()}; }
+
+const route::Routes& RouteDesk::published_routes() const {
+  static const route::Routes none;
+  return publisher_.published() == nullptr ? none : *static_cast<const Snapshot*>(publisher_.published())->routes;
+}
+
+void RouteDesk::poll(bool is_catching_up) {
+  router_.set_knowledge({!is_catching_up, core_.knows_all(loop_.now()), started_ms_});
+  if (router_.needs_review()) {
+    const std::vector<std::uint32_t> changed = router_.review(reactor::wall_clock_ms());
+    news_.insert(news_.end(), changed.begin(), changed.end());
+  }
+  // Do not publish while routes are still being fetched from other proxies. If example.com/api had not arrived yet, its
+  // requests would match the route example.com and reach the wrong backend.
+  if (!is_catching_up && std::exchange(seen_changes_, router_.changes()) != router_.changes()) publisher_.invalidate();
+  publisher_.poll(core_, reloads_ == nullptr || !reloads_->is_loading());
+  const auto* const published = static_cast<const Snapshot*>(publisher_.published());
+  has_caught_up_ = has_caught_up_ || (!is_catching_up && published != nullptr && published->changes == seen_changes_);
+  if (!news_.empty()) tell_core_(std::exchange(news_, {}));
+  if (loop_.now() >= sweep_at_) {
+    sweep_at_ = loop_.now() + kSweepInterval;
+    declared_.sweep(loop_.now(), core_.registry());
+  }
+  if (!is_catching_up && (router_.needs_review() || seen_changes_ != router_.changes())) timer_.at(loop_.now());
+  if (timer_.deadline() == kNever && (router_.has_unsettled() || admission_.has_failed_tasks())) {
+    timer_.at(loop_.now() + kReviewInterval);
+  }
+}
+
+void RouteDesk::tick() {
+  if (admission_.release_failed_tasks()) mixed_.on_tasks_changed();
+  const std::vector<std::uint32_t> changed = router_.review(reactor::wall_clock_ms());
+  news_.insert(news_.end(), changed.begin(), changed.end());
+}
+
+std::shared_ptr<const Publication> RouteDesk::make_snapshot() {
+  routes_ = std::make_shared<const route::Routes>(router_.in_force());
+  if (reloads_ != nullptr) reloads_->set_routes(*routes_);
+  return std::make_shared<const Snapshot>(config_, router_, routes_);
+}
+
+void RouteDesk::on_published() {
+  const std::set<std::uint32_t> waiting = admission_.take_unpublished();
+  news_.insert(news_.end(), waiting.begin(), waiting.end());
+  if (publisher_.published() == nullptr) return;
+  const auto before = std::exchange(logged_routes_, static_cast<const Snapshot*>(publisher_.published())->routes);
+  std::size_t lines = 0;
+  for (const auto& [route, target] : *logged_routes_) {
+    const auto old = before->find(route);
+    // Warn if the new backend lacks the old backend's custom haproxy.cfg lines. The router does not let a task move a
+    // route in this way, but proxy.routes or a proxy with different settings can.
+    if (old != before->end() && router_.loses_lines(old->second.backend, target.backend)) {
+      log_.warn("a route has moved to a backend that lacks the lines of its last one",
+                {{"route", route},
+                 {"backend", target.backend},
+                 {"from", old->second.backend},
+                 {"fix", "copy the lines to the new backend, in the settings of every proxy"}});
+    }
+    if ((old != before->end() && old->second == target) || ++lines > kRoutesLoggedMax) continue;
+    log_.info("route is in effect",
+              {{"route", route}, {"backend", target.backend}, {"options", option_names(target.options)}});
+  }
+  for (const auto& [route, target] : *before) {
+    if (logged_routes_->contains(route) || ++lines > kRoutesLoggedMax) continue;
+    log_.info("route is removed", {{"route", route}, {"backend", target.backend}});
+  }
+}
+
+std::size_t RouteDesk::refused_tasks() const { return report().refused_tasks(); }
+
+admin::RouteList RouteDesk::list() const {
+  return report().list(config_.proxy.routes, proxy::own_sections(config_.proxy.lines, "backend"));
+}
+
+admin::RouteLookup RouteDesk::look_up(std::string_view host_and_path, const admin::RouteList& all) const {
+  return status::look_up_route(host_and_path, all, report(), declared_, config_.proxy);
+}
+
+void RouteDesk::add_blockers(admin::Blockers& out) const {
+  publisher_.add_blocker(out, "routes are neither added nor changed");
+}
+
+}  // namespace shoal::app

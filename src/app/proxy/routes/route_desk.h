@@ -1,0 +1,84 @@
+// RouteDesk handles routes (a host and path that lead to a backend) in the sidecar beside HAProxy. It passes the routes
+// that `shoal task` processes request to route::Router, publishes the granted routes to HAProxy, and reports to each
+// task whether its routes work.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "admin/route_list.h"
+#include "app/proxy/haproxy/proxy_reloads.h"
+#include "app/proxy/haproxy/publisher.h"
+#include "app/proxy/routes/mixed_backend_watch.h"
+#include "route/router.h"
+#include "sidecar/runtime/route_judge.h"
+#include "status/routes/declared_routes.h"
+#include "status/routes/route_admission.h"
+#include "status/routes/route_status.h"
+
+namespace shoal::app {
+
+class RouteDesk final : public sidecar::RouteJudge {
+ public:
+  /// Notifies sidecar::Core of the task records whose route status may have changed.
+  using TellCore = std::function<void(std::span<const std::uint32_t> records)>;
+
+  /// `reloads` is null except in `shoal proxy`. Arguments passed by reference or pointer must outlive this object.
+  RouteDesk(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
+            route::Router& router, ProxyReloads* reloads, TellCore tell_core);
+
+  /// Stores the routes that a task declares in its announcement or etcd key. Call this before passing that announcement
+  /// or key to sidecar::Core.
+  void on_declared(status::DeclaredRoutes::Key key, const route::Declaration& declaration);
+  /// Call this at the end of each event loop iteration. `is_catching_up` is true while routes are still being fetched
+  /// from other proxies or etcd, so that the route table is incomplete.
+  void poll(bool is_catching_up);
+  void close() { publisher_.close(); }
+
+  /// Returns the routes that were last given to the publisher. HAProxy may not have them yet.
+  [[nodiscard]] const route::Routes& routes() const { return *routes_; }
+  /// Returns true once the initial fetch of routes from other proxies and etcd has ended, and HAProxy has the result.
+  [[nodiscard]] bool has_caught_up() const { return has_caught_up_; }
+  [[nodiscard]] admin::RouteList list() const;
+  [[nodiscard]] admin::RouteLookup look_up(std::string_view host_and_path, const admin::RouteList& all) const;
+  [[nodiscard]] std::size_t refused_tasks() const;
+  void add_blockers(admin::Blockers& out) const;
+  [[nodiscard]] MixedBackendWatch& mixed_backends() { return mixed_; }
+
+  [[nodiscard]] bool admits(const sidecar::TaskRecord& record, bool is_allowed, bool is_ready) override;
+  void amend(const sidecar::TaskRecord& record, announce::Standing& standing) const override;
+
+ private:
+  class Snapshot;
+
+  [[nodiscard]] std::shared_ptr<const Publication> make_snapshot();
+  void on_published();
+  void tick();
+  [[nodiscard]] const route::Routes& published_routes() const;
+  [[nodiscard]] status::RouteReport report() const;
+
+  reactor::Loop& loop_;
+  const config::Config& config_;
+  Log& log_;
+  const sidecar::Core& core_;
+  route::Router& router_;
+  ProxyReloads* const reloads_;
+  TellCore tell_core_;
+  status::DeclaredRoutes declared_;
+  status::RouteAdmission admission_;
+  MixedBackendWatch mixed_;
+  std::shared_ptr<const route::Routes> routes_;
+  std::shared_ptr<const route::Routes> logged_routes_;
+  Publisher publisher_;
+  reactor::Timer timer_;
+  std::uint64_t seen_changes_ = 0;
+  std::vector<std::uint32_t> news_;  // These task records are waiting to be passed to `tell_core_`.
+  const std::int64_t started_ms_;    // This is the Unix time at which this object was created.
+  Instant sweep_at_{};
+  bool has_caught_up_ = false;
+};
+
+}  // namespace shoal::app

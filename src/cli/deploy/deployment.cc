@@ -1,0 +1,485 @@
+#include "cli/deploy/deployment.h"
+
+#include <algorithm>
+
+#include "cli/deploy/rollback_plan.h"
+#include "cli/share/share_answer.h"
+#include "config/values.h"
+
+namespace shoal::cli {
+namespace {
+
+constexpr Duration kDeployProgressEvery = 15s;
+/// A rollback because of failed requests needs at least this many failures, so that a stray error cannot trigger it.
+constexpr std::uint64_t kFailedRequestsLeast = 5;
+
+bool is_viable_task(const DeployTask& task) { return task.is_viable(); }
+bool is_serving_new_task(const DeployTask& task) { return task.is_new() && task.gets_requests; }
+bool is_healthy_old_task(const DeployTask& task) { return task.is_old() && task.is_healthy; }
+bool is_chosen_old_task(const DeployTask& task) {
+  return task.is_old() && (task.gets_requests || (task.has_share && task.failure.empty() && task.refusal.empty()));
+}
+
+/// Returns true if more than half of the backend's recent requests failed, and there were at least `least` failures.
+/// Versions that are set to get 0% of the requests are ignored.
+bool fails_most_requests(const admin::ShareAnswer& answer, const std::string& backend, std::uint64_t least) {
+  std::uint64_t requests = 0;
+  std::uint64_t failures = 0;
+  for (const admin::SidecarShares& sidecar : answer.sidecars) {
+    const admin::BackendShares* const shares = backend_at(sidecar, backend);
+    if (shares == nullptr) continue;
+    for (const admin::ShareSide& side : shares->sides) {
+      if (side.wanted == 0) continue;
+      requests += side.recent_requests;
+      failures += side.recent_failures;
+    }
+  }
+  return failures >= least && 2 * failures > requests;
+}
+
+/// Returns the name of a recently failed sidecar, or an empty string. A failed sidecar is ignored if a live sidecar has
+/// the same address, as after a restart.
+std::string find_lost_sidecar(const DeployLook& look) {
+  const std::vector<admin::Member>& members = look.cluster.members;
+  for (const admin::Member& lost : members) {
+    if (std::find(look.shares.lost.begin(), look.shares.lost.end(), lost.name) == look.shares.lost.end()) continue;
+    const auto replaces_it = [&lost](const admin::Member& other) {
+      return other.status == admin::MemberState::kAlive && other.role() == MemberRole::kSidecar &&
+             other.addr == lost.addr && other.port == lost.port;
+    };
+    if (std::none_of(members.begin(), members.end(), replaces_it)) return lost.name;
+  }
+  return {};
+}
+
+/// Returns the reason why the new version could not get all requests at every sidecar, or an empty string if it could.
+std::string find_obstacle(const DeployOptions& options, const admin::ShareAnswer& answer, const share::Rule& rule) {
+  for (const PendingSidecar& sidecar : pending_sidecars(answer, options.backend, 0)) {
+    if (sidecar.is_final) return "a deployment needs all sidecars (" + to_text(sidecar) + ")";
+  }
+  for (const share::Share& each : rule.shares) {
+    if (each.has_tag_of(options.tag) || each.amount == 0 || each.amount == share::kWhole) continue;
+    return "another release is under way: " + share::tag_text(each) + " has " + share::amount_text(each.amount) +
+           "; let it finish, or end it with `shoal deploy " + options.backend + " --rollback`";
+  }
+  return {};
+}
+
+}  // namespace
+
+void Deployment::on_look(DeployLook look) {
+  look_ = std::move(look);
+  name_tasks_of_keys(look_.cluster);
+  for (const admin::SidecarShares& sidecar : look_.shares.sidecars) {
+    if (!sidecar.error.empty() || backend_at(sidecar, options_.backend) != nullptr) continue;
+    look_.cluster.absent_backends.insert(backend_at(sidecar.name, options_.backend));
+  }
+  tasks_ = deploy_tasks(look_, options_.backend, options_.tag);
+  rule_ = rule_in_force(look_.shares, options_.backend);
+}
+
+DeployStep Deployment::next(Instant now) {
+  now_ = now;
+  switch (phase_) {
+    case Phase::kBeginning: return begin();
+    case Phase::kStaging: return start_tasks();
+    case Phase::kStarting: return await_tasks();
+    case Phase::kSwitching: return after_switch();
+    case Phase::kRollingOut: return after_rollout();
+    case Phase::kConfirming: return confirm();
+    case Phase::kStoppingOld: return after_stop();
+    case Phase::kRollingBack: return after_rollback();
+    case Phase::kFailing: return stop_new();
+    case Phase::kStoppingNew: return unpin();
+    case Phase::kEnded: break;
+  }
+  return {DeployStep::Kind::kEnd};
+}
+
+void Deployment::on_step_failed(const Outcome& outcome) {
+  step_error_ = {outcome.exit_code, {}};
+  for (const std::string& line : outcome.errors) {
+    if (line.starts_with("note: ")) continue;
+    if (!step_error_.message.empty()) step_error_.message += step_error_.message.ends_with(':') ? " " : "; ";
+    step_error_.message += line.substr(line.starts_with("  ") ? 2 : 0);
+  }
+  if (phase_ >= Phase::kFailing) tell("note", step_error_.message);
+}
+
+void Deployment::on_command_ended(int status) {
+  command_runs_ = false;
+  command_status_ = status;
+}
+
+std::vector<std::string> Deployment::serving() const {
+  if (!rule_.empty()) return serving_tags(look_.shares, options_.backend);
+  // Sidecars report versions only for a backend with a traffic-splitting rule, so derive the versions from the tasks.
+  std::set<std::string> tags;
+  for (const DeployTask& task : tasks_) {
+    if (!task.gets_requests) continue;
+    tags.insert(task.version.empty() ? std::string(kOthersText)
+                                     : std::string(options_.tag.tag.view()) + "=" + task.version);
+  }
+  return {tags.begin(), tags.end()};
+}
+
+// ---- Before requests are switched to the new version
+
+DeployStep Deployment::begin() {
+  if (look_.shares.sidecars.empty()) return refuse("no sidecar or proxy is known; start one first");
+  if (options_.rolls_back) return roll_back();
+  if (const std::string why = find_obstacle(options_, look_.shares, rule_); !why.empty()) return refuse(why);
+  // Wait for every sidecar's server list, because a missing list could make the backend look empty.
+  for (const admin::SidecarServers& sidecar : look_.cluster.sidecars) {
+    if (sidecar.error.empty()) continue;
+    if (!has_held(true, kServingTime)) return {};
+    return refuse("a deployment needs all sidecars (" + sidecar.name + ": " + sidecar.error + ")");
+  }
+  first_rule_ = rule_;
+  for (const DeployTask& task : tasks_) {
+    if (task.is_old()) old_versions_.insert(task.version);
+    was_serving_ = was_serving_ || is_serving_new_task(task) ||
+                   (task.is_new() && task.has_share && rule_.find(options_.tag) != nullptr);
+  }
+  count_ = options_.count > 0 ? options_.count : std::max(count_replaced_tasks(), 1U);
+  watch_.emplace(options_, count_, tasks_, unix_ms_);
+  enter(Phase::kStaging);
+  return was_serving_ || is_unknown_backend(look_.shares, options_.backend) || old_versions_.empty() ? start_tasks()
+                                                                                                     : stage();
+}
+
+std::uint32_t Deployment::count_replaced_tasks() const {
+  if (!has_amount(share::kWhole)) return count_where(tasks_, is_chosen_old_task);
+  // The tasks being replaced are normally the old tasks that get requests. Here none do, because an earlier run has
+  // already given the new version 100%. So count the tasks of the version that a rollback would restore.
+  const Result<share::Rule> back = plan_rollback(look_, options_.backend);
+  if (!back.ok()) return count_where(tasks_, is_chosen_old_task);
+  const share::Share* const previous = back.value().whole();
+  return static_cast<std::uint32_t>(std::count_if(tasks_.begin(), tasks_.end(), [previous](const DeployTask& task) {
+    return is_healthy_old_task(task) && (previous == nullptr || task.version == previous->value.view());
+  }));
+}
+
+DeployStep Deployment::stage() {
+  // Setting the new version to 0% is not enough, because a new task with a mistyped tag would still get requests. So
+  // also pin the old version at 100%.
+  share::Share old;
+  if (rule_.whole() == nullptr && old_versions_.size() == 1 &&
+      share::parse_tag(std::string(options_.tag.tag.view()) + "=" + *old_versions_.begin(), old).empty() &&
+      rule_.find(old) == nullptr) {
+    staged_.shares.push_back({old.tag, old.value, share::kWhole});
+  }
+  staged_.shares.push_back({options_.tag.tag, options_.tag.value, 0});
+  tell("standby", "putting " + tag() + " on standby");
+  return {DeployStep::Kind::kSetShares, staged_};
+}
+
+DeployStep Deployment::start_tasks() {
+  if (step_error_.code != 0) {
+    keeps_healthy_ = true;
+    return fail("it could not be put on standby: " + step_error_.message);
+  }
+  if (is_overtaken()) return give_way();
+  const std::uint32_t running = count_where(tasks_, is_viable_task);
+  const bool starts = running < count_ && !options_.command.empty();
+  // An interrupted earlier run may have started tasks that have not joined yet, so wait before starting more. The sign
+  // of an earlier run is that the traffic-splitting rule already names the new version. A backend's first deployment
+  // starts its tasks without setting a rule and so leaves no such sign. In that case, always wait.
+  const bool may_be_rerun = first_rule_.find(options_.tag) != nullptr || old_versions_.empty();
+  if (starts && may_be_rerun && now_ - entered_at_ < StartWatch::kJoinTime) return {};
+  enter(Phase::kStarting);
+  DeployStep step = starts ? start_command() : DeployStep();
+  if (!starts && !options_.command.empty()) {
+    tell("note", tag() + " has " + tasks_text(running) +
+                     " already, so the command is not run; a changed program needs a new value, or `shoal renew`");
+  }
+  tell("wait", "waiting for " + tasks_text(count_) + " with " + tag() +
+                   (options_.count == 0 && count_ > 1 ? ", as many as the old version has; --count changes that" : ""));
+  return step;
+}
+
+DeployStep Deployment::start_command() {
+  enter(Phase::kStarting);
+  watch_.emplace(options_, count_, tasks_, unix_ms_);
+  has_run_command_ = command_runs_ = true;
+  tell("start", "running " + options_.command[0]);
+  return {DeployStep::Kind::kStartCommand};
+}
+
+DeployStep Deployment::await_tasks() {
+  if (step_error_.code != 0) return fail(step_error_.message);
+  if (is_overtaken()) return give_way();
+  if (const std::string why = find_failure(); !why.empty()) {
+    if (has_run_command_ || options_.command.empty()) return fail(why);
+    tell("note", why + "; it was left from an earlier attempt");
+    return start_command();
+  }
+  const std::string missing = why_not_ready();
+  if (has_held(missing.empty(), command_runs_ ? kForegroundTime : kStandbyTime)) return switch_over();
+  if (missing.empty()) return {};
+  if (now_ - entered_at_ >= options_.longest_wait()) {
+    keeps_healthy_ = true;
+    return fail("timed out after " + config::duration_text(options_.longest_wait()) + " (--timeout): " + missing +
+                (command_runs_ ? "; the command has not ended" : ""));
+  }
+  const bool is_about_to_fail = watch_ && !watch_->mistake().empty();
+  if (!is_about_to_fail && now_ - told_at_ >= kDeployProgressEvery) tell("wait", missing);
+  return {};
+}
+
+std::string Deployment::find_failure() {
+  std::string why = watch_ ? watch_->check(now_, look_, tasks_, command_runs_) : "";
+  if (!why.empty() || command_status_ == 0) return why;
+  return "the command exited with status " + std::to_string(command_status_);
+}
+
+std::string Deployment::why_not_ready() const {
+  const std::vector<std::string> names = names_where(tasks_, is_viable_task);
+  if (names.empty()) {
+    if (watch_ && !watch_->mistake().empty()) return watch_->mistake();
+    return "no task with " + tag() + " has joined the backend " + options_.backend;
+  }
+  WaitVerdict verdict = judge_wait({WaitGoal::Kind::kServing, count_, options_.backend, {tag()}, names}, look_.cluster);
+  if (verdict.holds) return {};
+  verdict.missing.insert(verdict.missing.begin(), verdict.summary);
+  return first_few_text(verdict.missing, "; ");
+}
+
+bool Deployment::is_overtaken() const {
+  if (rule_.empty()) return !staged_.empty();
+  const share::Share& last = rule_.shares[rule_.shares.size() - 1];
+  if (last.has_tag_of(options_.tag)) return last.amount == 0 && was_serving_ && !(rule_ == first_rule_);
+  return !staged_.empty() || first_rule_.find(last) == nullptr;
+}
+
+// ---- Switching requests to the new version
+
+DeployStep Deployment::switch_over() {
+  const bool has_old = count_where(tasks_, is_healthy_old_task) > 0;
+  version_before_switch_ = look_.shares.version;
+  if (has_old && !has_amount(share::kWhole)) {
+    if (rule_.whole() != nullptr) way_back_.shares.push_back(*rule_.whole());
+    way_back_.shares.push_back({options_.tag.tag, options_.tag.value, 0});
+    way_back_.moves_clients = !options_.keeps_clients;
+    old_tasks_failed_ = fails_most_requests(look_.shares, options_.backend, 1);
+  }
+  if (options_.has_steps && has_old) {
+    enter(Phase::kRollingOut);
+    return {DeployStep::Kind::kRollOut};
+  }
+  if (options_.has_steps) tell("note", "there is no healthy old task to compare with, so the steps are skipped");
+  enter(Phase::kSwitching);
+  if (has_amount(share::kWhole)) return {};
+  tell("switch", "switching to " + tag());
+  DeployStep step{DeployStep::Kind::kSetShares};
+  step.shares.shares.push_back({options_.tag.tag, options_.tag.value, share::kWhole});
+  return step;
+}
+
+DeployStep Deployment::after_switch() {
+  if (step_error_.code != 0) return leave_unfinished(step_error_.message, step_error_.code);
+  enter(Phase::kConfirming);
+  return confirm();
+}
+
+DeployStep Deployment::after_rollout() {
+  const bool is_rolled_back = has_amount(0) && look_.shares.version != version_before_switch_;
+  if (step_error_.code == kExitFailed && is_rolled_back) return fail(step_error_.message);
+  // The gradual rollout has already evaluated the crashes up to this point.
+  if (watch_) watch_->forget_failures(tasks_);
+  return after_switch();
+}
+
+DeployStep Deployment::confirm() {
+  if (!has_amount(share::kWhole)) return give_way();
+  if (const std::string why = find_failure(); !why.empty()) return switch_back(why);
+  const bool has_old = count_where(tasks_, is_healthy_old_task) > 0;
+  if (has_old && !old_tasks_failed_ && fails_most_requests(look_.shares, options_.backend, kFailedRequestsLeast)) {
+    return switch_back("the new tasks fail most of their requests");
+  }
+  const std::vector<PendingSidecar> pending = pending_sidecars(look_.shares, options_.backend, look_.shares.version);
+  std::string missing = why_not_ready();
+  if (missing.empty() && count_where(tasks_, is_serving_new_task) < count_) missing = "the new tasks get no requests";
+  if (has_held(missing.empty(), has_old ? kServingTime : Duration{}) && pending.empty()) return stop_old();
+  if (now_ - entered_at_ < kServingTimeout) return {};
+  if (!pending.empty()) return leave_unfinished("a sidecar has not switched (" + to_text(pending[0]) + ")");
+  return missing.empty() ? DeployStep() : switch_back(missing);
+}
+
+DeployStep Deployment::switch_back(const std::string& why) {
+  if (count_where(tasks_, is_healthy_old_task) == 0) return leave_unfinished(why);
+  // If this run did not make the switch, the new version may have been serving for days. A few seconds of observation
+  // do not justify an automatic rollback.
+  if (way_back_.empty()) {
+    return leave_unfinished(why + "; `shoal deploy " + options_.backend + " --rollback` returns to the old version");
+  }
+  static_cast<void>(fail(why));
+  tell("rollback", "switching back to the old version");
+  return {DeployStep::Kind::kSetShares, way_back_};
+}
+
+// ---- Stopping the old version
+
+DeployStep Deployment::stop_old() {
+  enter(Phase::kStoppingOld);
+  if (options_.keeps_old) return after_stop();
+  std::set<std::string> taken_over;
+  for (const DeployTask& task : tasks_) {
+    if (task.is_new()) taken_over.insert(task.served_backends.begin(), task.served_backends.end());
+  }
+  DeployStep step{DeployStep::Kind::kStopTasks};
+  for (const DeployTask& task : tasks_) {
+    if (!task.runs || !task.is_in_backend || task.has_new_tag) continue;
+    const auto needed = std::find_if(task.backends.begin(), task.backends.end(),
+                                     [&taken_over](const std::string& name) { return !taken_over.contains(name); });
+    if (task.is_backup) {
+      tell("note", task.name + " keeps running, because it is a backup");
+    } else if (needed != task.backends.end()) {
+      tell("note", task.name + " keeps running, because no new task serves its other backend " + *needed);
+    } else if (old_versions_.contains(task.version)) {
+      // Stop only versions that existed when this deployment began. A later version belongs to the next deployment.
+      step.tasks.push_back(task.name);
+    }
+  }
+  if (step.tasks.empty()) return after_stop();
+  if (const std::string lost = find_lost_sidecar(look_); !lost.empty()) {
+    return leave_unfinished("the sidecar " + lost + " has failed, and its HAProxy may still need the old tasks; " +
+                            "start it, or run `shoal force-leave " + lost + "` if it is gone for good");
+  }
+  tell("stop", "stopping the old tasks: " + first_few_text(step.tasks));
+  stopped_ = step.tasks;
+  return step;
+}
+
+DeployStep Deployment::after_stop() {
+  if (step_error_.code != 0) {
+    return finish(step_error_.code, "unfinished",
+                  tag() + " is deployed, but not all old tasks have stopped: " + step_error_.message);
+  }
+  std::vector<std::string> restarted;
+  for (const DeployTask& task : tasks_) {
+    if (!task.is_old() || !task.is_member || !old_versions_.contains(task.version)) continue;
+    if (std::binary_search(stopped_.begin(), stopped_.end(), task.name) || (watch_ && watch_->is_newcomer(task))) {
+      restarted.push_back(task.name);
+    }
+  }
+  if (!stopped_.empty() && restarted.empty() && !has_held(true, StartWatch::kJoinTime)) return {};
+  if (options_.keeps_old && count_where(tasks_, is_healthy_old_task) > 0) {
+    tell("note", "the old tasks stand by; `shoal deploy " + options_.backend + " --rollback` returns to them");
+  } else if (!restarted.empty()) {
+    tell("note", "old tasks were started again and stand by (" + first_few_text(restarted) +
+                     "); stop them in their service manager");
+  }
+  return finish(0, "done", "deployed " + tag() + " on " + tasks_text(count_where(tasks_, is_serving_new_task)));
+}
+
+// ---- `shoal deploy --rollback`
+
+DeployStep Deployment::roll_back() {
+  const Result<share::Rule> change = plan_rollback(look_, options_.backend);
+  if (!change.ok()) return refuse(change.error().message);
+  staged_ = change.value();
+  staged_.moves_clients = !options_.keeps_clients;
+  enter(Phase::kRollingBack);
+  return {DeployStep::Kind::kSetShares, staged_};
+}
+
+DeployStep Deployment::after_rollback() {
+  if (step_error_.code != 0) return finish(step_error_.code, "unfinished", step_error_.message);
+  const std::string bad = share::tag_text(staged_.shares[staged_.shares.size() - 1]);
+  for (std::string& warning : share_warnings(look_.shares)) tell("rollback", std::move(warning));
+  tell("note", "`shoal drain --backend " + options_.backend + " --tag " + bad + " --stop` stops the rolled-back tasks");
+  return finish(0, "done", "rolled back " + bad);
+}
+
+// ---- Handling failures
+
+DeployStep Deployment::fail(const std::string& why) {
+  tell("failure", why);
+  end_ = {kExitFailed, "failed", tag() + " was not deployed: " + why};
+  enter(Phase::kFailing);
+  return {};
+}
+
+/// Stops the new tasks after a failure. Otherwise the next attempt would count them as already started, and would not
+/// run the user's command.
+DeployStep Deployment::stop_new() {
+  enter(Phase::kStoppingNew);
+  DeployStep step{DeployStep::Kind::kStopTasks};
+  end_.ends_command = true;
+  for (const DeployTask& task : tasks_) {
+    if (!task.is_new() || options_.command.empty()) continue;
+    const bool is_newcomer = watch_ && watch_->is_newcomer(task);
+    if (!is_newcomer && !has_amount(0)) continue;
+    if (task.is_healthy && (task.gets_requests || keeps_healthy_)) {
+      end_.ends_command = end_.ends_command && !is_newcomer;
+    } else {
+      step.tasks.push_back(task.name);
+    }
+  }
+  if (step.tasks.empty()) return unpin();
+  tell("stop", "stopping the new tasks: " + first_few_text(step.tasks));
+  return step;
+}
+
+/// After a failure, removes the rule entry with which stage() gave the old version 100% of the requests. The entry
+/// stays if it is keeping requests away from a wrongly tagged task. The new version stays at 0%, because a service
+/// manager may restart its tasks.
+DeployStep Deployment::unpin() {
+  enter(Phase::kEnded);
+  const bool is_pinned = staged_.shares.size() == 2 && rule_.has_whole_of(staged_) && !is_overtaken();
+  if (!is_pinned || count_where(tasks_, [](const DeployTask& task) { return task.is_old() && !task.has_share; }) > 0) {
+    return {DeployStep::Kind::kEnd};
+  }
+  DeployStep step{DeployStep::Kind::kClearShare};
+  step.shares.shares.push_back(staged_.shares[0]);
+  return step;
+}
+
+DeployStep Deployment::refuse(const std::string& why) {
+  return finish(kExitFailed, "refused", "nothing was changed: " + why);
+}
+
+DeployStep Deployment::give_way() {
+  return finish(kExitFailed, "replaced",
+                "another command has " + (rule_.empty() ? "cleared the rule" : "set the rule " + to_text(rule_)) +
+                    ", so the deployment of " + tag() + " ends here; no task was stopped");
+}
+
+DeployStep Deployment::leave_unfinished(const std::string& why, int exit_code) {
+  const bool is_signal = exit_code > 128;
+  return finish(exit_code, is_signal ? "interrupted" : "unfinished",
+                why + "; no task was stopped, and the same command resumes the deployment");
+}
+
+DeployStep Deployment::finish(int exit_code, std::string_view result, std::string message) {
+  end_ = {exit_code, result, std::move(message)};
+  enter(Phase::kEnded);
+  return {DeployStep::Kind::kEnd};
+}
+
+// ---- Helpers
+
+void Deployment::enter(Phase phase) {
+  phase_ = phase;
+  entered_at_ = now_;
+  holds_since_ = kNever;
+  step_error_ = {};
+}
+
+void Deployment::tell(std::string_view event, std::string message) {
+  told_at_ = now_;
+  news_.push_back({event, std::move(message)});
+}
+
+bool Deployment::has_held(bool condition, Duration time) {
+  holds_since_ = condition ? earlier(holds_since_, now_) : kNever;
+  return condition && now_ - holds_since_ >= time;
+}
+
+bool Deployment::has_amount(std::uint16_t amount) const {
+  const share::Share* const own = rule_.find(options_.tag);
+  return own != nullptr && own->amount == amount;
+}
+
+}  // namespace shoal::cli

@@ -1,0 +1,190 @@
+// Deployment is the state machine of `shoal deploy`. Its caller repeatedly takes a snapshot of the cluster (a "look"),
+// asks for the next step, and executes that step. A task is one instance of the user's server, and a sidecar is the
+// shoal process beside an HAProxy.
+//
+// Requests are moved by editing the backend's rule, which is a list of "shares" such as `version=v1 100%`. With v1
+// running, a deployment of v2 takes these steps:
+//
+//   1. Set the shares `version=v1 100% version=v2 0%`.
+//   2. Run the user's command, and wait until enough new tasks have been ready for a moment.
+//   3. Switch to `version=v2 100%`, at once or gradually, and wait until the new tasks have served for a moment.
+//   4. Stop the old tasks.
+//
+// Progress can be read from the rule and the tasks, so a second run skips the steps that the first run completed.
+// Setting a share moves it to the end of the rule. If two deployments run at once, the deployment whose share is not
+// last gives up.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/result.h"
+#include "base/time.h"
+#include "cli/deploy/deploy_options.h"
+#include "cli/deploy/deploy_tasks.h"
+#include "cli/deploy/start_watch.h"
+#include "cli/outcome.h"
+
+namespace shoal::cli {
+
+struct DeployStep {
+  enum class Kind : std::uint8_t {
+    kWait,
+    kSetShares,
+    kClearShare,
+    kStartCommand,
+    kRollOut,
+    kStopTasks,
+    kEnd,
+  };
+  Kind kind = Kind::kWait;
+  share::Rule shares{};
+  std::vector<std::string> tasks{};
+};
+
+struct DeployNews {
+  std::string_view event;  // This is "standby", "start", "wait", "switch", "rollback", "failure", "stop" or "note".
+  std::string message;
+};
+
+struct DeployEnd {
+  int exit_code = 0;
+  /// This is "done", "refused", "failed", "replaced", "unfinished" or "interrupted".
+  std::string_view result;
+  std::string message;
+  // This is true if the caller may terminate the user's command, because none of the tasks that the command started has
+  // to keep running.
+  bool ends_command = false;
+};
+
+class Deployment {
+ public:
+  /// The new tasks must stay ready for this long before the switch, because many broken programs open their port and
+  /// then crash. A longer time would catch more crashes, but would delay every deployment.
+  static constexpr Duration kStandbyTime = 2s;
+  /// If the user's command is still running this long after the new tasks became ready, assume that it stays in the
+  /// foreground, and proceed. With a much shorter time, requests could switch just before the command reports a
+  /// failure.
+  static constexpr Duration kForegroundTime = 5s;
+  /// The new tasks must serve for this long before the old tasks are stopped, so that an early failure can be undone.
+  static constexpr Duration kServingTime = 3s;
+  /// The deployment gives up if the new tasks do not serve at every sidecar this long after the switch. This must be
+  /// well above kServingTime, or a slow HAProxy reload would fail a good deployment.
+  static constexpr Duration kServingTimeout = 20s;
+
+  /// `unix_ms` is the current wall-clock time.
+  Deployment(const DeployOptions& options, std::int64_t unix_ms) : options_(options), unix_ms_(unix_ms) {}
+
+  void on_look(DeployLook look);
+  /// REQUIRES: on_look() has been called since the last step.
+  [[nodiscard]] DeployStep next(Instant now);
+  /// Call this if the last step failed.
+  void on_step_failed(const Outcome& outcome);
+  /// `status` is the exit status as a shell reports it, which is 128 + N for signal N.
+  void on_command_ended(int status);
+
+  [[nodiscard]] std::vector<DeployNews> take_news() { return std::exchange(news_, {}); }
+  /// REQUIRES: the last step was kEnd.
+  [[nodiscard]] const DeployEnd& end() const { return end_; }
+  [[nodiscard]] std::uint32_t count() const { return count_; }
+  /// Returns true while snapshots must also list the other backends whose rules mention the new version
+  /// (DeployLook::backends_with_version).
+  [[nodiscard]] bool needs_other_rules() const { return phase_ == Phase::kStarting; }
+  /// Returns the versions that receive requests in the latest snapshot, such as "version=v2" (see serving_tags()).
+  [[nodiscard]] std::vector<std::string> serving() const;
+
+ private:
+  enum class Phase : std::uint8_t {
+    kBeginning,
+    kStaging,
+    kStarting,
+    kSwitching,
+    kRollingOut,
+    kConfirming,
+    kStoppingOld,
+    kRollingBack,
+    kFailing,
+    kStoppingNew,
+    kEnded,
+  };
+
+  // next() calls one of the following methods, depending on the phase.
+  DeployStep begin();
+  DeployStep start_tasks();
+  DeployStep await_tasks();
+  DeployStep after_switch();
+  DeployStep after_rollout();
+  DeployStep confirm();
+  DeployStep after_stop();
+  DeployStep after_rollback();
+  DeployStep stop_new();
+  DeployStep unpin();
+
+  DeployStep roll_back();
+  DeployStep stage();
+  DeployStep start_command();
+  DeployStep switch_over();
+  DeployStep switch_back(const std::string& why);
+  DeployStep stop_old();
+  DeployStep fail(const std::string& why);
+  DeployStep refuse(const std::string& why);
+  DeployStep give_way();
+  DeployStep leave_unfinished(const std::string& why, int exit_code = kExitFailed);
+  DeployStep finish(int exit_code, std::string_view result, std::string message);
+
+  void enter(Phase phase);
+  void tell(std::string_view event, std::string message);
+  /// Returns true once `condition` has been true at every call for `time`.
+  [[nodiscard]] bool has_held(bool condition, Duration time);
+  [[nodiscard]] std::string find_failure();
+  /// Returns the reason why the new tasks are not yet ready at every sidecar, or an empty string if they are.
+  [[nodiscard]] std::string why_not_ready() const;
+  [[nodiscard]] std::uint32_t count_replaced_tasks() const;
+  [[nodiscard]] bool is_overtaken() const;
+  [[nodiscard]] bool has_amount(std::uint16_t amount) const;
+  [[nodiscard]] std::string tag() const { return share::tag_text(options_.tag); }
+
+  const DeployOptions& options_;
+  const std::int64_t unix_ms_;
+
+  // These fields describe the latest snapshot.
+  Instant now_{};
+  DeployLook look_;
+  DeployTasks tasks_;
+  share::Rule rule_;
+
+  // These fields describe the cluster at the start of the deployment.
+  share::Rule first_rule_;
+  std::set<std::string> old_versions_;
+  std::uint32_t count_ = 0;
+  bool was_serving_ = false;  // This is true if the new version was already receiving requests.
+
+  Phase phase_ = Phase::kBeginning;
+  Instant entered_at_{};
+  Instant holds_since_ = kNever;
+  Instant told_at_{};
+  std::optional<StartWatch> watch_;
+  // These are the shares that the first step set. The last share names the version being deployed or rolled back.
+  share::Rule staged_;
+  share::Rule way_back_;  // Setting these shares undoes the switch. This is empty unless this run made the switch.
+  std::uint64_t version_before_switch_ = 0;
+  // This is true if the old tasks already failed most requests before the switch. Failed requests then do not cause a
+  // rollback.
+  bool old_tasks_failed_ = false;
+  std::vector<std::string> stopped_;  // These old tasks were told to stop.
+  bool has_run_command_ = false;
+  bool command_runs_ = false;
+  int command_status_ = 0;
+  // This is true if healthy new tasks should keep running, because they did not cause the deployment's failure.
+  bool keeps_healthy_ = false;
+  Error step_error_;  // The error code is 0 unless the last step failed.
+  std::vector<DeployNews> news_;
+  DeployEnd end_;
+};
+
+}  // namespace shoal::cli

@@ -1,0 +1,69 @@
+#include "cli/deploy/rollback_plan.h"
+
+#include <set>
+
+#include "cli/share/share_answer.h"
+#include "share/rule_memory.h"
+
+namespace shoal::cli {
+namespace {
+
+const share::Share* share_to_roll_back(const share::Rule& rule) {
+  const share::Share* newest = rule.whole();
+  for (const share::Share& each : rule.shares) {
+    if (each.amount > 0 && each.amount < share::kWhole) newest = &each;
+  }
+  return newest;
+}
+
+/// Returns the versions that a rollback of the version `bad` can return to. They served before `bad` did, and still
+/// have a healthy task. An empty string stands for the tasks without a version tag.
+std::set<std::string> previous_versions(const DeployLook& look, const std::string& backend, const share::Rule& rule,
+                                        const share::Share& bad, const share::RuleMemory& memory) {
+  std::set<std::string> versions;
+  for (const DeployTask& task : deploy_tasks(look, backend, bad)) {
+    if (!task.is_old() || !task.is_healthy) continue;
+    share::Share named = bad;
+    named.value.assign_cut(task.version);
+    const share::VersionId id = share::version_id(bad.tag.view(), task.version);
+    const bool has_served = memory.previous != 0 ? id == memory.previous : !memory.is_new(id);
+    if (bad.amount < share::kWhole ? task.has_share : has_served && rule.find(named) == nullptr) {
+      versions.insert(task.version);
+    }
+  }
+  return versions;
+}
+
+}  // namespace
+
+Result<share::Rule> plan_rollback(const DeployLook& look, const std::string& backend) {
+  const share::Rule rule = rule_in_force(look.shares, backend);
+  if (rule.empty()) return Error{1, "the backend " + backend + " has no rule, so no previous version is known"};
+  const share::RuleMemory memory = share::parse_memory(look.shares.memory.value_or("")).value_or(share::RuleMemory());
+  const std::string deploy = "`shoal deploy " + backend + " " + std::string(rule.version_tag()) + "=VALUE";
+  const auto rolled_back_already = [&deploy](const share::Share& version) {
+    return Error{1, share::tag_text(version) + " is rolled back already; " + deploy + "` switches to another version"};
+  };
+  const share::Share* const bad = share_to_roll_back(rule);
+  if (bad == nullptr) return rolled_back_already(rule.shares[rule.shares.size() - 1]);
+  const std::set<std::string> versions = previous_versions(look, backend, rule, *bad, memory);
+  if (versions.empty()) {
+    for (const share::Share& each : rule.shares) {
+      const bool is_previous = share::version_id(each.tag.view(), each.value.view()) == memory.previous;
+      if (is_previous && each.amount == 0) return rolled_back_already(each);
+    }
+    return Error{1, "the version before " + share::tag_text(*bad) + " has no healthy task; start it with " + deploy +
+                        " -- COMMAND`. A deployment with --keep-old leaves the previous version running"};
+  }
+  share::Rule change;
+  share::Share previous;
+  previous.amount = share::kWhole;
+  if (bad->amount == share::kWhole && versions.size() == 1 &&
+      share::parse_tag(std::string(bad->tag.view()) + "=" + *versions.begin(), previous).empty()) {
+    change.shares.push_back(previous);
+  }
+  change.shares.push_back({bad->tag, bad->value, 0});
+  return change;
+}
+
+}  // namespace shoal::cli

@@ -1,0 +1,96 @@
+#include "cli/renew/renew_rotation.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "cli/control_text.h"
+
+namespace shoal::cli {
+namespace {
+
+using RotationKind = RenewedRotation::Kind;
+
+/// Returns the number of HAProxies that consider the server healthy and usable.
+std::uint32_t proxies_using(const admin::Server& server) {
+  if (server.state != admin::ServerState::kServing && server.state != admin::ServerState::kStandby) return 0;
+  return server.proxies_in_rotation + server.proxies_standby + server.proxies_excused;
+}
+
+/// A server discovered only through etcd has no node name, so match its key, which is NODE or NODE.BACKEND.
+bool is_server_of(const std::string& task, const admin::Server& server) {
+  if (server.state == admin::ServerState::kGone) return false;
+  if (!server.node.empty()) return server.node == task;
+  return server.key == task || server.key == task + ".default" || server.key == task + "." + server.pool;
+}
+
+/// Returns the task's server in `backend` that the most HAProxies use, or null. If `ports` is not empty, only servers
+/// on those ports are considered.
+const admin::Server* best_server_of(const std::string& task, const admin::SidecarServers& sidecar,
+                                    const std::string& backend, std::span<const std::uint32_t> ports) {
+  const admin::Server* best = nullptr;
+  for (const admin::Server& server : sidecar.servers) {
+    if (server.pool != backend || !is_server_of(task, server)) continue;
+    const auto is_its = [&server](std::uint32_t port) { return server.address.ends_with(":" + std::to_string(port)); };
+    if (!ports.empty() && std::none_of(ports.begin(), ports.end(), is_its)) continue;
+    if (best == nullptr || proxies_using(server) > proxies_using(*best)) best = &server;
+  }
+  return best;
+}
+
+RenewedRotation kept_out() { return {RotationKind::kSettled, "an operator keeps it out of rotation"}; }
+
+RenewedRotation judge_new_server(const admin::SidecarServers& sidecar, const std::string& backend,
+                                 const admin::Server* old, const admin::Server* server) {
+  const std::uint32_t had = old == nullptr ? 0 : proxies_using(*old);
+  const std::uint32_t has = server == nullptr ? 0 : proxies_using(*server);
+  if (has > 0 && has >= server->proxies) {
+    return {RotationKind::kSettled, server->state == admin::ServerState::kStandby ? "it is on standby" : ""};
+  }
+  if (server != nullptr && server->by_hand) return kept_out();
+  std::string why = sidecar.error.empty() ? "it has no server for the new worker" : sidecar.error;
+  if (server != nullptr) why = server->reason.empty() ? server->state.text() : std::string_view(server->reason);
+  return {has < had ? RotationKind::kLost : RotationKind::kAbsent,
+          "it is not in rotation in the backend " + backend + " at " + sidecar.name + ": " + why};
+}
+
+}  // namespace
+
+bool has_answering_sidecar(const ClusterLook& look) {
+  return std::any_of(look.sidecars.begin(), look.sidecars.end(),
+                     [](const admin::SidecarServers& sidecar) { return sidecar.error.empty(); });
+}
+
+RenewedRotation judge_renewed(const std::string& task, std::span<const std::uint32_t> ports, const ClusterLook& before,
+                              const ClusterLook& now) {
+  for (const admin::Member& member : now.members) {
+    if (member.name == task && !tag_of(member, "wish").empty()) return kept_out();
+  }
+  RenewedRotation worst;
+  bool has_server = false;
+  for (const admin::SidecarServers& sidecar : now.sidecars) {
+    const admin::SidecarServers none;
+    const admin::SidecarServers* earlier = &none;
+    for (const admin::SidecarServers& list : before.sidecars) {
+      if (list.name == sidecar.name) earlier = &list;
+    }
+    std::set<std::string> backends;
+    for (const admin::SidecarServers* list : {earlier, &sidecar}) {
+      for (const admin::Server& server : list->servers) {
+        if (is_server_of(task, server)) backends.insert(server.pool);
+      }
+    }
+    for (const std::string& backend : backends) {
+      has_server = true;
+      RenewedRotation one = judge_new_server(sidecar, backend, best_server_of(task, *earlier, backend, {}),
+                                             best_server_of(task, sidecar, backend, ports));
+      if (one.kind > worst.kind || worst.note.empty()) worst = std::move(one);
+    }
+  }
+  if (has_server) return worst;
+  if (has_answering_sidecar(now)) return {RotationKind::kAbsent, "no sidecar has a server for it"};
+  return {has_answering_sidecar(before) ? RotationKind::kLost : RotationKind::kSettled,
+          "no sidecar answers, so HAProxy was not checked"};
+}
+
+}  // namespace shoal::cli

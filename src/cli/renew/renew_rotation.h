@@ -1,0 +1,32 @@
+// Checks, for `shoal renew`, whether HAProxy uses a task's new worker. Every HAProxy that used the old worker must use
+// the new worker before the next task is renewed. A healthy worker counts as used even if its version is set to get 0%
+// of the requests. A task is a `shoal task` process, and its worker is the user's server that it runs.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+
+#include "cli/wait/wait_verdict.h"
+
+namespace shoal::cli {
+
+struct RenewedRotation {
+  /// The values go from best to worst.
+  enum class Kind : std::uint8_t {
+    // Every HAProxy uses the new worker, or there is nothing to wait for, as when an operator has drained the task.
+    kSettled,
+    kAbsent,  // Some HAProxy does not use the new worker, and did not use the old one either.
+    kLost,    // Some HAProxy used the old worker, and does not use the new one.
+  };
+  Kind kind = Kind::kSettled;
+  std::string note{};  // This says why the task gets no requests. It is empty if the task serves everywhere.
+};
+
+[[nodiscard]] bool has_answering_sidecar(const ClusterLook& look);
+
+/// Compares the cluster's state `before` the renewal with its state `now`. `ports` lists the new worker's ports.
+[[nodiscard]] RenewedRotation judge_renewed(const std::string& task, std::span<const std::uint32_t> ports,
+                                            const ClusterLook& before, const ClusterLook& now);
+
+}  // namespace shoal::cli

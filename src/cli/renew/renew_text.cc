@@ -1,0 +1,151 @@
+#include "cli/renew/renew_text.h"
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+
+#include "base/ascii.h"
+#include "base/json.h"
+#include "base/safe_text.h"
+#include "config/text.h"
+
+namespace shoal::cli {
+namespace {
+
+using RenewResult = TaskRenewal::Result;
+
+std::string renewals_json(const std::vector<TaskRenewal>& tasks) {
+  constexpr auto kResults =
+      std::to_array<std::string_view>({"untouched", "renewed", "reloaded", "skipped", "refused", "failed", "unknown"});
+  std::string text;
+  JsonWriter json(text);
+  json.begin_object();
+  json.key("tasks");
+  json.begin_array();
+  for (const TaskRenewal& task : tasks) {
+    json.begin_object();
+    json.text("name", task.name);
+    json.text("result", kResults[static_cast<std::size_t>(task.result)]);
+    json.text("reason", task.report.reason);
+    json.text("fix", task.report.fix);
+    if (task.result == RenewResult::kFailed) {
+      json.boolean("old_worker_serves", task.report.old_worker_serves);
+      json.text("output_in", task.report.output.where);
+      json.key("output");
+      json.begin_array();
+      for (const std::string& line : task.report.output.lines) json.text(line);
+      json.end_array();
+    }
+    json.end_object();
+  }
+  json.end_array();
+  json.end_object();
+  return text + "\n";
+}
+
+void tell_worker_output(const admin::LastOutput& output, std::vector<std::string>& lines) {
+  if (output.where.empty()) return;
+  if (!output.lines.empty()) {
+    lines.push_back(output.is_shared ? "the last lines since its start, from a log that it shares with the old worker:"
+                                     : "its last lines:");
+    for (const std::string& line : output.lines) lines.push_back("  | " + line);
+    return;
+  }
+  std::string command;
+  for (const std::string& word : journal_command(output)) command.append(" ").append(word);
+  std::string& line = lines.emplace_back("its output, if any, is in " + output.where);
+  if (!command.empty()) {
+    line.append("; as root on its host, run:").append(command);
+  } else if (output.is_shared) {
+    line.append("; with worker.log = \"wrap\", this command shows it");
+  }
+}
+
+void tell_renewal_problem(const TaskRenewal& task, std::vector<std::string>& lines) {
+  const admin::RenewReport& report = task.report;
+  lines.push_back(task.name + (task.result == RenewResult::kRefused ? " cannot be renewed: " : ": ") + report.reason);
+  tell_worker_output(report.output, lines);
+  if (!report.fix.empty()) lines.push_back("fix: " + report.fix);
+  if (task.result != RenewResult::kFailed) return;
+  if (report.old_worker_serves) return lines.push_back(task.name + ": the old worker is still serving");
+  lines.push_back(task.name + ": the old worker is NOT serving; put a working program in place, and run `shoal renew " +
+                  task.name + "`, or start the task again if it has exited");
+}
+
+/// Returns true if `output` contains one of `phrases` at the start of a word, so "lock" does not match "block" or
+/// "package-lock.json". A match right after a quotation mark is ignored, because `output` may include shoal's own log,
+/// whose hints contain text such as: if it said "Address already in use".
+bool speaks_of(std::string_view output, std::initializer_list<std::string_view> phrases) {
+  const std::string text = " " + config::lowered(output);
+  for (const std::string_view phrase : phrases) {
+    for (std::size_t at = text.find(phrase); at != text.npos; at = text.find(phrase, at + 1)) {
+      const char before = text[at - 1];
+      if (!is_ascii_letter(before) && before != '-' && before != '"') return true;
+    }
+  }
+  return false;
+}
+
+bool speaks_of_running_twice(const std::string& line) {
+  return speaks_of_taken_port(line) ||
+         speaks_of(line, {"lock", "flock", "pid file", "pidfile", "pid-file", "already running"});
+}
+
+}  // namespace
+
+bool speaks_of_taken_port(std::string_view output) {
+  return speaks_of(output, {"address already in use", "address in use", "eaddrinuse"});
+}
+
+void fit_fix_to_output(admin::RenewReport& report) {
+  const std::vector<std::string>& lines = report.output.lines;
+  std::string& fix = report.fix;
+  const std::size_t guess = fix.find("if a lock or a pid file");
+  if (guess == fix.npos || std::any_of(lines.begin(), lines.end(), speaks_of_running_twice)) return;
+  if (!lines.empty()) fix.resize(guess);
+  fix.insert(0, "mend the program and renew again; ");
+  if (fix.ends_with("; ")) fix.resize(fix.size() - 2);
+}
+
+Outcome tell_renewals(const std::vector<TaskRenewal>& tasks, Format format) {
+  Outcome out;
+  std::string renewed;
+  std::string not_renewed;
+  std::string unknown;
+  bool has_begun = false;
+  for (const TaskRenewal& task : tasks) {
+    const RenewResult result = task.result;
+    std::string& list = result == RenewResult::kRenewed   ? renewed
+                        : result == RenewResult::kUnknown ? unknown
+                                                          : not_renewed;
+    list.append(list.empty() ? "" : ", ").append(task.name);
+    has_begun = has_begun || &list != &not_renewed || result == RenewResult::kFailed;
+    if (task.went_well()) continue;
+    out.exit_code = kExitFailed;
+    if (result != RenewResult::kUntouched) tell_renewal_problem(task, out.errors);
+  }
+  if (out.exit_code == 0 && !has_begun && !tasks.empty() && tasks[0].result == RenewResult::kSkipped) {
+    out = failed(kExitFailed, "all of these tasks are stopping or on standby");
+  }
+  if (out.exit_code != 0 && !has_begun) {
+    out.errors.emplace_back("nothing was changed");
+  } else if (out.exit_code != 0 && tasks.size() > 1) {
+    out.errors.push_back("renewed: " + (renewed.empty() ? "none" : renewed));
+    if (!unknown.empty()) out.errors.push_back("not known: " + unknown);
+    if (!not_renewed.empty()) out.errors.push_back("not renewed: " + not_renewed);
+  }
+  for (std::string& line : out.errors) line = plain_text(line);
+  if (format.json) out.out = renewals_json(tasks);
+  return out;
+}
+
+std::vector<std::string> journal_command(const admin::LastOutput& output) {
+  constexpr std::size_t kIdDigits = 32;
+  const std::string& id = output.invocation_id;
+  if (id.size() != kIdDigits || id.find_first_not_of("0123456789abcdef") != id.npos || output.since_ms <= 0) return {};
+  const std::string millis = std::to_string(1000 + output.since_ms % 1000).substr(1);
+  return {"journalctl", "_SYSTEMD_INVOCATION_ID=" + id,
+          "--since=@" + std::to_string(output.since_ms / 1000) + "." + millis};
+}
+
+}  // namespace shoal::cli

@@ -1,0 +1,81 @@
+#include "cli/rollout/rollout_notes.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/safe_text.h"
+#include "cli/share/share_answer.h"
+#include "cli/steer/maintenance_verdict.h"
+
+namespace shoal::cli {
+namespace {
+
+void keep_once(std::vector<std::string>& texts, std::string text) {
+  constexpr std::size_t kTextsMax = 1000;
+  if (texts.size() < kTextsMax && std::find(texts.begin(), texts.end(), text) == texts.end())
+    texts.push_back(std::move(text));
+}
+
+}  // namespace
+
+void RolloutNotes::on_look(const admin::ShareAnswer& answer, const share::RolloutLook& look) {
+  for (const admin::SidecarShares& sidecar : answer.sidecars) {
+    if (backend_at(sidecar, command_.backend) != nullptr) keep_once(sidecars_, sidecar.name);
+  }
+  if (is_in_maintenance(answer, command_.backend)) {
+    keep_once(notes_,
+              "warning: " + maintenance_note(command_.backend) + "; until then, no request tests the new tasks");
+  }
+  if (look.is_applied && look.sidecars[0].new_side.healthy > 0) fleet_.new_tasks = look.sidecars[0].new_side.healthy;
+}
+
+void RolloutNotes::warn_of_step(std::size_t step) {
+  const auto factor = share::overload_at(plan_.steps[step], fleet_);
+  if (!factor) return;
+  keep_once(notes_, "warning: at " + share::amount_text(plan_.steps[step]) + " a new task gets about " +
+                        std::to_string(*factor) + " times the load that an old one had (" +
+                        std::to_string(fleet_.new_tasks) + " new, " + std::to_string(fleet_.old_tasks) +
+                        " old); start more new tasks");
+}
+
+void RolloutNotes::note_sidecars(const admin::ShareAnswer& answer) {
+  const std::string remedy = plan_.has_check ? "; only --check sees those" : "; use --check for those";
+  if (!plan_.has_old_tasks) keep_once(notes_, "note: no old task is left to compare with or to roll back to");
+  for (const admin::SidecarShares& sidecar : answer.sidecars) {
+    const admin::BackendShares* const shares = backend_at(sidecar, command_.backend);
+    if (shares == nullptr) continue;
+    if (shares->protocol == "tcp")
+      keep_once(
+          notes_,
+          "note: in TCP mode HAProxy counts connections, and is blind to the errors and response times within them" +
+              remedy);
+    if (shares->protocol == "h2")
+      keep_once(
+          notes_,
+          "note: the servers speak HTTP/2, and HAProxy's counters are blind to gRPC errors, which have status 200" +
+              remedy);
+    const auto has_requests = [](const admin::ShareSide& side) { return side.requests > 0 && side.possible > 0; };
+    if (shares->serving.empty() && std::any_of(shares->sides.begin(), shares->sides.end(), has_requests)) {
+      keep_once(notes_, "note: the sidecar " + plain_text(sidecar.name) +
+                            " is an older version, and blind to 4xx, aborts, response times and crashes");
+    }
+    for (const std::string& note : shares->notes) keep_once(notes_, "note: " + plain_text(note));
+  }
+}
+
+std::vector<std::string> RolloutNotes::take() {
+  return {notes_.begin() + static_cast<std::ptrdiff_t>(std::exchange(taken_, notes_.size())), notes_.end()};
+}
+
+std::vector<std::string> RolloutNotes::gone_sidecars(const admin::ShareAnswer& answer) const {
+  std::vector<std::string> lines;
+  for (const std::string& name : sidecars_) {
+    const auto is_it = [&name](const admin::SidecarShares& sidecar) { return sidecar.name == name; };
+    if (std::any_of(answer.sidecars.begin(), answer.sidecars.end(), is_it)) continue;
+    lines.push_back("note: the sidecar " + plain_text(name) +
+                    " has gone; a HAProxy without a sidecar keeps its current weights");
+  }
+  return lines;
+}
+
+}  // namespace shoal::cli

@@ -1,0 +1,57 @@
+#include "cli/show/cluster_findings.h"
+
+#include <set>
+#include <string_view>
+
+#include "base/time.h"
+
+namespace shoal::cli {
+namespace {
+
+constexpr const char* kChecksSkipped = "its checks were skipped";
+// A failed proxy or sidecar causes a warning for this long. After that it has probably been replaced, so the finding is
+// only informational and does not affect the exit code.
+constexpr Duration kFailureIsFaultFor = 10min;
+
+/// Adds a finding for each sidecar that is missing from report.sidecars but that another sidecar lists as failed.
+void add_failed_sidecars(const admin::ClusterReport& report, std::vector<admin::Finding>& out) {
+  std::set<std::string_view> named;
+  for (const admin::SidecarReport& sidecar : report.sidecars) named.insert(sidecar.name);
+  for (const admin::SidecarReport& sidecar : report.sidecars) {
+    for (const admin::FailedSidecar& lost : sidecar.failed_sidecars) {
+      if (!named.insert(lost.name).second) continue;
+      const admin::Severity severity = lost.failed_for_ms < to_ms(kFailureIsFaultFor) ? admin::kWarning : admin::kInfo;
+      out.push_back({lost.name, admin::kSidecarHasFailed, kChecksSkipped, "", severity, "", sidecar.name});
+    }
+  }
+}
+
+}  // namespace
+
+std::size_t add_cluster_findings(const admin::ClusterReport& report, std::vector<admin::Finding>& out) {
+  std::size_t answered = 0;
+  for (const admin::SidecarReport& sidecar : report.sidecars) {
+    if (!sidecar.error.empty()) {
+      out.push_back({sidecar.name, sidecar.error, kChecksSkipped, ""});
+      continue;
+    }
+    ++answered;
+    for (const admin::Finding& finding : sidecar.findings) {
+      out.push_back(finding);
+      out.back().node = sidecar.name;
+    }
+  }
+  add_failed_sidecars(report, out);
+  if (report.sidecars.empty()) {
+    out.push_back({"cluster", "it has no proxy or sidecar that can be asked",
+                   "nothing was checked, and without one no task is put into rotation",
+                   "start one with these seeds or etcd settings; in etcd it needs write access to the share keys",
+                   admin::kError});
+  }
+  if (!report.etcd_error.empty()) {
+    out.push_back({"etcd", report.etcd_error, "a sidecar that only etcd reaches was not checked", "", admin::kInfo});
+  }
+  return answered;
+}
+
+}  // namespace shoal::cli

@@ -1,0 +1,299 @@
+#include "cli/tasks/task_choice.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+
+#include "base/pattern.h"
+#include "cli/client/member_views.h"
+#include "cli/control_text.h"
+#include "cli/share/share_answer.h"
+#include "cli/tasks/task_names.h"
+#include "config/text.h"
+#include "share/rule.h"
+
+namespace shoal::cli {
+namespace {
+
+/// Returns true if the command may be applied to this member. It is not an error to drain a task that is already
+/// leaving, or to stop by name a task that has already left.
+bool can_be_chosen(const SteerOptions& command, const admin::Member& member) {
+  if (member.role() != MemberRole::kTask) return false;
+  if (member.status == admin::MemberState::kLeaving) return command.wish != "ready";
+  if (member.status == admin::MemberState::kLeft) return command.stop && !command.names.empty();
+  return member.status == admin::MemberState::kAlive;
+}
+
+/// Adds the task called `name` to `out`, or adds an error if there is no such task.
+void choose_by_name(const SteerOptions& command, const std::string& name, const std::vector<admin::Member>& members,
+                    const std::vector<admin::Server>& servers, TaskChoice& out) {
+  std::vector<std::string_view> nodes;
+  nodes.reserve(members.size());
+  for (const admin::Member& member : members) nodes.push_back(member.name);
+  const ResolvedTask task = resolve_task(name, nodes, servers);
+  const auto is_of_backend = [&name](const admin::Server& server) { return server.pool == name; };
+  if (task.node.empty() && command.wish == "renew" && std::any_of(servers.begin(), servers.end(), is_of_backend)) {
+    out.errors.push_back(plain_text(name + " is a backend; `shoal renew --backend " + name + "` renews its tasks"));
+    return;
+  }
+  if (task.node.empty()) {
+    const SteerCommand typed{command.wish, name, command.stop};
+    std::string error = task.http_status == 404 ? etcd_server_error(typed, servers) : "";
+    if (error.empty() && is_without_gossip(members)) {
+      error = unknown_without_gossip_error(typed, is_living_task(members[0]) ? members[0].name : "", servers);
+    }
+    out.errors.push_back(plain_text(error.empty() ? task.error : error));
+    return;
+  }
+  const auto is_it = [&](const admin::Member& member) {
+    return member.name == task.node && can_be_chosen(command, member);
+  };
+  if (std::any_of(members.begin(), members.end(), is_it)) {
+    out.tasks.push_back(task.node);
+  } else {
+    out.errors.push_back(config::in_quotes(name) + " is not a running task; `shoal members` shows roles and status");
+  }
+}
+
+/// Selects the tasks that have the command's tags, including tasks that have no server in HAProxy yet. Otherwise,
+/// draining a bad version would miss a task that is still starting, and that task would serve later.
+void choose_by_tags(const SteerOptions& command, const std::vector<admin::Member>& members,
+                    const std::vector<admin::Server>& servers, TaskChoice& out) {
+  std::set<std::string> addresses;  // These are the server addresses of the gossip members.
+  for (const admin::Member& member : members) {
+    if (can_be_chosen(command, member) && has_all_tags(member.tags, command.tags)) out.tasks.push_back(member.name);
+  }
+  for (const admin::Server& server : servers) {
+    if (!server.node.empty()) addresses.insert(server.address);
+  }
+  // Also select the tasks that are known only from etcd. The command cannot reach them, but the resulting error tells
+  // the user where to run it instead.
+  for (const admin::Server& server : servers) {
+    const bool is_of_etcd =
+        !server.key.empty() && server.state != admin::ServerState::kGone && !addresses.contains(server.address);
+    if (is_of_etcd && server.tags && has_all_tags(*server.tags, command.tags)) out.tasks.push_back(server.key);
+  }
+}
+
+/// Returns whether the task belongs to `backend`, according to a gossip tag that it publishes even before it has a
+/// server. Returns nullopt if that tag is missing, or if the task uses the default backend and not all sidecars have
+/// reported which backend that is.
+std::optional<bool> joins_backend(const admin::Member& member, const std::string& backend,
+                                  const std::vector<admin::SidecarShares>& shares) {
+  const std::string listed(tag_of(member, admin::kBackendsTag));
+  if (listed.empty()) return std::nullopt;
+  const auto lists = [&listed](std::string_view name) {
+    return (" " + listed + " ").find(" " + std::string(name) + " ") != std::string::npos;
+  };
+  if (lists(backend)) return true;
+  if (!lists(admin::kDefaultBackend)) return false;
+  bool have_all_told = !shares.empty();
+  for (const admin::SidecarShares& sidecar : shares) {
+    if (sidecar.default_backend == backend) return true;
+    have_all_told = have_all_told && sidecar.default_backend.has_value();
+  }
+  return have_all_told ? std::optional(false) : std::nullopt;
+}
+
+void keep_those_of_backend(const SteerOptions& command, const std::vector<admin::Member>& members,
+                           const std::vector<admin::Server>& servers, const std::vector<admin::SidecarShares>& shares,
+                           TaskChoice& out) {
+  std::set<std::string> of_backend;
+  std::set<std::string> known;  // These are the tasks whose backends we know.
+  for (const admin::Server& server : servers) {
+    known.insert(task_name_of(server));
+    if (server.pool == command.backend) of_backend.insert(task_name_of(server));
+  }
+  for (const admin::Member& member : members) {
+    const std::optional<bool> joins = joins_backend(member, command.backend, shares);
+    if (joins.has_value()) known.insert(member.name);
+    if (joins.value_or(false)) of_backend.insert(member.name);
+  }
+  std::erase_if(out.tasks, [&](const std::string& task) {
+    if (of_backend.contains(task)) return false;
+    if (!command.names.empty()) {
+      out.errors.push_back(config::in_quotes(task) + " has no server" + choice_text({}, command.backend));
+    } else if (!known.contains(task)) {
+      out.warnings.push_back(plain_text(task) +
+                             " is skipped: it has no server, and its backend is not known; name it, without --backend");
+    }
+    return true;
+  });
+}
+
+std::string_view value_in(const admin::TagPairs& tags, std::string_view name) {
+  const auto found = std::find_if(tags.begin(), tags.end(), [name](const auto& tag) { return tag.first == name; });
+  return found == tags.end() ? std::string_view() : found->second;
+}
+
+bool has_zero_share(const share::Rule& rule, const admin::Server& server) {
+  if (!server.tags) return false;
+  const admin::TagPairs& tags = *server.tags;
+  return rule.wanted(rule.side_of([&tags](std::string_view name) { return value_in(tags, name); })) == 0;
+}
+
+/// Returns true if the backend has healthy servers, and each of them belongs to one of `tasks` and runs a version that
+/// is set to get 0% of the requests. Backup servers are ignored.
+bool is_served_only_by_standby(const admin::BackendShares& backend, const std::vector<admin::Server>& servers,
+                               const std::vector<std::string>& tasks) {
+  share::Rule rule;
+  if (!share::parse_rule(backend.rule, rule).empty()) return false;
+  bool is_served = false;
+  for (const admin::Server& server : servers) {
+    if (server.pool != backend.backend || server.proxies_in_rotation + server.proxies_standby == 0) continue;
+    if (server.backup > 0) continue;
+    if (!std::binary_search(tasks.begin(), tasks.end(), task_name_of(server))) return false;
+    if (!has_zero_share(rule, server)) return false;
+    is_served = true;
+  }
+  return is_served;
+}
+
+/// Adds an error if the selected tasks are set to 0% of the requests but are a backend's last healthy tasks. An
+/// operator who cleans up after a rollback assumes that such tasks are idle, but they get all requests if the old
+/// version is gone.
+void refuse_last_standby(const SteerOptions& command, const std::vector<admin::Server>& servers,
+                         const std::vector<admin::SidecarShares>& shares, TaskChoice& out) {
+  std::set<std::string> refused;
+  for (const admin::SidecarShares& sidecar : shares) {
+    for (const admin::BackendShares& backend : sidecar.backends) {
+      if (!is_served_only_by_standby(backend, servers, out.tasks) || !refused.insert(backend.backend).second) continue;
+      const std::string name = plain_text(backend.backend);
+      std::string& error = out.errors.emplace_back("the tasks" + choice_text(command.tags, {}));
+      error.append(" have a share of 0% but get all requests, because the backend ").append(name);
+      error.append(" has no other healthy task; start the old version first. To empty the backend, name the tasks");
+      if (!backend.is_from_settings) error.append(" or run `shoal share ").append(name).append(" --clear` first");
+    }
+  }
+}
+
+}  // namespace
+
+bool has_all_tags(const admin::TagPairs& tags, const std::vector<std::string>& wanted) {
+  return std::all_of(wanted.begin(), wanted.end(), [&tags](std::string_view one) {
+    const std::size_t equals = one.find('=');
+    const std::string_view pattern = one.substr(equals + 1);
+    const auto is_it = [name = one.substr(0, equals)](const auto& tag) { return tag.first == name; };
+    const auto found = std::find_if(tags.begin(), tags.end(), is_it);
+    return found == tags.end() ? pattern.empty() : fits_pattern(pattern, found->second);
+  });
+}
+
+void add_tags_of_members(std::vector<admin::Server>& servers, const std::vector<admin::Member>& members) {
+  for (admin::Server& server : servers) {
+    if (server.tags || server.node.empty()) continue;
+    const auto is_its = [&server](const admin::Member& member) { return member.name == server.node; };
+    const auto member = std::find_if(members.begin(), members.end(), is_its);
+    if (member == members.end()) continue;
+    server.tags = member->tags;
+    std::erase_if(*server.tags, [](const auto& tag) { return admin::is_own_tag(tag.first); });
+  }
+}
+
+void set_node_of_keys(std::vector<admin::Server>& servers, const std::string& node) {
+  for (admin::Server& server : servers) {
+    if (!server.node.empty() || !server.key.starts_with(node)) continue;
+    const std::string rest = server.key.substr(node.size());
+    if (rest.empty() || rest == ".default" || rest == "." + server.pool) server.node = node;
+  }
+}
+
+const std::string& task_name_of(const admin::Server& server) {
+  if (!server.node.empty()) return server.node;
+  return server.key.empty() ? server.server : server.key;
+}
+
+bool is_living_task(const admin::Member& member) {
+  return member.status == admin::MemberState::kAlive && member.role() == MemberRole::kTask;
+}
+
+std::string choice_text(const std::vector<std::string>& tags, const std::string& backend) {
+  std::string out;
+  for (const std::string& tag : tags) out.append(out.empty() ? " with " : " and ").append(plain_text(tag));
+  return backend.empty() ? out : out + " in the backend " + plain_text(backend);
+}
+
+TaskChoice choose_tasks(const SteerOptions& command, const std::vector<admin::Member>& members,
+                        const std::vector<admin::Server>& servers, const std::vector<admin::SidecarShares>& shares) {
+  TaskChoice out;
+  for (const std::string& name : command.names) choose_by_name(command, name, members, servers, out);
+  if (command.names.empty()) choose_by_tags(command, members, servers, out);
+  std::sort(out.tasks.begin(), out.tasks.end());
+  out.tasks.erase(std::unique(out.tasks.begin(), out.tasks.end()), out.tasks.end());
+  if (!command.backend.empty()) keep_those_of_backend(command, members, servers, shares, out);
+  if (command.names.empty() && !command.tags.empty() && command.wish != "ready" && command.wish != "renew") {
+    refuse_last_standby(command, servers, shares, out);
+  }
+  if (out.tasks.empty() && out.errors.empty()) {
+    out.errors.push_back("there is no task" + choice_text(command.tags, command.backend) +
+                         "; `shoal servers` shows the tags");
+  }
+  return out;
+}
+
+std::set<std::string> tasks_on_standby(const std::string& backend, const std::vector<admin::Server>& servers,
+                                       const std::vector<admin::SidecarShares>& shares) {
+  share::Rule rule;
+  for (const admin::SidecarShares& sidecar : shares) {
+    const admin::BackendShares* const own = backend_at(sidecar, backend);
+    if (own != nullptr && rule.empty() && !share::parse_rule(own->rule, rule).empty()) rule = {};
+  }
+  std::set<std::string> tasks;
+  bool other_serves = false;
+  for (const admin::Server& server : servers) {
+    if (server.pool != backend || server.backup > 0 || server.state == admin::ServerState::kGone) continue;
+    if (has_zero_share(rule, server)) {
+      tasks.insert(task_name_of(server));
+    } else if (server.proxies_in_rotation > 0) {
+      other_serves = true;
+    }
+  }
+  if (!other_serves) tasks.clear();
+  return tasks;
+}
+
+std::map<std::string, std::set<std::string>> emptied_backends(const std::vector<admin::Server>& servers,
+                                                              const std::vector<std::string>& names) {
+  const auto is_named = [&names](const std::string& name) {
+    return std::binary_search(names.begin(), names.end(), name);
+  };
+  std::map<std::string, std::set<std::string>> leaving;
+  std::set<std::string> served;
+  for (const admin::Server& server : servers) {
+    // A standby server (healthy, but currently given no requests) counts too, because it takes over when no other
+    // server is left.
+    if (server.proxies_in_rotation + server.proxies_standby == 0) continue;
+    // `told_by` says how a sidecar learned of the server. It is kUnknown if `servers` was reported by a task instead. A
+    // task lists only its own servers, so we cannot tell whether the backend would become empty.
+    const bool is_known = server.told_by != admin::ServerSource::kUnknown &&
+                          (server.told_by != admin::ServerSource::kEtcd || !server.node.empty());
+    if (!is_named(server.node) && !is_named(server.server) && !is_named(server.pool + "/" + server.server)) {
+      served.insert(server.pool);
+    } else if (is_known) {
+      leaving[server.pool].insert(server.node);
+    }
+  }
+  std::erase_if(leaving, [&served](const auto& backend) { return served.contains(backend.first); });
+  return leaving;
+}
+
+std::vector<std::string> last_server_warnings(const std::vector<admin::Server>& servers,
+                                              const std::vector<std::string>& names, bool stops_tasks) {
+  std::vector<std::string> out;
+  for (const auto& [pool, nodes] : emptied_backends(servers, names)) {
+    const std::string node = plain_text(*nodes.begin());
+    const bool is_one = nodes.size() == 1;
+    std::string& line = out.emplace_back();
+    if (is_one) {
+      line.append(node).append(" is the last server of the backend ");
+    } else {
+      line.append("these ").append(std::to_string(nodes.size())).append(" tasks are the last servers of the backend ");
+    }
+    line.append(plain_text(pool)).append(" in rotation: requests will fail until another is added");
+    if (!stops_tasks) line.append("; `shoal ready").append(is_one ? " " + node : "").append("` undoes this");
+  }
+  return out;
+}
+
+}  // namespace shoal::cli

@@ -1,0 +1,58 @@
+// Selects the `shoal task` processes that a command applies to, by name, tag and backend. These functions do no I/O.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "admin/api.h"
+#include "admin/servers.h"
+#include "admin/shares.h"
+#include "cli/steer/steer_options.h"
+
+namespace shoal::cli {
+
+/// Returns true if `tags` match every NAME=PATTERN in `wanted`. A missing tag matches only the empty pattern, not `*`.
+[[nodiscard]] bool has_all_tags(const admin::TagPairs& tags, const std::vector<std::string>& wanted);
+/// Copies each member's tags to its servers if they have none. Older sidecars report servers without tags.
+void add_tags_of_members(std::vector<admin::Server>& servers, const std::vector<admin::Member>& members);
+/// Sets the node name of the servers whose etcd keys belong to the task `node`. If a task does not use gossip, the
+/// sidecars know only its keys and not its node name.
+void set_node_of_keys(std::vector<admin::Server>& servers, const std::string& node);
+
+/// Returns the server's node name, falling back to its etcd key and then to its name in HAProxy.
+[[nodiscard]] const std::string& task_name_of(const admin::Server& server);
+[[nodiscard]] bool is_living_task(const admin::Member& member);
+/// Returns a text such as " with version=v2 in the backend web". The part for an empty argument is left out.
+[[nodiscard]] std::string choice_text(const std::vector<std::string>& tags, const std::string& backend);
+
+struct TaskChoice {
+  std::vector<std::string> tasks;   // The names are sorted and unique.
+  std::vector<std::string> errors;  // If there is any error, the command must change nothing.
+  std::vector<std::string> warnings;
+};
+/// Selects the tasks for `shoal drain`, `maint` or `ready`. `servers` may combine the lists of several sidecars.
+/// `shares` holds the sidecars' traffic-splitting rules and default backends, and may be empty.
+[[nodiscard]] TaskChoice choose_tasks(const SteerOptions& command, const std::vector<admin::Member>& members,
+                                      const std::vector<admin::Server>& servers,
+                                      const std::vector<admin::SidecarShares>& shares);
+
+/// Returns the tasks whose version is set to get 0% of the backend's requests, provided that a version with more than
+/// 0% is in rotation. Backup servers are ignored.
+[[nodiscard]] std::set<std::string> tasks_on_standby(const std::string& backend,
+                                                     const std::vector<admin::Server>& servers,
+                                                     const std::vector<admin::SidecarShares>& shares);
+
+/// Returns the backends that would have no server left if `names` were taken out of rotation, each with the tasks that
+/// it would lose. `names` holds node names or server names, and must be sorted. Finds nothing if `servers` was reported
+/// by a task, which lists only its own servers.
+[[nodiscard]] std::map<std::string, std::set<std::string>> emptied_backends(const std::vector<admin::Server>& servers,
+                                                                            const std::vector<std::string>& names);
+/// Returns one warning for each backend that emptied_backends() finds. A warning suggests `shoal ready` unless the
+/// command stops the tasks, because a stop cannot be undone.
+[[nodiscard]] std::vector<std::string> last_server_warnings(const std::vector<admin::Server>& servers,
+                                                            const std::vector<std::string>& names, bool stops_tasks);
+
+}  // namespace shoal::cli

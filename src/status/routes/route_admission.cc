@@ -1,0 +1,106 @@
+#include "status/routes/route_admission.h"
+
+#include <string>
+#include <string_view>
+
+#include "status/routes/route_status.h"
+
+namespace shoal::status {
+namespace {
+
+/// Returns true if a HAProxy uses a failed task's server, or is about to use it again. While the sidecar cannot query
+/// HAProxy, as during a reload, the server's last known state is used.
+bool may_get_requests(const sidecar::Core& core, const sidecar::TaskRecord& record) {
+  for (std::size_t proxy = 0; proxy < core.proxies(); ++proxy) {
+    const sidecar::HaproxyInstance& haproxy = core.instance(proxy);
+    const sidecar::Server* const server = haproxy.find(record);
+    if (server == nullptr) continue;
+    if (haproxy.has_read() ? server->gets_requests() : server->was_in_rotation()) return true;
+    if (server->decision().is_kept() && !server->has_failed_check()) return true;
+  }
+  return false;
+}
+
+/// Returns true if the task is known only from the state file, which has no routes. For a protected task this lasts
+/// until it has announced itself again, because it must not count as a task without protection meanwhile.
+bool is_restored(const sidecar::TaskRecord& record) {
+  return record.is_remembered() || (record.announcement->role.is_protected && !record.announcement->role.has_routes);
+}
+
+}  // namespace
+
+bool RouteAdmission::admits(std::int64_t unix_ms, const Published& published, const sidecar::TaskRecord& record,
+                            bool is_allowed, bool is_ready) {
+  return routes_admit(unix_ms, published.routes, record, is_allowed, is_ready) && is_cleared(record, published.changes);
+}
+
+bool RouteAdmission::is_cleared(const sidecar::TaskRecord& record, std::uint64_t published_changes) {
+  if (!record.announcement.exists() || !record.announcement->role.is_protected) return true;
+  Clearance wanted{std::string(record.node.view()), record.announcement->generation.start_id};
+  if (is_restored(record)) {
+    // The task's demand was saved with the routes before the task entered rotation, but that file may be lost.
+    if (!router_.rules().applies_options || !router_.demands().protects(record.announcement->pool.view())) return false;
+    cleared_[record.index] = std::move(wanted);
+    return true;
+  }
+  const route::Declaration* const declaration = declared_.find(record);
+  const auto known = cleared_.find(record.index);
+  const bool was_cleared = known != cleared_.end() && known->second.node == wanted.node &&
+                           known->second.start_id == wanted.start_id &&
+                           (declaration == nullptr || known->second.declaration.value_or(*declaration) == *declaration);
+  const route::Router::Grant* const verdict = router_.verdict(record.index);
+  // A task that says it is protected, but whose options say otherwise, may come from a later release or be damaged.
+  const bool is_enforced = verdict != nullptr && declaration != nullptr && declaration->is_protected();
+  if (!was_cleared && (!is_enforced || published_changes < verdict->protected_from)) {
+    if (is_enforced) unpublished_.insert(record.index);
+    return false;
+  }
+  if (declaration != nullptr) wanted.declaration = *declaration;
+  cleared_[record.index] = std::move(wanted);
+  return true;
+}
+
+bool RouteAdmission::routes_admit(std::int64_t unix_ms, const route::Routes& published,
+                                  const sidecar::TaskRecord& record, bool is_allowed, bool is_ready) {
+  const std::uint32_t id = record.index;
+  const bool counts =
+      is_allowed && record.announcement.exists() && !record.announcement.has_departed() && !is_restored(record);
+  if (const auto* verdict = router_.verdict(id); counts && record.membership.has_failed() && verdict != nullptr) {
+    failed_.insert(id);
+    return verdict->is_admitted;
+  }
+  failed_.erase(id);
+  const route::Declaration none;
+  const route::Declaration* const declaration = record.announcement->role.has_routes ? declared_.find(record) : &none;
+  if (!counts || !record.is_present() || declaration == nullptr) {
+    forget(id);
+    return declaration != nullptr || !record.is_present();
+  }
+  const std::string_view backend = record.announcement->pool.view();
+  // If the router had forgotten this task, its protection may have left the map. The task then needs a new clearance,
+  // unless it came from the state file and its saved demand still applies.
+  if (const auto known = cleared_.find(id); known != cleared_.end() && router_.verdict(id) == nullptr) {
+    if (known->second.declaration || !router_.demands().protects(backend)) cleared_.erase(known);
+  }
+  const auto& verdict = router_.set_task(unix_ms, id, {std::string(backend), *declaration, is_ready});
+  if (!are_published(published, verdict, backend)) unpublished_.insert(id);
+  if (!verdict.is_admitted) cleared_.erase(id);
+  return verdict.is_admitted;
+}
+
+void RouteAdmission::forget(std::uint32_t record) {
+  router_.remove_task(record);
+  unpublished_.erase(record);
+}
+
+bool RouteAdmission::release_failed_tasks() {
+  const std::size_t released = std::erase_if(failed_, [this](std::uint32_t id) {
+    const sidecar::TaskRecord& record = core_.registry()[id];
+    const bool is_served = record.used && may_get_requests(core_, record);
+    if (!is_served) forget(id);
+    return !is_served;
+  });
+  return released > 0;
+}
+
+}  // namespace shoal::status

@@ -1,0 +1,42 @@
+#include "status/routes/route_options.h"
+
+#include <string>
+#include <vector>
+
+namespace shoal::status {
+namespace {
+
+/// Returns why HAProxy answers 503 instead of serving the route without its protection, or nullopt.
+std::optional<std::string> fault_of(const route::Options& options, const route::Router::Rules& rules) {
+  if (!rules.applies_options && options.is_protected()) {
+    return "the route is protected, which needs `shoal proxy` and a HAProxy with Lua; send its clients to such a proxy";
+  }
+  if (options.has_unknown_protection()) {
+    return "the route has a protection that this proxy cannot read; update shoal here, or correct the route's options";
+  }
+  for (const std::string& name : options.values_of(route::kAuth)) {
+    if (rules.auth_names.contains(name)) continue;
+    return "the route has auth=" + name +
+           ", which the proxy does not define; add that name to proxy.auth, or correct the route";
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+void describe_options(const route::Options& options, const route::Router::Rules& rules, admin::RouteRow& row) {
+  if (options.pairs().empty()) return;
+  route::Options shown = options;
+  shown.put(route::kMaintenance, {});
+  row.options = shown.plain_words();
+  row.ignores_options = !rules.applies_options;
+  row.fault = fault_of(options, rules);
+  if (options.is_on(route::kMaintenance)) row.maintenance_message = options.value_of(route::kMaintenance);
+  if (row.state == admin::RouteState::kAdding || row.state == admin::RouteState::kRemoving) return;
+  if (row.fault) row.state = admin::RouteState::kUnavailable;
+  if (row.ignores_options) return;
+  if (row.maintenance_message) row.state = admin::RouteState::kMaintenance;
+  if (options.is_on(route::kRedirectTo)) row.state = admin::RouteState::kActive;
+}
+
+}  // namespace shoal::status

@@ -1,0 +1,76 @@
+#include "status/servers/traffic_report.h"
+
+#include <algorithm>
+#include <cstdio>
+
+#include "admin/findings.h"
+#include "sidecar/rotation/ejector.h"
+
+namespace shoal::status {
+namespace {
+
+unsigned whole_seconds(Duration time) {
+  return static_cast<unsigned>((to_ms(std::max(time, Duration{})) + 999) / 1000);
+}
+
+void add_counts(Instant now, const sidecar::ServerTraffic& from, admin::Traffic& to) {
+  constexpr std::size_t kBuckets = sidecar::ServerTraffic::kBuckets;
+  const sidecar::Tally recent = from.recent(now);
+  to.aborts = to.aborts.value_or(0) + recent.aborts;
+  to.status_4xx = to.status_4xx.value_or(0) + recent.status_4xx;
+  if (recent.requests > 0) {
+    to.window_ms = std::max(to.window_ms, static_cast<std::uint32_t>(to_ms(from.recent_span(now))));
+    to.requests += recent.requests;
+    to.errors += recent.errors;
+    to.retries += recent.retries;
+    if (from.answered_at() != kNever) to.response_ms = std::max(to.response_ms.value_or(0), from.response_ms());
+  }
+  // Skip the newest bucket (age 0), because its time interval is not over yet.
+  for (std::size_t age = 1; age < kBuckets; ++age) {
+    const sidecar::ServerTraffic::Bucket bucket = from.bucket(now, age);
+    if (bucket.requests == 0) continue;
+    to.past_requests.resize(kBuckets - 1);
+    to.past_failures.resize(kBuckets - 1);
+    to.past_requests[kBuckets - 1 - age] += bucket.requests;
+    to.past_failures[kBuckets - 1 - age] += bucket.failures;
+  }
+}
+
+}  // namespace
+
+bool is_failing(Instant now, const sidecar::Server& server) {
+  const bool is_stalled = server.outlier().is_stalled() && server.traffic().waiting_since() != kNever;
+  return server.observed().in_rotation() && (is_stalled || server.traffic().is_failing(now));
+}
+
+void TrafficReport::add(Instant now, const sidecar::Server& server) {
+  add_counts(now, server.traffic(), traffic);
+  const sidecar::Tally recent = server.traffic().recent(now);
+  admin::Severity gravity = admin::kWarning;
+  char text[224];
+  if (server.ejection.is_active()) {
+    is_ejected = true;
+    const auto why = sidecar::ejection_reason(server.ejection);
+    std::snprintf(text, sizeof text, "ejected for %u s more: %.*s", whole_seconds(server.ejection.until() - now),
+                  static_cast<int>(why.size()), why.view().data());
+  } else if (!is_failing(now, server)) {
+    const sidecar::Outlier found = server.outlier().finding(now);
+    if (found == sidecar::Outlier::kNo || !server.observed().in_rotation()) return;
+    is_slow = found == sidecar::Outlier::kSlow;
+    const auto why = sidecar::ejection_reason(sidecar::OutlierFacts::of(found, server.outlier(), server.traffic()));
+    std::snprintf(text, sizeof text, "%.*s", static_cast<int>(why.size()), why.view().data());
+  } else if (server.outlier().is_stalled() && server.traffic().waiting_since() != kNever) {
+    gravity = admin::kError;
+    std::snprintf(text, sizeof text, "it accepts requests and completes none: %u unanswered in %u s",
+                  server.traffic().unanswered(), whole_seconds(now - server.traffic().waiting_since()));
+  } else {
+    if (recent.errors > recent.retries) gravity = admin::kError;
+    std::snprintf(text, sizeof text, "it fails requests: %u errors and %u retries among its last %u", recent.errors,
+                  recent.retries, recent.requests);
+  }
+  if (severity == admin::kError) return;
+  severity = gravity;
+  reason = text;
+}
+
+}  // namespace shoal::status

@@ -1,0 +1,146 @@
+#include "status/task/task_findings.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "admin/absences.h"
+#include "status/task/sidecar_answers.h"
+
+namespace shoal::status {
+namespace {
+
+/// `seen` is the reason that `shoal health` gives.
+admin::Finding worker_finding(const TaskReport& report, const HostFacts& host, const std::string& seen) {
+  if (report.own.stopping) return admin::intended_finding(std::string(report.own.name), seen, "it gets no requests");
+  admin::Finding out{std::string(report.own.name), seen, "it gets no requests", "check the worker's output",
+                     admin::kError};
+  if (report.own.worker == admin::WorkerPhase::kUnhealthy) {
+    out.fix = report.own.worker_fix;
+    if (out.fix.empty()) out.fix = "worker.health fails; see the worker's output for the cause";
+  } else if (report.own.worker == admin::WorkerPhase::kStarting && !host.start_trouble.empty()) {
+    out.seen = host.start_trouble;
+    if (!host.start_fix.empty()) out.fix = host.start_fix;
+  } else if (report.own.worker == admin::WorkerPhase::kStarting) {  // The worker started too recently for a diagnosis.
+    out.fix += "; run this again in a few seconds for a diagnosis";
+  }
+  return out;
+}
+
+std::string no_sidecar_fix(const JoinSetup& join) {
+  std::string out = join.is_local ? "start `shoal proxy --local`" : "start `shoal proxy`";
+  if (!join.has_routes) out += ", or `shoal sidecar` beside your own HAProxy";
+  out += admin::kIfOneRuns;
+  if (!join.has_seeds) return out + "name it in gossip.join, or on one machine start both with --local";
+  return out + "check that gossip.join names its gossip port, and that both have the same gossip.key";
+}
+
+/// Explains why a task whose worker is ready is not in rotation in enough HAProxies.
+admin::Finding rotation_finding(const TaskReport& report, const HostFacts& host, Instant since,
+                                const std::string& seen) {
+  if (const admin::Blockers found = report.blockers(); !found.empty()) return admin::finding_of(found.front());
+  if (report.is_out_by_hand())
+    return admin::intended_finding(std::string(report.own.name), seen, "it gets no new requests");
+  admin::Finding out{std::string(report.own.name), seen, "it gets no requests, or fewer than it could", ""};
+  if (report.own.registered != admin::Registered::kUnasked) return out;
+  if (report.sidecars.sidecars_here() > 0) {
+    if (!report.ready(Instant{}).healthy) return out;
+    // The task would count as ready if sidecar responses from before `since` were included. So a sidecar has accepted
+    // the task and then stopped responding, and its HAProxy still has the task's server.
+    out.seen = why_not_served(report.sidecars, since);
+    out.matters = "HAProxy keeps its current servers; none is added or removed until the sidecar answers";
+    out.fix = "check that the sidecar is running, and its log";
+    return out;
+  }
+  const std::vector<announce::AnnouncerSet::Backend>& backends = report.sidecars.backends();
+  const bool was_served =
+      std::any_of(backends.begin(), backends.end(),
+                  [](const announce::AnnouncerSet::Backend& backend) { return backend.announcer->was_accepted(); });
+  out.seen = std::string(admin::kSeesNo) + "sidecar";
+  out.matters = was_served ? "HAProxy keeps its current servers; none is added or removed until a sidecar joins"
+                           : "HAProxy does not know this task, and sends it no requests";
+  if (!was_served) out.severity = admin::kError;
+  out.fix = no_sidecar_fix(host.join);
+  return out;
+}
+
+/// Reports the sidecars that have never responded. The task learned of them through gossip, so they exist, and the
+/// network must be blocked in one direction or both.
+void find_silent_sidecars(const TaskReport& report, const HostFacts& host, std::vector<admin::Finding>& out) {
+  // By the fourth attempt, three UDP attempts have failed and the task has switched to TCP.
+  constexpr std::uint32_t kTriesUntilUnreachable = 4;
+  const bool is_out = report.sidecars.proxies_in_rotation(Instant{}) == 0;
+  report.sidecars.backends().front().announcer->each_sidecar([&](const SidecarAnswer& sidecar) {
+    const bool is_silent = is_here(sidecar.status) ? sidecar.unanswered >= kTriesUntilUnreachable
+                                                   : sidecar.status == MemberStatus::kFailed && is_out;
+    if (!is_silent || sidecar.answered_at != kNever) return;
+    out.push_back({"the sidecar " + std::string(sidecar.name),
+                   "it has never answered at " + std::string(to_text(sidecar.gossip).view()) +
+                       "; this task advertises " + std::string(to_text(host.gossip_address).view()),
+                   "its HAProxy sends this task no requests",
+                   "open both addresses for UDP and TCP; behind NAT, set gossip.advertise on that side",
+                   admin::kError});
+  });
+}
+
+/// Reports a worker that listens on 0.0.0.0 or [::] although its task runs with --local, which is meant to keep other
+/// hosts out. That flag cannot restrict a port that the worker opens itself.
+void find_open_ports(const TaskReport& report, const HostFacts& host, std::vector<admin::Finding>& out) {
+  for (const std::string& places : host.open_listeners) {
+    admin::Finding finding{std::string(report.own.name), "the task is local, but its server listens on " + places,
+                           "unless a firewall closes that port, other machines can bypass the proxy and its passwords",
+                           std::string(host.open_listener_fix)};
+    // Skip duplicates, because a service is listed once for each of its backends.
+    if (!admin::has_finding(out, finding)) out.push_back(std::move(finding));
+  }
+}
+
+/// Reports each sidecar that keeps the task out of rotation. `said` is the text of the main finding, which explains why
+/// the task is not ready. A reason that already appears in `said` is normally not repeated.
+void find_refusals(const TaskReport& report, const admin::TaskStatus& task, Instant since, std::string_view said,
+                   std::vector<admin::Finding>& out) {
+  for (std::size_t i = 0; i < report.sidecars.backends().size() && i < task.services.size(); ++i) {
+    report.sidecars.backends()[i].announcer->each_sidecar([&](const SidecarAnswer& sidecar) {
+      const bool may_be_over = urgency_of(sidecar) == Urgency::kRefused && sidecar.answered_at < since;
+      if (!is_here(sidecar.status) || may_be_over || sidecar.proxies_in_rotation > 0) return;
+      const admin::Server row = server_row(sidecar, task.services[i], report.own);
+      const bool is_said = said.find(row.reason) != std::string_view::npos;
+      // If an operator has drained the task, the main finding is only informational. A real fault then needs its own
+      // finding, even if the main finding mentions it.
+      if (row.reason.empty() || (is_said && (sidecar.by_operator || !report.is_out_by_hand()))) return;
+      admin::Finding finding{"the sidecar " + std::string(sidecar.name), row.reason,
+                             "its HAProxy sends this task no requests", ""};
+      if (row.state == admin::ServerState::kRefused) finding.severity = admin::kError;
+      if (sidecar.by_operator) finding.severity = admin::kInfo;
+      finding.intended = sidecar.by_operator;
+      out.push_back(std::move(finding));
+    });
+  }
+}
+
+void find_full_queues(const admin::TaskStatus& task, std::vector<admin::Finding>& out) {
+  for (const admin::ServiceRow& service : task.services) {
+    if (!service.accept_queue || service.accept_queue->depth * 2 < std::max(service.accept_queue->limit, 2U)) continue;
+    out.push_back({"the worker", std::to_string(service.accept_queue->depth) + " connections wait to be accepted",
+                   "requests are queued, and new ones are refused", "run more tasks, or give the worker more threads",
+                   admin::kError});
+  }
+}
+
+}  // namespace
+
+void find_in_task(const TaskReport& report, const admin::TaskStatus& task, const HostFacts& host, Instant since,
+                  std::vector<admin::Finding>& out) {
+  const admin::Health ready = report.ready(since);
+  // Problems with sidecars are irrelevant while the worker itself cannot serve.
+  const bool worker_serves = report.own.worker == admin::WorkerPhase::kReady && !report.own.stopping;
+  if (!ready.healthy) {
+    out.push_back(worker_serves ? rotation_finding(report, host, since, ready.reason)
+                                : worker_finding(report, host, ready.reason));
+  }
+  if (worker_serves) find_silent_sidecars(report, host, out);
+  find_open_ports(report, host, out);
+  if (worker_serves) find_refusals(report, task, since, ready.reason, out);
+  find_full_queues(task, out);
+}
+
+}  // namespace shoal::status
