@@ -18,7 +18,7 @@ cli_sources = files(
   'explain/url_verdict.cc',
   'renew/renew_rotation.cc',
   'renew/renew_text.cc',
-  'rollout/rollout_look.cc',
+  'rollout/rollout_snapshot.cc',
   'rollout/rollout_notes.cc',
   'rollout/rollout_text.cc',
   'share/share_answer.cc',

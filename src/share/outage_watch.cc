@@ -24,32 +24,32 @@ void OutageWatch::Crashes::add(Instant now, double count, bool has_working_task)
   recent_ += count;
 }
 
-bool OutageWatch::Crashes::is_down(const SideLook& side) const {
+bool OutageWatch::Crashes::is_down(const SideSnapshot& side) const {
   // A task that exits when its worker crashes is counted neither as working nor as failing, just like a task that was
   // stopped on purpose. So a version without tasks is down only if a crash was recorded (`recent_until_` is set).
   const bool have_all_exited = side.working() == 0 && recent_until_ != Instant{};
   return side.failing > side.working() || 2 * recent_ > side.working() + side.failing || have_all_exited;
 }
 
-void OutageWatch::on_look(Instant now, const RolloutLook& look, const SideCounts& ended, const Judge& judge,
-                          bool is_accused) {
+void OutageWatch::on_snapshot(Instant now, const RolloutSnapshot& snapshot, const SideCounts& ended, const Judge& judge,
+                              bool is_accused) {
   // Every sidecar reports the same crashes, so divide the sum by the number of sidecars.
-  const auto sidecars = static_cast<double>(look.sidecars.size());
+  const auto sidecars = static_cast<double>(snapshot.sidecars.size());
   new_crashes_.add(now, static_cast<double>(ended.new_side.crashes) / sidecars,
-                   look.sidecars[0].new_side.working() > 0);
+                   snapshot.sidecars[0].new_side.working() > 0);
   old_crashes_.add(now, static_cast<double>(ended.old_side.crashes) / sidecars,
-                   look.sidecars[0].old_side.working() > 0);
+                   snapshot.sidecars[0].old_side.working() > 0);
   // The old tasks count as down only if all sidecars agree. Otherwise the problem is local to a sidecar.
   bool is_old_down = true;
   bool is_new_down = false;
-  for (const SidecarLook& sidecar : look.sidecars) {
+  for (const SidecarSnapshot& sidecar : snapshot.sidecars) {
     is_old_down = is_old_down && old_crashes_.is_down(sidecar.old_side);
     is_new_down = is_new_down || sidecar.new_side.working() == 0 || new_crashes_.is_down(sidecar.new_side);
   }
   // If the remaining healthy old tasks serve every request while the new tasks return errors, this is not a shared
   // outage, however many old tasks are unhealthy.
   const bool does_old_answer =
-      look.sidecars[0].old_side.working() > 0 && ended.old_side.requests > 0 && ended.old_side.failures == 0;
+      snapshot.sidecars[0].old_side.working() > 0 && ended.old_side.requests > 0 && ended.old_side.failures == 0;
   if (does_old_answer && judge.do_new_requests_fail()) is_old_down = false;
   const bool does_old_fail = is_old_down || judge.do_old_requests_fail();
   const bool does_new_fail = is_new_down || is_accused || judge.do_new_requests_fail();

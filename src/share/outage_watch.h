@@ -9,16 +9,17 @@
 #include "base/time.h"
 #include "share/counts.h"
 #include "share/judge.h"
-#include "share/rollout_look.h"
+#include "share/rollout_snapshot.h"
 
 namespace shoal::share {
 
 class OutageWatch {
  public:
-  /// Processes one poll of the sidecars (`look`). `ended` counts the requests since the previous poll, and must already
-  /// have been added to `judge`. `is_accused` is true if the new side has shown a fault and its rollback is pending.
-  /// REQUIRES: `look.sidecars` is not empty.
-  void on_look(Instant now, const RolloutLook& look, const SideCounts& ended, const Judge& judge, bool is_accused);
+  /// Processes one poll of the sidecars (`snapshot`). `ended` counts the requests since the previous poll, and must
+  /// already have been added to `judge`. `is_accused` is true if the new side has shown a fault and its rollback is
+  /// pending. REQUIRES: `look.sidecars` is not empty.
+  void on_snapshot(Instant now, const RolloutSnapshot& snapshot, const SideCounts& ended, const Judge& judge,
+                   bool is_accused);
 
   /// Returns true if both sides were failing at the last poll, even if too briefly to count as an outage.
   [[nodiscard]] bool do_both_fail() const { return both_fail_since_ != kNever; }
@@ -32,7 +33,7 @@ class OutageWatch {
    public:
     void add(Instant now, double count, bool has_working_task);
     /// Returns true if most of the side's tasks fail, or have just crashed.
-    [[nodiscard]] bool is_down(const SideLook& side) const;
+    [[nodiscard]] bool is_down(const SideSnapshot& side) const;
 
    private:
     double recent_ = 0;

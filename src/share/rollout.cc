@@ -68,16 +68,16 @@ constexpr Duration kFirstCheckAfter = 10s;
 constexpr Duration kCheckEvery = 30s;
 
 template <typename Fits>
-bool any_sidecar(const RolloutLook& look, const Fits& fits) {
-  return std::any_of(look.sidecars.begin(), look.sidecars.end(), fits);
+bool any_sidecar(const RolloutSnapshot& snapshot, const Fits& fits) {
+  return std::any_of(snapshot.sidecars.begin(), snapshot.sidecars.end(), fits);
 }
 
-bool lacks_new_tasks(const SidecarLook& sidecar) {
+bool lacks_new_tasks(const SidecarSnapshot& sidecar) {
   return 2 * sidecar.new_side.working() < std::max(sidecar.new_side.tasks, 1U);
 }
 
 /// Returns how many crashes the new tasks may have in a step. The limit rises if the old tasks crash too.
-std::uint64_t crashes_allowed(const Limits& limits, const SidecarLook& sidecar, std::uint64_t old_crashes) {
+std::uint64_t crashes_allowed(const Limits& limits, const SidecarSnapshot& sidecar, std::uint64_t old_crashes) {
   const std::uint64_t old_tasks = std::max(sidecar.old_side.tasks, 1U);
   return limits.crashes.value_or(sidecar.new_side.tasks / 10) +
          (2 * old_crashes * sidecar.new_side.tasks + old_tasks - 1) / old_tasks;
@@ -146,34 +146,34 @@ void Rollout::on_check(Instant now, bool has_passed) {
   if (has_passed) check_.due_at = earlier(now + kCheckEvery, check_.is_final ? kNever : hold_until_);
 }
 
-void Rollout::on_look(Instant now, const RolloutLook& look) {
+void Rollout::on_snapshot(Instant now, const RolloutSnapshot& snapshot) {
   SHOAL_ASSERT(phase_ != Phase::kEnded);
   const bool was_just_set = std::exchange(must_set_rule_, false);
-  if (look.is_replaced) {
+  if (snapshot.is_replaced) {
     phase_ = Phase::kEnded;
     reason_ = Reason::kReplaced;
     return;
   }
   if (phase_ == Phase::kRollingBack) {
     if (was_just_set) deadline_ = now + kRollbackWait;
-    if (look.is_applied || now >= deadline_) phase_ = Phase::kEnded;
+    if (snapshot.is_applied || now >= deadline_) phase_ = Phase::kEnded;
     return;
   }
-  if (phase_ == Phase::kApplying && look.is_applied) {
+  if (phase_ == Phase::kApplying && snapshot.is_applied) {
     phase_ = Phase::kHolding;
     stretch_since_ = now;
     hold_until_ = now + (plan_.is_rerun ? std::max(plan_.hold, kCountedWithin) : plan_.hold);
     deadline_ = hold_until_ + plan_.timeout;
     if (plan_.has_check) check_.due_at = earlier(now + kFirstCheckAfter, hold_until_);
   }
-  if (!look.sidecars.empty()) take_sample(now, look);
-  if (outage_.excuses(now)) return sit_out_outage(now, look);
+  if (!snapshot.sidecars.empty()) take_sample(now, snapshot);
+  if (outage_.excuses(now)) return sit_out_outage(now, snapshot);
   // Extend the hold while new tasks are still missing after an outage, so that they are watched once they return.
-  if (outage_.has_seen_outage() && now < deadline_ && any_sidecar(look, lacks_new_tasks))
+  if (outage_.has_seen_outage() && now < deadline_ && any_sidecar(snapshot, lacks_new_tasks))
     hold_until_ = std::max(hold_until_, now + kWatchedAfterOutage);
-  if (follow_accusation(now, look)) return;
-  if (!look.sidecars.empty() && begin_trial_if_needed(now, look)) return;
-  reason_ = is_in_trial() ? check_trial(now) : check_step(now, look);
+  if (follow_accusation(now, snapshot)) return;
+  if (!snapshot.sidecars.empty() && begin_trial_if_needed(now, snapshot)) return;
+  reason_ = is_in_trial() ? check_trial(now) : check_step(now, snapshot);
   if (reason_ == Reason::kDone && step_ + 1 < plan_.steps.size()) return begin_step(now, step_ + 1);
   if (reason_ == Reason::kDone) phase_ = Phase::kEnded;
   // The deadline does not cut short the --check command or the hold after a trial. Both have their own time limits.
@@ -182,7 +182,7 @@ void Rollout::on_look(Instant now, const RolloutLook& look) {
 
 /// Pauses the rollout during an outage of both sides, and discards the faults that the outage may have caused. These
 /// include faults from just before it was recognised, when only the new side may have been failing.
-void Rollout::sit_out_outage(Instant now, const RolloutLook& look) {
+void Rollout::sit_out_outage(Instant now, const RolloutSnapshot& snapshot) {
   accusation_.reset();
   symptom_.reset();
   unhealthy_since_ = kNever;
@@ -190,7 +190,7 @@ void Rollout::sit_out_outage(Instant now, const RolloutLook& look) {
   if (check_.has_failed) check_ = {.due_at = now};
   check_.is_excused = true;
   // Start a trial, because only requests to the old side can show when the outage ends.
-  if (judge_.do_new_requests_fail() && can_try_old_side(now, look)) begin_trial(now, 0);
+  if (judge_.do_new_requests_fail() && can_try_old_side(now, snapshot)) begin_trial(now, 0);
   if (is_in_trial()) {
     judge_.begin(Period::kStep);
     begin_stretch(now);
@@ -201,37 +201,38 @@ void Rollout::sit_out_outage(Instant now, const RolloutLook& look) {
   if (now < deadline_) return;
   // The step has timed out during the outage. Roll back if only old tasks still work, because the new tasks may have
   // caused the outage by dying and so overloading the old ones.
-  const auto has_only_old = [](const SidecarLook& sidecar) {
+  const auto has_only_old = [](const SidecarSnapshot& sidecar) {
     return sidecar.new_side.working() == 0 && sidecar.old_side.working() > sidecar.old_side.failing;
   };
-  any_sidecar(look, has_only_old) ? roll_back(Reason::kNoHealthyTask) : end_at_deadline();
+  any_sidecar(snapshot, has_only_old) ? roll_back(Reason::kNoHealthyTask) : end_at_deadline();
 }
 
-Duration Rollout::wait_for_old_side(Reason fault, const RolloutLook& look) const {
+Duration Rollout::wait_for_old_side(Reason fault, const RolloutSnapshot& snapshot) const {
   if (!plan_.has_old_tasks || fault == Reason::kHangs) return {};
   if (fault == Reason::kWorse) {
     // Wait only if the symptom is errors, which are detected quickly. Other symptoms, and verdicts during a trial, take
     // so long to establish that a general outage would have reached the old side by then.
     return symptom_ == Symptom::kErrors && has_served_well_ && !is_in_trial() ? kAccusedOfErrorsFor : Duration{};
   }
-  const bool is_spreading = any_sidecar(look, [](const SidecarLook& sidecar) { return sidecar.old_side.failing > 0; });
+  const bool is_spreading =
+      any_sidecar(snapshot, [](const SidecarSnapshot& sidecar) { return sidecar.old_side.failing > 0; });
   return (is_spreading ? 2 : 1) * kAccusedFor - (fault == Reason::kNoHealthyTask ? kUnhealthyFor : Duration{});
 }
 
-bool Rollout::follow_accusation(Instant now, const RolloutLook& look) {
-  Reason fault = look.sidecars.empty() ? Reason::kHold : find_fault(now, look);
+bool Rollout::follow_accusation(Instant now, const RolloutSnapshot& snapshot) {
+  Reason fault = snapshot.sidecars.empty() ? Reason::kHold : find_fault(now, snapshot);
   if (check_.has_failed && !accusation_) fault = Reason::kCheckFailed;
   if (fault != Reason::kHold && !accusation_) accusation_ = Accusation{fault, symptom_, now};
   if (!accusation_) return false;
   const Accusation first = *accusation_;
   // A second fault can shorten the wait for the rollback, as when a crash is followed by errors.
-  const Duration wait_of_latest = fault == Reason::kWorse ? wait_for_old_side(fault, look) : Duration::max();
+  const Duration wait_of_latest = fault == Reason::kWorse ? wait_for_old_side(fault, snapshot) : Duration::max();
   symptom_ = first.symptom;
   reason_ = Reason::kAccused;
-  const bool may_be_outage = outage_.do_both_fail() && !look.sidecars.empty();
-  if (now - first.since >= std::min(wait_of_latest, wait_for_old_side(first.fault, look)) && !may_be_outage) {
+  const bool may_be_outage = outage_.do_both_fail() && !snapshot.sidecars.empty();
+  if (now - first.since >= std::min(wait_of_latest, wait_for_old_side(first.fault, snapshot)) && !may_be_outage) {
     roll_back(first.fault);
-  } else if (can_try_old_side(now, look)) {
+  } else if (can_try_old_side(now, snapshot)) {
     begin_trial(now, 0);
   }
   return true;
@@ -249,7 +250,7 @@ void Rollout::end_at_deadline() {
   roll_back(Reason::kWorse);
 }
 
-Rollout::Counter& Rollout::counter_of(const SidecarLook& sidecar) {
+Rollout::Counter& Rollout::counter_of(const SidecarSnapshot& sidecar) {
   for (Counter& counter : counters_) {
     if (counter.sidecar == sidecar.name) return counter;
   }
@@ -258,9 +259,9 @@ Rollout::Counter& Rollout::counter_of(const SidecarLook& sidecar) {
   return counters_.emplace_back(Counter{sidecar.name, ~sidecar.counting_id, {}, {}});
 }
 
-void Rollout::take_sample(Instant now, const RolloutLook& look) {
+void Rollout::take_sample(Instant now, const RolloutSnapshot& snapshot) {
   Sample sample{.ended = {}, .is_counted = false};
-  for (const SidecarLook& sidecar : look.sidecars) {
+  for (const SidecarSnapshot& sidecar : snapshot.sidecars) {
     Counter& counter = counter_of(sidecar);
     const SideCounts last = std::exchange(counter.last, {sidecar.new_side.counts, sidecar.old_side.counts});
     sample.new_in_flight += sidecar.new_side.in_flight;
@@ -277,23 +278,26 @@ void Rollout::take_sample(Instant now, const RolloutLook& look) {
   // A trial may bring the old side almost no requests, because clients with a sticky cookie ignore the weights.
   const bool is_trial_in_vain =
       is_in_trial() && trial_.counts.new_side.requests > 20 * (trial_.counts.old_side.requests + 1);
-  const auto has_old_share = [](const SidecarLook& sidecar) { return sidecar.old_side.possible >= kControlShareMin; };
-  sample.has_control = has_control_ = !is_trial_in_vain && any_sidecar(look, has_old_share);
+  const auto has_old_share = [](const SidecarSnapshot& sidecar) {
+    return sidecar.old_side.possible >= kControlShareMin;
+  };
+  sample.has_control = has_control_ = !is_trial_in_vain && any_sidecar(snapshot, has_old_share);
   sample.span = now - std::exchange(looked_at_, now);
   sample.is_excused = outage_.excuses(now);
   judge_.add(sample);
   has_served_well_ = has_served_well_ || (sample.ended.new_side.requests > 0 && sample.ended.new_side.failures == 0);
-  outage_.on_look(now, look, sample.ended, judge_, accusation_.has_value());
+  outage_.on_snapshot(now, snapshot, sample.ended, judge_, accusation_.has_value());
   if (outage_.excuses(now) && !sample.is_excused) judge_.rewind();
   if (outage_.do_both_fail() || outage_.excuses(now) || accusation_) hold_until_ += sample.span;
 }
 
-Rollout::Reason Rollout::find_fault_of_tasks(Instant now, const RolloutLook& look) {
-  const bool has_task = any_sidecar(
-      look, [](const SidecarLook& sidecar) { return sidecar.new_side.working() + sidecar.new_side.ejected > 0; });
+Rollout::Reason Rollout::find_fault_of_tasks(Instant now, const RolloutSnapshot& snapshot) {
+  const bool has_task = any_sidecar(snapshot, [](const SidecarSnapshot& sidecar) {
+    return sidecar.new_side.working() + sidecar.new_side.ejected > 0;
+  });
   unhealthy_since_ = has_task ? kNever : earlier(unhealthy_since_, now);
   if (!has_task && now - unhealthy_since_ >= kUnhealthyFor) return Reason::kNoHealthyTask;
-  for (const SidecarLook& sidecar : look.sidecars) {
+  for (const SidecarSnapshot& sidecar : snapshot.sidecars) {
     const SideCounts& seen = counter_of(sidecar).in_step;
     const std::uint64_t allowed = crashes_allowed(plan_.limits, sidecar, seen.old_side.crashes);
     if (has_task && plan_.limits.counts_crashes && seen.new_side.crashes > allowed) return Reason::kCrashes;
@@ -306,8 +310,8 @@ Rollout::Reason Rollout::find_fault_of_tasks(Instant now, const RolloutLook& loo
   return Reason::kHold;
 }
 
-Rollout::Reason Rollout::find_fault(Instant now, const RolloutLook& look) {
-  const SidecarLook& any = look.sidecars[0];
+Rollout::Reason Rollout::find_fault(Instant now, const RolloutSnapshot& snapshot) {
+  const SidecarSnapshot& any = snapshot.sidecars[0];
   const bool may_be_cold = step_ == 0 && !plan_.is_rerun;
   symptom_ = judge_.clearly_worse({may_be_cold ? std::clamp(plan_.hold, kSlowFor, kColdStartMax) : kSlowFor,
                                    std::min(kColdRequestsPerTask * any.new_side.tasks, kColdRequestsMax)});
@@ -316,12 +320,12 @@ Rollout::Reason Rollout::find_fault(Instant now, const RolloutLook& look) {
                                   kStalledPerTask * (any.new_side.tasks + any.old_side.tasks));
   // Without old tasks to compare with, hanging requests cannot be told from requests that are meant to stay open.
   if (plan_.has_old_tasks && judge_.pace().stalled_for() >= limit) return Reason::kHangs;
-  return find_fault_of_tasks(now, look);
+  return find_fault_of_tasks(now, snapshot);
 }
 
-bool Rollout::can_try_old_side(Instant now, const RolloutLook& look) const {
+bool Rollout::can_try_old_side(Instant now, const RolloutSnapshot& snapshot) const {
   if (has_control_ || amount() <= kTrialAmount || phase_ != Phase::kHolding || now >= deadline_) return false;
-  return any_sidecar(look, [](const SidecarLook& sidecar) { return sidecar.old_side.healthy > 0; });
+  return any_sidecar(snapshot, [](const SidecarSnapshot& sidecar) { return sidecar.old_side.healthy > 0; });
 }
 
 void Rollout::begin_trial(Instant now, std::uint32_t relapses) {
@@ -330,8 +334,8 @@ void Rollout::begin_trial(Instant now, std::uint32_t relapses) {
   must_set_rule_ = true;
 }
 
-bool Rollout::begin_trial_if_needed(Instant now, const RolloutLook& look) {
-  if (!can_try_old_side(now, look)) return false;
+bool Rollout::begin_trial_if_needed(Instant now, const RolloutSnapshot& snapshot) {
+  if (!can_try_old_side(now, snapshot)) return false;
   symptom_ = judge_.worse_for(kTroubleBeforeTrial);
   // If the very first step is above 75%, the old side has no history. A trial is then needed to judge even a few bad
   // requests.
@@ -368,10 +372,10 @@ Rollout::Reason Rollout::check_trial(Instant now) {
   return Reason::kHold;
 }
 
-Rollout::Reason Rollout::check_step(Instant now, const RolloutLook& look) {
-  if (!look.is_applied) return Reason::kNotApplied;
+Rollout::Reason Rollout::check_step(Instant now, const RolloutSnapshot& snapshot) {
+  if (!snapshot.is_applied) return Reason::kNotApplied;
   if (now < hold_until_) return Reason::kHold;
-  if (any_sidecar(look, lacks_new_tasks)) return Reason::kNotHealthy;
+  if (any_sidecar(snapshot, lacks_new_tasks)) return Reason::kNotHealthy;
   if (const Reason reason = check_requests(now); reason != Reason::kDone) return reason;
   const bool awaits_check = plan_.has_check && (!check_.is_final || check_.running_since != kNever);
   return awaits_check ? Reason::kAwaitsCheck : Reason::kDone;

@@ -4,7 +4,7 @@
 //
 // The caller loops until the phase is kEnded. If must_set_rule() is true, it sets the new side's share to amount().
 // Otherwise it polls the sidecars (the shoal processes beside the HAProxies) about once a second. Either way, it passes
-// their response to on_look().
+// their response to on_snapshot().
 //
 // Once the new side has over 75%, the old side gets too few requests to be a control group, so a bad version cannot be
 // told from a general outage. If failures appear there, the rollout starts a "trial": it returns to 75% until the new
@@ -23,8 +23,8 @@
 #include "base/time.h"
 #include "share/judge.h"
 #include "share/outage_watch.h"
-#include "share/rollout_look.h"
 #include "share/rollout_plan.h"
+#include "share/rollout_snapshot.h"
 
 namespace shoal::share {
 
@@ -65,10 +65,11 @@ class Rollout {
   [[nodiscard]] std::uint16_t amount() const;
   /// Call this when the command is interrupted. If an Accusation is pending, the rollback starts at once.
   void on_interrupted();
-  /// Processes the sidecars' reports. If must_set_rule() is true, `look` must be their response to setting the share.
-  void on_look(Instant now, const RolloutLook& look);
+  /// Processes the sidecars' reports. If must_set_rule() is true, `snapshot` must be their response to setting the
+  /// share.
+  void on_snapshot(Instant now, const RolloutSnapshot& snapshot);
   /// Returns true if the caller should run the user's --check command now. The result, passed to on_check(), takes
-  /// effect at the next on_look().
+  /// effect at the next on_snapshot().
   [[nodiscard]] bool take_due_check(Instant now);
   void on_check(Instant now, bool has_passed);
 
@@ -119,22 +120,22 @@ class Rollout {
   void begin_step(Instant now, std::size_t step);
   void begin_stretch(Instant now);
   void roll_back(Reason fault);
-  Counter& counter_of(const SidecarLook& sidecar);
-  void take_sample(Instant now, const RolloutLook& look);
-  void sit_out_outage(Instant now, const RolloutLook& look);
+  Counter& counter_of(const SidecarSnapshot& sidecar);
+  void take_sample(Instant now, const RolloutSnapshot& snapshot);
+  void sit_out_outage(Instant now, const RolloutSnapshot& snapshot);
   /// Returns true if an Accusation is pending, or has just caused the rollback.
-  bool follow_accusation(Instant now, const RolloutLook& look);
-  [[nodiscard]] Duration wait_for_old_side(Reason fault, const RolloutLook& look) const;
-  [[nodiscard]] bool can_try_old_side(Instant now, const RolloutLook& look) const;
+  bool follow_accusation(Instant now, const RolloutSnapshot& snapshot);
+  [[nodiscard]] Duration wait_for_old_side(Reason fault, const RolloutSnapshot& snapshot) const;
+  [[nodiscard]] bool can_try_old_side(Instant now, const RolloutSnapshot& snapshot) const;
   void begin_trial(Instant now, std::uint32_t relapses);
   // These return kHold if there is no reason to roll back.
-  Reason find_fault_of_tasks(Instant now, const RolloutLook& look);
-  Reason find_fault(Instant now, const RolloutLook& look);
+  Reason find_fault_of_tasks(Instant now, const RolloutSnapshot& snapshot);
+  Reason find_fault(Instant now, const RolloutSnapshot& snapshot);
   /// Starts a trial and returns true if the new side shows failures while there is no control group.
-  bool begin_trial_if_needed(Instant now, const RolloutLook& look);
+  bool begin_trial_if_needed(Instant now, const RolloutSnapshot& snapshot);
   Reason check_trial(Instant now);
   /// Returns why the step cannot pass yet, or kDone if it has passed.
-  Reason check_step(Instant now, const RolloutLook& look);
+  Reason check_step(Instant now, const RolloutSnapshot& snapshot);
   Reason check_requests(Instant now);
   void end_at_deadline();
 

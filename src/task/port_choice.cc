@@ -68,7 +68,7 @@ bool looks_like_metrics(std::string_view response) {
   return mentions_any(response, {"version=0.0.4", "openmetrics-text", "\n# TYPE ", "\n# HELP "});
 }
 
-PortVerdict PortChoice::on_look(Instant now, const PortLook& look) {
+PortVerdict PortChoice::on_look(Instant now, const PortScan& look) {
   note_activity(now, look);
   for (const OpenPort& port : look.ports) {
     if (port.at.port == options_.offered) return judge_offered(now, look, port);
@@ -76,7 +76,7 @@ PortVerdict PortChoice::on_look(Instant now, const PortLook& look) {
   return look.ports.empty() ? PortVerdict{} : judge_own(now, look);
 }
 
-void PortChoice::note_activity(Instant now, const PortLook& look) {
+void PortChoice::note_activity(Instant now, const PortScan& look) {
   std::vector<std::uint16_t> ports;
   for (const OpenPort& port : look.ports) ports.push_back(port.at.port);
   const bool has_changed = !std::is_permutation(ports.begin(), ports.end(), ports_.begin(), ports_.end());
@@ -89,7 +89,7 @@ void PortChoice::note_activity(Instant now, const PortLook& look) {
   processor_time_ = look.processor_time;
 }
 
-PortVerdict PortChoice::judge_offered(Instant now, const PortLook& look, const OpenPort& port) const {
+PortVerdict PortChoice::judge_offered(Instant now, const PortScan& look, const OpenPort& port) const {
   using Kind = PortVerdict::Kind;
   const Duration open_for = now - changed_at_;
   if (!port.is_reachable) return {open_for < kSocketsHeadStart ? Kind::kSettling : Kind::kUnreachable, port};
@@ -98,7 +98,7 @@ PortVerdict PortChoice::judge_offered(Instant now, const PortLook& look, const O
   return {open_for < (expects_socket ? kSettledAfter : kSocketsHeadStart) ? Kind::kSettling : Kind::kOffered, port};
 }
 
-PortVerdict PortChoice::judge_own(Instant now, const PortLook& look) const {
+PortVerdict PortChoice::judge_own(Instant now, const PortScan& look) const {
   using Kind = PortVerdict::Kind;
   OpenPort port;
   std::size_t candidates = 0;

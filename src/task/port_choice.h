@@ -47,7 +47,7 @@ struct OpenPort {
   int pid = 0;
 };
 
-struct PortLook {
+struct PortScan {
   std::vector<OpenPort> ports{};
   Duration processor_time{};  // This is the total CPU time of the worker's processes so far.
   // True if the worker has changed the passed socket's options, a sign that it will use it.
@@ -82,12 +82,12 @@ class PortChoice {
 
   PortChoice(const Options& options, Instant now) : options_(options), started_(now), changed_at_(now), busy_at_(now) {}
 
-  [[nodiscard]] PortVerdict on_look(Instant now, const PortLook& look);
+  [[nodiscard]] PortVerdict on_look(Instant now, const PortScan& look);
 
  private:
-  void note_activity(Instant now, const PortLook& look);
-  [[nodiscard]] PortVerdict judge_offered(Instant now, const PortLook& look, const OpenPort& port) const;
-  [[nodiscard]] PortVerdict judge_own(Instant now, const PortLook& look) const;
+  void note_activity(Instant now, const PortScan& look);
+  [[nodiscard]] PortVerdict judge_offered(Instant now, const PortScan& look, const OpenPort& port) const;
+  [[nodiscard]] PortVerdict judge_own(Instant now, const PortScan& look) const;
   [[nodiscard]] bool is_patient(Instant now) const { return now - started_ < options_.patience; }
 
   Options options_;

@@ -42,9 +42,9 @@ Guard::Guard(Options options, Host& host, Ledger& ledger)
     : options_(std::move(options)),
       host_(host),
       ledger_(ledger),
-      doorman_(options_.is_proxy() ? std::make_optional<Doorman>(options_.roots, ledger) : std::nullopt),
+      verifier_(options_.is_proxy() ? std::make_optional<HelloVerifier>(options_.roots, ledger) : std::nullopt),
       roster_(options_, host, sessions_),
-      screen_(options_, host, doorman()),
+      filter_(options_, host, verifier()),
       self_{options_.credential.grant} {
   roster_.set_news({profile_.version, ledger_.changes()});
 }
@@ -101,7 +101,7 @@ bool Guard::has_live_proxy() const {
 
 void Guard::on_ledger_changed(Instant now) {
   roster_.set_news({profile_.version, ledger_.changes()});
-  if (!doorman_ || std::exchange(revocations_seen_, ledger_.revocations()) == ledger_.revocations()) return;
+  if (!verifier_ || std::exchange(revocations_seen_, ledger_.revocations()) == ledger_.revocations()) return;
   std::vector<PeerId> revoked;
   for (const auto& [id, peer] : roster_.peers()) {
     if (peer.refusal.empty() && ledger_.is_revoked(peer.identity.grant.id)) revoked.push_back(id);
@@ -112,7 +112,7 @@ void Guard::on_ledger_changed(Instant now) {
     std::array<std::uint8_t, announce::kPayloadBytesMax> memory{};
     const Bytes solicit = announce::encode(announce::Solicitation{draw_random()}, memory);
     send_sealed(now, peer, {0, peer.name, peer.identity.address, announce::kSolicitQuery, solicit});
-    roster_.refuse(now, peer, doorman_->refusal_of(peer.identity.grant, true, host_.unix_seconds()));
+    roster_.refuse(now, peer, verifier_->refusal_of(peer.identity.grant, true, host_.unix_seconds()));
   }
 }
 
@@ -164,7 +164,7 @@ void Guard::sweep(Instant now) {
       hint(now, proxy, {.is_reliable = true});
     }
   }
-  screen_.forget_if([&](const Refusal& refusal) {
+  filter_.forget_if([&](const Refusal& refusal) {
     if (refusal.of == Refusal::Of::kCommand) return now - refusal.at >= kCommandsRememberedFor;
     // A member's query can arrive before gossip knows the member.
     return now - refusal.at >= kSweepInterval && !is_current(refusal);
@@ -181,11 +181,11 @@ bool Guard::is_current(const Refusal& refusal) const {
 
 std::vector<Refusal> Guard::refusals() const {
   std::vector<Refusal> out;
-  for (const auto& [key, refusal] : screen_.refusals()) {
+  for (const auto& [key, refusal] : filter_.refusals()) {
     if (is_current(refusal)) out.push_back(refusal);
   }
   if (!options_.reports_only) return out;
-  // A member can also get a server by answering a solicit, which the Screen does not see.
+  // A member can also get a server by answering a solicit, which the MessageFilter does not see.
   std::set<std::string, std::less<>> listed;
   for (const Refusal& refusal : out) listed.insert(refusal.node);
   const serf::Members& rumours = host_.gossip();
@@ -315,9 +315,10 @@ void Guard::on_hello(Instant now, const serf::QueryEvent& query) {
   serf::QueryRef ref = query.ref;
   ref.relay_factor = 0;  // The welcome must reach nobody but the stated address.
   const Endpoint address = ref.from_observer ? Endpoint{} : ref.reply_to;
-  if (!doorman_ || query.source.empty() || query.source.size() > kNodeNameSizeMax + 6) return;
+  if (!verifier_ || query.source.empty() || query.source.size() > kNodeNameSizeMax + 6) return;
   if (!host_.is_allowed(ref.reply_to.addr) || profile_.is_leaving) return;
-  const std::optional<Doorman::Caller> caller = doorman_->open_hello(query.payload.view(), query.source, address);
+  const std::optional<HelloVerifier::Caller> caller =
+      verifier_->open_hello(query.payload.view(), query.source, address);
   if (!caller) return void(host_.respond(ref, as_bytes(greeting_text(Greeting::kUnknownSecret))));
 
   const Grant& grant = caller->credential.grant;
@@ -330,8 +331,9 @@ void Guard::on_hello(Instant now, const serf::QueryEvent& query) {
   if (!must_wait && identity.run != self_.run) {
     Session session(draw_random(), caller->credential.secret, caller->hello.nonce, false, identity);
     session.is_guest = is_guest;
-    session.has_ticket = !is_guest && doorman_->is_ticket_for(identity, caller->hello.ticket);
-    if (!options_.reports_only) welcome.refusal = doorman_->refusal_of(grant, session.has_ticket, host_.unix_seconds());
+    session.has_ticket = !is_guest && verifier_->is_ticket_for(identity, caller->hello.ticket);
+    if (!options_.reports_only)
+      welcome.refusal = verifier_->refusal_of(grant, session.has_ticket, host_.unix_seconds());
     welcome.session = session.id();
     sessions_.add(now, std::move(session));
   }
@@ -364,8 +366,8 @@ void Guard::on_welcome(Instant now, const OpenQuery& hello, Bytes payload) {
 
 std::string Guard::profile_for(Peer* peer) {
   announce::PeerProfile out = profile_;
-  if (!doorman_ || peer == nullptr) return announce::encoded(out);
-  if (!peer->is_proxy() && peer->refusal.empty()) out.ticket = doorman_->ticket_for(peer->identity);
+  if (!verifier_ || peer == nullptr) return announce::encoded(out);
+  if (!peer->is_proxy() && peer->refusal.empty()) out.ticket = verifier_->ticket_for(peer->identity);
   // Gossip can be made to hide a proxy, so proxies name each other. The newest has the first turn.
   std::vector<Endpoint> others;
   for (const PeerId id : roster_.proxies()) {
@@ -399,7 +401,7 @@ void Guard::on_profile_query(Instant now, Session& session, const serf::QueryEve
   if (!profile) return;
   const Grant& grant = session.other().grant;
   // A token that was made without a proxy is listed from its first use on.
-  if (doorman_ && session.peer == 0 && !is_proxy(grant) && ledger_.find(grant.id) == nullptr) {
+  if (verifier_ && session.peer == 0 && !is_proxy(grant) && ledger_.find(grant.id) == nullptr) {
     ledger_.put(grant);
     on_ledger_changed(now);
   }
@@ -411,7 +413,7 @@ void Guard::on_profile_query(Instant now, Session& session, const serf::QueryEve
     peer = roster_.add(session);
     if (peer == nullptr) return;
     peer->answered_at = session.used_at;
-    if (doorman_) peer->refusal = doorman_->refusal_of(grant, session.has_ticket, host_.unix_seconds());
+    if (verifier_) peer->refusal = verifier_->refusal_of(grant, session.has_ticket, host_.unix_seconds());
     // The caller repeats its request until it has the response, which holds our profile.
     peer->told_version = profile_.version;
   }
@@ -454,7 +456,7 @@ bool Guard::on_plain_query(Instant now, serf::QueryEvent& query) {
       return false;
     }
   }
-  return pass_screen(now, {query.source, query.ref.reply_to}, query);
+  return pass_filter(now, {query.source, query.ref.reply_to}, query);
 }
 
 bool Guard::on_sealed_query(Instant now, serf::QueryEvent& query) {
@@ -481,7 +483,7 @@ bool Guard::on_sealed_query(Instant now, serf::QueryEvent& query) {
   }
   if (session->is_guest) {
     query.source = std::string_view(session->other().name);
-    return pass_screen(now, {query.source, query.ref.reply_to, &session->other().grant, {}, true}, query);
+    return pass_filter(now, {query.source, query.ref.reply_to, &session->other().grant, {}, true}, query);
   }
   Peer* const peer = roster_.find(session->peer);
   if (peer == nullptr || peer->is_replaced) return false;
@@ -491,21 +493,21 @@ bool Guard::on_sealed_query(Instant now, serf::QueryEvent& query) {
   }
   query.source = std::string_view(peer->name);
   const bool passes =
-      pass_screen(now, {peer->name, peer->identity.address, &peer->identity.grant, peer->refusal}, query);
+      pass_filter(now, {peer->name, peer->identity.address, &peer->identity.grant, peer->refusal}, query);
   roster_.on_request(now, *peer);
   return passes;
 }
 
-bool Guard::pass_screen(Instant now, const Sender& sender, serf::QueryEvent& query) {
-  const Screen::Verdict verdict = screen_.on_query(now, sender, query.name, query.payload);
+bool Guard::pass_filter(Instant now, const Sender& sender, serf::QueryEvent& query) {
+  const MessageFilter::Verdict verdict = filter_.on_query(now, sender, query.name, query.payload);
   if (verdict.answer) answer(query.ref, as_bytes(*verdict.answer));
   return verdict.passes;
 }
 
 Result<Grant> Guard::grant_of(const serf::QueryRef& query) {
   const Session* const session = sessions_.find(query.session);
-  if (session == nullptr || !doorman_) return Error{0, "the command has no token"};
-  const std::string refusal = doorman_->refusal_of(session->other().grant, false, host_.unix_seconds());
+  if (session == nullptr || !verifier_) return Error{0, "the command has no token"};
+  const std::string refusal = verifier_->refusal_of(session->other().grant, false, host_.unix_seconds());
   if (!refusal.empty()) return Error{0, refusal};
   return session->other().grant;
 }
@@ -545,7 +547,7 @@ std::optional<std::uint64_t> Guard::on_response(Instant now, serf::ResponseEvent
     peer->is_awaited = false;
   } else if (open.token != 0) {
     const Sender sender{peer->name, peer->identity.address, &peer->identity.grant, peer->refusal};
-    passes = screen_.on_response(now, sender, open.query, response.payload);
+    passes = filter_.on_response(now, sender, open.query, response.payload);
   }
   roster_.on_response(now, *peer);
   return passes ? std::optional(open.token) : std::nullopt;

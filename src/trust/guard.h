@@ -1,11 +1,11 @@
 // Guard stands between gossip and the rest of a process that uses tokens. It gives that process a list of members that
 // cannot be forged, seals the process's queries, and lets in only what their senders may say.
 //
-//   serf's members ---- hints ----> Dialer ---- hello ----> Doorman (at the proxy)
+//   serf's members ---- hints ----> Dialer ---- hello ----> HelloVerifier (at the proxy)
 //          |                                                   |
 //          +----------- hints ----> Roster <---- Sessions <----+
 //                                     |             |
-//                                 members()       Screen ----> the queries and responses that pass
+//                                 members()    MessageFilter ----> the queries and responses that pass
 //
 // docs/internals/tokens.md describes the protocol. The Guard does no I/O: it acts through its Host. After each call,
 // the caller should deliver take_events() and rearm its timer.
@@ -20,11 +20,11 @@
 #include <vector>
 
 #include "trust/dialer.h"
-#include "trust/doorman.h"
+#include "trust/hello_verifier.h"
 #include "trust/ledger.h"
+#include "trust/message_filter.h"
 #include "trust/options.h"
 #include "trust/roster.h"
-#include "trust/screen.h"
 #include "trust/sessions.h"
 
 namespace shoal::trust {
@@ -81,11 +81,11 @@ class Guard {
   [[nodiscard]] const Options& options() const { return options_; }
   [[nodiscard]] const Roster& roster() const { return roster_; }
   [[nodiscard]] const Dialer& dialer() const { return dialer_; }
-  [[nodiscard]] const Screen& screen() const { return screen_; }
+  [[nodiscard]] const MessageFilter& filter() const { return filter_; }
   /// Returns the refusals of members that are still there, and of the last hour's commands.
   [[nodiscard]] std::vector<Refusal> refusals() const;
   /// Returns null unless this node is a proxy.
-  [[nodiscard]] const Doorman* doorman() const { return doorman_ ? &*doorman_ : nullptr; }
+  [[nodiscard]] const HelloVerifier* verifier() const { return verifier_ ? &*verifier_ : nullptr; }
   /// Returns why a proxy has last refused this node's token, or an empty string.
   [[nodiscard]] const std::string& own_refusal() const { return own_refusal_; }
   [[nodiscard]] bool has_live_proxy() const;
@@ -127,7 +127,7 @@ class Guard {
   void on_welcome(Instant now, const OpenQuery& hello, Bytes payload);
   [[nodiscard]] bool on_plain_query(Instant now, serf::QueryEvent& query);
   [[nodiscard]] bool on_sealed_query(Instant now, serf::QueryEvent& query);
-  [[nodiscard]] bool pass_screen(Instant now, const Sender& sender, serf::QueryEvent& query);
+  [[nodiscard]] bool pass_filter(Instant now, const Sender& sender, serf::QueryEvent& query);
   void on_profile_query(Instant now, Session& session, const serf::QueryEvent& query);
   void on_ledger_query(Instant now, Peer& peer, const serf::QueryEvent& query);
   [[nodiscard]] std::string profile_for(Peer* peer);
@@ -136,11 +136,11 @@ class Guard {
   const Options options_;
   Host& host_;
   Ledger& ledger_;
-  std::optional<Doorman> doorman_;
+  std::optional<HelloVerifier> verifier_;
   Sessions sessions_;
   Roster roster_;
   Dialer dialer_;
-  Screen screen_;
+  MessageFilter filter_;
 
   std::uint64_t draws_ = 0;
   Identity self_;

@@ -1,7 +1,7 @@
 # Builds the code that makes and checks tokens, and that authenticates what members with tokens say to each other.
 trust_sources = files(
   'dialer.cc',
-  'doorman.cc',
+  'hello_verifier.cc',
   'grant.cc',
   'guard.cc',
   'issuer.cc',
@@ -9,7 +9,7 @@ trust_sources = files(
   'member_table.cc',
   'rights.cc',
   'roster.cc',
-  'screen.cc',
+  'message_filter.cc',
   'sessions.cc',
   'token.cc',
   'token_report.cc',

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "trust/dialer.h"
-#include "trust/screen.h"
+#include "trust/message_filter.h"
 
 namespace shoal::trust {
 namespace {

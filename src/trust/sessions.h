@@ -1,5 +1,5 @@
 // A session authenticates the queries between a proxy and one other process, in both directions. The other process is
-// the caller, and opens the session with a hello (doorman.h).
+// the caller, and opens the session with a hello (hello_verifier.h).
 //
 //   request    session id (8 bytes), counter (8), payload, MAC (16)
 //   response   1, payload, MAC (16)

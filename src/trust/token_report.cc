@@ -158,7 +158,7 @@ void TokenReport::measure(admin::Exposition& out) const {
   out.value(static_cast<std::uint64_t>(std::count_if(refusals.begin(), refusals.end(),
                                                      [](const Refusal& one) { return one.of == Refusal::Of::kTask; })));
   out.counter("shoal_token_refusals_total", "Announcements and commands that lacked a good token.");
-  out.value(guard_.screen().refusal_count());
+  out.value(guard_.filter().refusal_count());
   out.gauge("shoal_token_expiry_time_seconds", "Expiry in Unix seconds of each token that running tasks use.");
   for (const admin::TokenRow& token : rows()) {
     if (token.tasks == 0 || !token.expires_ms) continue;

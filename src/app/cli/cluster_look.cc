@@ -31,12 +31,12 @@ Result<std::string> body_for_look(const std::string& socket, admin::ApiPath path
 
 }  // namespace
 
-Result<cli::ClusterLook> look_at_cluster(const std::string& socket, Duration wait) {
+Result<cli::ClusterSnapshot> look_at_cluster(const std::string& socket, Duration wait) {
   const Result<std::string> sidecars = body_for_look(socket, "/v1/survey", wait);
   if (!sidecars.ok()) return sidecars.error();
   const Result<std::string> members = body_for_look(socket, "/v1/members", wait);
   if (!members.ok()) return members.error();
-  cli::ClusterLook look;
+  cli::ClusterSnapshot look;
   if (!admin::from_json(sidecars.value(), look.sidecars) || !admin::from_json(members.value(), look.members)) {
     return Error{cli::kExitFailed, cli::kNoShoalAnswers};
   }
@@ -48,10 +48,10 @@ Result<cli::ClusterLook> look_at_cluster(const std::string& socket, Duration wai
   return look;
 }
 
-Result<cli::ClusterLook> look_at_cluster_afresh(const std::string& socket, Duration wait) {
+Result<cli::ClusterSnapshot> look_at_cluster_afresh(const std::string& socket, Duration wait) {
   const Instant began = time_now();
   while (true) {
-    Result<cli::ClusterLook> look = look_at_cluster(socket, wait);
+    Result<cli::ClusterSnapshot> look = look_at_cluster(socket, wait);
     const Duration passed = time_now() - began;
     if (!look.ok() || passed >= kFreshListWait) return look;
     const auto is_stale = [passed](const admin::SidecarServers& list) {
@@ -62,7 +62,7 @@ Result<cli::ClusterLook> look_at_cluster_afresh(const std::string& socket, Durat
   }
 }
 
-std::vector<admin::Server> all_servers(const cli::ClusterLook& look) {
+std::vector<admin::Server> all_servers(const cli::ClusterSnapshot& look) {
   std::vector<admin::Server> servers;
   for (const admin::SidecarServers& sidecar : look.sidecars) {
     servers.insert(servers.end(), sidecar.servers.begin(), sidecar.servers.end());

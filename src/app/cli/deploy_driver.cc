@@ -64,8 +64,8 @@ class DeployDriver {
       // Check whether the user's command has exited before querying the cluster, so that the snapshot includes the
       // final state of the tasks that the command started.
       if (const auto status = command_.take_exit()) deployment_.on_command_ended(*status);
-      Result<cli::DeployLook> seen = look_patiently();
-      if (seen.ok()) deployment_.on_look(seen.value());
+      Result<cli::DeploySnapshot> seen = look_patiently();
+      if (seen.ok()) deployment_.on_snapshot(seen.value());
       pause({});
       if (signal_ != 0) return interrupted({128 + signal_, "interrupted"});
       if (!seen.ok())
@@ -102,10 +102,10 @@ class DeployDriver {
     static_cast<void>(std::fwrite(output.data(), 1, output.size(), stderr));
   }
 
-  Result<cli::DeployLook> look_patiently() {
+  Result<cli::DeploySnapshot> look_patiently() {
     const Instant deadline = time_now() + kDeployMemberWait;
     for (DoublingWait wait(kDeployPauseFirst, 1s);;) {
-      Result<cli::DeployLook> seen = look();
+      Result<cli::DeploySnapshot> seen = look();
       if (seen.ok()) last_ = seen.value();
       if (!seen.ok() && has_stopped_member_) {
         last_.cluster.members.clear();
@@ -117,13 +117,13 @@ class DeployDriver {
     }
   }
 
-  Result<cli::DeployLook> look() {
-    Result<cli::ClusterLook> cluster = look_at_cluster_afresh(socket(), kDeployLookWait);
+  Result<cli::DeploySnapshot> look() {
+    Result<cli::ClusterSnapshot> cluster = look_at_cluster_afresh(socket(), kDeployLookWait);
     if (!cluster.ok()) return cluster.error();
     Result<admin::ShareAnswer> shares = client().look_until_answered();
     if (!shares.ok()) return shares.error();
     members_ = cluster->members;
-    cli::DeployLook seen{std::move(cluster.value()), std::move(shares.value()), {}};
+    cli::DeploySnapshot seen{std::move(cluster.value()), std::move(shares.value()), {}};
     if (cli::is_without_gossip(members_)) add_local_members(seen.cluster.members);
     if (deployment_.needs_other_rules()) add_other_rules(seen);
     return seen;
@@ -141,7 +141,7 @@ class DeployDriver {
     }
   }
 
-  void add_other_rules(cli::DeployLook& seen) const {
+  void add_other_rules(cli::DeploySnapshot& seen) const {
     const Result<admin::ShareAnswer> all = ShareClient(socket(), {}).look();
     if (!all.ok()) return;
     for (const admin::SidecarShares& sidecar : all.value().sidecars) {
@@ -314,7 +314,7 @@ class DeployDriver {
   const Instant began_at_ = loop_.now();
   cli::Deployment deployment_;
   reactor::DetachedProcess command_;
-  cli::DeployLook last_;
+  cli::DeploySnapshot last_;
   std::vector<admin::Member> members_;     // This is the member list of the shoal that we query.
   std::set<std::string> local_new_tasks_;  // These are the control sockets of the new version's tasks on this host.
   std::string untold_failure_;

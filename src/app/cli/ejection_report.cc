@@ -22,7 +22,7 @@ bool is_ejected_in(const std::vector<admin::Server>& servers, const std::string&
 
 /// Returns a warning if the task is or may still be ejected (out of rotation for failing requests). Returns an empty
 /// string if all sidecars confirm that it is not.
-std::string doubt_about_ejection(const Result<cli::ClusterLook>& look, const std::string& task) {
+std::string doubt_about_ejection(const Result<cli::ClusterSnapshot>& look, const std::string& task) {
   if (!look.ok()) return "may still be ejected: " + look.error().message;
   std::string doubt = look.value().sidecars.empty() ? "may still be ejected: no sidecar answers" : "";
   for (const admin::SidecarServers& sidecar : look.value().sidecars) {
@@ -44,7 +44,7 @@ std::vector<std::string> report_ejections(const std::string& socket, std::vector
   const Instant deadline = time_now() + kEjectionsEndWithin;
   while (!tasks.empty()) {
     pause_command(kEjectionsPoll);
-    const Result<cli::ClusterLook> look = look_at_cluster(socket, kEjectionsEndWithin);
+    const Result<cli::ClusterSnapshot> look = look_at_cluster(socket, kEjectionsEndWithin);
     const bool is_last_look = time_now() >= deadline;
     for (auto task = tasks.begin(); task != tasks.end();) {
       const std::string doubt = doubt_about_ejection(look, *task);

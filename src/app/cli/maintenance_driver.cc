@@ -57,8 +57,8 @@ cli::Outcome run_maintenance(const cli::SteerOptions& command, cli::Format forma
     return cli::failed(report.error().code, report.error().message + "; `shoal routes` shows what has changed");
   }
   // The lists only refine the messages, so the command does without them if they cannot be had.
-  Result<cli::ClusterLook> look = look_at_cluster(choice.socket, kServerListsWait);
-  if (!look.ok()) look = cli::ClusterLook();
+  Result<cli::ClusterSnapshot> look = look_at_cluster(choice.socket, kServerListsWait);
+  if (!look.ok()) look = cli::ClusterSnapshot();
   std::string text;
   JsonWriter json(text);
   json.begin_object();

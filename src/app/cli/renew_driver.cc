@@ -73,7 +73,7 @@ class OneRenewal {
   void say_skipped() { say("skipped; " + task_.report.reason); }
 
   void renew() {
-    cli::ClusterLook before;
+    cli::ClusterSnapshot before;
     if (auto look = look_at_cluster_afresh(task_.socket, kRotationLookWait); look.ok())
       before = std::move(look.value());
     if (!follow_task()) return;
@@ -125,7 +125,7 @@ class OneRenewal {
     return false;
   }
 
-  void await_rotation(const cli::ClusterLook& before) {
+  void await_rotation(const cli::ClusterSnapshot& before) {
     using Kind = cli::RenewedRotation::Kind;
     const Instant since = time_now();
     cli::RenewedRotation rotation;

@@ -10,8 +10,8 @@
 #include "base/backoff.h"
 #include "base/rng.h"
 #include "base/safe_text.h"
-#include "cli/rollout/rollout_look.h"
 #include "cli/rollout/rollout_notes.h"
+#include "cli/rollout/rollout_snapshot.h"
 #include "cli/rollout/rollout_text.h"
 #include "cli/share/share_answer.h"
 #include "config/text.h"
@@ -179,11 +179,11 @@ class RolloutDriver {
     follow_rule();
     const std::size_t step = rollout_.step();
     const bool had_failed = rollout_.has_failed();
-    const share::RolloutLook seen = cli::rollout_look(command_, answer_, set_rule_, version_);
-    notes_.on_look(answer_, seen);
+    const share::RolloutSnapshot seen = cli::rollout_snapshot(command_, answer_, set_rule_, version_);
+    notes_.on_snapshot(answer_, seen);
     if (seen.is_applied && !had_failed) notes_.note_sidecars(answer_);
     tell_notes();
-    rollout_.on_look(loop_.now(), seen);
+    rollout_.on_snapshot(loop_.now(), seen);
     tell_change(step, had_failed);
     return {};
   }

@@ -62,7 +62,7 @@ Result<admin::ShareAnswer> ShareClient::set(const std::string& rule, std::uint64
 
 Result<std::vector<admin::Server>> ShareClient::servers() const {
   // GET /v1/servers is not enough, because a task without gossip returns only its own servers there.
-  const Result<cli::ClusterLook> look = look_at_cluster(socket_, kRoundWait);
+  const Result<cli::ClusterSnapshot> look = look_at_cluster(socket_, kRoundWait);
   if (!look.ok()) return look.error();
   return all_servers(look.value());
 }

@@ -26,7 +26,7 @@ constexpr Duration kEjectionLookWait = 3s;  // Querying all sidecars through etc
 /// Fetches the member list and the servers of all sidecars. On failure, Error::code is the command's exit code.
 Result<void> look_for_tasks(const cli::SteerOptions& command, const std::string& socket,
                             std::vector<admin::Member>& members, std::vector<admin::Server>& servers) {
-  Result<cli::ClusterLook> look = look_at_cluster_afresh(socket, kSteerAnswerWait);
+  Result<cli::ClusterSnapshot> look = look_at_cluster_afresh(socket, kSteerAnswerWait);
   if (look.ok()) {
     members = std::move(look.value().members);
     servers = all_servers(look.value());
@@ -155,7 +155,7 @@ cli::Outcome steer_named_task(const cli::SteerOptions& command, cli::Format form
   const std::string& task = command.names[0];
   if (auto called_off = ask_about_one_task(command, socket)) return *std::move(called_off);
   const std::string warning = command.wish == "ready" ? "" : last_server_warning(socket, task, command.stop);
-  cli::ClusterLook before;
+  cli::ClusterSnapshot before;
   if (command.wish == "ready") {
     // Ignore a failure here, because the command must work even when no sidecar responds.
     if (auto look = look_at_cluster_afresh(socket, kEjectionLookWait); look.ok()) before = std::move(look.value());

@@ -40,7 +40,7 @@ UrlAnswer ask_all_proxies(const route::Url& url, const std::string& socket) {
       ask_sidecars(socket, std::string(admin::kAskLookup) + lookup_subject(url));
   if (auto failure = cli::failure_without_proxy(report)) return {*std::move(failure)};
   // The timeout exceeds the 4 s that collecting the server lists of all sidecars may take.
-  const Result<cli::ClusterLook> look = look_at_cluster_afresh(socket, 6s);
+  const Result<cli::ClusterSnapshot> look = look_at_cluster_afresh(socket, 6s);
   if (!look.ok()) return {cli::failed(look.error().code, look.error().message)};
   UrlAnswer out;
   std::string first;

@@ -73,7 +73,7 @@ class GoalWait {
 
  private:
   int look_once() {
-    Result<cli::ClusterLook> looked =
+    Result<cli::ClusterSnapshot> looked =
         look_at_cluster(socket_, std::clamp(began_ + timeout_ - time_now(), kLookLeast, kLookMost));
     const bool is_first = std::exchange(is_first_, false);
     if (!looked.ok()) {
@@ -89,7 +89,7 @@ class GoalWait {
       if (!choice.failure) socket_ = choice.socket;
       return code;
     }
-    cli::ClusterLook& look = looked.value();
+    cli::ClusterSnapshot& look = looked.value();
     check_sidecars(look);
     has_seen_tags_ = has_seen_tags_ || cli::are_tags_known(goal_.tags, look);
     if (!goal_.backend.empty() && is_unknown(goal_.backend) && !has_seen_backend_) return await_backend(look);
@@ -109,7 +109,7 @@ class GoalWait {
 
   /// Handles a backend that no sidecar has. With --serving we keep waiting, because a proxy creates a backend when its
   /// first task is ready. We give up if the proxy keeps rejecting that task.
-  int await_backend(const cli::ClusterLook& look) {
+  int await_backend(const cli::ClusterSnapshot& look) {
     asked_at_.erase(goal_.backend);
     const std::vector<admin::Server> servers = all_servers(look);
     const bool is_task_refused = std::any_of(servers.begin(), servers.end(), [this](const admin::Server& server) {
@@ -129,7 +129,7 @@ class GoalWait {
     return cli::kExitFailed;
   }
 
-  int await_exits(const cli::ClusterLook& look) {
+  int await_exits(const cli::ClusterSnapshot& look) {
     for (const LocalTask& task : extras_.local_tasks) {
       if (task.pid != 0 && task.has_server) exits_.on_process(task.name, process_at(task.socket) == task.pid);
     }
@@ -139,7 +139,7 @@ class GoalWait {
 
   /// Marks stale server lists as unreliable, and adds an error entry for each sidecar that recently vanished from the
   /// member list.
-  void check_sidecars(cli::ClusterLook& look) {
+  void check_sidecars(cli::ClusterSnapshot& look) {
     const Instant now = time_now();
     failed_sidecars_.clear();
     for (admin::SidecarServers& sidecar : look.sidecars) {

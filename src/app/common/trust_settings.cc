@@ -14,7 +14,7 @@
 #include "reactor/fs/directory.h"
 #include "reactor/fs/file.h"
 #include "reactor/system.h"
-#include "trust/screen.h"
+#include "trust/message_filter.h"
 
 namespace shoal::app {
 namespace {

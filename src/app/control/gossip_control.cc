@@ -44,15 +44,15 @@ GossipControl::GossipControl(reactor::Loop& loop, const config::Config& config, 
       view_(view),
       api_([this](admin::Needs needs) { return check_needs(needs); }),
       server_(loop, log, api_),
-      desk_(loop, config, gossip, view, api_),
+      status_(loop, config, gossip, view, api_),
       queries_(loop, gossip),
-      servers_teller_(loop, gossip, view),
-      report_teller_(loop, log, [this] { find_trouble_for_report(); }),
+      servers_responder_(loop, gossip, view),
+      report_responder_(loop, log, [this] { find_trouble_for_report(); }),
       shares_(loop, config, log, gossip, view, api_),
-      servers_api_(loop, config, gossip, queries_, desk_, servers_teller_, shares_, api_),
+      servers_api_(loop, config, gossip, queries_, status_, servers_responder_, shares_, api_),
       steer_api_(loop, config, gossip, queries_, view, servers_api_, std::move(steer_self), api_),
       renew_api_(config, gossip, queries_, api_),
-      maintenance_api_(loop, gossip, report_teller_, shares_, api_),
+      maintenance_api_(loop, gossip, report_responder_, shares_, api_),
       stalls_(loop, log) {
   using admin::ApiReply;
   using admin::ApiRequest;
@@ -89,11 +89,12 @@ void GossipControl::limit_to_own_token() {
 }
 
 void GossipControl::serve_commands_with_tokens() {
-  report_teller_.hide_options_of_tasks();
+  report_responder_.hide_options_of_tasks();
   token_api_ = std::make_unique<TokenApi>(loop_, config_, log_, gossip_, api_);
   const auto backends_of_route = [this](std::string_view route) {
     std::vector<std::string> out;
-    const admin::SidecarReport report = report_teller_.report_routes(std::string(admin::kAskRoute).append(route), {});
+    const std::string question = std::string(admin::kAskRoute).append(route);
+    const admin::SidecarReport report = report_responder_.report_routes(question, {});
     for (const admin::RouteRow& row : report.routes) out.push_back(row.backend);
     return out;
   };
@@ -130,7 +131,7 @@ void GossipControl::answer_reports(const std::string& question, admin::ApiReply 
         std::move(own));
   };
   if (question != admin::kAskFindings) return ask_all(std::nullopt);
-  desk_.find_trouble([this, ask_all](std::vector<admin::Finding> found) {
+  status_.find_trouble([this, ask_all](std::vector<admin::Finding> found) {
     admin::SidecarReport own;
     own.findings = std::move(found);
     own.failed_sidecars = failed_sidecars(gossip_.members(), loop_.now());
@@ -152,15 +153,15 @@ void GossipControl::tell_report(std::uint64_t ref, const serf::QueryEvent& query
   // The answer goes to this address, so a forged one gains nothing.
   const Endpoint& asker = query.ref.reply_to;
   const bool is_trusted = config_.gossip.has_key() || !config::is_public(asker.addr);
-  report_teller_.prepare(request, to_text(asker).view(), is_trusted, [this, ref, request] {
+  report_responder_.prepare(request, to_text(asker).view(), is_trusted, [this, ref, request] {
     std::array<std::uint8_t, announce::kServersBytesMax> memory{};
-    gossip_.answer(ref, encode(report_teller_.part(request, announce::ReportPart::kGossipBytesMax), memory));
+    gossip_.answer(ref, encode(report_responder_.part(request, announce::ReportPart::kGossipBytesMax), memory));
   });
 }
 
 void GossipControl::find_trouble_for_report() {
-  desk_.find_trouble([this](std::vector<admin::Finding> found) {
-    report_teller_.on_findings(std::move(found), failed_sidecars(gossip_.members(), loop_.now()));
+  status_.find_trouble([this](std::vector<admin::Finding> found) {
+    report_responder_.on_findings(std::move(found), failed_sidecars(gossip_.members(), loop_.now()));
   });
 }
 
@@ -176,7 +177,7 @@ bool GossipControl::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
     if (request) return true;
   }
   if (query.name != announce::kServersQuery) return shares_.on_query(ref, query);
-  if (config_.role == config::Role::kSidecar) servers_teller_.on_query(ref, query.payload.view());
+  if (config_.role == config::Role::kSidecar) servers_responder_.on_query(ref, query.payload.view());
   return true;
 }
 

@@ -11,11 +11,11 @@
 #include "app/control/maintenance_api.h"
 #include "app/control/query_client.h"
 #include "app/control/renew_api.h"
-#include "app/control/report_teller.h"
+#include "app/control/report_responder.h"
 #include "app/control/role_view.h"
 #include "app/control/server_queries.h"
 #include "app/control/servers_api.h"
-#include "app/control/share_desk.h"
+#include "app/control/share_service.h"
 #include "app/control/stall_report.h"
 #include "app/control/status_desk.h"
 #include "app/control/steer_api.h"
@@ -44,9 +44,9 @@ class GossipControl {
   }
   /// As GossipHandler::on_query; false when the query is the role's own.
   [[nodiscard]] bool on_query(std::uint64_t ref, const serf::QueryEvent& query);
-  [[nodiscard]] ShareDesk& shares() { return shares_; }
-  [[nodiscard]] ServersTeller& servers_teller() { return servers_teller_; }
-  [[nodiscard]] ReportTeller& report_teller() { return report_teller_; }
+  [[nodiscard]] ShareService& shares() { return shares_; }
+  [[nodiscard]] ServersResponder& servers_responder() { return servers_responder_; }
+  [[nodiscard]] ReportResponder& report_responder() { return report_responder_; }
   [[nodiscard]] ReportSurvey& report_survey() { return maintenance_api_.survey(); }
   [[nodiscard]] RenewApi& renewals() { return renew_api_; }
   [[nodiscard]] admin::ApiDispatcher& api() { return api_; }
@@ -70,11 +70,11 @@ class GossipControl {
   RoleView& view_;
   admin::ApiDispatcher api_;
   ControlServer server_;
-  StatusDesk desk_;
+  StatusDesk status_;
   QueryClient queries_;
-  ServersTeller servers_teller_;
-  ReportTeller report_teller_;
-  ShareDesk shares_;
+  ServersResponder servers_responder_;
+  ReportResponder report_responder_;
+  ShareService shares_;
   ServersApi servers_api_;
   SteerApi steer_api_;
   RenewApi renew_api_;

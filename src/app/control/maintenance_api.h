@@ -6,16 +6,16 @@
 #include <string_view>
 
 #include "admin/api_dispatcher.h"
+#include "app/control/report_responder.h"
 #include "app/control/report_survey.h"
-#include "app/control/report_teller.h"
-#include "app/control/share_desk.h"
+#include "app/control/share_service.h"
 
 namespace shoal::app {
 
 class MaintenanceApi {
  public:
-  /// `teller` answers for this node if it is a sidecar. All references outlive this object.
-  MaintenanceApi(reactor::Loop& loop, GossipDriver& gossip, ReportTeller& teller, const ShareDesk& shares,
+  /// `responder` answers for this node if it is a sidecar. All references outlive this object.
+  MaintenanceApi(reactor::Loop& loop, GossipDriver& gossip, ReportResponder& responder, const ShareService& shares,
                  admin::ApiDispatcher& api);
 
   /// Returns the survey, which the endpoint /v1/reports shares with this one.
@@ -28,7 +28,7 @@ class MaintenanceApi {
  private:
   reactor::Loop& loop_;
   GossipDriver& gossip_;
-  ReportTeller& teller_;
+  ReportResponder& responder_;
   std::unique_ptr<ReportSurvey> survey_;  // Most members never need a survey, so it is created on first use.
 };
 

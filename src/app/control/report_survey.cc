@@ -33,7 +33,7 @@ admin::SidecarReport silence(std::string error) { return {{}, std::move(error), 
 
 }  // namespace
 
-ReportSurvey::ReportSurvey(reactor::Loop& loop, GossipDriver& gossip, ReportTeller& own)
+ReportSurvey::ReportSurvey(reactor::Loop& loop, GossipDriver& gossip, ReportResponder& own)
     : loop_(loop), gossip_(gossip), own_(own), queries_(loop, gossip, kReportQueriesMax, kReportsLane) {}
 
 void ReportSurvey::begin(std::string_view question, RuleStore* store, Done done,

@@ -1,6 +1,6 @@
 // ReportSurvey collects a report from every sidecar (the shoal process beside HAProxy) in the cluster, for commands
 // such as `shoal routes`. It fetches each report in parts, by gossip or through etcd. The sidecar's side of the
-// protocol is in app/control/report_teller.h.
+// protocol is in app/control/report_responder.h.
 #pragma once
 
 #include <cstddef>
@@ -14,8 +14,8 @@
 #include "admin/sidecar_report.h"
 #include "announce/report_codec.h"
 #include "app/control/query_client.h"
-#include "app/control/report_teller.h"
-#include "app/control/share_desk.h"
+#include "app/control/report_responder.h"
+#include "app/control/share_service.h"
 #include "app/gossip/gossip_driver.h"
 #include "reactor/loop.h"
 
@@ -26,7 +26,7 @@ class ReportSurvey {
   using Done = std::function<void(const admin::ClusterReport&)>;
 
   /// `own` answers for this node if it is a sidecar. All arguments must outlive this object.
-  ReportSurvey(reactor::Loop& loop, GossipDriver& gossip, ReportTeller& own);
+  ReportSurvey(reactor::Loop& loop, GossipDriver& gossip, ReportResponder& own);
 
   [[nodiscard]] bool is_busy() const { return done_ != nullptr; }
   /// Calls `done` once, with an entry for every sidecar, including sidecars that time out or whose version is too old.
@@ -56,7 +56,7 @@ class ReportSurvey {
 
   reactor::Loop& loop_;
   GossipDriver& gossip_;
-  ReportTeller& own_;
+  ReportResponder& own_;
   QueryClient queries_;
   RuleStore* store_ = nullptr;
   announce::ReportRequest request_;

@@ -9,14 +9,14 @@
 namespace shoal::app {
 namespace {
 
-/// These are the timeouts of a query's three attempts. The first exceeds ServersTeller::kConfirmMost, the time for
+/// These are the timeouts of a query's three attempts. The first exceeds ServersResponder::kConfirmMost, the time for
 /// which a sidecar may delay its response.
 constexpr std::array<Duration, 3> kPageWaits = {400ms, 600ms, 1s};
 // All pages from all sidecars must arrive within this time. `shoal drain` uses the lists to find a task, and may then
 // wait 5 s for that task. Together the two waits must fit within the control socket's 12 s timeout.
 constexpr Duration kSurveyTimeout = 4s;
 constexpr std::size_t kReasonCut = 200;  // Long texts are cut to this size, so that a server fits in a page.
-/// Older sidecars do not report the age of their cached list, so assume half of ServersTeller::kShareFor.
+/// Older sidecars do not report the age of their cached list, so assume half of ServersResponder::kShareFor.
 constexpr std::uint32_t kAgeAtOlderSidecarMs = 1500;
 // The age that a sidecar reports is capped, so that adding to a bogus value cannot overflow.
 constexpr std::uint32_t kAgeMostMs = 60000;
@@ -88,12 +88,12 @@ admin::Server server_of(const announce::ServerNote& note) {
 
 }  // namespace
 
-ServersTeller::ServersTeller(reactor::Loop& loop, GossipDriver& gossip, RoleView& view)
+ServersResponder::ServersResponder(reactor::Loop& loop, GossipDriver& gossip, RoleView& view)
     : loop_(loop), gossip_(gossip), view_(view), timer_(loop, [this] { settle(); }) {
   loop_.at_end_of_turn([this] { settle(); });
 }
 
-void ServersTeller::on_query(std::uint64_t ref, Bytes payload) {
+void ServersResponder::on_query(std::uint64_t ref, Bytes payload) {
   const auto from = announce::decode_servers_request(payload);
   if (!from) return;
   const Instant now = loop_.now();
@@ -105,24 +105,24 @@ void ServersTeller::on_query(std::uint64_t ref, Bytes payload) {
   waiting_.push_back({ref, *from});
 }
 
-void ServersTeller::renew(std::function<void()> done) {
+void ServersResponder::renew(std::function<void()> done) {
   if (readers_ > 0 && loop_.now() - listed_at_ < kShareFor / 2) return done();
   ask_haproxy();
   waiting_here_.push_back(std::move(done));
 }
 
-admin::SidecarServers ServersTeller::own_list() const {
+admin::SidecarServers ServersResponder::own_list() const {
   return {std::string(gossip_.name()), {}, std::string(doubt_), ms_between(listed_at_, loop_.now()), servers_};
 }
 
-void ServersTeller::ask_haproxy() {
+void ServersResponder::ask_haproxy() {
   if (is_awaited()) return;
   asked_at_ = loop_.now();
   view_.refresh_servers(asked_at_, asked_at_);
   timer_.at(asked_at_ + kConfirmMost);
 }
 
-void ServersTeller::settle() {
+void ServersResponder::settle() {
   if (!is_awaited()) return;
   const Instant now = loop_.now();
   if (now < asked_at_ + kConfirmMost && !view_.has_fresh_servers(asked_at_)) return;
@@ -136,7 +136,7 @@ void ServersTeller::settle() {
   for (const auto& done : std::exchange(waiting_here_, {})) done();
 }
 
-void ServersTeller::answer(const Waiting& waiting) {
+void ServersResponder::answer(const Waiting& waiting) {
   std::array<std::uint8_t, announce::kServersBytesMax> memory;
   announce::ServersAnswer out;
   out.list_id = list_id_;

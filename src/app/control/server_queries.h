@@ -20,7 +20,7 @@
 namespace shoal::app {
 
 /// Responds to the query `servers`. This class runs in a sidecar.
-class ServersTeller {
+class ServersResponder {
  public:
   // A refresh of the list waits at most this long for HAProxy's request counts. This must stay below the 400 ms after
   // which a client repeats its query.
@@ -33,7 +33,7 @@ class ServersTeller {
   // force that client to start over.
   static constexpr Duration kRenewAfter = 150ms;
 
-  ServersTeller(reactor::Loop& loop, GossipDriver& gossip, RoleView& view);
+  ServersResponder(reactor::Loop& loop, GossipDriver& gossip, RoleView& view);
 
   void on_query(std::uint64_t ref, Bytes payload);
   /// Refreshes own_list() for a request on the control socket, and calls `done` within kConfirmMost. A recent list is

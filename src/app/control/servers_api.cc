@@ -14,12 +14,13 @@ constexpr std::uint32_t kTellsServers = 2;
 }  // namespace
 
 ServersApi::ServersApi(reactor::Loop& loop, const config::Config& config, GossipDriver& gossip, QueryClient& queries,
-                       StatusDesk& status, ServersTeller& teller, const ShareDesk& shares, admin::ApiDispatcher& api)
+                       StatusDesk& status, ServersResponder& responder, const ShareService& shares,
+                       admin::ApiDispatcher& api)
     : loop_(loop),
       config_(config),
       gossip_(gossip),
       status_(status),
-      teller_(teller),
+      responder_(responder),
       shares_(shares),
       one_sidecar_(loop, queries),
       all_sidecars_(loop, queries) {
@@ -93,7 +94,7 @@ void ServersApi::survey(admin::ApiReply reply) {
   const auto add = [this, round, is_sidecar](const ServersSurvey::Lists& lists) {
     add_to_survey(*round, lists);
     if (!is_sidecar || round->pending != 1) return;
-    teller_.renew([this, round] { add_to_survey(*round, {teller_.own_list()}); });
+    responder_.renew([this, round] { add_to_survey(*round, {responder_.own_list()}); });
   };
   const std::vector<const serf::Member*> members = sidecars_to_ask();
   if (store != nullptr) {

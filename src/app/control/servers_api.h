@@ -7,7 +7,7 @@
 #include "admin/api_dispatcher.h"
 #include "app/control/query_client.h"
 #include "app/control/server_queries.h"
-#include "app/control/share_desk.h"
+#include "app/control/share_service.h"
 #include "app/control/status_desk.h"
 #include "app/gossip/gossip_driver.h"
 
@@ -17,7 +17,7 @@ class ServersApi {
  public:
   /// All arguments outlive this object. `shares` provides the etcd client, for sidecars that gossip cannot reach.
   ServersApi(reactor::Loop& loop, const config::Config& config, GossipDriver& gossip, QueryClient& queries,
-             StatusDesk& status, ServersTeller& teller, const ShareDesk& shares, admin::ApiDispatcher& api);
+             StatusDesk& status, ServersResponder& responder, const ShareService& shares, admin::ApiDispatcher& api);
 
   /// Collects the servers of the other sidecars that gossip reaches, up to ServersSurvey::kSidecarsMax sidecars.
   void ask_all_sidecars(ServersSurvey::Done done);
@@ -37,8 +37,8 @@ class ServersApi {
   const config::Config& config_;
   GossipDriver& gossip_;
   StatusDesk& status_;
-  ServersTeller& teller_;
-  const ShareDesk& shares_;
+  ServersResponder& responder_;
+  const ShareService& shares_;
   ServersSurvey one_sidecar_;
   ServersSurvey all_sidecars_;
 };

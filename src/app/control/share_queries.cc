@@ -10,8 +10,8 @@
 namespace shoal::app {
 namespace {
 
-/// These are the timeouts of a query's three attempts. The first exceeds SharesTeller::kWaitMost, the time for which a
-/// sidecar may delay its response.
+/// These are the timeouts of a query's three attempts. The first exceeds SharesResponder::kWaitMost, the time for which
+/// a sidecar may delay its response.
 constexpr std::array<Duration, 3> kPartWaits = {500ms, 600ms, 1600ms};
 constexpr std::size_t kReportBytesMax = std::size_t{512} << 10;
 
@@ -22,18 +22,18 @@ bool is_applied(const admin::ShareAnswer& report) {
 
 }  // namespace
 
-SharesTeller::SharesTeller(reactor::Loop& loop, GossipDriver& gossip, Report report)
+SharesResponder::SharesResponder(reactor::Loop& loop, GossipDriver& gossip, Report report)
     : loop_(loop), gossip_(gossip), report_(std::move(report)), timer_(loop, [this] { settle(); }) {
   loop_.at_end_of_turn([this] { settle(); });
 }
 
-void SharesTeller::report(std::string_view backend, bool waits, Done done) {
+void SharesResponder::report(std::string_view backend, bool waits, Done done) {
   if (!waits || waiting_.size() == kWaitingMax) return done(report_(backend));
   waiting_.push_back({std::string(backend), loop_.now() + kWaitMost, std::move(done)});
   timer_.at(loop_.now());
 }
 
-void SharesTeller::settle() {
+void SharesResponder::settle() {
   if (waiting_.empty() && kept_.empty()) return;
   const Instant now = loop_.now();
   for (Waiting& waiting : std::exchange(waiting_, {})) {
@@ -48,14 +48,14 @@ void SharesTeller::settle() {
   timer_.at(earlier(waiting_.empty() ? kNever : waiting_.front().until, kept_.empty() ? kNever : kept_.front().until));
 }
 
-const SharesTeller::Kept* SharesTeller::find(std::uint64_t report) const {
+const SharesResponder::Kept* SharesResponder::find(std::uint64_t report) const {
   for (const Kept& kept : kept_) {
     if (kept.report == report) return &kept;
   }
   return nullptr;
 }
 
-void SharesTeller::on_request(std::uint64_t ref, const announce::SharesRequest& request) {
+void SharesResponder::on_request(std::uint64_t ref, const announce::SharesRequest& request) {
   if (const Kept* const kept = find(request.report)) return answer(ref, kept->text, request.offset);
   if (request.offset > 0) return answer(ref, {}, 0);
   report(request.backend, request.waits, [this, ref, number = request.report](const admin::ShareAnswer& made) {
@@ -69,7 +69,7 @@ void SharesTeller::on_request(std::uint64_t ref, const announce::SharesRequest& 
   });
 }
 
-void SharesTeller::answer(std::uint64_t ref, std::string_view text, std::size_t offset) {
+void SharesResponder::answer(std::uint64_t ref, std::string_view text, std::size_t offset) {
   announce::SharesPart part;
   part.size = static_cast<std::uint32_t>(text.size());
   part.text.assign_cut(text.substr(std::min(offset, text.size())));

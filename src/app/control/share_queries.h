@@ -18,7 +18,7 @@
 namespace shoal::app {
 
 /// Responds to the query `shares`. This class runs in a sidecar.
-class SharesTeller {
+class SharesResponder {
  public:
   // A report waits at most this long for HAProxy to apply a rule's weights. Switching 100 servers under load was
   // measured at a median of 34 to 38 ms.
@@ -31,7 +31,7 @@ class SharesTeller {
   using Report = std::function<admin::ShareAnswer(std::string_view backend)>;
   using Done = std::function<void(const admin::ShareAnswer&)>;
 
-  SharesTeller(reactor::Loop& loop, GossipDriver& gossip, Report report);
+  SharesResponder(reactor::Loop& loop, GossipDriver& gossip, Report report);
 
   /// Calls `done` once with the report. If `waits` is true, first waits up to kWaitMost for HAProxy to apply the
   /// backend's rule, unless kWaitingMax reports are already waiting.

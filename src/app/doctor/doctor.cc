@@ -61,9 +61,9 @@ void look_at_settings(const config::Loaded& loaded, Findings& out) {
 
 /// Checks that the seeds (the addresses in gossip.join) resolve and accept connections. This is needed only when no
 /// shoal is running on this host, because a running shoal would already have tried them.
-class SeedLook {
+class SeedProbe {
  public:
-  SeedLook(const config::Gossip& gossip, Findings& out)
+  SeedProbe(const config::Gossip& gossip, Findings& out)
       : gossip_(gossip),
         out_(out),
         resolver_(loop_, [this](const reactor::Resolved& answer) { on_resolved(answer); }),
@@ -147,7 +147,7 @@ void look_without_a_shoal(const config::Loaded& loaded, Findings& out) {
   out.push_back({"shoal", "not running on this host", "checks that need a running shoal were skipped",
                  "start it, or name its control socket with --control-socket"});
   if (loaded.config.role) look_at_exposure(loaded.config.gossip, out);
-  if (loaded.config.gossip.enabled) SeedLook(loaded.config.gossip, out).run();
+  if (loaded.config.gossip.enabled) SeedProbe(loaded.config.gossip, out).run();
   // Skip the HAProxy checks for `shoal proxy`, whose HAProxy runs only while the proxy does.
   if (loaded.config.role_as_written() != config::Role::kSidecar) return;
   for (const config::RuntimeSocket& socket : loaded.config.haproxy.sockets) {

@@ -51,9 +51,11 @@ EtcdRuleStore::EtcdRuleStore(reactor::Loop& loop, const config::Config& config, 
   loop_.at_end_of_turn([this] { settle(); });
 }
 
-EtcdRuleStore::EtcdRuleStore(reactor::Loop& loop, const config::Config& config, EtcdLink& link, ShareDesk& desk)
-    : EtcdRuleStore(loop, config, link, desk.heard(), [&desk](const share::VersionedRule& rule) { desk.merge(rule); }) {
-  desk.set_store(this);
+EtcdRuleStore::EtcdRuleStore(reactor::Loop& loop, const config::Config& config, EtcdLink& link,
+                             ShareService& share_service)
+    : EtcdRuleStore(loop, config, link, share_service.heard(),
+                    [&share_service](const share::VersionedRule& rule) { share_service.merge(rule); }) {
+  share_service.set_store(this);
 }
 
 void EtcdRuleStore::ask(std::string_view backend, const share::VersionedRule* rule, std::function<void(Result)> done) {

@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "app/control/share_desk.h"
+#include "app/control/share_service.h"
 #include "app/etcd/etcd_link.h"
 #include "base/rng.h"
 #include "config/config.h"
@@ -34,15 +34,15 @@ inline constexpr std::string_view kRolloutQuestion = "rollout:";
 
 class EtcdRuleStore final : public RuleStore {
  public:
-  // At most this many surveys run at once, and each uses one etcd call. The value matches ShareDesk::kCommandsMax.
+  // At most this many surveys run at once, and each uses one etcd call. The value matches ShareService::kCommandsMax.
   static constexpr std::size_t kCallsMax = 8;
 
   /// `link` must have been opened with capacity for kCallsMax extra calls. `merge` adds a rule to `book`. All
   /// references must outlive this object, which must stay alive until the event loop stops.
   EtcdRuleStore(reactor::Loop& loop, const config::Config& config, EtcdLink& link, const share::RuleBook& book,
                 etcd::Survey::Merge merge);
-  /// Uses the rules of `desk`, and registers this object as the RuleStore of `desk`.
-  EtcdRuleStore(reactor::Loop& loop, const config::Config& config, EtcdLink& link, ShareDesk& desk);
+  /// Uses the rules of `share_service`, and registers this object as the RuleStore of `share_service`.
+  EtcdRuleStore(reactor::Loop& loop, const config::Config& config, EtcdLink& link, ShareService& share_service);
 
   void ask(std::string_view backend, const share::VersionedRule* rule, std::function<void(Result)> done) override;
   void ask_servers(std::vector<std::string> skipped, std::function<void(Lists)> done) override;

@@ -30,7 +30,7 @@ app_proxy_sources = files(
   'haproxy/publisher.cc',
   'haproxy/withheld_variables.cc',
   'routes/mixed_backend_watch.cc',
-  'routes/route_desk.cc',
+  'routes/route_service.cc',
   'routes/route_peers.cc',
 )
 app_proxy_deps = [app_common_dep, app_gossip_dep, app_control_dep, app_haproxy_dep, proxy_dep, sidecar_dep,

@@ -45,12 +45,13 @@ Result<void> Routing::open() {
   return {};
 }
 
-void Routing::start(const sidecar::Core& core, ConfigWriter& writer, RouteDesk::TellCore tell_core) {
+void Routing::start(const sidecar::Core& core, ConfigWriter& writer, RouteService::TellCore tell_core) {
   if (config_.proxy.is_on) reloads_ = std::make_unique<ProxyReloads>(loop_, config_, log_, core, writer);
-  desk_ = std::make_unique<RouteDesk>(loop_, config_, log_, core, router_, reloads_.get(), std::move(tell_core));
+  route_service_ =
+      std::make_unique<RouteService>(loop_, config_, log_, core, router_, reloads_.get(), std::move(tell_core));
   if (reloads_ == nullptr) return;
   tables_.set_loaded_lines(reloads_->lines());
-  auth_ = std::make_unique<AuthWatch>(loop_, config_, log_, *desk_, *reloads_);
+  auth_ = std::make_unique<AuthWatch>(loop_, config_, log_, *route_service_, *reloads_);
   serve_passwords();
   if (config_.proxy.https) {
     https_ = std::make_unique<HttpsService>(loop_, config_, log_, core, *reloads_, [this] { return served_hosts(); });
@@ -83,25 +84,25 @@ void Routing::on_announcement(std::string_view node, Bytes payload) {
   // An answer without a port need not name its backend, so its routes could be stored for another service's backend.
   if (!routes || !said || said->port == 0) return;
   const std::string_view backend = said->pool.empty() ? config_.haproxy.backend : said->pool.view();
-  desk_->on_declared({std::string(node), std::string(backend), said->generation.start_id}, *routes);
+  route_service_->on_declared({std::string(node), std::string(backend), said->generation.start_id}, *routes);
 }
 
 void Routing::poll(bool awaits_etcd) {
   if (is_closed_) return;
   if (reloads_ != nullptr && reloads_->has_loaded_lines()) tables_.set_loaded_lines(reloads_->lines());
-  desk_->poll(awaits_etcd || peers_.is_catching_up());
+  route_service_->poll(awaits_etcd || peers_.is_catching_up());
   if (gossip_.is_on()) peers_.poll();
   if (reloads_ == nullptr) return;
   reloads_->poll();
   if (has_caught_up()) tables_.poll(loop_.now());
   if (https_ == nullptr) return;
   https_->poll();
-  if (std::exchange(seen_routes_, &desk_->routes()) != &desk_->routes()) https_->on_hosts_changed();
+  if (std::exchange(seen_routes_, &route_service_->routes()) != &route_service_->routes()) https_->on_hosts_changed();
 }
 
 void Routing::on_hangup() {
   router_.set_rules(router_rules(config_));
-  if (desk_ != nullptr) desk_->mixed_backends().on_tasks_changed();
+  if (route_service_ != nullptr) route_service_->mixed_backends().on_tasks_changed();
   if (reloads_ != nullptr) reloads_->on_hangup();
   if (auth_ != nullptr) auth_->on_hangup();
   serve_passwords();
@@ -110,7 +111,7 @@ void Routing::on_hangup() {
 
 void Routing::close() {
   is_closed_ = true;
-  if (desk_ != nullptr) desk_->close();
+  if (route_service_ != nullptr) route_service_->close();
   if (reloads_ != nullptr) reloads_->close();
   if (auth_ != nullptr) auth_->close();
   if (passwords_ != nullptr) passwords_->close();
@@ -124,7 +125,7 @@ sidecar::OwnReload Routing::reload_stage() const {
 
 std::set<std::string> Routing::served_hosts(bool needs_https) const {
   std::set<std::string> hosts;
-  for (const auto& [route, target] : desk_->routes()) {
+  for (const auto& [route, target] : route_service_->routes()) {
     const std::string_view host = route::certificate_host_of(route);
     const bool is_served = config_.proxy.routes.contains(route) || router_.tasks_of(target.backend) > 0;
     if (is_served && !host.empty() && !(needs_https && target.options.is_on(route::kPlainHttp))) hosts.emplace(host);
@@ -160,7 +161,7 @@ void Routing::handle_requests(admin::ApiDispatcher& api) {
 }
 
 admin::RouteList Routing::list_states() const {
-  admin::RouteList out = desk_->list();
+  admin::RouteList out = route_service_->list();
   if (auth_ != nullptr) auth_->amend(out);
   return out;
 }
@@ -172,7 +173,7 @@ admin::RouteList Routing::list() const {
 }
 
 admin::RouteLookup Routing::look_up(std::string_view host_and_path) const {
-  admin::RouteLookup out = desk_->look_up(host_and_path, list());
+  admin::RouteLookup out = route_service_->look_up(host_and_path, list());
   if (reloads_ == nullptr) return out;
   const std::string backend = out.route ? out.route->backend : "";
   out.is_own_backend = is_own_backend(reloads_->lines(), backend);
@@ -194,7 +195,7 @@ std::string Routing::remove_route(std::string_view route) {
 void Routing::change_maintenance(const admin::MaintenanceRequest& request, std::string_view from,
                                  admin::SidecarReport& out) {
   if (!request.wish.empty()) out.refusal = grant_wish(request, from);
-  admin::MaintenanceReport report = status::report_maintenance(router_, desk_->list(), request.backend);
+  admin::MaintenanceReport report = status::report_maintenance(router_, route_service_->list(), request.backend);
   report.needs_no_task = reloads_ != nullptr && is_own_backend(reloads_->lines(), request.backend);
   out.maintenance = std::move(report);
 }
@@ -230,11 +231,11 @@ void Routing::amend(admin::BackendShares& shares) const {
   };
   shares.has_cookie = is_own_backend(reloads_->lines(), shares.backend) ||
                       proxy::has_own_persistence(reloads_->lines(), shares.backend) ||
-                      std::any_of(desk_->routes().begin(), desk_->routes().end(), is_sticky);
+                      std::any_of(route_service_->routes().begin(), route_service_->routes().end(), is_sticky);
 }
 
 void Routing::add_blockers(admin::Blockers& out) const {
-  desk_->add_blockers(out);
+  route_service_->add_blockers(out);
   if (reloads_ != nullptr) reloads_->add_blockers(out);
   if (https_ != nullptr) https_->add_blockers(out);
 }
@@ -254,7 +255,7 @@ void Routing::find_trouble(std::vector<admin::Finding>& out) const {
   if (reloads_ != nullptr) status::add_lockout_findings(all, router_, reloads_->inputs().auth, out);
   if (auth_ != nullptr) auth_->find_trouble(out);
   if (passwords_ != nullptr) passwords_->find_trouble(out);
-  desk_->mixed_backends().find_trouble(out);
+  route_service_->mixed_backends().find_trouble(out);
   if (reloads_ != nullptr && has_caught_up()) tables_.find_trouble(out);
   if (https_ != nullptr) https_report().find_trouble(out);
 }
@@ -268,7 +269,7 @@ void Routing::measure(admin::Exposition& out) const {
               static_cast<std::uint64_t>(std::count_if(all.routes.begin(), all.routes.end(), has_it)));
   }
   out.gauge("shoal_route_tasks_refused", "Tasks with a route that is refused.");
-  out.value(desk_->refused_tasks());
+  out.value(route_service_->refused_tasks());
   if (https_ != nullptr) https_report().measure(out);
 }
 

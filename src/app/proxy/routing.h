@@ -11,13 +11,13 @@
 #include "admin/api_dispatcher.h"
 #include "admin/servers.h"
 #include "admin/shares.h"
-#include "app/control/report_teller.h"
+#include "app/control/report_responder.h"
 #include "app/proxy/auth/auth_watch.h"
 #include "app/proxy/auth/password_server.h"
 #include "app/proxy/certificates/https_service.h"
 #include "app/proxy/haproxy/proxy_reloads.h"
-#include "app/proxy/routes/route_desk.h"
 #include "app/proxy/routes/route_peers.h"
+#include "app/proxy/routes/route_service.h"
 #include "proxy/backend_tables.h"
 
 namespace shoal::app {
@@ -31,9 +31,9 @@ class Routing final : public RouteOwner {
   /// problem.
   [[nodiscard]] Result<void> open();
   /// Call this before any of the methods below. REQUIRES: writer.follow(core) has been called.
-  void start(const sidecar::Core& core, ConfigWriter& writer, RouteDesk::TellCore tell_core);
+  void start(const sidecar::Core& core, ConfigWriter& writer, RouteService::TellCore tell_core);
   void handle_requests(admin::ApiDispatcher& api);
-  [[nodiscard]] RouteDesk& desk() { return *desk_; }
+  [[nodiscard]] RouteService& route_service() { return *route_service_; }
   [[nodiscard]] route::Router& router() { return router_; }
 
   // The next three methods receive gossip events. Call them before passing the same event to sidecar::Core. A result of
@@ -49,7 +49,7 @@ class Routing final : public RouteOwner {
   void on_hangup();
   void close();
 
-  [[nodiscard]] bool has_caught_up() const { return desk_->has_caught_up(); }
+  [[nodiscard]] bool has_caught_up() const { return route_service_->has_caught_up(); }
   [[nodiscard]] bool is_reloading() const { return reloads_ != nullptr && reloads_->is_loading(); }
   [[nodiscard]] sidecar::OwnReload reload_stage() const;
   [[nodiscard]] admin::RouteList list() const override;
@@ -88,7 +88,7 @@ class Routing final : public RouteOwner {
   RoutePeers peers_;
   proxy::BackendTables tables_{config_, log_, router_};
   std::unique_ptr<ProxyReloads> reloads_;  // This is null except in `shoal proxy`.
-  std::unique_ptr<RouteDesk> desk_;
+  std::unique_ptr<RouteService> route_service_;
   std::unique_ptr<HttpsService> https_;        // This is null unless proxy.https is set.
   std::unique_ptr<AuthWatch> auth_;            // This is null except in `shoal proxy`.
   std::unique_ptr<PasswordServer> passwords_;  // This is null until proxy.auth has passwords.

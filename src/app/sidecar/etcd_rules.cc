@@ -24,16 +24,16 @@ EtcdRules::EtcdRules(reactor::Loop& loop, const config::Config& config, Log& log
       config_(config),
       log_(log),
       link_(link),
-      desk_(control.shares()),
-      servers_(control.servers_teller()),
-      reports_(control.report_teller()),
+      share_service_(control.shares()),
+      servers_(control.servers_responder()),
+      reports_(control.report_responder()),
       keys_(config.etcd.prefix),
-      store_(loop, config, link, desk_),
+      store_(loop, config, link, share_service_),
       responder_(
           keys_, config.node.name, link.calls(), [this](std::string_view question) { return answer(question); },
           rng.fork(), loop.now()),
-      mirror_(keys_, link.calls(), desk_.heard(),
-              {[this](const share::VersionedRule& rule) { desk_.merge(rule); },
+      mirror_(keys_, link.calls(), share_service_.heard(),
+              {[this](const share::VersionedRule& rule) { share_service_.merge(rule); },
                [this](auto key, auto value, auto why) { log_bad_value(key, value, why); },
                [this](std::string_view question, std::int64_t lease) { on_request(question, lease); }},
               rng.fork(), loop.now()),
@@ -47,7 +47,7 @@ void EtcdRules::settle() {
   mirror_.set_relays(config_.haproxy.accept_shares);
   mirror_.update(now, static_cast<std::uint64_t>(reactor::wall_clock_ms()));
   if (mirror_.is_current()) was_followed_ = true;
-  if (mirror_.is_denied() && std::exchange(was_followed_, false) && desk_.rules().in_force() > 0) {
+  if (mirror_.is_denied() && std::exchange(was_followed_, false) && share_service_.rules().in_force() > 0) {
     log_.warn("share rules in etcd are no longer followed", {{"fix", keys_.permission_fix()}});
   }
   responder_.update(now, was_followed_ && leave_by_ == kNever);
@@ -78,8 +78,9 @@ void EtcdRules::on_request(std::string_view question, std::int64_t lease) {
 }
 
 std::string EtcdRules::answer(std::string_view question) const {
-  if (question.starts_with(kRolloutQuestion)) desk_.on_rollout(question.substr(kRolloutQuestion.size()));
-  if (question.starts_with(kSharesQuestion)) return to_json(desk_.own_shares(question.substr(kSharesQuestion.size())));
+  if (question.starts_with(kRolloutQuestion)) share_service_.on_rollout(question.substr(kRolloutQuestion.size()));
+  if (question.starts_with(kSharesQuestion))
+    return to_json(share_service_.own_shares(question.substr(kSharesQuestion.size())));
   if (const auto request = announce::parse_report_request(question)) {
     return to_text(reports_.part(*request, announce::ReportPart::kEtcdBytesMax));
   }

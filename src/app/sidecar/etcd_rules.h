@@ -47,9 +47,9 @@ class EtcdRules {
   const config::Config& config_;
   Log& log_;
   EtcdLink& link_;
-  ShareDesk& desk_;
-  ServersTeller& servers_;
-  ReportTeller& reports_;
+  ShareService& share_service_;
+  ServersResponder& servers_;
+  ReportResponder& reports_;
   etcd::ShareKeys keys_;
   EtcdRuleStore store_;
   etcd::Responder responder_;

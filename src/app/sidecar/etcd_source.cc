@@ -288,7 +288,7 @@ void EtcdSource::take(const etcd::Watcher::Change& change) {
   if (value.draining) renewals_->on_withdrawn(loop_.now(), node, change.lease);
   if (routing_ != nullptr && told.role.has_routes) {
     const std::string backend = told.pool.empty() ? config_.haproxy.backend : std::string(told.pool.view());
-    routing_->desk().on_declared({std::string(node), backend, 0}, value.routes);
+    routing_->route_service().on_declared({std::string(node), backend, 0}, value.routes);
   }
   value.draining ? departures_->add(loop_.now(), node, change.lease) : departures_->remove(loop_.now(), node);
   if (value.draining) notices_->on_withdrawn(loop_.now(), node, change.lease);

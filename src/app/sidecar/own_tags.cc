@@ -4,15 +4,16 @@
 
 namespace shoal::app {
 
-OwnTags::OwnTags(reactor::Loop& loop, GossipDriver& gossip, const ShareDesk& desk, const sidecar::Stop& stop)
-    : loop_(loop), gossip_(gossip), desk_(desk), stop_(stop), timer_(loop, [this] { publish(); }) {
+OwnTags::OwnTags(reactor::Loop& loop, GossipDriver& gossip, const ShareService& share_service,
+                 const sidecar::Stop& stop)
+    : loop_(loop), gossip_(gossip), share_service_(share_service), stop_(stop), timer_(loop, [this] { publish(); }) {
   loop_.at_end_of_turn([this] { follow(); });
 }
 
 Tags OwnTags::all() {
   is_joining_ = !gossip_.gate().is_open();
   Tags tags = tags_of(gossip_.operator_tags(), "sidecar", is_joining_ ? gossip::kStateJoining : "ready");
-  digest_ = desk_.digest_tag();
+  digest_ = share_service_.digest_tag();
   // The digest is a hash of this sidecar's traffic-splitting rules. It always fits within gossip's size limit for tags,
   // because check_tags() reserves room for a tag that only tasks use, and for the state "starting", which is longer
   // than "ready".
@@ -30,7 +31,7 @@ void OwnTags::follow() {
   const bool gossips = gossip_.started() && gossip_.is_on() && !stop_.is_leaving();
   if (!gossips) return;
   if (is_joining_ && gossip_.gate().is_open()) return timer_.at(loop_.now());
-  if (desk_.digest_tag() != digest_) timer_.at(std::max(paused_until_, loop_.now()));
+  if (share_service_.digest_tag() != digest_) timer_.at(std::max(paused_until_, loop_.now()));
 }
 
 }  // namespace shoal::app

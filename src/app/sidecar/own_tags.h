@@ -2,7 +2,7 @@
 // traffic-splitting rules that the sidecar knows.
 #pragma once
 
-#include "app/control/share_desk.h"
+#include "app/control/share_service.h"
 #include "app/gossip/gossip_driver.h"
 #include "reactor/loop.h"
 #include "sidecar/stop.h"
@@ -15,7 +15,7 @@ class OwnTags {
   /// gossiped to every member.
   static constexpr Duration kPause = 200ms;
 
-  OwnTags(reactor::Loop& loop, GossipDriver& gossip, const ShareDesk& desk, const sidecar::Stop& stop);
+  OwnTags(reactor::Loop& loop, GossipDriver& gossip, const ShareService& share_service, const sidecar::Stop& stop);
 
   /// Returns the current tags and records them as published, so the caller must publish them.
   [[nodiscard]] Tags all();
@@ -26,7 +26,7 @@ class OwnTags {
 
   reactor::Loop& loop_;
   GossipDriver& gossip_;
-  const ShareDesk& desk_;
+  const ShareService& share_service_;
   const sidecar::Stop& stop_;
   share::DigestText digest_;
   bool is_joining_ = false;  // This is true if the last published state was "joining".

@@ -5,8 +5,9 @@
 namespace shoal::app {
 namespace {
 
-void add_shares(sidecar::LastPool& pool, const sidecar::Core& core, const ShareDesk& desk, const TaskTags& tags) {
-  for (const share::VersionedRule& rule : desk.rules().all()) pool.rules.push_back(rule);
+void add_shares(sidecar::LastPool& pool, const sidecar::Core& core, const ShareService& share_service,
+                const TaskTags& tags) {
+  for (const share::VersionedRule& rule : share_service.rules().all()) pool.rules.push_back(rule);
   for (const sidecar::BackendRule& rule : core.shares().all()) {
     if (rule.version != 0) continue;
     share::VersionedRule& saved = pool.rules.emplace_back();
@@ -26,18 +27,19 @@ void add_shares(sidecar::LastPool& pool, const sidecar::Core& core, const ShareD
 
 }  // namespace
 
-void keep_shares_in(PoolFile& file, const sidecar::LastPool& last, const sidecar::Core& core, ShareDesk& desk,
-                    SidecarShares& shares, TaskTags& tags) {
+void keep_shares_in(PoolFile& file, const sidecar::LastPool& last, const sidecar::Core& core,
+                    ShareService& share_service, SidecarShares& shares, TaskTags& tags) {
   for (const sidecar::LastTags& task : last.tags) tags.remember(task.node, task.tags);
   for (const share::VersionedRule& rule : last.rules) {
     if (rule.version == 0) {
       shares.restore_memory(rule);
     } else {
-      desk.merge(rule, "haproxy.state_file");
+      share_service.merge(rule, "haproxy.state_file");
     }
   }
-  file.set_completer([&core, &desk, &tags](sidecar::LastPool& pool) { add_shares(pool, core, desk, tags); });
-  desk.listen([&file](const share::VersionedRule&) { file.write_soon(); });
+  file.set_completer(
+      [&core, &share_service, &tags](sidecar::LastPool& pool) { add_shares(pool, core, share_service, tags); });
+  share_service.listen([&file](const share::VersionedRule&) { file.write_soon(); });
 }
 
 }  // namespace shoal::app

@@ -3,7 +3,7 @@
 // thus set the same weights before it has rejoined gossip.
 #pragma once
 
-#include "app/control/share_desk.h"
+#include "app/control/share_service.h"
 #include "app/haproxy/pool_file.h"
 #include "app/sidecar/sidecar_shares.h"
 #include "app/sidecar/task_tags.h"
@@ -14,7 +14,7 @@ namespace shoal::app {
 /// Restores the rules and tags from `last`, the state file's contents, and makes `file` include them in future writes.
 /// Call this before passing the servers in `last` to `core`. The other arguments must stay valid while `file` is in
 /// use.
-void keep_shares_in(PoolFile& file, const sidecar::LastPool& last, const sidecar::Core& core, ShareDesk& desk,
-                    SidecarShares& shares, TaskTags& tags);
+void keep_shares_in(PoolFile& file, const sidecar::LastPool& last, const sidecar::Core& core,
+                    ShareService& share_service, SidecarShares& shares, TaskTags& tags);
 
 }  // namespace shoal::app

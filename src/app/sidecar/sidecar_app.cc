@@ -22,7 +22,7 @@
 #include "app/sidecar/cloudwatch_publisher.h"
 #include "app/sidecar/config_monitor.h"
 #include "app/sidecar/etcd_source.h"
-#include "app/sidecar/failure_desk.h"
+#include "app/sidecar/failure_notifier.h"
 #include "app/sidecar/member_words.h"
 #include "app/sidecar/own_tags.h"
 #include "app/sidecar/saved_shares.h"
@@ -209,7 +209,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     view_.set_trust(gossip_.trust());
     if (gossip_.trust() != nullptr) follow_token_holders(*gossip_.trust());
     if (etcd_ != nullptr) etcd_->start(*core_, control_, routing_.get());
-    failures_ = std::make_unique<FailureDesk>(loop_, gossip_, etcd_.get(), *core_,
+    failures_ = std::make_unique<FailureNotifier>(loop_, gossip_, etcd_.get(), *core_,
                                               [this](std::string_view node, auto news) { tell_notice(node, news); });
     pool_file_.follow(*core_);
     service_manager_.ready();
@@ -231,10 +231,10 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     routing_->start(*core_, config_writer_, [this](std::span<const std::uint32_t> records) {
       tell_core([&](auto& core, Instant now, auto& out) { core.on_routes_changed(now, records, out); });
     });
-    tell_core([this](auto& core, Instant, auto&) { core.set_route_judge(routing_->desk()); });
+    tell_core([this](auto& core, Instant, auto&) { core.set_route_judge(routing_->route_service()); });
     view_.set_routing(routing_.get());
     routing_->handle_requests(control_.api());
-    control_.report_teller().set_route_owner(*routing_);
+    control_.report_responder().set_route_owner(*routing_);
   }
 
   RpcServer::Role rpc_role() {
@@ -510,10 +510,10 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     }
   }
 
-  void tell_notice(std::string_view node, FailureDesk::News news) {
+  void tell_notice(std::string_view node, FailureNotifier::News news) {
     tell_core([&](auto& core, Instant now, auto& out) {
-      if (news == FailureDesk::News::kReadmit) return core.end_ejections(now, node, out);
-      core.on_failing_flag(now, node, news == FailureDesk::News::kFailing, out);
+      if (news == FailureNotifier::News::kReadmit) return core.end_ejections(now, node, out);
+      core.on_failing_flag(now, node, news == FailureNotifier::News::kFailing, out);
     });
   }
 
@@ -636,7 +636,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   reactor::ConnectProbes probes_;
   reactor::HangUps lifelines_;
   std::unique_ptr<SilenceMonitor> silence_;          // From `start` on.
-  std::unique_ptr<FailureDesk> failures_;            // From `start` until the end of the stop.
+  std::unique_ptr<FailureNotifier> failures_;            // From `start` until the end of the stop.
   std::unique_ptr<sidecar::TokenHolders> holders_;   // From `start` on, if tokens are checked.
   std::unique_ptr<CloudWatchPublisher> cloudwatch_;  // From `start` on, if there is a namespace.
   reactor::Timer timer_;

@@ -8,14 +8,14 @@
 
 namespace shoal::app {
 
-void SidecarShares::start(const sidecar::Core& core, ShareDesk& desk) {
+void SidecarShares::start(const sidecar::Core& core, ShareService& share_service) {
   core_ = &core;
-  desk_ = &desk;
+  share_service_ = &share_service;
   tell_core_({}, [this](sidecar::ShareRules& rules) {
     rules.set_tag_source(&tags_);
     return false;
   });
-  desk.listen([this](const share::VersionedRule& rule) { update(rule.backend); });
+  share_service.listen([this](const share::VersionedRule& rule) { update(rule.backend); });
   on_settings_changed();
   started_ms_ = reactor::wall_clock_ms();
 }
@@ -35,7 +35,7 @@ void SidecarShares::on_settings_changed() {
   std::vector<std::string> backends;
   for (const sidecar::BackendRule& rule : core_->shares().all()) backends.emplace_back(rule.backend.view());
   for (const config::BackendShare& share : config_.haproxy.backend_shares) backends.push_back(share.backend);
-  for (const share::VersionedRule& rule : desk_->rules().all()) backends.emplace_back(rule.backend.view());
+  for (const share::VersionedRule& rule : share_service_->rules().all()) backends.emplace_back(rule.backend.view());
   for (const std::string& backend : backends) update(backend);
 }
 
@@ -45,8 +45,8 @@ void SidecarShares::set_awaits_rules(bool awaits) {
 }
 
 std::string_view SidecarShares::commanded(std::string_view backend) const {
-  const bool accepts = desk_ != nullptr && config_.haproxy.accept_shares;
-  const share::VersionedRule* const rule = accepts ? desk_->rules().find(backend) : nullptr;
+  const bool accepts = share_service_ != nullptr && config_.haproxy.accept_shares;
+  const share::VersionedRule* const rule = accepts ? share_service_->rules().find(backend) : nullptr;
   return rule == nullptr ? std::string_view() : rule->text.view();
 }
 
@@ -64,21 +64,21 @@ void SidecarShares::follow_core() {
 }
 
 /// Publishes the "memory" of the backend's traffic-splitting rule: the list of service versions that were running when
-/// the rule was set, which tells leftover versions from new releases. ShareDesk forwards the list to etcd, to the state
-/// file, and to tasks that have not fetched the rule yet.
+/// the rule was set, which tells leftover versions from new releases. ShareService forwards the list to etcd, to the
+/// state file, and to tasks that have not fetched the rule yet.
 void SidecarShares::publish_memory(std::string_view backend) {
   const sidecar::BackendRule* const known = core_->shares().find(backend);
   if (known == nullptr || is_from_settings(backend) || config_.haproxy.dry_run) return;
-  share::VersionedRule rule = *desk_->rules().find(backend);
+  share::VersionedRule rule = *share_service_->rules().find(backend);
   rule.memory = known->memory();
-  desk_->merge(rule, config_.node.name);
+  share_service_->merge(rule, config_.node.name);
 }
 
 void SidecarShares::end_lapsed_shares() {
   std::vector<share::VersionedRule> changed;
   for (const sidecar::BackendRule& rule : core_->shares().all()) {
     if (!rule.history.has_lapsed_share() || is_from_settings(rule.backend) || config_.haproxy.dry_run) continue;
-    share::VersionedRule next = *desk_->rules().find(rule.backend);
+    share::VersionedRule next = *share_service_->rules().find(rule.backend);
     const std::string text = share::to_text(without_lapsed_share(*core_, rule));
     if (next.text == text || !next.text.assign(text)) continue;
     next.memory.reset();
@@ -90,7 +90,7 @@ void SidecarShares::end_lapsed_shares() {
                               {"reason", "its tasks are gone, and others have replaced them"}});
     changed.push_back(next);
   }
-  for (const share::VersionedRule& rule : changed) desk_->merge(rule, config_.node.name);
+  for (const share::VersionedRule& rule : changed) share_service_->merge(rule, config_.node.name);
 }
 
 void SidecarShares::update(std::string_view backend) {
@@ -102,7 +102,7 @@ void SidecarShares::update(std::string_view backend) {
   // Rules from commands and from the settings were validated earlier.
   if (!share::parse_rule(text, rule).empty()) return;
   const share::VersionedRule command =
-      is_from_settings(backend) ? share::VersionedRule() : *desk_->rules().find(backend);
+      is_from_settings(backend) ? share::VersionedRule() : *share_service_->rules().find(backend);
   const std::uint64_t version = command.version;
   // Decide whether the rule was set while this sidecar was running. A starting sidecar also receives older rules from
   // other members, so compare `version`, the time at which the rule was set, with the sidecar's start time. Once the

@@ -6,7 +6,7 @@
 #include <functional>
 #include <string_view>
 
-#include "app/control/share_desk.h"
+#include "app/control/share_service.h"
 #include "app/sidecar/task_tags.h"
 #include "base/log.h"
 #include "config/config.h"
@@ -30,7 +30,7 @@ class SidecarShares {
         event_timer_(loop, [this] { follow_core(); }) {}
 
   /// Call this before the core learns of any task. Both arguments must stay valid while this object is in use.
-  void start(const sidecar::Core& core, ShareDesk& desk);
+  void start(const sidecar::Core& core, ShareService& share_service);
   void on_settings_changed();
   /// Restores from the state file the rule's share::RuleMemory: the service versions that were running when the rule
   /// was set, by which leftover versions are told from new releases. Does nothing unless the backend's current rule
@@ -58,7 +58,7 @@ class SidecarShares {
   const TaskTags& tags_;
   TellCore tell_core_;
   const sidecar::Core* core_ = nullptr;
-  ShareDesk* desk_ = nullptr;
+  ShareService* share_service_ = nullptr;
   reactor::Loop& loop_;
   reactor::Timer event_timer_;
   std::uint64_t started_ms_ = 0;  // This is the Unix time at which start() finished, or 0 before that.

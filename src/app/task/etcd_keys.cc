@@ -14,13 +14,13 @@ EtcdKeys::EtcdKeys(reactor::Loop& loop, const config::Config& config, Log& log, 
       backends_(backends_of(config.task)),
       link_(config.etcd.endpoints.empty() ? nullptr : std::make_unique<EtcdLink>(loop, config, log, rng.fork())) {}
 
-Result<void> EtcdKeys::open(ShareDesk& desk) {
+Result<void> EtcdKeys::open(ShareService& share_service) {
   if (!is_on()) return {};
   constexpr std::size_t kCallsPerKey =
       etcd::ServiceKey::kCallsMax + etcd::KeyNotices::kCallsMax + etcd::KeyRenewal::kCallsMax;
   auto opened = link_->open(backends_.size() * kCallsPerKey + EtcdRuleStore::kCallsMax);
   if (!opened.ok()) return opened;
-  rules_ = std::make_unique<EtcdRuleStore>(loop_, config_, *link_, desk);
+  rules_ = std::make_unique<EtcdRuleStore>(loop_, config_, *link_, share_service);
   for (const config::TaskBackend& backend : backends_) {
     etcd::ServiceKey::Options options{.key = config_.etcd.prefix + config_.node.name,
                                       .ttl = config_.etcd.ttl,

@@ -23,10 +23,10 @@ class EtcdKeys {
 
   [[nodiscard]] bool is_on() const { return link_ != nullptr; }
   [[nodiscard]] bool is_json() const { return config_.etcd.value == config::EtcdValue::kJson; }
-  /// Sets up the etcd client, and lets `desk`, which handles traffic-splitting rules, use it to reach the sidecars.
-  /// `desk` must stay valid while this object is in use. An error message names the setting and the file at fault, and
-  /// how to fix the problem.
-  [[nodiscard]] Result<void> open(ShareDesk& desk);
+  /// Sets up the etcd client, and lets `share_service`, which handles traffic-splitting rules, use it to reach the
+  /// sidecars. `share_service` must stay valid while this object is in use. An error message names the setting and the
+  /// file at fault, and how to fix the problem.
+  [[nodiscard]] Result<void> open(ShareService& share_service);
   void start(std::span<const config::Tag> tags);
   void close();
 

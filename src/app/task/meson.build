@@ -5,7 +5,7 @@ app_task_sources = files(
   'etcd_registrar.cc',
   'failure_trace.cc',
   'held_lifelines.cc',
-  'renew_desk.cc',
+  'renew_handler.cc',
   'service_binds.cc',
   'task_app.cc',
   'task_departure.cc',

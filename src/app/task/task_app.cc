@@ -17,7 +17,7 @@
 #include "app/task/backends_tag.h"
 #include "app/task/etcd_keys.h"
 #include "app/task/failure_trace.h"
-#include "app/task/renew_desk.h"
+#include "app/task/renew_handler.h"
 #include "app/task/task_departure.h"
 #include "app/task/task_drain.h"
 #include "app/task/task_renewal.h"
@@ -378,7 +378,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     // Before the effects: an announcement of a new worker has the weight that it begins with.
     follow_worker();
     while (const auto ended = renewal_.renewer().take_outcome())
-      renew_desk_.on_ended(*ended, renewal_.trouble_of(*ended));
+      renew_handler_.on_ended(*ended, renewal_.trouble_of(*ended));
     if (std::exchange(carrying_out_, true)) return;
     while (!effects_.empty()) carry_out(effects_.pop());
     statements_.say_if_worker_changed();
@@ -461,7 +461,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
                     .left_alone = !gossip_.started() || gossip_.left_alone()});
   }
 
-  RenewDesk::Task renew_desk_task() {
+  RenewHandler::Task renew_handler_task() {
     return {.is_stopping = [this] { return supervisor_.is_stopping(); },
             .request =
                 [this] {
@@ -634,7 +634,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   TaskDrain drain_{parts_};
   TaskDeparture departure_{parts_, statements_, drain_};
   TaskRenewal renewal_{parts_, drain_, [this] { step_renewal(); }};
-  RenewDesk renew_desk_{config_, log_, control_.renewals(), renew_desk_task()};
+  RenewHandler renew_handler_{config_, log_, control_.renewals(), renew_handler_task()};
   FailureTrace failure_trace_{loop_, gossip_};
   std::string services_tag_;  // This is the value that was last published.
   NoticeSender readmits_{loop_, gossip_, kReadmitNotice};

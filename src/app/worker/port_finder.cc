@@ -136,7 +136,7 @@ void PortFinder::look(Search& search) {
     if (search.probed_port == offered) return;
     if (!reactor::each_listener_at(offered, [&](const reactor::PortListener&) { is_open = true; }) || !is_open) return;
   }
-  const task::PortLook look = survey(search);
+  const task::PortScan look = survey(search);
   if (!look.ports.empty() && !std::exchange(search.has_knocked, true)) {
     knock_.aim(search.passed.bound());
     knock_.connect();
@@ -144,11 +144,11 @@ void PortFinder::look(Search& search) {
   follow(search, search.choice.on_look(loop_.now(), look), look);
 }
 
-task::PortLook PortFinder::survey(const Search& search) const {
+task::PortScan PortFinder::survey(const Search& search) const {
   const std::vector<pid_t> processes = search.family.processes();
   const reactor::WorkerSockets sockets(processes);
   const std::uint64_t passed = reactor::inode_of(search.passed.listener());
-  task::PortLook look;
+  task::PortScan look;
   look.has_touched_socket = reactor::is_nonblocking(search.passed.listener());
   for (const pid_t pid : processes) look.processor_time += reactor::processor_time_of(pid);
   const auto is_known = [&look](std::uint16_t port) {
@@ -187,7 +187,7 @@ task::PortLook PortFinder::survey(const Search& search) const {
   return look;
 }
 
-void PortFinder::follow(Search& search, const task::PortVerdict& verdict, const task::PortLook& look) {
+void PortFinder::follow(Search& search, const task::PortVerdict& verdict, const task::PortScan& look) {
   using Kind = task::PortVerdict::Kind;
   if (search.is_ready && verdict.kind != Kind::kOffered) return;
   if (std::exchange(search.told, verdict.kind) != verdict.kind) {

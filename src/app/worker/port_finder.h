@@ -62,8 +62,8 @@ class PortFinder {
   };
 
   void look(Search& search);
-  [[nodiscard]] task::PortLook survey(const Search& search) const;
-  void follow(Search& search, const task::PortVerdict& verdict, const task::PortLook& look);
+  [[nodiscard]] task::PortScan survey(const Search& search) const;
+  void follow(Search& search, const task::PortVerdict& verdict, const task::PortScan& look);
   [[nodiscard]] bool is_examined(Search& search, const task::OpenPort& port);
   void probe_at(Search& search, const ServiceSocket& socket);
 

@@ -16,14 +16,14 @@ std::size_t task_position(const DeployTasks& tasks, const std::string& name) {
 
 class TaskMerger {
  public:
-  TaskMerger(const DeployLook& look, const std::string& backend, const share::Share& tag)
-      : look_(look), backend_(backend), tag_(tag), rule_(rule_in_force(look.shares, backend)) {}
+  TaskMerger(const DeploySnapshot& snapshot, const std::string& backend, const share::Share& tag)
+      : snapshot_(snapshot), backend_(backend), tag_(tag), rule_(rule_in_force(snapshot.shares, backend)) {}
 
   DeployTasks merge() {
-    for (const admin::SidecarServers& sidecar : look_.cluster.sidecars) {
+    for (const admin::SidecarServers& sidecar : snapshot_.cluster.sidecars) {
       for (const admin::Server& server : sidecar.servers) add_server(server);
     }
-    for (const admin::Member& member : look_.cluster.members) add_member(member);
+    for (const admin::Member& member : snapshot_.cluster.members) add_member(member);
     for (DeployTask& task : tasks_) {
       task.is_in_backend = task.backends.contains(backend_);
       if (accepted_.contains(task.name)) task.refusal.clear();
@@ -90,13 +90,13 @@ class TaskMerger {
   /// Returns the backend of tasks that name none. If the sidecars' defaults differ, prefers the backend being deployed.
   [[nodiscard]] std::string default_backend() const {
     std::string name(admin::kDefaultBackend);
-    for (const admin::SidecarShares& sidecar : look_.shares.sidecars) {
+    for (const admin::SidecarShares& sidecar : snapshot_.shares.sidecars) {
       if (name != backend_) name = sidecar.default_backend.value_or(name);
     }
     return name;
   }
 
-  const DeployLook& look_;
+  const DeploySnapshot& snapshot_;
   const std::string& backend_;
   const share::Share& tag_;
   const share::Rule rule_;
@@ -106,8 +106,8 @@ class TaskMerger {
 
 }  // namespace
 
-void name_tasks_of_keys(ClusterLook& look) {
-  for (admin::SidecarServers& sidecar : look.sidecars) {
+void name_tasks_of_keys(ClusterSnapshot& snapshot) {
+  for (admin::SidecarServers& sidecar : snapshot.sidecars) {
     std::set<std::string> keys;
     for (const admin::Server& server : sidecar.servers) keys.insert(server.key);
     for (admin::Server& server : sidecar.servers) {
@@ -123,8 +123,8 @@ void name_tasks_of_keys(ClusterLook& look) {
   }
 }
 
-DeployTasks deploy_tasks(const DeployLook& look, const std::string& backend, const share::Share& tag) {
-  return TaskMerger(look, backend, tag).merge();
+DeployTasks deploy_tasks(const DeploySnapshot& snapshot, const std::string& backend, const share::Share& tag) {
+  return TaskMerger(snapshot, backend, tag).merge();
 }
 
 const DeployTask* find_task(const DeployTasks& tasks, const std::string& name) {

@@ -14,8 +14,8 @@
 
 namespace shoal::cli {
 
-struct DeployLook {
-  ClusterLook cluster;
+struct DeploySnapshot {
+  ClusterSnapshot cluster;
   admin::ShareAnswer shares;  // This holds the sidecars' reports on the share rule of the backend being deployed.
   /// These are the backends whose share rules also mention the version being deployed, say v2. A v2 task that starts in
   /// another backend normally indicates a mistake, but in these backends it may be another service's own v2.
@@ -53,11 +53,12 @@ struct DeployTask {
 using DeployTasks = std::vector<DeployTask>;
 
 /// Fills in the task name (`node`) of each server that is known only from etcd, by deriving it from the server's key.
-void name_tasks_of_keys(ClusterLook& look);
+void name_tasks_of_keys(ClusterSnapshot& snapshot);
 
 /// Returns the tasks of all backends, sorted by name. This includes tasks that have left but are still in the member
 /// list, and omits tasks that are still fetching their version tag from ECS.
-[[nodiscard]] DeployTasks deploy_tasks(const DeployLook& look, const std::string& backend, const share::Share& tag);
+[[nodiscard]] DeployTasks deploy_tasks(const DeploySnapshot& snapshot, const std::string& backend,
+                                       const share::Share& tag);
 /// Returns null if there is no such task.
 [[nodiscard]] const DeployTask* find_task(const DeployTasks& tasks, const std::string& name);
 [[nodiscard]] std::vector<std::string> names_where(const DeployTasks& tasks, bool (*fits)(const DeployTask&));

@@ -39,10 +39,11 @@ bool fails_most_requests(const admin::ShareAnswer& answer, const std::string& ba
 
 /// Returns the name of a recently failed sidecar, or an empty string. A failed sidecar is ignored if a live sidecar has
 /// the same address, as after a restart.
-std::string find_lost_sidecar(const DeployLook& look) {
-  const std::vector<admin::Member>& members = look.cluster.members;
+std::string find_lost_sidecar(const DeploySnapshot& snapshot) {
+  const std::vector<admin::Member>& members = snapshot.cluster.members;
   for (const admin::Member& lost : members) {
-    if (std::find(look.shares.lost.begin(), look.shares.lost.end(), lost.name) == look.shares.lost.end()) continue;
+    if (std::find(snapshot.shares.lost.begin(), snapshot.shares.lost.end(), lost.name) == snapshot.shares.lost.end())
+      continue;
     const auto replaces_it = [&lost](const admin::Member& other) {
       return other.status == admin::MemberState::kAlive && other.role() == MemberRole::kSidecar &&
              other.addr == lost.addr && other.port == lost.port;
@@ -67,15 +68,15 @@ std::string find_obstacle(const DeployOptions& options, const admin::ShareAnswer
 
 }  // namespace
 
-void Deployment::on_look(DeployLook look) {
-  look_ = std::move(look);
-  name_tasks_of_keys(look_.cluster);
-  for (const admin::SidecarShares& sidecar : look_.shares.sidecars) {
+void Deployment::on_snapshot(DeploySnapshot snapshot) {
+  snapshot_ = std::move(snapshot);
+  name_tasks_of_keys(snapshot_.cluster);
+  for (const admin::SidecarShares& sidecar : snapshot_.shares.sidecars) {
     if (!sidecar.error.empty() || backend_at(sidecar, options_.backend) != nullptr) continue;
-    look_.cluster.absent_backends.insert(backend_at(sidecar.name, options_.backend));
+    snapshot_.cluster.absent_backends.insert(backend_at(sidecar.name, options_.backend));
   }
-  tasks_ = deploy_tasks(look_, options_.backend, options_.tag);
-  rule_ = rule_in_force(look_.shares, options_.backend);
+  tasks_ = deploy_tasks(snapshot_, options_.backend, options_.tag);
+  rule_ = rule_in_force(snapshot_.shares, options_.backend);
 }
 
 DeployStep Deployment::next(Instant now) {
@@ -112,7 +113,7 @@ void Deployment::on_command_ended(int status) {
 }
 
 std::vector<std::string> Deployment::serving() const {
-  if (!rule_.empty()) return serving_tags(look_.shares, options_.backend);
+  if (!rule_.empty()) return serving_tags(snapshot_.shares, options_.backend);
   // Sidecars report versions only for a backend with a traffic-splitting rule, so derive the versions from the tasks.
   std::set<std::string> tags;
   for (const DeployTask& task : tasks_) {
@@ -126,11 +127,11 @@ std::vector<std::string> Deployment::serving() const {
 // ---- Before requests are switched to the new version
 
 DeployStep Deployment::begin() {
-  if (look_.shares.sidecars.empty()) return refuse("no sidecar or proxy is known; start one first");
+  if (snapshot_.shares.sidecars.empty()) return refuse("no sidecar or proxy is known; start one first");
   if (options_.rolls_back) return roll_back();
-  if (const std::string why = find_obstacle(options_, look_.shares, rule_); !why.empty()) return refuse(why);
+  if (const std::string why = find_obstacle(options_, snapshot_.shares, rule_); !why.empty()) return refuse(why);
   // Wait for every sidecar's server list, because a missing list could make the backend look empty.
-  for (const admin::SidecarServers& sidecar : look_.cluster.sidecars) {
+  for (const admin::SidecarServers& sidecar : snapshot_.cluster.sidecars) {
     if (sidecar.error.empty()) continue;
     if (!has_held(true, kServingTime)) return {};
     return refuse("a deployment needs all sidecars (" + sidecar.name + ": " + sidecar.error + ")");
@@ -144,15 +145,15 @@ DeployStep Deployment::begin() {
   count_ = options_.count > 0 ? options_.count : std::max(count_replaced_tasks(), 1U);
   watch_.emplace(options_, count_, tasks_, unix_ms_);
   enter(Phase::kStaging);
-  return was_serving_ || is_unknown_backend(look_.shares, options_.backend) || old_versions_.empty() ? start_tasks()
-                                                                                                     : stage();
+  return was_serving_ || is_unknown_backend(snapshot_.shares, options_.backend) || old_versions_.empty() ? start_tasks()
+                                                                                                         : stage();
 }
 
 std::uint32_t Deployment::count_replaced_tasks() const {
   if (!has_amount(share::kWhole)) return count_where(tasks_, is_chosen_old_task);
   // The tasks being replaced are normally the old tasks that get requests. Here none do, because an earlier run has
   // already given the new version 100%. So count the tasks of the version that a rollback would restore.
-  const Result<share::Rule> back = plan_rollback(look_, options_.backend);
+  const Result<share::Rule> back = plan_rollback(snapshot_, options_.backend);
   if (!back.ok()) return count_where(tasks_, is_chosen_old_task);
   const share::Share* const previous = back.value().whole();
   return static_cast<std::uint32_t>(std::count_if(tasks_.begin(), tasks_.end(), [previous](const DeployTask& task) {
@@ -228,7 +229,7 @@ DeployStep Deployment::await_tasks() {
 }
 
 std::string Deployment::find_failure() {
-  std::string why = watch_ ? watch_->check(now_, look_, tasks_, command_runs_) : "";
+  std::string why = watch_ ? watch_->check(now_, snapshot_, tasks_, command_runs_) : "";
   if (!why.empty() || command_status_ == 0) return why;
   return "the command exited with status " + std::to_string(command_status_);
 }
@@ -239,7 +240,8 @@ std::string Deployment::why_not_ready() const {
     if (watch_ && !watch_->mistake().empty()) return watch_->mistake();
     return "no task with " + tag() + " has joined the backend " + options_.backend;
   }
-  WaitVerdict verdict = judge_wait({WaitGoal::Kind::kServing, count_, options_.backend, {tag()}, names}, look_.cluster);
+  WaitVerdict verdict =
+      judge_wait({WaitGoal::Kind::kServing, count_, options_.backend, {tag()}, names}, snapshot_.cluster);
   if (verdict.holds) return {};
   verdict.missing.insert(verdict.missing.begin(), verdict.summary);
   return first_few_text(verdict.missing, "; ");
@@ -256,12 +258,12 @@ bool Deployment::is_overtaken() const {
 
 DeployStep Deployment::switch_over() {
   const bool has_old = count_where(tasks_, is_healthy_old_task) > 0;
-  version_before_switch_ = look_.shares.version;
+  version_before_switch_ = snapshot_.shares.version;
   if (has_old && !has_amount(share::kWhole)) {
     if (rule_.whole() != nullptr) way_back_.shares.push_back(*rule_.whole());
     way_back_.shares.push_back({options_.tag.tag, options_.tag.value, 0});
     way_back_.moves_clients = !options_.keeps_clients;
-    old_tasks_failed_ = fails_most_requests(look_.shares, options_.backend, 1);
+    old_tasks_failed_ = fails_most_requests(snapshot_.shares, options_.backend, 1);
   }
   if (options_.has_steps && has_old) {
     enter(Phase::kRollingOut);
@@ -283,7 +285,7 @@ DeployStep Deployment::after_switch() {
 }
 
 DeployStep Deployment::after_rollout() {
-  const bool is_rolled_back = has_amount(0) && look_.shares.version != version_before_switch_;
+  const bool is_rolled_back = has_amount(0) && snapshot_.shares.version != version_before_switch_;
   if (step_error_.code == kExitFailed && is_rolled_back) return fail(step_error_.message);
   // The gradual rollout has already evaluated the crashes up to this point.
   if (watch_) watch_->forget_failures(tasks_);
@@ -294,10 +296,11 @@ DeployStep Deployment::confirm() {
   if (!has_amount(share::kWhole)) return give_way();
   if (const std::string why = find_failure(); !why.empty()) return switch_back(why);
   const bool has_old = count_where(tasks_, is_healthy_old_task) > 0;
-  if (has_old && !old_tasks_failed_ && fails_most_requests(look_.shares, options_.backend, kFailedRequestsLeast)) {
+  if (has_old && !old_tasks_failed_ && fails_most_requests(snapshot_.shares, options_.backend, kFailedRequestsLeast)) {
     return switch_back("the new tasks fail most of their requests");
   }
-  const std::vector<PendingSidecar> pending = pending_sidecars(look_.shares, options_.backend, look_.shares.version);
+  const std::vector<PendingSidecar> pending =
+      pending_sidecars(snapshot_.shares, options_.backend, snapshot_.shares.version);
   std::string missing = why_not_ready();
   if (missing.empty() && count_where(tasks_, is_serving_new_task) < count_) missing = "the new tasks get no requests";
   if (has_held(missing.empty(), has_old ? kServingTime : Duration{}) && pending.empty()) return stop_old();
@@ -342,7 +345,7 @@ DeployStep Deployment::stop_old() {
     }
   }
   if (step.tasks.empty()) return after_stop();
-  if (const std::string lost = find_lost_sidecar(look_); !lost.empty()) {
+  if (const std::string lost = find_lost_sidecar(snapshot_); !lost.empty()) {
     return leave_unfinished("the sidecar " + lost + " has failed, and its HAProxy may still need the old tasks; " +
                             "start it, or run `shoal force-leave " + lost + "` if it is gone for good");
   }
@@ -376,7 +379,7 @@ DeployStep Deployment::after_stop() {
 // ---- `shoal deploy --rollback`
 
 DeployStep Deployment::roll_back() {
-  const Result<share::Rule> change = plan_rollback(look_, options_.backend);
+  const Result<share::Rule> change = plan_rollback(snapshot_, options_.backend);
   if (!change.ok()) return refuse(change.error().message);
   staged_ = change.value();
   staged_.moves_clients = !options_.keeps_clients;
@@ -387,7 +390,7 @@ DeployStep Deployment::roll_back() {
 DeployStep Deployment::after_rollback() {
   if (step_error_.code != 0) return finish(step_error_.code, "unfinished", step_error_.message);
   const std::string bad = share::tag_text(staged_.shares[staged_.shares.size() - 1]);
-  for (std::string& warning : share_warnings(look_.shares)) tell("rollback", std::move(warning));
+  for (std::string& warning : share_warnings(snapshot_.shares)) tell("rollback", std::move(warning));
   tell("note", "`shoal drain --backend " + options_.backend + " --tag " + bad + " --stop` stops the rolled-back tasks");
   return finish(0, "done", "rolled back " + bad);
 }

@@ -80,8 +80,8 @@ class Deployment {
   /// `unix_ms` is the current wall-clock time.
   Deployment(const DeployOptions& options, std::int64_t unix_ms) : options_(options), unix_ms_(unix_ms) {}
 
-  void on_look(DeployLook look);
-  /// REQUIRES: on_look() has been called since the last step.
+  void on_snapshot(DeploySnapshot snapshot);
+  /// REQUIRES: on_snapshot() has been called since the last step.
   [[nodiscard]] DeployStep next(Instant now);
   /// Call this if the last step failed.
   void on_step_failed(const Outcome& outcome);
@@ -93,7 +93,7 @@ class Deployment {
   [[nodiscard]] const DeployEnd& end() const { return end_; }
   [[nodiscard]] std::uint32_t count() const { return count_; }
   /// Returns true while snapshots must also list the other backends whose rules mention the new version
-  /// (DeployLook::backends_with_version).
+  /// (DeploySnapshot::backends_with_version).
   [[nodiscard]] bool needs_other_rules() const { return phase_ == Phase::kStarting; }
   /// Returns the versions that receive requests in the latest snapshot, such as "version=v2" (see serving_tags()).
   [[nodiscard]] std::vector<std::string> serving() const;
@@ -154,7 +154,7 @@ class Deployment {
 
   // These fields describe the latest snapshot.
   Instant now_{};
-  DeployLook look_;
+  DeploySnapshot snapshot_;
   DeployTasks tasks_;
   share::Rule rule_;
 

@@ -18,10 +18,11 @@ const share::Share* share_to_roll_back(const share::Rule& rule) {
 
 /// Returns the versions that a rollback of the version `bad` can return to. They served before `bad` did, and still
 /// have a healthy task. An empty string stands for the tasks without a version tag.
-std::set<std::string> previous_versions(const DeployLook& look, const std::string& backend, const share::Rule& rule,
-                                        const share::Share& bad, const share::RuleMemory& memory) {
+std::set<std::string> previous_versions(const DeploySnapshot& snapshot, const std::string& backend,
+                                        const share::Rule& rule, const share::Share& bad,
+                                        const share::RuleMemory& memory) {
   std::set<std::string> versions;
-  for (const DeployTask& task : deploy_tasks(look, backend, bad)) {
+  for (const DeployTask& task : deploy_tasks(snapshot, backend, bad)) {
     if (!task.is_old() || !task.is_healthy) continue;
     share::Share named = bad;
     named.value.assign_cut(task.version);
@@ -36,17 +37,18 @@ std::set<std::string> previous_versions(const DeployLook& look, const std::strin
 
 }  // namespace
 
-Result<share::Rule> plan_rollback(const DeployLook& look, const std::string& backend) {
-  const share::Rule rule = rule_in_force(look.shares, backend);
+Result<share::Rule> plan_rollback(const DeploySnapshot& snapshot, const std::string& backend) {
+  const share::Rule rule = rule_in_force(snapshot.shares, backend);
   if (rule.empty()) return Error{1, "the backend " + backend + " has no rule, so no previous version is known"};
-  const share::RuleMemory memory = share::parse_memory(look.shares.memory.value_or("")).value_or(share::RuleMemory());
+  const share::RuleMemory memory =
+      share::parse_memory(snapshot.shares.memory.value_or("")).value_or(share::RuleMemory());
   const std::string deploy = "`shoal deploy " + backend + " " + std::string(rule.version_tag()) + "=VALUE";
   const auto rolled_back_already = [&deploy](const share::Share& version) {
     return Error{1, share::tag_text(version) + " is rolled back already; " + deploy + "` switches to another version"};
   };
   const share::Share* const bad = share_to_roll_back(rule);
   if (bad == nullptr) return rolled_back_already(rule.shares[rule.shares.size() - 1]);
-  const std::set<std::string> versions = previous_versions(look, backend, rule, *bad, memory);
+  const std::set<std::string> versions = previous_versions(snapshot, backend, rule, *bad, memory);
   if (versions.empty()) {
     for (const share::Share& each : rule.shares) {
       const bool is_previous = share::version_id(each.tag.view(), each.value.view()) == memory.previous;

@@ -12,6 +12,6 @@ namespace shoal::cli {
 /// Returns the shares to change. The last entry gives 0% to the version being rolled back. That version is the canary
 /// (a version with more than 0% and less than 100%) if there is one, and otherwise the version with 100%. A rollback
 /// never switches to a version that the rule has set to 0%, so a second rollback does not undo the first.
-[[nodiscard]] Result<share::Rule> plan_rollback(const DeployLook& look, const std::string& backend);
+[[nodiscard]] Result<share::Rule> plan_rollback(const DeploySnapshot& snapshot, const std::string& backend);
 
 }  // namespace shoal::cli

@@ -35,12 +35,13 @@ StartWatch::StartWatch(const DeployOptions& options, std::uint32_t count, const 
   }
 }
 
-std::string StartWatch::check(Instant now, const DeployLook& look, const DeployTasks& tasks, bool command_runs) {
+std::string StartWatch::check(Instant now, const DeploySnapshot& snapshot, const DeployTasks& tasks,
+                              bool command_runs) {
   note_failures(tasks);
   last_ = tasks;
   if (!failure_.empty() && !(expects_leftovers_ && is_outlived(now, tasks, command_runs))) return failure_;
-  mistake_ = find_mistake(look, tasks);
-  if (mistake_.empty() && !command_runs && is_overdue(look, tasks)) {
+  mistake_ = find_mistake(snapshot, tasks);
+  if (mistake_.empty() && !command_runs && is_overdue(snapshot, tasks)) {
     mistake_ = "the command has ended, but no task with " + share::tag_text(options_.tag) +
                " has joined; look for an error in its log, or give --timeout to wait longer";
   }
@@ -63,13 +64,13 @@ bool StartWatch::is_newcomer(const DeployTask& task) const {
 /// Returns true if a new task should have joined by now, but none has. This catches tasks that exit on invalid settings
 /// before they join. An orchestrator may take minutes to start a task, so we apply this only to a cluster on the
 /// loopback address, where there is no orchestrator.
-bool StartWatch::is_overdue(const DeployLook& look, const DeployTasks& tasks) const {
+bool StartWatch::is_overdue(const DeploySnapshot& snapshot, const DeployTasks& tasks) const {
   const auto is_local = [](const admin::Member& member) {
     return member.port != 0 && (member.addr.starts_with("127.") || member.addr == "::1");
   };
   return !options_.command.empty() && options_.timeout == Duration{} &&
          count_where(tasks, [](const DeployTask& task) { return task.is_new(); }) == 0 &&
-         std::any_of(look.cluster.members.begin(), look.cluster.members.end(), is_local);
+         std::any_of(snapshot.cluster.members.begin(), snapshot.cluster.members.end(), is_local);
 }
 
 bool StartWatch::has_failed_anew(const DeployTask& task) const {
@@ -122,7 +123,7 @@ bool StartWatch::is_outlived(Instant now, const DeployTasks& tasks, bool command
   return survivors_->size() >= count_;
 }
 
-std::string StartWatch::find_mistake(const DeployLook& look, const DeployTasks& tasks) const {
+std::string StartWatch::find_mistake(const DeploySnapshot& snapshot, const DeployTasks& tasks) const {
   if (count_where(tasks, [](const DeployTask& task) { return task.is_viable(); }) > 0) return {};
   const auto is_old = [](const DeployTask& task) { return task.is_old(); };
   // A newly joined task without the new version's tag is either a new task that the user tagged wrongly, or an old task
@@ -141,7 +142,7 @@ std::string StartWatch::find_mistake(const DeployLook& look, const DeployTasks& 
     }
     bool is_expected = task.is_in_backend || !task.has_new_tag;
     for (const std::string& backend : task.backends) {
-      is_expected = is_expected || look.backends_with_version.contains(backend);
+      is_expected = is_expected || snapshot.backends_with_version.contains(backend);
     }
     if (is_expected) continue;
     text.append(" has started in the backend ").append(*task.backends.begin());

@@ -32,7 +32,8 @@ class StartWatch {
   StartWatch(const DeployOptions& options, std::uint32_t count, const DeployTasks& before, std::int64_t unix_ms);
 
   /// Returns why the new version has failed, or "" if it has not.
-  [[nodiscard]] std::string check(Instant now, const DeployLook& look, const DeployTasks& tasks, bool command_runs);
+  [[nodiscard]] std::string check(Instant now, const DeploySnapshot& snapshot, const DeployTasks& tasks,
+                                  bool command_runs);
   /// Describes the suspected mistake in how the user started the new tasks, or returns "" if there is none.
   [[nodiscard]] const std::string& mistake() const { return mistake_; }
   /// Returns true if the task was not running at the start of the watch.
@@ -41,12 +42,12 @@ class StartWatch {
   void forget_failures(const DeployTasks& tasks);
 
  private:
-  [[nodiscard]] bool is_overdue(const DeployLook& look, const DeployTasks& tasks) const;
+  [[nodiscard]] bool is_overdue(const DeploySnapshot& snapshot, const DeployTasks& tasks) const;
   [[nodiscard]] bool has_failed_anew(const DeployTask& task) const;
   void note_failures(const DeployTasks& tasks);
   void note_failure(const std::string& name, const std::string& what);
   [[nodiscard]] bool is_outlived(Instant now, const DeployTasks& tasks, bool command_runs);
-  [[nodiscard]] std::string find_mistake(const DeployLook& look, const DeployTasks& tasks) const;
+  [[nodiscard]] std::string find_mistake(const DeploySnapshot& snapshot, const DeployTasks& tasks) const;
 
   const DeployOptions& options_;
   const std::uint32_t count_;

@@ -56,13 +56,13 @@ RenewedRotation judge_new_server(const admin::SidecarServers& sidecar, const std
 
 }  // namespace
 
-bool has_answering_sidecar(const ClusterLook& look) {
-  return std::any_of(look.sidecars.begin(), look.sidecars.end(),
+bool has_answering_sidecar(const ClusterSnapshot& snapshot) {
+  return std::any_of(snapshot.sidecars.begin(), snapshot.sidecars.end(),
                      [](const admin::SidecarServers& sidecar) { return sidecar.error.empty(); });
 }
 
-RenewedRotation judge_renewed(const std::string& task, std::span<const std::uint32_t> ports, const ClusterLook& before,
-                              const ClusterLook& now) {
+RenewedRotation judge_renewed(const std::string& task, std::span<const std::uint32_t> ports,
+                              const ClusterSnapshot& before, const ClusterSnapshot& now) {
   for (const admin::Member& member : now.members) {
     if (member.name == task && !tag_of(member, "wish").empty()) return kept_out();
   }

@@ -23,10 +23,10 @@ struct RenewedRotation {
   std::string note{};  // This says why the task gets no requests. It is empty if the task serves everywhere.
 };
 
-[[nodiscard]] bool has_answering_sidecar(const ClusterLook& look);
+[[nodiscard]] bool has_answering_sidecar(const ClusterSnapshot& snapshot);
 
 /// Compares the cluster's state `before` the renewal with its state `now`. `ports` lists the new worker's ports.
 [[nodiscard]] RenewedRotation judge_renewed(const std::string& task, std::span<const std::uint32_t> ports,
-                                            const ClusterLook& before, const ClusterLook& now);
+                                            const ClusterSnapshot& before, const ClusterSnapshot& now);
 
 }  // namespace shoal::cli

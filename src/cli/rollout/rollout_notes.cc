@@ -18,7 +18,7 @@ void keep_once(std::vector<std::string>& texts, std::string text) {
 
 }  // namespace
 
-void RolloutNotes::on_look(const admin::ShareAnswer& answer, const share::RolloutLook& look) {
+void RolloutNotes::on_snapshot(const admin::ShareAnswer& answer, const share::RolloutSnapshot& snapshot) {
   for (const admin::SidecarShares& sidecar : answer.sidecars) {
     if (backend_at(sidecar, command_.backend) != nullptr) keep_once(sidecars_, sidecar.name);
   }
@@ -26,7 +26,8 @@ void RolloutNotes::on_look(const admin::ShareAnswer& answer, const share::Rollou
     keep_once(notes_,
               "warning: " + maintenance_note(command_.backend) + "; until then, no request tests the new tasks");
   }
-  if (look.is_applied && look.sidecars[0].new_side.healthy > 0) fleet_.new_tasks = look.sidecars[0].new_side.healthy;
+  if (snapshot.is_applied && snapshot.sidecars[0].new_side.healthy > 0)
+    fleet_.new_tasks = snapshot.sidecars[0].new_side.healthy;
 }
 
 void RolloutNotes::warn_of_step(std::size_t step) {

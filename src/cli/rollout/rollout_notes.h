@@ -17,7 +17,7 @@ class RolloutNotes {
   RolloutNotes(const RolloutOptions& command, const share::RolloutPlan& plan, const share::Fleet& fleet)
       : command_(command), plan_(plan), fleet_(fleet) {}
 
-  void on_look(const admin::ShareAnswer& answer, const share::RolloutLook& look);
+  void on_snapshot(const admin::ShareAnswer& answer, const share::RolloutSnapshot& snapshot);
   /// Adds a warning if, at the given step, a new task would get more than twice the load that an old task had.
   void warn_of_step(std::size_t step);
   /// Adds notes about failures that HAProxy's counters cannot detect, such as gRPC errors, and about why requests are

@@ -17,14 +17,14 @@ void ExitWatch::on_process(const std::string& name, bool runs) {
   }
 }
 
-WaitVerdict ExitWatch::judge(Instant now, const ClusterLook& look) {
+WaitVerdict ExitWatch::judge(Instant now, const ClusterSnapshot& snapshot) {
   WaitGoal goal;
   goal.kind = WaitGoal::Kind::kEnded;
   std::vector<std::string> exiting;
   for (Task& task : tasks_) {
-    const auto member = std::find_if(look.members.begin(), look.members.end(),
+    const auto member = std::find_if(snapshot.members.begin(), snapshot.members.end(),
                                      [&task](const admin::Member& each) { return each.name == task.name; });
-    if (member != look.members.end()) {
+    if (member != snapshot.members.end()) {
       const bool is_alive = member->status == admin::MemberState::kAlive;
       const bool is_failed = member->status == admin::MemberState::kFailed;
       task.is_restarted = task.is_restarted || (is_alive && task.has_begun_leave);
@@ -40,7 +40,7 @@ WaitVerdict ExitWatch::judge(Instant now, const ClusterLook& look) {
     }
   }
   if (goal.names.empty()) return {true, 0, "0 tasks still active", {}, {}};
-  WaitVerdict verdict = judge_wait(goal, look);
+  WaitVerdict verdict = judge_wait(goal, snapshot);
   if (!verdict.holds || exiting.empty()) return verdict;
   return {false, 0, "the tasks have left, but not all have exited", std::move(exiting), {}};
 }

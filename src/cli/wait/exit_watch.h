@@ -25,7 +25,7 @@ class ExitWatch {
 
   /// Reports whether the process of a task on this host is still running. Names that are not being watched are ignored.
   void on_process(const std::string& name, bool runs);
-  [[nodiscard]] WaitVerdict judge(Instant now, const ClusterLook& look);
+  [[nodiscard]] WaitVerdict judge(Instant now, const ClusterSnapshot& snapshot);
 
  private:
   enum class Process : std::uint8_t { kUnseen, kRuns, kExited };

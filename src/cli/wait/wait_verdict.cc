@@ -38,7 +38,7 @@ std::string condition_text(const admin::Server& server) {
 
 class WaitJudge {
  public:
-  WaitJudge(const WaitGoal& goal, const ClusterLook& look) : goal_(goal), look_(look) {}
+  WaitJudge(const WaitGoal& goal, const ClusterSnapshot& snapshot) : goal_(goal), snapshot_(snapshot) {}
 
   WaitVerdict judge() {
     collect_rows();
@@ -71,7 +71,7 @@ class WaitJudge {
     return goal_.names.empty() || std::binary_search(goal_.names.begin(), goal_.names.end(), name);
   }
   [[nodiscard]] bool has_backend(const admin::SidecarServers& sidecar, const std::string& backend) const {
-    return !look_.absent_backends.contains(backend_at(sidecar.name, backend));
+    return !snapshot_.absent_backends.contains(backend_at(sidecar.name, backend));
   }
   void miss(const std::string& who, const std::string& why) { out_.missing.push_back(plain_text(who + ": " + why)); }
 
@@ -79,12 +79,12 @@ class WaitJudge {
     // A sidecar may list a server without a node name, because it knows only the etcd key or has not identified the
     // task yet. We look up the name by address in the lists of all sidecars.
     std::map<std::string, std::string> node_at;
-    for (const admin::SidecarServers& sidecar : look_.sidecars) {
+    for (const admin::SidecarServers& sidecar : snapshot_.sidecars) {
       for (const admin::Server& server : sidecar.servers) {
         if (!server.node.empty() && server.state != admin::ServerState::kGone) node_at[server.address] = server.node;
       }
     }
-    for (const admin::SidecarServers& sidecar : look_.sidecars) {
+    for (const admin::SidecarServers& sidecar : snapshot_.sidecars) {
       for (const admin::Server& server : sidecar.servers) {
         if (!goal_.backend.empty() && server.pool != goal_.backend) continue;
         const auto known = server.node.empty() && server.state != admin::ServerState::kGone
@@ -102,8 +102,8 @@ class WaitJudge {
   }
 
   void check_sidecars() {
-    if (look_.sidecars.empty()) out_.missing.emplace_back("no running sidecar is known");
-    for (const admin::SidecarServers& sidecar : look_.sidecars) {
+    if (snapshot_.sidecars.empty()) out_.missing.emplace_back("no running sidecar is known");
+    for (const admin::SidecarServers& sidecar : snapshot_.sidecars) {
       if (!sidecar.error.empty()) {
         miss("sidecar " + sidecar.name, sidecar.error);
       } else if (!sidecar.doubt.empty() && (goal_.backend.empty() || has_backend(sidecar, goal_.backend))) {
@@ -119,7 +119,7 @@ class WaitJudge {
     }
     const std::size_t missed_before = out_.missing.size();
     bool serves_somewhere = false;
-    for (const admin::SidecarServers& sidecar : look_.sidecars) {
+    for (const admin::SidecarServers& sidecar : snapshot_.sidecars) {
       for (const std::string& backend : backends) {
         if (!sidecar.error.empty()) continue;
         const admin::Server* const server = best_row(rows, sidecar, backend);
@@ -171,7 +171,7 @@ class WaitJudge {
   }
 
   void check_members() {
-    for (const admin::Member& member : look_.members) {
+    for (const admin::Member& member : snapshot_.members) {
       if (!is_named(member.name) || !has_all_tags(member.tags, goal_.tags)) continue;
       const bool runs = is_living_task(member) || member.status == admin::MemberState::kLeaving;
       if (goal_.kind == WaitGoal::Kind::kEnded && runs) miss(member.name, "it is still running");
@@ -188,7 +188,7 @@ class WaitJudge {
   }
 
   const WaitGoal& goal_;
-  const ClusterLook& look_;
+  const ClusterSnapshot& snapshot_;
   std::map<std::string, std::vector<Row>> tasks_;  // This holds the tasks that match the goal, by name.
   WaitVerdict out_;
 };
@@ -197,15 +197,17 @@ class WaitJudge {
 
 std::string backend_at(const std::string& sidecar, const std::string& backend) { return backend + " " + sidecar; }
 
-WaitVerdict judge_wait(const WaitGoal& goal, const ClusterLook& look) { return WaitJudge(goal, look).judge(); }
+WaitVerdict judge_wait(const WaitGoal& goal, const ClusterSnapshot& snapshot) {
+  return WaitJudge(goal, snapshot).judge();
+}
 
-bool are_tags_known(const std::vector<std::string>& tags, const ClusterLook& look) {
-  for (const admin::SidecarServers& sidecar : look.sidecars) {
+bool are_tags_known(const std::vector<std::string>& tags, const ClusterSnapshot& snapshot) {
+  for (const admin::SidecarServers& sidecar : snapshot.sidecars) {
     for (const admin::Server& server : sidecar.servers) {
       if (server.tags && has_all_tags(*server.tags, tags)) return true;
     }
   }
-  return std::any_of(look.members.begin(), look.members.end(), [&tags](const admin::Member& member) {
+  return std::any_of(snapshot.members.begin(), snapshot.members.end(), [&tags](const admin::Member& member) {
     return member.role() == MemberRole::kTask && has_all_tags(member.tags, tags);
   });
 }

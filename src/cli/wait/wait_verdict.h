@@ -30,7 +30,7 @@ struct WaitGoal {
   bool ends_with_asked_task = false;
 };
 
-struct ClusterLook {
+struct ClusterSnapshot {
   std::vector<admin::Member> members;
   std::vector<admin::SidecarServers> sidecars;
   // This records which sidecars lack which backends. Each entry is a key made by backend_at().
@@ -47,14 +47,14 @@ struct WaitVerdict {
   // Each line names a task or sidecar that we still wait for, and says why. The lines are safe to print.
   std::vector<std::string> missing;
   // These backends have a task that is not serving at some sidecar. A sidecar that lacks the backend need not be waited
-  // for, so the caller should record such sidecars in ClusterLook::absent_backends and call judge_wait() again.
+  // for, so the caller should record such sidecars in ClusterSnapshot::absent_backends and call judge_wait() again.
   std::set<std::string> backends;
   std::set<std::string> in_maintenance{};  // These backends of the selected tasks are in maintenance.
 };
 
-[[nodiscard]] WaitVerdict judge_wait(const WaitGoal& goal, const ClusterLook& look);
+[[nodiscard]] WaitVerdict judge_wait(const WaitGoal& goal, const ClusterSnapshot& snapshot);
 /// Returns true if some task in any backend has all of `tags`. A task that has exited counts while the cluster still
 /// lists it.
-[[nodiscard]] bool are_tags_known(const std::vector<std::string>& tags, const ClusterLook& look);
+[[nodiscard]] bool are_tags_known(const std::vector<std::string>& tags, const ClusterSnapshot& snapshot);
 
 }  // namespace shoal::cli

@@ -202,7 +202,7 @@ const char* fix_for_listener(const IpAddress& listener, const IpAddress& wanted)
 }
 
 WorkerTrouble say_no_port_chosen(Log& log, const config::Worker& settings, const task::PortVerdict& verdict,
-                                 const task::PortLook& look, const IpAddress& wanted) {
+                                 const task::PortScan& look, const IpAddress& wanted) {
   using Kind = task::PortVerdict::Kind;
   std::vector<std::string> listeners;
   for (const task::OpenPort& port : look.ports) listeners.emplace_back(to_text(port.at).view());

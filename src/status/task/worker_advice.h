@@ -82,7 +82,7 @@ void say_ended_early(Log& log, const config::Worker& settings, bool had_port = f
 /// This function logs and returns the reason why none was chosen. The result is empty if `verdict` needs no
 /// explanation. `wanted` is the address that HAProxy connects to.
 [[nodiscard]] WorkerTrouble say_no_port_chosen(Log& log, const config::Worker& settings,
-                                               const task::PortVerdict& verdict, const task::PortLook& look,
+                                               const task::PortVerdict& verdict, const task::PortScan& look,
                                                const IpAddress& wanted);
 
 /// Returns the fix for a server that listens on `listener` while HAProxy connects to `wanted`.

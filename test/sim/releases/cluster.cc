@@ -113,10 +113,10 @@ void Cluster::share(int version, std::uint16_t amount) {
   pass(100ms);
 }
 
-share::RolloutLook Cluster::look(int version, std::uint16_t amount) const {
+share::RolloutSnapshot Cluster::look(int version, std::uint16_t amount) const {
   const sidecar::BackendRule& rule = *stage_.core->shares().find("shoal");
   const auto own = static_cast<std::size_t>(rule.rule.find(share_of(version)) - rule.rule.shares.begin());
-  share::SidecarLook look{"sidecar", rule.number, {}, {}};
+  share::SidecarSnapshot look{"sidecar", rule.number, {}, {}};
   for (std::size_t side = 0; side < share::kSidesMax; ++side) {
     (side == own ? look.new_side : look.old_side).counts += rule.counters[side].counts();
   }
@@ -136,7 +136,7 @@ bool Cluster::rollout(int version, bool keeps_clients) {
     // The sidecar edits the rule by itself to end the traffic share of a version whose tasks are gone. The rollout must
     // accept that change.
     if (rule_ != own) SHOAL_ASSERT(rules.follow(own, rule_));
-    rollout.on_look(stage_.now, look(version, rollout.amount()));
+    rollout.on_snapshot(stage_.now, look(version, rollout.amount()));
   }
   return rollout.reason() == share::Rollout::Reason::kDone;
 }

@@ -61,7 +61,7 @@ class Cluster final : sidecar::TagSource {
                                                      std::string_view name) const override;
   [[nodiscard]] std::uint64_t wall_clock_ms() const;
   [[nodiscard]] share::RuleFacts facts() const;
-  [[nodiscard]] share::RolloutLook look(int version, std::uint16_t amount) const;
+  [[nodiscard]] share::RolloutSnapshot look(int version, std::uint16_t amount) const;
   void announce(Task& task);
   void set_rule(const share::Rule& rule, std::uint64_t version, const std::optional<share::RuleMemory>& memory = {});
   void send_request();

@@ -58,7 +58,7 @@ class Cluster {
       for (Task& task : tasks_) update(task);
       count_tasks();
       if (!rollout_.must_set_rule()) serve();
-      rollout_.on_look(now_, {false, true, {look_}});
+      rollout_.on_snapshot(now_, {false, true, {look_}});
       if (rollout_.take_due_check(now_)) rollout_.on_check(now_, !tasks_[0].is_broken);
     }
   }
@@ -71,7 +71,7 @@ class Cluster {
   }
 
  private:
-  share::SideLook& side_of(const Task& task) { return task.is_new ? look_.new_side : look_.old_side; }
+  share::SideSnapshot& side_of(const Task& task) { return task.is_new ? look_.new_side : look_.old_side; }
   [[nodiscard]] bool crashes() const { return sort_ == Sort::kRestarts || sort_ == Sort::kExits; }
 
   void update(Task& task) {
@@ -107,7 +107,7 @@ class Cluster {
       const bool is_held = task->is_failing && !crashes() && 2 * open++ < std::ssize(tasks_);
       task->is_open = !task->is_failing || is_held;
       if (sort_ == Sort::kExits && task->is_broken) continue;
-      share::SideLook& side = side_of(*task);
+      share::SideSnapshot& side = side_of(*task);
       ++side.tasks;
       side.healthy += task->is_open ? 1 : 0;
       side.failing += task->is_failing ? 1 : 0;
@@ -145,7 +145,7 @@ class Cluster {
   Duration step_took_{};
   Rollout rollout_;
   std::vector<Task> tasks_;
-  share::SidecarLook look_;
+  share::SidecarSnapshot look_;
 };
 
 TEST_CASE("a shared outage neither rolls a good version back, nor counts as part of the hold") {

@@ -58,7 +58,7 @@ class Simulation {
         for (Sidecar& sidecar : sidecars_) restart_counters(sidecar);
       }
       if (!rollout_.has_failed()) judged = now_;
-      rollout_.on_look(now_, look());
+      rollout_.on_snapshot(now_, look());
     }
     return {rollout_.reason(),
             rollout_.has_failed(),
@@ -71,7 +71,7 @@ class Simulation {
 
  private:
   struct Sidecar {
-    share::SidecarLook look;
+    share::SidecarSnapshot look;
     Instant silent_until{};
   };
 
@@ -135,7 +135,7 @@ class Simulation {
   }
 
   /// Simulates one second of requests to one version. Returns the number of requests that finished.
-  std::uint64_t serve(const Weather& weather, double mean, share::SideLook& side) {
+  std::uint64_t serve(const Weather& weather, double mean, share::SideSnapshot& side) {
     if (weather.hangs) {
       side.in_flight += static_cast<std::uint32_t>(poisson(rng_, mean));
       return 0;
@@ -181,8 +181,8 @@ class Simulation {
     }
   }
 
-  share::RolloutLook look() {
-    share::RolloutLook look{has(Fault::kIsReplaced), true, {}};
+  share::RolloutSnapshot look() {
+    share::RolloutSnapshot look{has(Fault::kIsReplaced), true, {}};
     for (Sidecar& sidecar : sidecars_) {
       sidecar.look.new_side.tasks = world_.new_tasks;
       sidecar.look.new_side.healthy = has(Fault::kDies) ? 0 : world_.new_tasks;

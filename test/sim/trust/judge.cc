@@ -9,7 +9,7 @@
 #include "announce/route_codec.h"
 #include "announce/rule_codec.h"
 #include "route/claims.h"
-#include "trust/doorman.h"
+#include "trust/hello_verifier.h"
 #include "wire/messages.h"
 
 namespace shoal::test::tokens {
@@ -33,7 +33,7 @@ Endpoint proxy_address(std::size_t proxy) {
 share::VersionedRule true_rule() {
   share::VersionedRule rule{std::string_view("web"), 1000, std::string_view("version=v2 5%")};
   const trust::Ledger ledger;
-  SHOAL_ASSERT(rule.seal.assign(trust::Doorman({std::string(kRootSecret)}, ledger).seal_of(rule)));
+  SHOAL_ASSERT(rule.seal.assign(trust::HelloVerifier({std::string(kRootSecret)}, ledger).seal_of(rule)));
   return rule;
 }
 

@@ -38,7 +38,7 @@ struct Site {
 
   void set_rule(const char* text) { REQUIRE(share::parse_rule(text, rule).empty()); }
 
-  void show(const Task& task, ClusterLook& cluster) const {
+  void show(const Task& task, ClusterSnapshot& cluster) const {
     admin::Member& member = cluster.members.emplace_back();
     member.name = task.name;
     member.status = task.is_alive ? admin::MemberState::kAlive : admin::MemberState::kLeft;
@@ -60,8 +60,8 @@ struct Site {
     }
   }
 
-  [[nodiscard]] DeployLook look() const {
-    DeployLook out;
+  [[nodiscard]] DeploySnapshot look() const {
+    DeploySnapshot out;
     out.cluster.sidecars.emplace_back().name = "proxy";
     for (const Task& task : tasks) show(task, out.cluster);
     out.shares.rule = to_text(rule);
@@ -99,9 +99,9 @@ struct Site {
   std::string deploy(std::size_t steps_most = 100) {
     Deployment deployment(options, kUnixMs);
     for (elapsed = {}; steps.size() < steps_most && elapsed < 10min; elapsed += 500ms) {
-      DeployLook seen = look();
+      DeploySnapshot seen = look();
       if (meanwhile) meanwhile(seen);
-      deployment.on_look(seen);
+      deployment.on_snapshot(seen);
       const DeployStep step = deployment.next(Instant{} + elapsed);
       for (const DeployNews& news : deployment.take_news()) said += news.message + "\n";
       carry_out(step, deployment);
@@ -125,7 +125,7 @@ struct Site {
   int command_status = 0;  // A negative status means that the start command never exits.
   int rollout_status = 0;
   const char* rule_after_rollout = "v=2 100%";
-  std::function<void(DeployLook&)> meanwhile;
+  std::function<void(DeploySnapshot&)> meanwhile;
   share::Rule rule;
   share::RuleMemory memory;
   Lines steps;
@@ -203,7 +203,7 @@ TEST_CASE_FIXTURE(Site, "a start that goes wrong fails within seconds, and the o
   SUBCASE("the task is refused") { started[0].refusal = reason = "the route is taken"; }
   SUBCASE("no task joins a cluster on one host") {
     started.clear();
-    meanwhile = [](DeployLook& seen) {
+    meanwhile = [](DeploySnapshot& seen) {
       seen.cluster.members[0].addr = "127.0.0.1";
       seen.cluster.members[0].port = 7946;
     };
@@ -228,7 +228,7 @@ TEST_CASE_FIXTURE(Site, "a start that goes wrong fails within seconds, and the o
 
 TEST_CASE_FIXTURE(Site, "another service that is deployed with the same tag is no mistake") {
   started = {{.name = "api", .version = "2", .backends = {"api"}}};
-  meanwhile = [this](DeployLook& seen) {
+  meanwhile = [this](DeploySnapshot& seen) {
     seen.backends_with_version = {"api"};
     if (elapsed == 1min) tasks.push_back({"new", "2"});
   };
@@ -240,7 +240,7 @@ TEST_CASE_FIXTURE(Site, "an earlier attempt that a service manager keeps restart
   tasks.push_back({"earlier", "2", false, false, kEarlierExit});
   std::string looping = "loop";
   tasks.push_back({looping, "2", false});
-  meanwhile = [&](DeployLook&) {
+  meanwhile = [&](DeploySnapshot&) {
     task(looping) = {looping, "2", false, false, kExit3};
     looping += "+";
     tasks.push_back({looping, "2", false});
@@ -251,12 +251,12 @@ TEST_CASE_FIXTURE(Site, "an earlier attempt that a service manager keeps restart
 
 TEST_CASE_FIXTURE(Site, "a version that fails right after the switch is taken back") {
   SUBCASE("it ends") {
-    meanwhile = [this](DeployLook&) {
+    meanwhile = [this](DeploySnapshot&) {
       if (has_switched()) task("new").is_alive = false;
     };
   }
   SUBCASE("it fails its requests") {
-    meanwhile = [this](DeployLook& seen) {
+    meanwhile = [this](DeploySnapshot& seen) {
       admin::ShareSide& side = seen.shares.sidecars[0].backends[0].sides.emplace_back();
       side.wanted = share::kWhole;
       side.recent_requests = 10;
@@ -272,7 +272,7 @@ TEST_CASE_FIXTURE(Site, "a version that fails right after the switch is taken ba
 TEST_CASE_FIXTURE(Site, "a version that fails right after its last step is taken back") {
   options.has_steps = true;
   command_status = -1;
-  meanwhile = [this](DeployLook&) {
+  meanwhile = [this](DeploySnapshot&) {
     if (has_switched()) task("new").failure = kExit3;
   };
   CHECK(deploy() == "failed");
@@ -283,7 +283,7 @@ TEST_CASE_FIXTURE(Site, "a version that fails right after its last step is taken
 
 TEST_CASE_FIXTURE(Site, "a mistake is not told as progress before it is told as the failure") {
   started.clear();
-  meanwhile = [this](DeployLook&) {
+  meanwhile = [this](DeploySnapshot&) {
     if (elapsed == 8s) tasks.push_back({.name = "new", .version = "2", .backends = {"wbe"}});
   };
   CHECK(deploy() == "failed");
@@ -293,10 +293,12 @@ TEST_CASE_FIXTURE(Site, "a mistake is not told as progress before it is told as 
 
 TEST_CASE_FIXTURE(Site, "the old tasks stay while a sidecar may still need them") {
   SUBCASE("it has not switched") {
-    meanwhile = [this](DeployLook& seen) { seen.shares.sidecars[0].backends[0].waits_for = has_switched() ? "x" : ""; };
+    meanwhile = [this](DeploySnapshot& seen) {
+      seen.shares.sidecars[0].backends[0].waits_for = has_switched() ? "x" : "";
+    };
   }
   SUBCASE("it has failed") {
-    meanwhile = [](DeployLook& seen) { seen.shares.lost = {seen.cluster.members.emplace_back().name = "lost"}; };
+    meanwhile = [](DeploySnapshot& seen) { seen.shares.lost = {seen.cluster.members.emplace_back().name = "lost"}; };
   }
   CHECK(deploy() == "unfinished");
   CHECK(steps.back() == "v=2 100%");
@@ -310,7 +312,7 @@ TEST_CASE_FIXTURE(Site, "of two deployments at once, the earlier one gives way a
     after = 3;
     theirs = "v=3 100%";
   }
-  meanwhile = [&](DeployLook&) {
+  meanwhile = [&](DeploySnapshot&) {
     if (steps.size() == after) set_rule(theirs);
   };
   CHECK(deploy() == "replaced");
@@ -342,7 +344,7 @@ TEST_CASE_FIXTURE(Site, "the rollout's verdict decides which tasks a deployment 
 }
 
 TEST_CASE_FIXTURE(Site, "a deployment names an old task that is started again") {
-  meanwhile = [this](DeployLook&) { task("old").is_alive = true; };
+  meanwhile = [this](DeploySnapshot&) { task("old").is_alive = true; };
   CHECK(deploy() == "done");
   CHECK(has_said("started again and stand by (old)"));
 }

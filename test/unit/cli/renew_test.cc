@@ -15,7 +15,7 @@ using Lines = std::vector<std::string>;
 using Kind = RenewedRotation::Kind;
 
 /// Returns a view of a cluster in which one sidecar manages two HAProxies and has a server for task "a" on `port`.
-ClusterLook look_with(int port, std::uint32_t proxies_in_rotation) {
+ClusterSnapshot look_with(int port, std::uint32_t proxies_in_rotation) {
   admin::Server server;
   server.node = "a";
   server.pool = "web";
@@ -23,17 +23,17 @@ ClusterLook look_with(int port, std::uint32_t proxies_in_rotation) {
   server.state = proxies_in_rotation > 0 ? admin::ServerState::kServing : admin::ServerState::kWaiting;
   server.proxies = 2;
   server.proxies_in_rotation = proxies_in_rotation;
-  ClusterLook look;
+  ClusterSnapshot look;
   look.sidecars.push_back({"proxy", {}, {}, 0, {server}});
   return look;
 }
 
-Kind kind_of(const ClusterLook& before, const ClusterLook& now) {
+Kind kind_of(const ClusterSnapshot& before, const ClusterSnapshot& now) {
   return judge_renewed("a", std::array<std::uint32_t, 1>{81}, before, now).kind;
 }
 
 TEST_CASE("renew: the new worker must serve wherever the old one did") {
-  const ClusterLook before = look_with(8081, 2);
+  const ClusterSnapshot before = look_with(8081, 2);
   CHECK(kind_of(before, look_with(81, 2)) == Kind::kSettled);
   CHECK(kind_of(before, {}) == Kind::kLost);
   CHECK(kind_of(before, before) == Kind::kLost);
@@ -41,7 +41,7 @@ TEST_CASE("renew: the new worker must serve wherever the old one did") {
   CHECK(kind_of(look_with(8081, 1), look_with(81, 1)) == Kind::kAbsent);
   CHECK(kind_of({}, look_with(81, 0)) == Kind::kAbsent);
 
-  ClusterLook now = look_with(81, 0);
+  ClusterSnapshot now = look_with(81, 0);
   now.sidecars[0].servers[0].by_hand = true;
   CHECK(kind_of(before, now) == Kind::kSettled);
   now.sidecars[0] = {"proxy", "it does not answer", {}, 0, {}};

@@ -3,8 +3,8 @@
 #include <string>
 
 #include "answers.h"
-#include "cli/rollout/rollout_look.h"
 #include "cli/rollout/rollout_notes.h"
+#include "cli/rollout/rollout_snapshot.h"
 #include "cli/rollout/rollout_text.h"
 
 namespace shoal::cli::rollout_test {
@@ -37,12 +37,12 @@ TEST_CASE_FIXTURE(ToV2, "a server that several sidecars list counts once") {
 TEST_CASE_FIXTURE(ToV2, "a look has both sides of each sidecar that counts requests under the rule") {
   answer.sidecars[1].backends[0].is_counted = false;
   CHECK(unfit_sidecars(answer, "web").at(0).name == "b");
-  const share::RolloutLook look = rollout_look(options, answer, answer.rule, 7);
+  const share::RolloutSnapshot look = rollout_snapshot(options, answer, answer.rule, 7);
   REQUIRE(look.sidecars.size() == 1);
   CHECK((look.is_applied && !look.is_replaced));
   CHECK((look.sidecars[0].new_side.counts.requests == 20 && look.sidecars[0].old_side.healthy == 3));
-  CHECK(rollout_look(options, answer, "version=v2 5%", 6).is_replaced);
-  CHECK_FALSE(rollout_look(options, answer, answer.rule, 8).is_applied);
+  CHECK(rollout_snapshot(options, answer, "version=v2 5%", 6).is_replaced);
+  CHECK_FALSE(rollout_snapshot(options, answer, answer.rule, 8).is_applied);
 }
 
 TEST_CASE_FIXTURE(ToV2, "each note is given once, and a sidecar that has gone is named") {
@@ -56,7 +56,7 @@ TEST_CASE_FIXTURE(ToV2, "each note is given once, and a sidecar that has gone is
   CHECK(notes.take().empty());
   notes.warn_of_step(2);
   CHECK(has(notes.take().at(0), "at 100% a new task gets about 10 times the load"));
-  notes.on_look(answer, {});
+  notes.on_snapshot(answer, {});
   answer.sidecars.pop_back();
   CHECK(notes.gone_sidecars(answer).at(0).starts_with("note: the sidecar b has gone"));
 }

@@ -41,7 +41,7 @@ struct Cluster {
     member.status = admin::MemberState::kAlive;
     member.tags = {{"role", "task"}, {"state", state}, {"version", "v2"}};
   }
-  ClusterLook look;
+  ClusterSnapshot look;
 };
 
 }  // namespace

@@ -10,7 +10,7 @@ struct RolloutStage {
   using Phase = Rollout::Phase;
   using Reason = Rollout::Reason;
 
-  void look() { rollout.on_look(now, {is_replaced, is_applied, {sidecar}}); }
+  void look() { rollout.on_snapshot(now, {is_replaced, is_applied, {sidecar}}); }
 
   /// Adds `new_side` to the new version's request counters every second. Stops when the rollout wants to change the
   /// traffic split, when it ends, or after `most`. Returns the elapsed time.
@@ -28,7 +28,7 @@ struct RolloutStage {
 
   Instant now{};
   Rollout rollout{{{500, 10000}, 30s, 2min, 200}, now};
-  SidecarLook sidecar{"proxy", 1, {{}, 2, 2}, {{}, 4, 4, 0, 0, 9500}};
+  SidecarSnapshot sidecar{"proxy", 1, {{}, 2, 2}, {{}, 4, 4, 0, 0, 9500}};
   Counts old_side{950, 0};
   bool is_applied = true;
   bool is_replaced = false;

@@ -22,7 +22,7 @@ OpenPort open_at(std::uint16_t port, PortHint hint = PortHint::kNone) {
 
 /// Reports the open ports in `look` to a PortChoice once a second, for up to a minute. `load` is the CPU time that the
 /// worker uses per second. Returns "PORT at SECOND" if a port is chosen, or else the reason why none was.
-std::string outcome(PortLook look, PortSource previous = PortSource::kNone, Duration load = {}) {
+std::string outcome(PortScan look, PortSource previous = PortSource::kNone, Duration load = {}) {
   PortChoice choice({.offered = kOffered, .previous = previous, .previous_port = 3000}, Instant{});
   PortVerdict verdict;
   for (int second = 0; second < 60; ++second, look.processor_time += load) {
@@ -35,7 +35,7 @@ std::string outcome(PortLook look, PortSource previous = PortSource::kNone, Dura
 }  // namespace
 
 TEST_CASE("the offered port wins over others, but the passed socket gets a head start") {
-  PortLook look{{open_at(3000), open_at(kOffered)}};
+  PortScan look{{open_at(3000), open_at(kOffered)}};
   CHECK(outcome(look) == "40001 at 1");
   CHECK(outcome(look, PortSource::kOffered) == "40001 at 0");
   CHECK(outcome(look, PortSource::kPassed) == "40001 at 5");

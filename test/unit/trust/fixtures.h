@@ -45,7 +45,7 @@ inline Options proxy_options() {
           .default_backend = "main"};
 }
 
-/// RecordingHost records what a Guard or a Screen does, and sends nothing.
+/// RecordingHost records what a Guard or a MessageFilter does, and sends nothing.
 struct RecordingHost final : Host {
   serf::QueryToken send(const Endpoint&, std::string_view, serf::Route, const serf::QueryParams& query) override {
     queries.emplace_back(query.name, as_text(query.payload));

@@ -241,7 +241,7 @@ TEST_CASE_FIXTURE(Reporting, "the refusal of a sender that never joins is not li
   announce_without_token("old-1");
   CHECK(guard.refusals().empty());
   run_for(1min);
-  CHECK(guard.screen().refusals().empty());
+  CHECK(guard.filter().refusals().empty());
 }
 
 TEST_CASE_FIXTURE(Reporting, "a member that has a server but no token is reported once, announced or not") {

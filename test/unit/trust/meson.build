@@ -2,13 +2,13 @@
 # tests the Guard and the Roster in a whole cluster.
 unit_trust_sources = files(
   'dialer_test.cc',
-  'doorman_test.cc',
+  'hello_verifier_test.cc',
   'grant_test.cc',
   'guard_test.cc',
   'issuer_test.cc',
   'ledger_test.cc',
   'rights_test.cc',
-  'screen_test.cc',
+  'message_filter_test.cc',
   'sessions_test.cc',
   'token_test.cc',
 )

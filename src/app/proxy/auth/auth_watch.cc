@@ -20,12 +20,12 @@ constexpr std::size_t kAuthReplySizeMax = 4096;
 
 }  // namespace
 
-AuthWatch::AuthWatch(reactor::Loop& loop, const config::Config& config, Log& log, const RouteDesk& desk,
+AuthWatch::AuthWatch(reactor::Loop& loop, const config::Config& config, Log& log, const RouteService& route_service,
                      const ProxyReloads& reloads)
     : loop_(loop),
       config_(config),
       log_(log),
-      desk_(desk),
+      route_service_(route_service),
       reloads_(reloads),
       auth_socket_{.name = proxy::Files(config.proxy.dir).auth_socket},
       failure_request_(loop, config.haproxy.sockets[0],
@@ -77,7 +77,7 @@ void AuthWatch::check_now(std::function<void()> done) {
 void AuthWatch::start_probes() {
   if (is_closed_) return;
   std::map<std::string, std::string_view> used;  // Maps each name to one of its routes.
-  for (const auto& [route, target] : desk_.routes()) {
+  for (const auto& [route, target] : route_service_.routes()) {
     for (std::string& name : target.options.values_of(route::kAuth)) used.emplace(std::move(name), route);
   }
   std::erase_if(servers_, [&](const auto& one) {

@@ -15,7 +15,7 @@
 #include "admin/route_list.h"
 #include "app/common/haproxy_request.h"
 #include "app/proxy/haproxy/proxy_reloads.h"
-#include "app/proxy/routes/route_desk.h"
+#include "app/proxy/routes/route_service.h"
 #include "base/log.h"
 #include "proxy/auth_probe.h"
 
@@ -24,7 +24,7 @@ namespace shoal::app {
 class AuthWatch {
  public:
   /// All arguments must outlive this object.
-  AuthWatch(reactor::Loop& loop, const config::Config& config, Log& log, const RouteDesk& desk,
+  AuthWatch(reactor::Loop& loop, const config::Config& config, Log& log, const RouteService& route_service,
             const ProxyReloads& reloads);
 
   /// Call this after SIGHUP has reloaded the settings.
@@ -61,7 +61,7 @@ class AuthWatch {
   reactor::Loop& loop_;
   const config::Config& config_;
   Log& log_;
-  const RouteDesk& desk_;
+  const RouteService& route_service_;
   const ProxyReloads& reloads_;
   const config::RuntimeSocket auth_socket_;
   HaproxyRequest failure_request_;

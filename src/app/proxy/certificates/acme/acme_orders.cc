@@ -95,9 +95,9 @@ void AcmeOrders::look() {
 Result<std::string> AcmeOrders::look_in_directory(Rng rng) const {
   certificates::Holdings holdings = holdings_.gather();
   certificates::OrderBook book = read_book();
-  const auto outcome = [&](Look look, const certificates::OrderStep& step) {
+  const auto outcome = [&](DueCheck check, const certificates::OrderStep& step) {
     Packer out;
-    out.put_value(look);
+    out.put_value(check);
     out.put_value(step.kind);
     out.put_value(step.reason);
     out.put(step.name);
@@ -109,13 +109,13 @@ Result<std::string> AcmeOrders::look_in_directory(Rng rng) const {
                                     [&book](const auto& one) { return lacks_record(book, one.first, one.second); });
   if (!has_news && fault_.empty() && !planner_.must_prepare() &&
       planner_.next_step(now_ms, holdings, book).at_ms > now_ms) {
-    return outcome(Look::kNothingDue, {});
+    return outcome(DueCheck::kNothingDue, {});
   }
   reactor::AppendFile lock;
   // The directories may be missing, because startup skips creating them if acme.dir hangs.
   Result<void> done = dir_.make_directories();
   if (done.ok()) done = lock.open(dir_.lock_file, kPrivateFile);
-  if (!done.ok() && done.error().code == EWOULDBLOCK) return outcome(Look::kLocked, {});
+  if (!done.ok() && done.error().code == EWOULDBLOCK) return outcome(DueCheck::kLocked, {});
   if (!done.ok()) return done.error();
   book = read_book();
   const Result<certificates::OrderStep> step = begin_step(holdings, book, rng);
@@ -123,7 +123,7 @@ Result<std::string> AcmeOrders::look_in_directory(Rng rng) const {
   done = update_file(dir_.book_file, book.to_json(), kPrivateFile);
   if (done.ok() && !step.value().name.empty()) done = lock_.park(lock.fd());
   if (!done.ok()) return done.error();
-  return outcome(Look::kRecorded, step.value());
+  return outcome(DueCheck::kRecorded, step.value());
 }
 
 /// Returns a step without a name if none is due. The store's view of a name's files may be some seconds old, so a step
@@ -185,13 +185,13 @@ void AcmeOrders::on_job_done(const Result<void>& done) {
 
 void AcmeOrders::on_looked(std::string_view output) {
   Unpacker outcome(output);
-  const Look look = outcome.take_value<Look>();
+  const DueCheck check = outcome.take_value<DueCheck>();
   step_.kind = outcome.take_value<StepKind>();
   step_.reason = outcome.take_value<certificates::Reason>();
   step_.name = outcome.take();
   if (const std::string_view json = outcome.take(); !json.empty()) book_ = certificates::OrderBook::from_json(json);
-  if (look == Look::kLocked) return rest(fault_.empty() ? kLockedPause : kFaultPause);
-  if (look == Look::kRecorded) {
+  if (check == DueCheck::kLocked) return rest(fault_.empty() ? kLockedPause : kFaultPause);
+  if (check == DueCheck::kRecorded) {
     set_fault("");
     planner_.on_prepared();
   }

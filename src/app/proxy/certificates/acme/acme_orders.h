@@ -47,7 +47,7 @@ class AcmeOrders {
  private:
   enum class Stage : std::uint8_t { kIdle, kLooking, kOrdering, kConcluding };
   /// Describes the result of checking acme.dir for due steps.
-  enum class Look : std::uint8_t { kNothingDue, kLocked, kRecorded };
+  enum class DueCheck : std::uint8_t { kNothingDue, kLocked, kRecorded };
 
   void look();
   [[nodiscard]] Result<std::string> look_in_directory(Rng rng) const;

@@ -1,4 +1,4 @@
-#include "app/task/renew_desk.h"
+#include "app/task/renew_handler.h"
 
 #include <string>
 #include <utility>
@@ -57,12 +57,12 @@ bool may_have_met_a_lock(const task::RenewalProgress& progress) {
 
 }  // namespace
 
-RenewDesk::RenewDesk(const config::Config& config, Log& log, RenewApi& api, Task task)
+RenewHandler::RenewHandler(const config::Config& config, Log& log, RenewApi& api, Task task)
     : config_(config), log_(log), task_(std::move(task)) {
   api.set_handler([this](const admin::RenewRequest& request, std::string_view from) { return answer(request, from); });
 }
 
-admin::RenewReport RenewDesk::answer(const admin::RenewRequest& request, std::string_view from) {
+admin::RenewReport RenewHandler::answer(const admin::RenewRequest& request, std::string_view from) {
   using admin::RenewAction;
   using admin::RenewState;
   for (const Request& known : requests_) {
@@ -82,7 +82,7 @@ admin::RenewReport RenewDesk::answer(const admin::RenewRequest& request, std::st
   return report_on(requests_.back().generation);
 }
 
-std::uint32_t RenewDesk::begin(bool is_reload, std::string_view from) {
+std::uint32_t RenewHandler::begin(bool is_reload, std::string_view from) {
   if (is_reload) task_.reread();
   if (config_.task.attach) return 0;
   if (is_reload && config_.worker.forwards_hup_by_choice) {
@@ -93,7 +93,7 @@ std::uint32_t RenewDesk::begin(bool is_reload, std::string_view from) {
   return task_.request();
 }
 
-admin::RenewReport RenewDesk::report_on(std::uint32_t generation) const {
+admin::RenewReport RenewHandler::report_on(std::uint32_t generation) const {
   if (generation == 0) {
     return {admin::RenewState::kReloaded, config_.task.attach
                                               ? "the attached server was left as it is"
@@ -107,7 +107,7 @@ admin::RenewReport RenewDesk::report_on(std::uint32_t generation) const {
   return {admin::RenewState::kRunning, renewal_step_text(progress.stage)};
 }
 
-void RenewDesk::on_ended(const task::RenewalProgress& progress, const status::WorkerTrouble& trouble) {
+void RenewHandler::on_ended(const task::RenewalProgress& progress, const status::WorkerTrouble& trouble) {
   if (ended_.size() == kRenewReportsKept) ended_.erase(ended_.begin());
   ended_.push_back({progress.generation, {admin::RenewState::kRenewed}});
   admin::RenewReport& report = ended_.back().report;

@@ -1,4 +1,4 @@
-#include "trust/screen.h"
+#include "trust/message_filter.h"
 
 #include <doctest/doctest.h>
 
@@ -11,7 +11,7 @@
 #include "unit/trust/fixtures.h"
 #include "wire/messages.h"
 
-namespace shoal::trust::screen_test {
+namespace shoal::trust::message_filter_test {
 namespace {
 
 using namespace fixtures;
@@ -39,16 +39,16 @@ std::string tag_bytes(const TagList& tags) {
   return std::string(as_text(writer.written()));
 }
 
-struct Screened {
+struct FilteredNode {
   bool passes(const Sender& sender, std::string_view query, const std::string& bytes = "") {
     CHECK(payload.assign(as_bytes(bytes)));
-    const Screen::Verdict verdict = screen.on_query({}, sender, query, payload);
+    const MessageFilter::Verdict verdict = filter.on_query({}, sender, query, payload);
     answer = verdict.answer.value_or("");
     return verdict.passes;
   }
   bool response_passes(const Sender& sender, std::string_view query, const std::string& bytes) {
     CHECK(payload.assign(as_bytes(bytes)));
-    return screen.on_response({}, sender, query, payload);
+    return filter.on_response({}, sender, query, payload);
   }
   /// Returns what the sender of an announcement is told, or an empty string if the announcement passes.
   std::string objection(const Sender& sender, const std::string& bytes) {
@@ -58,7 +58,7 @@ struct Screened {
   /// Returns a page with a forged rule, a sealed one that has a memory, and one without a seal.
   [[nodiscard]] share::RulePage mixed_rules() const {
     share::VersionedRule real{std::string_view("api"), 5, std::string_view("version=v2 5%"), share::RuleMemory{}};
-    CHECK(real.seal.assign(doorman.seal_of(real)));
+    CHECK(real.seal.assign(verifier.seal_of(real)));
     share::RulePage page;
     page.rules.push_back({real.backend, 6, real.text, {}, real.seal});
     page.rules.push_back(real);
@@ -69,9 +69,9 @@ struct Screened {
   Options options = proxy_options();
   RecordingHost host;
   Ledger ledger;
-  const Doorman doorman{options.roots, ledger};
-  Screen screen{options, host, &doorman};
-  Screen::Payload payload;
+  const HelloVerifier verifier{options.roots, ledger};
+  MessageFilter filter{options, host, &verifier};
+  MessageFilter::Payload payload;
   std::string answer;
 
   const Grant web = task_grant(1, "a.com b.com/api", "web");
@@ -90,7 +90,7 @@ bool has_only_the_sealed_rule(const share::RulePage& page) {
 
 }  // namespace
 
-TEST_CASE_FIXTURE(Screened, "a task announces only the backend and the routes of its token") {
+TEST_CASE_FIXTURE(FilteredNode, "a task announces only the backend and the routes of its token") {
   CHECK(objection(task, announcement("web")) == "");
   CHECK(objection(task, announcement("web", {"a.com B.com/api/"})) == "");
   CHECK(objection(task, announcement("web", {"a.com", {false, "match=exact"}})) == "");
@@ -104,7 +104,7 @@ TEST_CASE_FIXTURE(Screened, "a task announces only the backend and the routes of
   CHECK_FALSE(passes(task, kAnnounceQuery, "\xff"));
 }
 
-TEST_CASE_FIXTURE(Screened, "the answer to a solicit is checked like an announcement") {
+TEST_CASE_FIXTURE(FilteredNode, "the answer to a solicit is checked like an announcement") {
   CHECK(response_passes(task, kSolicitQuery, announcement("web", {"a.com"})));
   CHECK(response_passes(task, kSolicitQuery, announcement("", {}, 0)));
   CHECK_FALSE(response_passes(task, kSolicitQuery, announcement("api", {}, 0)));
@@ -113,7 +113,7 @@ TEST_CASE_FIXTURE(Screened, "the answer to a solicit is checked like an announce
   CHECK_FALSE(response_passes(revoked, kSolicitQuery, announcement("web")));
 }
 
-TEST_CASE_FIXTURE(Screened, "whoever lacks a good task's token is told why it cannot announce itself") {
+TEST_CASE_FIXTURE(FilteredNode, "whoever lacks a good task's token is told why it cannot announce itself") {
   CHECK(contains(objection(tokenless, announcement("_.a.com", {"*.a.com"})),
                  "output of `shoal token --route '*.a.com'`"));
   CHECK(objection(revoked, announcement("web")) == "the token is revoked");
@@ -125,7 +125,7 @@ TEST_CASE_FIXTURE(Screened, "whoever lacks a good task's token is told why it ca
   }
 }
 
-TEST_CASE_FIXTURE(Screened, "a refused departure does not leave its task waiting for a drain") {
+TEST_CASE_FIXTURE(FilteredNode, "a refused departure does not leave its task waiting for a drain") {
   const auto departure = [](std::string_view backend) { return bytes_of(Departure{80, backend}); };
   CHECK(passes(task, kDepartQuery, departure("web")));
   for (const auto& [sender, backend] : {std::pair(task, "api"), std::pair(task, ""), std::pair(tokenless, "web")}) {
@@ -134,7 +134,7 @@ TEST_CASE_FIXTURE(Screened, "a refused departure does not leave its task waiting
   }
 }
 
-TEST_CASE_FIXTURE(Screened, "only a proxy may send a proxy routes, steering or an unknown query") {
+TEST_CASE_FIXTURE(FilteredNode, "only a proxy may send a proxy routes, steering or an unknown query") {
   for (const std::string_view query : {kRoutesQuery, kSteerQuery, kSolicitQuery, std::string_view("new")}) {
     CAPTURE(query);
     CHECK(passes(proxy, query));
@@ -145,7 +145,7 @@ TEST_CASE_FIXTURE(Screened, "only a proxy may send a proxy routes, steering or a
   CHECK_FALSE(passes(tokenless, kCallQuery));
 }
 
-TEST_CASE_FIXTURE(Screened, "a task hands on only sealed rules, whichever message carries them") {
+TEST_CASE_FIXTURE(FilteredNode, "a task hands on only sealed rules, whichever message carries them") {
   CHECK(passes(task, kRulesQuery, bytes_of(mixed_rules())));
   CHECK(has_only_the_sealed_rule(decode_rule_page(payload.view()).value()));
   CHECK(response_passes(task, kRulesQuery, bytes_of(mixed_rules())));
@@ -163,7 +163,7 @@ TEST_CASE_FIXTURE(Screened, "a task hands on only sealed rules, whichever messag
   CHECK(as_text(without_rules(payload.view(), memory)) == plain);
 }
 
-TEST_CASE_FIXTURE(Screened, "a query for shares or for a report may read, but changes nothing") {
+TEST_CASE_FIXTURE(FilteredNode, "a query for shares or for a report may read, but changes nothing") {
   for (const Sender& sender : {task, an_operator, tokenless}) {
     SharesRequest request{std::string_view("api"), mixed_rules().rules[1], false, 1, 0, 1, 2};
     CHECK(passes(sender, kSharesQuery, bytes_of(request)));
@@ -181,7 +181,7 @@ TEST_CASE_FIXTURE(Screened, "a query for shares or for a report may read, but ch
   }
 }
 
-TEST_CASE_FIXTURE(Screened, "a task takes only the messages of proxies") {
+TEST_CASE_FIXTURE(FilteredNode, "a task takes only the messages of proxies") {
   options = {.credential = credential_of(web)};
   for (const std::string_view query : {kSolicitQuery, kSteerQuery, kRulesQuery, kServersQuery}) {
     CHECK(passes(proxy, query));
@@ -191,37 +191,37 @@ TEST_CASE_FIXTURE(Screened, "a task takes only the messages of proxies") {
   CHECK(decode_steering_answer(as_bytes(answer)).value().reason_text.view() == admin::kNeedsOperatorsToken);
 }
 
-TEST_CASE_FIXTURE(Screened,
+TEST_CASE_FIXTURE(FilteredNode,
                   "a proxy that only reports lets everything through unchanged, and notes each refusal once") {
   options.reports_only = true;
   for (int i = 0; i < 3; ++i) CHECK(passes(tokenless, kAnnounceQuery, announcement("web")));
   CHECK(answer == "");
   CHECK(host.refusals.size() == 1);
-  CHECK(screen.refusal_count() == 3);
+  CHECK(filter.refusal_count() == 3);
   CHECK(passes(task, kRulesQuery, bytes_of(mixed_rules())));
   CHECK(as_text(payload.view()) == bytes_of(mixed_rules()));
 }
 
-TEST_CASE_FIXTURE(Screened, "a flood of refused members does not fill the memory or the log") {
+TEST_CASE_FIXTURE(FilteredNode, "a flood of refused members does not fill the memory or the log") {
   for (std::size_t i = 0; i < 10 * options.peers_max; ++i) {
     CHECK_FALSE(passes({"old-" + std::to_string(i), place(10)}, kAnnounceQuery, announcement("web")));
   }
-  CHECK(screen.refusals().size() == options.peers_max);
+  CHECK(filter.refusals().size() == options.peers_max);
   CHECK(host.refusals.size() == options.peers_max);
 }
 
-TEST_CASE_FIXTURE(Screened, "a task's tags cannot make it pass for a proxy, a stock agent or another service") {
-  const auto screened = [this](const TagList& tags) { return task_tags(as_bytes(tag_bytes(tags)), web, options); };
+TEST_CASE_FIXTURE(FilteredNode, "a task's tags cannot make it pass for a proxy, a stock agent or another service") {
+  const auto filtered = [this](const TagList& tags) { return task_tags(as_bytes(tag_bytes(tags)), web, options); };
   const TagList honest = {{"role", "task"}, {"shoal", "3"}, {"version", "v2"}};
-  CHECK(screened(honest) == tag_bytes(honest));
-  CHECK(screened({{"role", "sidecar"}, {"role", "sidecar"}, {"shoal", ""}, {"shoal_backends", "api web (default)"}}) ==
+  CHECK(filtered(honest) == tag_bytes(honest));
+  CHECK(filtered({{"role", "sidecar"}, {"role", "sidecar"}, {"shoal", ""}, {"shoal_backends", "api web (default)"}}) ==
         tag_bytes({{"role", "task"}, {"shoal", "1"}, {"shoal_backends", "web"}}));
-  CHECK(screened({{"a", "b"}, {"large", std::string(495, 'x')}}) ==
+  CHECK(filtered({{"a", "b"}, {"large", std::string(495, 'x')}}) ==
         tag_bytes({{"role", "task"}, {"shoal", "1"}, {"a", "b"}}));
   CHECK(task_tags(as_bytes("sidecar"), web, options) == tag_bytes({{"role", "task"}, {"shoal", "1"}}));
   // The tag that names a protocol version must survive when the tags are cut to their limit.
-  const std::string crowded = screened({{"large", std::string(492, 'x')}, {"shoal", "3"}});
+  const std::string crowded = filtered({{"large", std::string(492, 'x')}, {"shoal", "3"}});
   CHECK_FALSE(wire::tag_value(as_bytes(crowded), "shoal").empty());
 }
 
-}  // namespace shoal::trust::screen_test
+}  // namespace shoal::trust::message_filter_test

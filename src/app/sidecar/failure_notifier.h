@@ -1,5 +1,5 @@
-// FailureDesk exchanges messages about failures between the sidecar beside HAProxy and the `shoal task` processes, by
-// gossip (notice_sender.h) or through etcd (etcd/notices.h).
+// FailureNotifier exchanges messages about failures between the sidecar beside HAProxy and the `shoal task` processes,
+// by gossip (notice_sender.h) or through etcd (etcd/notices.h).
 //
 // When most workers (the user's server processes) of a backend are failing (a "shared failure"), it notifies their
 // tasks, which then stop increasing the delay between worker restarts, because the cause probably lies elsewhere. It
@@ -20,14 +20,14 @@
 
 namespace shoal::app {
 
-class FailureDesk {
+class FailureNotifier {
  public:
   using News = etcd::SidecarNotices::News;
   using TellCore = etcd::SidecarNotices::OnNews;
 
   /// `etcd` must be null or already started. All references must outlive this object.
-  FailureDesk(reactor::Loop& loop, GossipDriver& gossip, EtcdSource* etcd, const sidecar::Core& core,
-              TellCore tell_core);
+  FailureNotifier(reactor::Loop& loop, GossipDriver& gossip, EtcdSource* etcd, const sidecar::Core& core,
+                  TellCore tell_core);
 
   /// Call this at the end of each event loop iteration.
   void poll();

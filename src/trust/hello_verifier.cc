@@ -1,4 +1,4 @@
-#include "trust/doorman.h"
+#include "trust/hello_verifier.h"
 
 #include <algorithm>
 
@@ -54,7 +54,8 @@ std::optional<announce::Welcome> open_welcome(const Credential& own, std::uint64
   return announce::decode_welcome(message);
 }
 
-std::optional<Doorman::Caller> Doorman::open_hello(Bytes sealed, std::string_view name, const Endpoint& address) const {
+std::optional<HelloVerifier::Caller> HelloVerifier::open_hello(Bytes sealed, std::string_view name,
+                                                               const Endpoint& address) const {
   if (sealed.size() < kHandshakeMacBytes) return std::nullopt;
   const Bytes message = sealed.first(sealed.size() - kHandshakeMacBytes);
   const std::optional<announce::Hello> hello = announce::decode_hello(message);
@@ -70,7 +71,7 @@ std::optional<Doorman::Caller> Doorman::open_hello(Bytes sealed, std::string_vie
   return std::nullopt;
 }
 
-std::string Doorman::refusal_of(const Grant& grant, bool has_ticket, std::int64_t unix_seconds) const {
+std::string HelloVerifier::refusal_of(const Grant& grant, bool has_ticket, std::int64_t unix_seconds) const {
   if (is_proxy(grant)) return {};
   const auto because = [&grant](const std::string& what) { return "the token " + id_text(grant.id) + " " + what; };
   if (grant.kind == Grant::Kind::kUnknown) return because("needs a newer proxy; update shoal there");
@@ -80,19 +81,19 @@ std::string Doorman::refusal_of(const Grant& grant, bool has_ticket, std::int64_
                  " UTC; get a new one from `shoal token`");
 }
 
-std::string Doorman::ticket_for(const Identity& task) const {
+std::string HelloVerifier::ticket_for(const Identity& task) const {
   return std::string(as_text(ticket_mac(roots_.front(), task)));
 }
 
-bool Doorman::is_ticket_for(const Identity& task, std::string_view ticket) const {
+bool HelloVerifier::is_ticket_for(const Identity& task, std::string_view ticket) const {
   return std::any_of(roots_.begin(), roots_.end(), [&](const std::string& root) {
     return wire::is_same_mac(ticket_mac(root, task), as_bytes(ticket));
   });
 }
 
-wire::Mac Doorman::seal_of(const share::VersionedRule& rule) const { return rule_mac(roots_.front(), rule); }
+wire::Mac HelloVerifier::seal_of(const share::VersionedRule& rule) const { return rule_mac(roots_.front(), rule); }
 
-bool Doorman::is_sealed(const share::VersionedRule& rule) const {
+bool HelloVerifier::is_sealed(const share::VersionedRule& rule) const {
   return std::any_of(roots_.begin(), roots_.end(), [&](const std::string& root) {
     return wire::is_same_mac(rule_mac(root, rule), rule.seal.view());
   });

@@ -1,4 +1,4 @@
-// ReportTeller runs in a sidecar (the shoal process beside HAProxy), and responds to the commands `shoal routes`,
+// ReportResponder runs in a sidecar (the shoal process beside HAProxy), and responds to the commands `shoal routes`,
 // `explain`, `doctor` and `maint` when they are run on another host. It builds a report on the first request, and
 // caches the report while the command fetches it in parts, by gossip or through etcd. Retries are served from the
 // cache, so a request to remove a route is executed only once.
@@ -25,7 +25,7 @@ namespace shoal::app {
 [[nodiscard]] std::string pack_report(const admin::SidecarReport& report);
 [[nodiscard]] std::optional<admin::SidecarReport> unpack_report(std::string_view packed);
 
-/// Gives ReportTeller access to the sidecar's routes.
+/// Gives ReportResponder access to the sidecar's routes.
 class RouteOwner {
  public:
   [[nodiscard]] virtual admin::RouteList list() const = 0;
@@ -43,11 +43,11 @@ class RouteOwner {
   ~RouteOwner() = default;
 };
 
-class ReportTeller {
+class ReportResponder {
  public:
   /// `look_for_trouble` runs the checks of `shoal doctor`, and must result in one call of `on_findings`, at once or
   /// later. All arguments outlive this object.
-  ReportTeller(reactor::Loop& loop, Log& log, std::function<void()> look_for_trouble);
+  ReportResponder(reactor::Loop& loop, Log& log, std::function<void()> look_for_trouble);
 
   /// Until an owner is set, reports state that this sidecar manages no routes. The owner outlives this object.
   void set_route_owner(RouteOwner& owner) { routes_ = &owner; }

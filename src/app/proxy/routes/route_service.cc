@@ -1,4 +1,4 @@
-#include "app/proxy/routes/route_desk.h"
+#include "app/proxy/routes/route_service.h"
 
 #include <optional>
 #include <set>
@@ -31,7 +31,7 @@ std::string option_names(const route::Options& options) {
 
 }  // namespace
 
-class RouteDesk::Snapshot final : public Publication {
+class RouteService::Snapshot final : public Publication {
  public:
   Snapshot(const config::Config& config, const route::Router& router, std::shared_ptr<const route::Routes> in_force)
       : routes(std::move(in_force)), changes(router.changes()), file_(config.haproxy.route_map), router_(router) {}
@@ -54,8 +54,8 @@ class RouteDesk::Snapshot final : public Publication {
   const route::Router& router_;
 };
 
-RouteDesk::RouteDesk(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
-                     route::Router& router, ProxyReloads* reloads, TellCore tell_core)
+RouteService::RouteService(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
+                           route::Router& router, ProxyReloads* reloads, TellCore tell_core)
     : loop_(loop),
       config_(config),
       log_(log),
@@ -76,20 +76,20 @@ RouteDesk::RouteDesk(reactor::Loop& loop, const config::Config& config, Log& log
   publisher_.invalidate();
 }
 
-void RouteDesk::on_declared(status::DeclaredRoutes::Key key, const route::Declaration& declaration) {
+void RouteService::on_declared(status::DeclaredRoutes::Key key, const route::Declaration& declaration) {
   const std::uint32_t first = core_.registry().find(key.node);
   if (!declared_.put(loop_.now(), std::move(key), declaration)) return;
   core_.registry().each_of_node(first, [this](std::uint32_t record) { news_.push_back(record); });
 }
 
-bool RouteDesk::admits(const sidecar::TaskRecord& record, bool is_allowed, bool is_ready) {
+bool RouteService::admits(const sidecar::TaskRecord& record, bool is_allowed, bool is_ready) {
   mixed_.on_tasks_changed();
   const auto* const published = static_cast<const Snapshot*>(publisher_.published());
   const std::uint64_t changes = published == nullptr ? 0 : published->changes;
   return admission_.admits(reactor::wall_clock_ms(), {published_routes(), changes}, record, is_allowed, is_ready);
 }
 
-void RouteDesk::amend(const sidecar::TaskRecord& record, announce::Standing& standing) const {
+void RouteService::amend(const sidecar::TaskRecord& record, announce::Standing& standing) const {
   std::optional<status::BackendReload> reload;
   if (reloads_ != nullptr) {
     reload = {reloads_->is_loading(), reloads_->wants(record.announcement->pool.view()), reloads_->fault()};
@@ -97,14 +97,14 @@ void RouteDesk::amend(const sidecar::TaskRecord& record, announce::Standing& sta
   report().amend(record, reload, standing);
 }
 
-status::RouteReport RouteDesk::report() const { return {core_, router_, published_routes(), publisher_.fault()}; }
+status::RouteReport RouteService::report() const { return {core_, router_, published_routes(), publisher_.fault()}; }
 
-const route::Routes& RouteDesk::published_routes() const {
+const route::Routes& RouteService::published_routes() const {
   static const route::Routes none;
   return publisher_.published() == nullptr ? none : *static_cast<const Snapshot*>(publisher_.published())->routes;
 }
 
-void RouteDesk::poll(bool is_catching_up) {
+void RouteService::poll(bool is_catching_up) {
   router_.set_knowledge({!is_catching_up, core_.knows_all(loop_.now()), started_ms_});
   if (router_.needs_review()) {
     const std::vector<std::uint32_t> changed = router_.review(reactor::wall_clock_ms());
@@ -127,19 +127,19 @@ void RouteDesk::poll(bool is_catching_up) {
   }
 }
 
-void RouteDesk::tick() {
+void RouteService::tick() {
   if (admission_.release_failed_tasks()) mixed_.on_tasks_changed();
   const std::vector<std::uint32_t> changed = router_.review(reactor::wall_clock_ms());
   news_.insert(news_.end(), changed.begin(), changed.end());
 }
 
-std::shared_ptr<const Publication> RouteDesk::make_snapshot() {
+std::shared_ptr<const Publication> RouteService::make_snapshot() {
   routes_ = std::make_shared<const route::Routes>(router_.in_force());
   if (reloads_ != nullptr) reloads_->set_routes(*routes_);
   return std::make_shared<const Snapshot>(config_, router_, routes_);
 }
 
-void RouteDesk::on_published() {
+void RouteService::on_published() {
   const std::set<std::uint32_t> waiting = admission_.take_unpublished();
   news_.insert(news_.end(), waiting.begin(), waiting.end());
   if (publisher_.published() == nullptr) return;
@@ -166,17 +166,17 @@ void RouteDesk::on_published() {
   }
 }
 
-std::size_t RouteDesk::refused_tasks() const { return report().refused_tasks(); }
+std::size_t RouteService::refused_tasks() const { return report().refused_tasks(); }
 
-admin::RouteList RouteDesk::list() const {
+admin::RouteList RouteService::list() const {
   return report().list(config_.proxy.routes, proxy::own_sections(config_.proxy.lines, "backend"));
 }
 
-admin::RouteLookup RouteDesk::look_up(std::string_view host_and_path, const admin::RouteList& all) const {
+admin::RouteLookup RouteService::look_up(std::string_view host_and_path, const admin::RouteList& all) const {
   return status::look_up_route(host_and_path, all, report(), declared_, config_.proxy);
 }
 
-void RouteDesk::add_blockers(admin::Blockers& out) const {
+void RouteService::add_blockers(admin::Blockers& out) const {
   publisher_.add_blocker(out, "routes are neither added nor changed");
 }
 

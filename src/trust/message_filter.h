@@ -1,5 +1,5 @@
-// Screen decides which queries and responses of other members reach the rest of this process. It knows who has sent
-// each message, because the Guard has already checked the seal. Whatever it does not allow, it drops or refuses.
+// MessageFilter decides which queries and responses of other members reach the rest of this process. It knows who has
+// sent each message, because the Guard has already checked the seal. Whatever it does not allow, it drops or refuses.
 //
 //   a proxy takes                         from
 //   anything                              another proxy
@@ -19,7 +19,7 @@
 #include "route/route.h"
 #include "serf/outbox.h"
 #include "share/rule_page.h"
-#include "trust/doorman.h"
+#include "trust/hello_verifier.h"
 #include "trust/options.h"
 
 namespace shoal::trust {
@@ -37,7 +37,7 @@ struct Sender {
 /// Returns why a token does not allow a task's routes and backend, with the fix, or an empty string if it does.
 [[nodiscard]] std::string objection_to(const Grant& grant, std::string_view backend, const route::Declaration& routes);
 
-class Screen {
+class MessageFilter {
  public:
   using Payload = FixedBytes<serf::kQueryBytesMax>;
   struct Verdict {
@@ -45,9 +45,9 @@ class Screen {
     std::optional<std::string> answer{};  // If a query does not pass, its sender may be told why.
   };
 
-  /// `doorman` is null unless this node is a proxy. All arguments must outlive this object.
-  Screen(const Options& options, Host& host, const Doorman* doorman)
-      : options_(options), host_(host), doorman_(doorman) {}
+  /// `verifier` is null unless this node is a proxy. All arguments must outlive this object.
+  MessageFilter(const Options& options, Host& host, const HelloVerifier* verifier)
+      : options_(options), host_(host), verifier_(verifier) {}
 
   /// Both methods may remove parts of the payload.
   [[nodiscard]] Verdict on_query(Instant now, const Sender& sender, std::string_view query, Payload& payload);
@@ -63,17 +63,17 @@ class Screen {
  private:
   /// Records a refusal, and reports it to the host if it is new.
   void note(Refusal refusal);
-  [[nodiscard]] Verdict screen_for_proxy(Instant now, const Sender& sender, std::string_view query, Payload& payload);
-  [[nodiscard]] Verdict screen_announcement(Instant now, const Sender& sender, Payload& payload);
-  [[nodiscard]] Verdict screen_departure(const Sender& sender, Bytes payload) const;
-  [[nodiscard]] Verdict screen_shares(Instant now, const Sender& sender, Payload& payload);
-  [[nodiscard]] bool screen_rules(Payload& payload) const;
+  [[nodiscard]] Verdict filter_for_proxy(Instant now, const Sender& sender, std::string_view query, Payload& payload);
+  [[nodiscard]] Verdict filter_announcement(Instant now, const Sender& sender, Payload& payload);
+  [[nodiscard]] Verdict filter_departure(const Sender& sender, Bytes payload) const;
+  [[nodiscard]] Verdict filter_shares(Instant now, const Sender& sender, Payload& payload);
+  [[nodiscard]] bool filter_rules(Payload& payload) const;
   void keep_sealed_rules(share::RulePage& page) const;
   [[nodiscard]] std::string_view backend_named(std::string_view announced) const;
 
   const Options& options_;
   Host& host_;
-  const Doorman* doorman_;
+  const HelloVerifier* verifier_;
   std::map<std::string, Refusal> refusals_;
   std::uint64_t refusal_count_ = 0;
 };

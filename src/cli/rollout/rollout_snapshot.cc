@@ -1,4 +1,4 @@
-#include "cli/rollout/rollout_look.h"
+#include "cli/rollout/rollout_snapshot.h"
 
 #include <algorithm>
 #include <set>
@@ -30,12 +30,13 @@ share::Counts earlier_counts(const RolloutOptions& command, const admin::ShareAn
   return counts;
 }
 
-share::SidecarLook sidecar_look(const std::string& name, const admin::BackendShares& shares, const std::string& tag) {
-  share::SidecarLook look;
-  look.name = name;
-  look.counting_id = shares.counting_id;
+share::SidecarSnapshot sidecar_snapshot(const std::string& name, const admin::BackendShares& shares,
+                                        const std::string& tag) {
+  share::SidecarSnapshot snapshot;
+  snapshot.name = name;
+  snapshot.counting_id = shares.counting_id;
   for (const admin::ShareSide& side : shares.sides) {
-    share::SideLook& sum = side.tag == tag ? look.new_side : look.old_side;
+    share::SideSnapshot& sum = side.tag == tag ? snapshot.new_side : snapshot.old_side;
     // A third version whose share of the requests is 0% counts as neither new nor old.
     if (side.tag != tag && !side.tag.empty() && side.wanted == 0) continue;
     sum.counts += counts_of(side);
@@ -47,7 +48,7 @@ share::SidecarLook sidecar_look(const std::string& name, const admin::BackendSha
     sum.in_flight += side.unanswered;
     sum.possible += side.possible;
   }
-  return look;
+  return snapshot;
 }
 
 }  // namespace
@@ -81,7 +82,7 @@ share::Fleet fleet_of(const RolloutOptions& command, const admin::ShareAnswer& a
   }
   const share::Rule rule = rule_in_force(answer, command.backend);
   if (rule.whole() == nullptr || !rule.whole()->has_tag_of(share)) return fleet;
-  for (const share::SidecarLook& sidecar : rollout_look(command, answer, share::to_text(rule), 0).sidecars) {
+  for (const share::SidecarSnapshot& sidecar : rollout_snapshot(command, answer, share::to_text(rule), 0).sidecars) {
     fleet.old_tasks = std::max(fleet.old_tasks, sidecar.old_side.healthy);
   }
   return fleet;
@@ -98,20 +99,20 @@ share::RolloutPlan wanted_plan(const RolloutOptions& command, const admin::Share
   return plan;
 }
 
-share::RolloutLook rollout_look(const RolloutOptions& command, const admin::ShareAnswer& answer,
-                                const std::string& rule, std::uint64_t version) {
+share::RolloutSnapshot rollout_snapshot(const RolloutOptions& command, const admin::ShareAnswer& answer,
+                                        const std::string& rule, std::uint64_t version) {
   const std::string tag = share::tag_text(command.tag);
-  share::RolloutLook look;
-  look.is_replaced = answer.version >= version && answer.rule != rule;
+  share::RolloutSnapshot snapshot;
+  snapshot.is_replaced = answer.version >= version && answer.rule != rule;
   for (const admin::SidecarShares& sidecar : answer.sidecars) {
     const admin::BackendShares* const shares = backend_at(sidecar, command.backend);
     // `is_counted` is false if the sidecar cannot read HAProxy's counters. We skip such a sidecar, because its tasks
     // would wrongly appear unhealthy.
     if (shares == nullptr || shares->rule != rule || !shares->is_counted) continue;
-    look.sidecars.push_back(sidecar_look(sidecar.name, *shares, tag));
+    snapshot.sidecars.push_back(sidecar_snapshot(sidecar.name, *shares, tag));
   }
-  look.is_applied = !look.sidecars.empty() && pending_sidecars(answer, command.backend, version).empty();
-  return look;
+  snapshot.is_applied = !snapshot.sidecars.empty() && pending_sidecars(answer, command.backend, version).empty();
+  return snapshot;
 }
 
 }  // namespace shoal::cli

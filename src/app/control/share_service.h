@@ -1,6 +1,6 @@
-// ShareDesk stores share rules, which split a backend's traffic between groups of tasks (application instances). It
+// ShareService stores share rules, which split a backend's traffic between groups of tasks (application instances). It
 // also serves the commands that set a rule or show how the sidecar beside each HAProxy applies it. Both tasks and
-// sidecars are members of the cluster, and each has a ShareDesk.
+// sidecars are members of the cluster, and each has a ShareService.
 #pragma once
 
 #include <array>
@@ -33,7 +33,7 @@ class RuleStore {
     std::vector<admin::SidecarShares> sidecars;
     std::vector<std::string> notes;
   };
-  /// Writes `rule` to etcd unless it is null, merges etcd's rules into the ShareDesk, and collects each sidecar's
+  /// Writes `rule` to etcd unless it is null, merges etcd's rules into the ShareService, and collects each sidecar's
   /// report on `backend`. Calls `done` once, asynchronously, within 3 s.
   virtual void ask(std::string_view backend, const share::VersionedRule* rule, std::function<void(Result)> done) = 0;
 
@@ -61,13 +61,13 @@ class RuleStore {
   ~RuleStore() = default;
 };
 
-class ShareDesk {
+class ShareService {
  public:
   // Concurrent commands beyond this limit get a 503. The limit bounds the memory reserved for their gossip queries.
   static constexpr std::size_t kCommandsMax = 8;
 
-  ShareDesk(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip, RoleView& view,
-            admin::ApiDispatcher& api);
+  ShareService(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip, RoleView& view,
+               admin::ApiDispatcher& api);
 
   /// Returns the rules in effect, or no rules while haproxy.accept_shares is off. Rules received while the setting is
   /// off are stored, and take effect when it is turned on.
@@ -138,7 +138,7 @@ class ShareDesk {
   RuleStore* store_ = nullptr;
   QueryClient queries_;
   RuleExchanges exchanges_;
-  SharesTeller teller_;
+  SharesResponder responder_;
   RolloutSightings rollouts_;
   std::array<Command, kCommandsMax> commands_;
 };

@@ -1,4 +1,4 @@
-#include "trust/screen.h"
+#include "trust/message_filter.h"
 
 #include <algorithm>
 #include <array>
@@ -21,7 +21,7 @@
 namespace shoal::trust {
 namespace {
 
-using Verdict = Screen::Verdict;
+using Verdict = MessageFilter::Verdict;
 using PayloadMemory = std::array<std::uint8_t, serf::kQueryBytesMax>;
 
 constexpr std::size_t kVersionSizeMax = 8;
@@ -32,7 +32,7 @@ Verdict answered_with(const Message& message) {
   return {false, std::string(as_text(announce::encode(message, memory)))};
 }
 
-void replace_payload(Screen::Payload& payload, Bytes bytes) { SHOAL_ASSERT(payload.assign(bytes)); }
+void replace_payload(MessageFilter::Payload& payload, Bytes bytes) { SHOAL_ASSERT(payload.assign(bytes)); }
 
 bool is_good_task(const Sender& sender) {
   return sender.grant != nullptr && sender.grant->kind == Grant::Kind::kTask && sender.refusal.empty() &&
@@ -98,11 +98,11 @@ std::string objection_to(const Grant& grant, std::string_view backend, const rou
   return backend.empty() || allows_backend(grant, backend) ? "" : lacks("the backend " + plain_text(backend));
 }
 
-std::string_view Screen::backend_named(std::string_view announced) const {
+std::string_view MessageFilter::backend_named(std::string_view announced) const {
   return announced.empty() ? options_.default_backend : announced;
 }
 
-void Screen::note(Refusal refusal) {
+void MessageFilter::note(Refusal refusal) {
   ++refusal_count_;
   // Each command has a new node name, so the commands of one host share an entry.
   const bool is_command = refusal.of == Refusal::Of::kCommand;
@@ -114,31 +114,31 @@ void Screen::note(Refusal refusal) {
   host_.on_refusal(refusals_.emplace(key, std::move(refusal)).first->second);
 }
 
-Verdict Screen::on_query(Instant now, const Sender& sender, std::string_view query, Payload& payload) {
+Verdict MessageFilter::on_query(Instant now, const Sender& sender, std::string_view query, Payload& payload) {
   if (sender.grant != nullptr && is_proxy(*sender.grant)) return {true};
   if (!options_.is_proxy()) {
     if (query != announce::kSteerQuery) return {};
     return answered_with(announce::SteeringAnswer{false, admin::kNeedsOperatorsToken});
   }
-  if (!options_.reports_only) return screen_for_proxy(now, sender, query, payload);
+  if (!options_.reports_only) return filter_for_proxy(now, sender, query, payload);
   Payload copy = payload;
-  static_cast<void>(screen_for_proxy(now, sender, query, copy));
+  static_cast<void>(filter_for_proxy(now, sender, query, copy));
   return {true};
 }
 
-bool Screen::on_response(Instant now, const Sender& sender, std::string_view query, Payload& payload) {
+bool MessageFilter::on_response(Instant now, const Sender& sender, std::string_view query, Payload& payload) {
   if (is_proxy(*sender.grant) || options_.reports_only) return true;
   if (!is_good_task(sender)) return false;
-  if (query == announce::kSolicitQuery) return screen_announcement(now, sender, payload).passes;
-  return query != announce::kRulesQuery || screen_rules(payload);
+  if (query == announce::kSolicitQuery) return filter_announcement(now, sender, payload).passes;
+  return query != announce::kRulesQuery || filter_rules(payload);
 }
 
-Verdict Screen::screen_for_proxy(Instant now, const Sender& sender, std::string_view query, Payload& payload) {
-  if (query == announce::kAnnounceQuery) return screen_announcement(now, sender, payload);
-  if (query == announce::kDepartQuery) return screen_departure(sender, payload.view());
+Verdict MessageFilter::filter_for_proxy(Instant now, const Sender& sender, std::string_view query, Payload& payload) {
+  if (query == announce::kAnnounceQuery) return filter_announcement(now, sender, payload);
+  if (query == announce::kDepartQuery) return filter_departure(sender, payload.view());
   if (query == announce::kLifelineQuery || query == announce::kReadmitQuery) return {is_good_task(sender)};
-  if (query == announce::kSharesQuery) return screen_shares(now, sender, payload);
-  if (query == announce::kRulesQuery) return {sender.grant != nullptr && screen_rules(payload)};
+  if (query == announce::kSharesQuery) return filter_shares(now, sender, payload);
+  if (query == announce::kRulesQuery) return {sender.grant != nullptr && filter_rules(payload)};
   if (query == announce::kCallQuery) return {sender.grant != nullptr};
   if (query == announce::kRoutesQuery && sender.grant == nullptr) {
     note({Refusal::Of::kProxy, std::string(sender.name), sender.address,
@@ -147,7 +147,7 @@ Verdict Screen::screen_for_proxy(Instant now, const Sender& sender, std::string_
   return {query == announce::kServersQuery};
 }
 
-Verdict Screen::screen_announcement(Instant now, const Sender& sender, Payload& payload) {
+Verdict MessageFilter::filter_announcement(Instant now, const Sender& sender, Payload& payload) {
   const std::optional<announce::Announcement> said = announce::decode_announcement(payload.view());
   if (!said || payload.size() > announce::kPayloadBytesMax) return {};
   const route::Declaration routes = announce::decode_announced_routes(payload.view()).value_or(route::Declaration{});
@@ -181,7 +181,7 @@ Verdict Screen::screen_announcement(Instant now, const Sender& sender, Payload& 
   return {true};
 }
 
-Verdict Screen::screen_departure(const Sender& sender, Bytes payload) const {
+Verdict MessageFilter::filter_departure(const Sender& sender, Bytes payload) const {
   const std::optional<announce::Departure> said = announce::decode_departure(payload);
   if (!said) return {};
   if (is_good_task(sender) && allows_backend(*sender.grant, backend_named(said->pool))) return {true};
@@ -191,7 +191,7 @@ Verdict Screen::screen_departure(const Sender& sender, Bytes payload) const {
   return answered_with(answer);
 }
 
-Verdict Screen::screen_shares(Instant now, const Sender& sender, Payload& payload) {
+Verdict MessageFilter::filter_shares(Instant now, const Sender& sender, Payload& payload) {
   const auto note_command = [&] {
     note({Refusal::Of::kCommand, std::string(sender.name), sender.address, std::string(admin::kNeedsOperatorsToken),
           now});
@@ -220,15 +220,15 @@ Verdict Screen::screen_shares(Instant now, const Sender& sender, Payload& payloa
   return {true};
 }
 
-void Screen::keep_sealed_rules(share::RulePage& page) const {
+void MessageFilter::keep_sealed_rules(share::RulePage& page) const {
   for (std::size_t i = page.rules.size(); i-- > 0;) {
     // The seal does not cover a rule's memory, which proxies keep changing.
     page.rules[i].memory.reset();
-    if (!doorman_->is_sealed(page.rules[i])) page.rules.erase(i);
+    if (!verifier_->is_sealed(page.rules[i])) page.rules.erase(i);
   }
 }
 
-bool Screen::screen_rules(Payload& payload) const {
+bool MessageFilter::filter_rules(Payload& payload) const {
   std::optional<share::RulePage> page = announce::decode_rule_page(payload.view());
   if (!page || payload.size() > announce::kPayloadBytesMax) return false;
   keep_sealed_rules(*page);

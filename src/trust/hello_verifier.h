@@ -35,8 +35,8 @@ enum class Greeting : std::uint8_t { kUnknownSecret, kWelcome, kTokensAreOff };
                                        const announce::Welcome& welcome);
 [[nodiscard]] std::optional<announce::Welcome> open_welcome(const Credential& own, std::uint64_t nonce, Bytes sealed);
 
-/// Doorman makes the checks that need the root secrets.
-class Doorman {
+/// HelloVerifier makes the checks that need the root secrets.
+class HelloVerifier {
  public:
   struct Caller {
     Credential credential;
@@ -44,7 +44,7 @@ class Doorman {
   };
 
   /// REQUIRES: `roots` is not empty, and `ledger` outlives this object.
-  Doorman(RootSecrets roots, const Ledger& ledger) : roots_(std::move(roots)), ledger_(ledger) {}
+  HelloVerifier(RootSecrets roots, const Ledger& ledger) : roots_(std::move(roots)), ledger_(ledger) {}
 
   /// Returns nullopt unless the hello was made with a token of one of the root secrets.
   [[nodiscard]] std::optional<Caller> open_hello(Bytes sealed, std::string_view name, const Endpoint& address) const;

@@ -10,9 +10,10 @@
 
 namespace shoal::share {
 
-/// SideLook is one sidecar's view of the tasks (instances of the user's service) of either the new or the old version.
-struct SideLook {
-  Counts counts;  // These counters restart whenever SidecarLook::counting_id changes.
+/// SideSnapshot is one sidecar's view of the tasks (instances of the user's service) of either the new or the old
+/// version.
+struct SideSnapshot {
+  Counts counts;  // These counters restart whenever SidecarSnapshot::counting_id changes.
   std::uint32_t tasks = 0;
   std::uint32_t healthy = 0;
   std::uint32_t ejected = 0;
@@ -26,18 +27,18 @@ struct SideLook {
   [[nodiscard]] std::uint32_t working() const { return healthy - std::min(healthy, held); }
 };
 
-/// SidecarLook is the report of one sidecar that has received the rollout's traffic split.
-struct SidecarLook {
+/// SidecarSnapshot is the report of one sidecar that has received the rollout's traffic split.
+struct SidecarSnapshot {
   std::string name;
   std::uint64_t counting_id = 0;
-  SideLook new_side;
-  SideLook old_side;
+  SideSnapshot new_side;
+  SideSnapshot old_side;
 };
 
-struct RolloutLook {
+struct RolloutSnapshot {
   bool is_replaced = false;  // True if another command has changed the traffic split since the rollout set it.
   bool is_applied = false;   // True if all sidecars have applied the rollout's traffic split.
-  std::vector<SidecarLook> sidecars;
+  std::vector<SidecarSnapshot> sidecars;
 };
 
 }  // namespace shoal::share

@@ -1,6 +1,7 @@
-// RenewDesk handles `shoal renew` inside `shoal task`, the parent process of the user's server (the worker). A renewal
-// replaces the worker with a new one. RenewDesk starts one renewal per request, even if the request is retransmitted,
-// and keeps the latest results for the command to fetch. Successive workers are identified by generation numbers.
+// RenewHandler handles `shoal renew` inside `shoal task`, the parent process of the user's server (the worker). A
+// renewal replaces the worker with a new one. RenewHandler starts one renewal per request, even if the request is
+// retransmitted, and keeps the latest results for the command to fetch. Successive workers are identified by generation
+// numbers.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +18,7 @@
 
 namespace shoal::app {
 
-class RenewDesk {
+class RenewHandler {
  public:
   struct Task {
     std::function<bool()> is_stopping;
@@ -33,7 +34,7 @@ class RenewDesk {
   };
 
   /// All references must outlive this object.
-  RenewDesk(const config::Config& config, Log& log, RenewApi& api, Task task);
+  RenewHandler(const config::Config& config, Log& log, RenewApi& api, Task task);
 
   /// Records the result of a renewal. `trouble` holds further details of a failure, and may be empty. Call this before
   /// starting another worker, because a failure report quotes the newest worker's output.

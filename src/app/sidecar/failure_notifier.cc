@@ -1,4 +1,4 @@
-#include "app/sidecar/failure_desk.h"
+#include "app/sidecar/failure_notifier.h"
 
 #include <algorithm>
 #include <string>
@@ -22,8 +22,8 @@ constexpr Duration kScanRestPerNotice = 5ms;
 
 }  // namespace
 
-FailureDesk::FailureDesk(reactor::Loop& loop, GossipDriver& gossip, EtcdSource* etcd, const sidecar::Core& core,
-                         TellCore tell_core)
+FailureNotifier::FailureNotifier(reactor::Loop& loop, GossipDriver& gossip, EtcdSource* etcd, const sidecar::Core& core,
+                                 TellCore tell_core)
     : loop_(loop),
       gossip_(gossip),
       etcd_(etcd),
@@ -35,7 +35,7 @@ FailureDesk::FailureDesk(reactor::Loop& loop, GossipDriver& gossip, EtcdSource* 
         if (etcd_ != nullptr) etcd_->notices().on_deadline(loop_.now());
       }) {}
 
-void FailureDesk::poll() {
+void FailureNotifier::poll() {
   if (std::exchange(changes_seen_, core_.file_changes()) != core_.file_changes()) scan_soon();
   if (etcd_ == nullptr) return timer_.at(scan_at_);
   etcd_->notices().on_answers(loop_.now(), [this](std::string_view node, News news) {
@@ -45,7 +45,7 @@ void FailureDesk::poll() {
   timer_.at(earlier(scan_at_, etcd_->notices().next_deadline()));
 }
 
-bool FailureDesk::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
+bool FailureNotifier::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
   if (query.name != kReadmitNotice) return false;
   if (!is_notice_from(MemberRole::kTask, gossip_, query)) return true;
   tell_core_(query.source.view(), News::kReadmit);
@@ -53,14 +53,14 @@ bool FailureDesk::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
   return true;
 }
 
-void FailureDesk::scan() {
+void FailureNotifier::scan() {
   const std::size_t records = core_.options().dry_run ? 0 : tell_shared_failures() + follow_ejected_keys();
   const Duration rest = kScanRestPerNotice * static_cast<std::int64_t>(records);
   rests_until_ = loop_.now() + std::clamp(rest, kScanRestMin, kNoticesEvery);
   scan_at_ = records > 0 ? loop_.now() + kNoticesEvery : kNever;
 }
 
-std::size_t FailureDesk::tell_shared_failures() {
+std::size_t FailureNotifier::tell_shared_failures() {
   const std::vector<std::uint32_t> records = sidecar::find_shared_failures(core_.registry());
   const bool is_sender_busy = sender_.has_queue();
   for (const std::uint32_t record : records) {
@@ -74,7 +74,7 @@ std::size_t FailureDesk::tell_shared_failures() {
   return records.size();
 }
 
-std::size_t FailureDesk::follow_ejected_keys() {
+std::size_t FailureNotifier::follow_ejected_keys() {
   std::size_t count = 0;
   for (std::uint32_t record = 0; etcd_ != nullptr && record < core_.registry().size(); ++record) {
     const sidecar::TaskRecord& task = core_.registry()[record];

@@ -1,4 +1,4 @@
-#include "app/control/share_desk.h"
+#include "app/control/share_service.h"
 
 #include <algorithm>
 #include <tuple>
@@ -11,10 +11,10 @@
 namespace shoal::app {
 namespace {
 
-constexpr std::size_t kDeskQueriesMax =
-    ShareDesk::kCommandsMax * SharesSurvey::kAtOnce + share::RuleSync::kExchangesMax;
+constexpr std::size_t kShareQueriesMax =
+    ShareService::kCommandsMax * SharesSurvey::kAtOnce + share::RuleSync::kExchangesMax;
 // Each QueryClient in a process needs its own lane, which is a range of query ids.
-constexpr std::uint8_t kDeskLane = 1;
+constexpr std::uint8_t kRuleLane = 1;
 // Commands report a failed sidecar for this long, because its HAProxy may still split traffic by an old rule. Such a
 // report can make a deployment fail, so a sidecar that is gone for good must not be reported for much longer.
 constexpr Duration kLostIsNewsFor = 10min;
@@ -56,17 +56,17 @@ void add_lost_sidecars(admin::ShareAnswer& answer, const serf::Members& members,
 
 }  // namespace
 
-ShareDesk::ShareDesk(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip, RoleView& view,
-                     admin::ApiDispatcher& api)
+ShareService::ShareService(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip,
+                           RoleView& view, admin::ApiDispatcher& api)
     : loop_(loop),
       config_(config),
       log_(log),
       gossip_(gossip),
       view_(view),
-      queries_(loop, gossip, kDeskQueriesMax, kDeskLane),
+      queries_(loop, gossip, kShareQueriesMax, kRuleLane),
       exchanges_(loop, gossip, queries_, rules_, is_sidecar(),
                  [this](const share::VersionedRule& rule, std::string_view from) { merge(rule, from); }),
-      teller_(loop, gossip, [this](std::string_view backend) { return own_report(backend); }) {
+      responder_(loop, gossip, [this](std::string_view backend) { return own_report(backend); }) {
   api.handle("/v1/shares", [this](const admin::ApiRequest&, admin::ApiReply reply) {
     admin::SidecarShares own = own_shares({});
     for (admin::BackendShares& each : own.backends) each.rollout = rollouts_.find(loop_.now(), each.backend);
@@ -79,13 +79,13 @@ ShareDesk::ShareDesk(reactor::Loop& loop, const config::Config& config, Log& log
 }
 
 /// A proxy with tokens seals each rule that it accepts, so that tasks can hand the rule to later proxies.
-share::VersionedRule ShareDesk::sealed(share::VersionedRule rule) const {
+share::VersionedRule ShareService::sealed(share::VersionedRule rule) const {
   const TrustDriver* const trust = gossip_.trust();
-  if (trust != nullptr && is_sidecar()) SHOAL_ASSERT(rule.seal.assign(trust->guard().doorman()->seal_of(rule)));
+  if (trust != nullptr && is_sidecar()) SHOAL_ASSERT(rule.seal.assign(trust->guard().verifier()->seal_of(rule)));
   return rule;
 }
 
-bool ShareDesk::merge(const share::VersionedRule& rule, std::string_view from) {
+bool ShareService::merge(const share::VersionedRule& rule, std::string_view from) {
   const std::uint64_t digest = rules_.digest();
   if (!rules_.merge(sealed(rule)) || !accepts_) return false;
   // An unchanged digest means that only the rule's metadata was updated, which is not worth logging.
@@ -95,7 +95,7 @@ bool ShareDesk::merge(const share::VersionedRule& rule, std::string_view from) {
   return true;
 }
 
-void ShareDesk::log_received(const share::VersionedRule& rule, std::string_view from) {
+void ShareService::log_received(const share::VersionedRule& rule, std::string_view from) {
   const std::initializer_list<Field> fields = {
       {"backend", rule.backend}, {"rule", rule.text}, {"version", rule.version}, {"from", from}};
   if (is_sidecar() || from == gossip_.name()) {
@@ -106,7 +106,7 @@ void ShareDesk::log_received(const share::VersionedRule& rule, std::string_view 
   }
 }
 
-void ShareDesk::on_settings_changed() {
+void ShareService::on_settings_changed() {
   const bool accepts = !is_sidecar() || config_.haproxy.accept_shares;
   if (std::exchange(accepts_, accepts) == accepts) return;
   exchanges_.set_on(accepts);
@@ -116,11 +116,11 @@ void ShareDesk::on_settings_changed() {
   }
 }
 
-share::DigestText ShareDesk::digest_tag() const {
+share::DigestText ShareService::digest_tag() const {
   return accepts_ ? share::digest_text(rules_.digest()) : share::DigestText(share::kTakesNoRules);
 }
 
-admin::SidecarShares ShareDesk::own_shares(std::string_view backend) const {
+admin::SidecarShares ShareService::own_shares(std::string_view backend) const {
   admin::SidecarShares own;
   own.name = gossip_.name();
   own.accepts_rules = accepts_;
@@ -132,7 +132,7 @@ admin::SidecarShares ShareDesk::own_shares(std::string_view backend) const {
   return own;
 }
 
-admin::ShareAnswer ShareDesk::own_report(std::string_view backend) const {
+admin::ShareAnswer ShareService::own_report(std::string_view backend) const {
   admin::ShareAnswer report;
   if (const share::VersionedRule* const rule = rules().find(backend)) {
     report.version = rule->version;
@@ -145,13 +145,13 @@ admin::ShareAnswer ShareDesk::own_report(std::string_view backend) const {
 
 // ---- messages from other members
 
-bool ShareDesk::is_allowed(const serf::QueryEvent& query) const {
+bool ShareService::is_allowed(const serf::QueryEvent& query) const {
   const auto has_asker = [&query](const Cidr& range) { return range.contains(query.ref.reply_to.addr); };
   const auto& allow = config_.gossip.allow;
   return allow.empty() || std::any_of(allow.begin(), allow.end(), has_asker);
 }
 
-bool ShareDesk::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
+bool ShareService::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
   const bool is_own = query.name == announce::kRulesQuery || query.name == announce::kSharesQuery;
   if (!is_allowed(query)) return is_own;
   if (query.name == announce::kRulesQuery) {
@@ -162,17 +162,17 @@ bool ShareDesk::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
     const auto request = announce::decode_shares_request(query.payload.view());
     if (request && request->rule) merge(*request->rule, query.source.view());
     if (request) rollouts_.add(loop_.now(), request->backend.view(), {request->rollout_step, request->rollout_steps});
-    if (request) teller_.on_request(ref, *request);
+    if (request) responder_.on_request(ref, *request);
   }
   return is_own;
 }
 
-void ShareDesk::on_rollout(std::string_view json) {
+void ShareService::on_rollout(std::string_view json) {
   admin::ShareRequest request;
   if (from_json(json, request) && request.rollout) rollouts_.add(loop_.now(), request.backend, *request.rollout);
 }
 
-bool ShareDesk::on_response(std::uint64_t token, std::string_view from, Bytes payload) {
+bool ShareService::on_response(std::uint64_t token, std::string_view from, Bytes payload) {
   if (queries_.on_response(token, from, payload)) return true;
   // If DirectQueries did not issue the token, this is a response to `solicit`, the only other query that a sidecar
   // sends. Tasks respond to `solicit` by announcing their servers, and may attach traffic share rules.
@@ -180,7 +180,7 @@ bool ShareDesk::on_response(std::uint64_t token, std::string_view from, Bytes pa
   return false;
 }
 
-void ShareDesk::on_announcement(std::string_view node, Bytes payload) {
+void ShareService::on_announcement(std::string_view node, Bytes payload) {
   if (!is_sidecar()) return;
   if (const auto page = announce::decode_announced_rules(payload)) exchanges_.on_announced(node, *page);
 }
@@ -189,7 +189,7 @@ void ShareDesk::on_announcement(std::string_view node, Bytes payload) {
 
 /// Validates the request's rule, and writes it to `out` with a new version number. Returns an error message, or an
 /// empty string on success.
-std::string ShareDesk::stamp(const admin::ShareRequest& request, share::VersionedRule& out) const {
+std::string ShareService::stamp(const admin::ShareRequest& request, share::VersionedRule& out) const {
   share::Rule rule;
   if (std::string wrong = share::parse_rule(request.rule.value_or(""), rule); !wrong.empty()) return wrong;
   const share::VersionedRule* const known = rules_.find(request.backend);
@@ -206,7 +206,7 @@ std::string ShareDesk::stamp(const admin::ShareRequest& request, share::Versione
          "; set haproxy.accept_shares = false, and the share in the sidecars' settings";
 }
 
-void ShareDesk::on_request(const admin::ShareRequest& asked, admin::ApiReply reply) {
+void ShareService::on_request(const admin::ShareRequest& asked, admin::ApiReply reply) {
   share::VersionedRule rule;
   std::string wrong = check_backend(asked);
   if (wrong.empty() && asked.rule) wrong = stamp(asked, rule);
@@ -227,7 +227,7 @@ void ShareDesk::on_request(const admin::ShareRequest& asked, admin::ApiReply rep
 }
 
 /// `rule` is null for a read-only command.
-void ShareDesk::begin(Command& command, const share::VersionedRule* rule) {
+void ShareService::begin(Command& command, const share::VersionedRule* rule) {
   command.sets = rule != nullptr;
   if (rule != nullptr) {
     // With etcd but no gossip, this member adopts the rule only once etcd has stored it. Adopting it here would leave
@@ -262,7 +262,7 @@ void ShareDesk::begin(Command& command, const share::VersionedRule* rule) {
     }
   }
   if (asks_itself) {
-    teller_.report(command.backend, command.sets, [this, &command](const admin::ShareAnswer& report) {
+    responder_.report(command.backend, command.sets, [this, &command](const admin::ShareAnswer& report) {
       take_report(command, report);
       end_step(command);
     });
@@ -274,7 +274,7 @@ void ShareDesk::begin(Command& command, const share::VersionedRule* rule) {
   });
 }
 
-void ShareDesk::take_report(Command& command, const admin::ShareAnswer& report) {
+void ShareService::take_report(Command& command, const admin::ShareAnswer& report) {
   const admin::SidecarShares& sidecar = report.sidecars.front();
   add_sidecar(command.answer.sidecars, sidecar);
   share::VersionedRule rule;
@@ -283,7 +283,7 @@ void ShareDesk::take_report(Command& command, const admin::ShareAnswer& report) 
   if (rule.backend.assign(command.backend) && rule.text.assign(report.rule)) merge(rule, sidecar.name);
 }
 
-void ShareDesk::end_step(Command& command) {
+void ShareService::end_step(Command& command) {
   if (--command.pending > 0) return;
   const admin::ApiReply reply = *std::exchange(command.reply, std::nullopt);
   const std::string error = std::exchange(command.error, {});

@@ -1,6 +1,6 @@
-// RouteDesk handles routes (a host and path that lead to a backend) in the sidecar beside HAProxy. It passes the routes
-// that `shoal task` processes request to route::Router, publishes the granted routes to HAProxy, and reports to each
-// task whether its routes work.
+// RouteService handles routes (a host and path that lead to a backend) in the sidecar beside HAProxy. It passes the
+// routes that `shoal task` processes request to route::Router, publishes the granted routes to HAProxy, and reports to
+// each task whether its routes work.
 #pragma once
 
 #include <functional>
@@ -21,14 +21,14 @@
 
 namespace shoal::app {
 
-class RouteDesk final : public sidecar::RouteJudge {
+class RouteService final : public sidecar::RouteJudge {
  public:
   /// Notifies sidecar::Core of the task records whose route status may have changed.
   using TellCore = std::function<void(std::span<const std::uint32_t> records)>;
 
   /// `reloads` is null except in `shoal proxy`. Arguments passed by reference or pointer must outlive this object.
-  RouteDesk(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
-            route::Router& router, ProxyReloads* reloads, TellCore tell_core);
+  RouteService(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
+               route::Router& router, ProxyReloads* reloads, TellCore tell_core);
 
   /// Stores the routes that a task declares in its announcement or etcd key. Call this before passing that announcement
   /// or key to sidecar::Core.

@@ -1,4 +1,4 @@
-#include "app/control/report_teller.h"
+#include "app/control/report_responder.h"
 
 #include <algorithm>
 #include <utility>
@@ -29,11 +29,11 @@ std::optional<admin::SidecarReport> unpack_report(std::string_view packed) {
   return report;
 }
 
-ReportTeller::ReportTeller(reactor::Loop& loop, Log& log, std::function<void()> look_for_trouble)
+ReportResponder::ReportResponder(reactor::Loop& loop, Log& log, std::function<void()> look_for_trouble)
     : loop_(loop), log_(log), look_for_trouble_(std::move(look_for_trouble)), timer_(loop, [this] { advance(); }) {}
 
-void ReportTeller::prepare(const announce::ReportRequest& request, std::string_view from, bool is_trusted,
-                           std::function<void()> done) {
+void ReportResponder::prepare(const announce::ReportRequest& request, std::string_view from, bool is_trusted,
+                              std::function<void()> done) {
   if (request.offset > 0 || find(request.report) != nullptr) return done();
   if (request.question == admin::kAskFindings && !is_trusted) {
     const admin::SidecarReport declined{
@@ -46,7 +46,7 @@ void ReportTeller::prepare(const announce::ReportRequest& request, std::string_v
   arm_timer();
 }
 
-announce::ReportPart ReportTeller::part(const announce::ReportRequest& request, std::size_t bytes_max) {
+announce::ReportPart ReportResponder::part(const announce::ReportRequest& request, std::size_t bytes_max) {
   Kept* const kept = find(request.report);
   if (kept == nullptr) return {};
   kept->until = loop_.now() + kReportKeptFor;
@@ -55,8 +55,8 @@ announce::ReportPart ReportTeller::part(const announce::ReportRequest& request, 
           text.substr(std::min<std::size_t>(request.offset, text.size()), bytes_max)};
 }
 
-void ReportTeller::on_findings(std::vector<admin::Finding> findings,
-                               std::vector<admin::FailedSidecar> failed_sidecars) {
+void ReportResponder::on_findings(std::vector<admin::Finding> findings,
+                                  std::vector<admin::FailedSidecar> failed_sidecars) {
   awaits_findings_ = false;
   admin::SidecarReport report;
   report.findings = std::move(findings);
@@ -66,7 +66,7 @@ void ReportTeller::on_findings(std::vector<admin::Finding> findings,
   arm_timer();
 }
 
-void ReportTeller::advance() {
+void ReportResponder::advance() {
   std::erase_if(kept_, [this](const Kept& kept) { return loop_.now() >= kept.until; });
   if (!waiting_.empty() && !awaits_findings_ && loop_.now() >= next_report_at_) {
     const std::string question = waiting_.front().request.question;
@@ -76,13 +76,13 @@ void ReportTeller::advance() {
   arm_timer();
 }
 
-void ReportTeller::arm_timer() {
+void ReportResponder::arm_timer() {
   Instant next = waiting_.empty() || awaits_findings_ ? kNever : std::max(next_report_at_, loop_.now());
   for (const Kept& kept : kept_) next = earlier(next, kept.until);
   timer_.at(next);
 }
 
-admin::SidecarReport ReportTeller::report_routes(std::string_view question, std::string_view from) {
+admin::SidecarReport ReportResponder::report_routes(std::string_view question, std::string_view from) {
   if (question == admin::kAskWithoutRight) return {{}, std::string(admin::kNeedsOperatorsToken)};
   const bool removes = question.starts_with(admin::kAskRemoval);
   const bool is_about_one = removes || question.starts_with(admin::kAskRoute);
@@ -119,7 +119,7 @@ admin::SidecarReport ReportTeller::report_routes(std::string_view question, std:
   return report;
 }
 
-void ReportTeller::deliver(std::string_view question, const admin::SidecarReport& report) {
+void ReportResponder::deliver(std::string_view question, const admin::SidecarReport& report) {
   const Text text = std::make_shared<const std::string>(pack_report(report));
   next_report_at_ = loop_.now() + kPauseBetweenReports;
   for (Waiting& waiting : std::exchange(waiting_, {})) {
@@ -132,7 +132,7 @@ void ReportTeller::deliver(std::string_view question, const admin::SidecarReport
   }
 }
 
-void ReportTeller::keep(std::uint64_t report, Text text) {
+void ReportResponder::keep(std::uint64_t report, Text text) {
   std::size_t bytes = text->size();
   for (const Kept& kept : kept_) bytes += kept.text->size();
   while (!kept_.empty() && (kept_.size() == kReportsKeptMax || bytes > announce::ReportAssembly::kBytesMax)) {
@@ -142,7 +142,7 @@ void ReportTeller::keep(std::uint64_t report, Text text) {
   kept_.push_back({report, loop_.now() + kReportKeptFor, std::move(text)});
 }
 
-ReportTeller::Kept* ReportTeller::find(std::uint64_t report) {
+ReportResponder::Kept* ReportResponder::find(std::uint64_t report) {
   const auto found = std::find_if(kept_.begin(), kept_.end(), [=](const Kept& kept) { return kept.report == report; });
   return found == kept_.end() ? nullptr : &*found;
 }

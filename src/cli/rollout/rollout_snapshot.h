@@ -27,7 +27,7 @@ namespace shoal::cli {
 
 /// Summarizes one poll of the sidecars. `rule` is the traffic-splitting rule that the rollout set last, and `version`
 /// is that rule's revision number.
-[[nodiscard]] share::RolloutLook rollout_look(const RolloutOptions& command, const admin::ShareAnswer& answer,
-                                              const std::string& rule, std::uint64_t version);
+[[nodiscard]] share::RolloutSnapshot rollout_snapshot(const RolloutOptions& command, const admin::ShareAnswer& answer,
+                                                      const std::string& rule, std::uint64_t version);
 
 }  // namespace shoal::cli
