@@ -248,15 +248,6 @@ std::string to_json(const SteerRequest& request) {
   return out;
 }
 
-std::string error_json(std::string_view message) {
-  std::string out;
-  JsonWriter w(out);
-  w.begin_object();
-  w.text("error", message);
-  w.end_object();
-  return out;
-}
-
 bool from_json(std::string_view text, std::vector<Member>& out) {
   JsonReader r(text);
   bool found = false;
@@ -288,19 +279,6 @@ bool from_json(std::string_view text, KeysAnswer& out) {
     }
   });
   return r.at_end() && counted;
-}
-
-std::optional<std::string> error_from_json(std::string_view text) {
-  JsonReader r(text);
-  std::optional<std::string> out;
-  r.object([&](std::string_view key) {
-    if (key == "error") {
-      r.text(out.emplace());
-    } else {
-      r.skip();
-    }
-  });
-  return r.at_end() ? out : std::nullopt;
 }
 
 std::string read_request(std::string_view text, KeyRequest& out) {

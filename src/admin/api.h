@@ -13,7 +13,7 @@
 //   POST /v1/event          EventRequest       -> {}
 //   POST /v1/steer          SteerRequest       -> {}
 //   GET  /v1/survey         {"sidecars": [SidecarServers...]} (admin/servers.h), of all living sidecars
-//   every other answer      {"error": "what is wrong, and the fix"} with a status of 400 and more
+//   every other answer      an error (admin/api_error.h) with a status of 400 and more
 //
 // A change of keys that went wrong on some node is still a 200: the answer's `errors` and its counts tell. A byte
 // of a text that is no UTF-8 is written as \u00XX.
@@ -115,13 +115,10 @@ struct SteerRequest {
 [[nodiscard]] std::string to_json(const ForceLeaveRequest& request);
 [[nodiscard]] std::string to_json(const EventRequest& request);
 [[nodiscard]] std::string to_json(const SteerRequest& request);
-[[nodiscard]] std::string error_json(std::string_view message);
 
 // False when the text is no JSON, or a value has another type; then `out` may hold anything.
 [[nodiscard]] bool from_json(std::string_view text, std::vector<Member>& out);
 [[nodiscard]] bool from_json(std::string_view text, KeysAnswer& out);
-/// The "error" of a failed answer; nothing when there is none.
-[[nodiscard]] std::optional<std::string> error_from_json(std::string_view text);
 
 // For the server: what is wrong in words for the caller, empty when all is well.
 [[nodiscard]] std::string read_request(std::string_view text, KeyRequest& out);

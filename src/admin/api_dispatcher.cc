@@ -1,5 +1,7 @@
 #include "admin/api_dispatcher.h"
 
+#include "admin/api_error.h"
+
 namespace shoal::admin {
 
 void ApiReply::send(int status, std::string_view body, Content content) const {
@@ -12,7 +14,9 @@ void ApiReply::health(const Health& result) const { send(result.healthy ? 200 : 
 
 void ApiReply::done() const { json("{}"); }
 
-void ApiReply::fail(int status, std::string_view message) const { send(status, error_json(message), Content::kJson); }
+void ApiReply::fail(int status, std::string_view message, ErrorKind kind) const {
+  send(status, error_json(status, message, kind), Content::kJson);
+}
 
 void ApiDispatcher::handle(ApiPath path, Handler handler) {
   Handler& registered = handler_of(path.endpoint());

@@ -63,8 +63,8 @@ class ApiReply {
   void done() const;
   /// Responds with an error. `status` is 400 (invalid request), 403 (not allowed by the token), 404 (no such member),
   /// 409 (not possible in the current state), 503 (not possible yet) or 504 (another member did not respond). `message`
-  /// describes the problem and its fix.
-  void fail(int status, std::string_view message) const;
+  /// describes the problem and its fix. `kind` is needed only if it says more than the status.
+  void fail(int status, std::string_view message, ErrorKind kind = ErrorKind::kOther) const;
 
  private:
   ApiResponder* responder_;

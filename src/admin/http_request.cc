@@ -9,6 +9,7 @@
 #include "admin/exposition.h"
 #include "admin/http_head.h"
 #include "admin/page.h"
+#include "admin/api_error.h"
 
 namespace shoal::admin {
 namespace {
@@ -208,7 +209,7 @@ std::string http_response(int status, std::string_view body, std::string_view al
 }
 
 std::string http_response(const HttpError& error) {
-  return http_response(error.status, error_json(error.message), error.allow);
+  return http_response(error.status, error_json(error.status, error.message), error.allow);
 }
 
 }  // namespace shoal::admin

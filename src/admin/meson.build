@@ -4,6 +4,7 @@ page_cc = custom_target('page.cc', input: ['embed_page.py', 'page.html'], output
 admin_sources = files(
   'api.cc',
   'api_dispatcher.cc',
+  'api_error.cc',
   'blockers.cc',
   'certificates.cc',
   'ecs_metadata.cc',

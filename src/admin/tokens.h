@@ -9,8 +9,8 @@
 
 namespace shoal::admin {
 
-/// A node with tokens gives this reason when it refuses a command. The text is the same in every release, so clients
-/// can match it.
+/// A node with tokens gives this reason when it refuses a command. The text must not change, because
+/// kind_of_released_text() of other releases recognises it.
 inline constexpr std::string_view kNeedsOperatorsToken =
     "this command needs an operator's token; set SHOAL_TOKEN to the output of `shoal token --operator`, or run the "
     "command on a proxy's host";

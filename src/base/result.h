@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/error_kind.h"
 
 namespace shoal {
 
@@ -14,6 +15,7 @@ namespace shoal {
 struct Error {
   int code = 0;         // errno where the system said no; otherwise 0.
   std::string message;  // Names the thing, what was tried, and the fix where one is known.
+  ErrorKind kind = ErrorKind::kOther;
 };
 
 template <typename T>

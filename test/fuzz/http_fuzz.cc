@@ -15,6 +15,7 @@
 #include "base/safe_text.h"
 #include "input.h"
 #include "target.h"
+#include "admin/api_error.h"
 
 namespace {
 
@@ -87,7 +88,7 @@ void requests(Bytes all) {
     // The answer to it is one that our client reads.
     HttpResponseParser client;
     SHOAL_ASSERT(client.on_bytes(as_bytes(http_response(error))) == HttpResponseParser::State::kComplete);
-    SHOAL_ASSERT(client.status() == error.status && error_from_json(client.body()).has_value());
+    SHOAL_ASSERT(client.status() == error.status && !error_from_json(error.status, client.body()).message.empty());
   }
 }
 
@@ -160,12 +161,12 @@ void read_answers(std::string_view text) {
     KeysAnswer again;
     SHOAL_ASSERT(from_json(to_json(keys), again) && again.complete() == keys.complete());
   }
-  (void)error_from_json(text);
+  (void)error_from_json(409, text);
 }
 
 /// What our client says about this text arrives whole.
 void round_trip(std::string_view text) {
-  const std::string json = error_json(text);
+  const std::string json = error_json(409, text);
   for (const ApiEndpoint& endpoint : kEndpoints) {
     HttpRequestParser parser;
     const bool post = endpoint.method == Method::kPost;

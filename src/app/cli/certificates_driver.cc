@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "admin/api_error.h"
 #include "app/cli/control_exchange.h"
 #include "base/backoff.h"
 #include "base/safe_text.h"
@@ -20,7 +21,10 @@ Result<std::string> ask_about_certificates(const std::string& socket, admin::Api
   if (!reply.ok()) return Error{exit_code_without_reply(reply.error()), reply.error().message};
   if (reply->status == 200) return std::move(reply->body);
   if (reply->status == 404) return Error{cli::kExitFailed, "the running shoal is too old for this command; restart it"};
-  return Error{cli::kExitFailed, plain_text(admin::error_from_json(reply->body).value_or(cli::kNoShoalAnswers))};
+  return Error{
+      cli::kExitFailed,
+      plain_text(
+          std::optional(admin::error_from_json(reply->status, reply->body).message).value_or(cli::kNoShoalAnswers))};
 }
 
 Result<admin::CertificateTable> list_certificates(const std::string& socket) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "admin/api_error.h"
 #include "app/cli/control_exchange.h"
 #include "app/common/process.h"
 #include "base/safe_text.h"
@@ -26,7 +27,8 @@ Result<std::string> body_for_look(const std::string& socket, admin::ApiPath path
     return Error{cli::kExitFailed, "the running shoal is too old for this command; ask a newer one, or use --join"};
   }
   return Error{cli::kExitTemporary,
-               plain_text(admin::error_from_json(reply.value().body).value_or(cli::kNoShoalAnswers))};
+               plain_text(std::optional(admin::error_from_json(reply.value().status, reply.value().body).message)
+                              .value_or(cli::kNoShoalAnswers))};
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "app/cli/cluster_reports.h"
 
+#include "admin/api_error.h"
 #include "app/cli/control_exchange.h"
 #include "app/common/process.h"
 #include "app/control/control_server.h"
@@ -17,7 +18,8 @@ Result<admin::ClusterReport> report_in(const Result<cli::ControlReply>& reply) {
   admin::ClusterReport report;
   if (reply.value().status != 200 || !from_json(reply.value().body, report)) {
     return Error{reply.value().status == 403 ? cli::kExitFailed : cli::kExitTemporary,
-                 plain_text(admin::error_from_json(reply.value().body).value_or(cli::kNoShoalAnswers))};
+                 plain_text(std::optional(admin::error_from_json(reply.value().status, reply.value().body).message)
+                                .value_or(cli::kNoShoalAnswers))};
   }
   if (report.sidecars.empty() && !report.etcd_error.empty()) return Error{kExitUnavailable, report.etcd_error};
   return report;

@@ -8,6 +8,7 @@
 #include <memory>
 #include <utility>
 
+#include "admin/api_error.h"
 #include "admin/http_client.h"
 #include "app/common/process.h"
 #include "cli/client/member_views.h"
@@ -107,7 +108,7 @@ class Exchange final : private reactor::ClientStreamHandler {
 Result<std::string> body_of(const Result<cli::ControlReply>& reply) {
   if (!reply.ok()) return reply.error();
   if (reply.value().status == 200) return reply.value().body;
-  const auto why = admin::error_from_json(reply.value().body);
+  const auto why = std::optional(admin::error_from_json(reply.value().status, reply.value().body).message);
   return Error{0, why.value_or("it answered " + std::to_string(reply.value().status) + " without a reason")};
 }
 

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "admin/api_error.h"
 #include "app/cli/cluster_reports.h"
 #include "base/backoff.h"
 #include "base/safe_text.h"
@@ -112,7 +113,10 @@ Result<std::string> ask_about_routes(const std::string& socket, admin::ApiPath p
   if (reply->status == 200) return std::move(reply->body);
   if (reply->status == 404)
     return Error{cli::kExitFailed, "the running shoal is too old for this question about routes; ask a newer one"};
-  return Error{cli::kExitFailed, plain_text(admin::error_from_json(reply->body).value_or(cli::kNoShoalAnswers))};
+  return Error{
+      cli::kExitFailed,
+      plain_text(
+          std::optional(admin::error_from_json(reply->status, reply->body).message).value_or(cli::kNoShoalAnswers))};
 }
 
 cli::Outcome run_routes(const cli::RoutesOptions& command, bool json, const config::Loaded& loaded) {

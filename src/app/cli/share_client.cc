@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "admin/api_error.h"
 #include "admin/tokens.h"
 #include "app/cli/cluster_look.h"
 #include "app/cli/control_exchange.h"
@@ -30,7 +31,7 @@ Result<admin::ShareAnswer> ShareClient::ask(const admin::ShareRequest& request) 
   if (status == 400 && request.rollout) return ask({request.backend, request.rule, request.after});
   if (status == 404) return Error{cli::kExitFailed, "the running shoal is too old for shares; ask a newer one"};
   if (status != 200) {
-    const auto why = admin::error_from_json(reply.value().body);
+    const auto why = std::optional(admin::error_from_json(reply.value().status, reply.value().body).message);
     return Error{status == 503 || status == 504 ? cli::kExitTemporary : cli::kExitFailed,
                  plain_text(why.value_or("it answered " + std::to_string(status) + " without a reason"))};
   }

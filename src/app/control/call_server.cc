@@ -54,7 +54,8 @@ void CallServer::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
 void CallServer::begin(const Call& call, const announce::CallRequest& request, const serf::QueryEvent& query) {
   const admin::ApiReply reply(*this, call.number);
   const admin::ApiEndpoint* const endpoint = admin::find_endpoint(request.path);
-  if (endpoint == nullptr) return reply.fail(404, "the proxy is too old for this command; update shoal there");
+  if (endpoint == nullptr)
+    return reply.fail(404, "the proxy is too old for this command; update shoal there", ErrorKind::kTooOld);
   TrustDriver& trust = *gossip_.trust();
   const Result<trust::Grant> grant =
       trust.drive([&query](trust::Guard& guard, Instant) { return guard.grant_of(query.ref); });

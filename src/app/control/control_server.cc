@@ -43,7 +43,7 @@ struct ControlServer::Impl final : reactor::UnixListenerHandler, admin::ApiRespo
     Slot& slot = slots[connection.index()];
     if (slot.ref == 0) return;  // Never said what it wants: closed without a word.
     slot.ref = 0;
-    connection.finish(admin::http_response(504, admin::error_json("timed out; the cluster may be busy, try again")));
+    connection.finish(admin::http_response({504, "timed out; the cluster may be busy, try again", {}}));
   }
 
   void dispatch(reactor::UnixConnection& connection, Slot& slot) {

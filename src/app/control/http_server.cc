@@ -99,7 +99,7 @@ void HttpServer::begin(reactor::TcpStream& stream) {
   Client& client = client_of(stream);
   if (is_local_ && !names_this_machine(client.parser.host())) {
     constexpr std::string_view kElsewhere = "shoal listens on loopback only; use localhost as the host name";
-    return send(stream, admin::http_response(403, admin::error_json(kElsewhere)));
+    return send(stream, admin::http_response({403, kElsewhere, {}}));
   }
   const admin::ApiEndpoint& endpoint = client.parser.endpoint();
   const std::uint64_t from = client.parser.from();
@@ -182,7 +182,7 @@ void HttpServer::on_timer() {
     if (clients_[i]->waits_for == 0) {
       drop(streams_.at(i));
     } else {
-      send(streams_.at(i), admin::http_response(504, admin::error_json(kNoAnswer)));
+      send(streams_.at(i), admin::http_response({504, kNoAnswer, {}}));
     }
   }
   forget_answers(now);

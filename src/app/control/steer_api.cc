@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "admin/api_error.h"
 #include "app/control/membership_api.h"
 #include "cli/tasks/task_names.h"
 
@@ -70,14 +71,15 @@ void SteerApi::steer_node(admin::ApiReply reply, std::string_view node, const an
     return reply.fail(409, "this member is not a task; `shoal members` shows the role of each");
   }
   if (wire::tag_value(member->meta(), kShoalTag).empty()) {
-    return reply.fail(409, "this task's version of shoal cannot do this; use HAProxy's socket");
+    return reply.fail(409, "this task's version of shoal cannot do this; use HAProxy's socket", ErrorKind::kTooOld);
   }
   if (wish.weight > 0 && shoal_version(wire::tag_value(member->meta(), kShoalTag)) < kTakesWeights) {
-    return reply.fail(409, "this task's shoal is too old to change its weight; restart it with --weight");
+    return reply.fail(409, "this task's shoal is too old to change its weight; restart it with --weight",
+                      ErrorKind::kTooOld);
   }
   if (member->name.view() == gossip_.node().name()) {
     const std::string wrong = steer_self_(wish);
-    return wrong.empty() ? reply.done() : reply.fail(409, wrong);
+    return wrong.empty() ? reply.done() : reply.fail(409, wrong, admin::kind_of_released_text(wrong));
   }
   std::array<std::uint8_t, announce::kPayloadBytesMax> memory;
   const announce::DirectQueries::Request request{member->name.view(), member->endpoint(), announce::kSteerQuery,
@@ -96,7 +98,8 @@ void SteerApi::on_steer_response(admin::ApiReply reply, std::optional<Bytes> pay
   }
   const auto answer = announce::decode_steering_answer(*payload);
   if (!answer) return reply.fail(409, "malformed response from the task; check its version of shoal");
-  answer->accepted ? reply.done() : reply.fail(409, answer->reason_text.view());
+  const std::string_view reason = answer->reason_text.view();
+  answer->accepted ? reply.done() : reply.fail(409, reason, admin::kind_of_released_text(reason));
 }
 
 }  // namespace shoal::app

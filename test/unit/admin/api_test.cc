@@ -107,10 +107,4 @@ TEST_CASE("a request that is none is refused in words") {
   CHECK_FALSE(read_request(R"({"name":"x","prune":"yes"})", leave).empty());
 }
 
-TEST_CASE("the reason of a failed answer is found, or not") {
-  CHECK(error_from_json(error_json("no \"x\"")) == "no \"x\"");
-  CHECK_FALSE(error_from_json("{}").has_value());
-  CHECK_FALSE(error_from_json("<html>").has_value());
-}
-
 }  // namespace api_test

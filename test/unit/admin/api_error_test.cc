@@ -1,0 +1,44 @@
+#include "admin/api_error.h"
+
+#include <doctest/doctest.h>
+
+#include <string>
+
+namespace shoal::admin::api_error_test {
+
+TEST_CASE("an error's code follows from its status, unless the handler knows more") {
+  CHECK(error_json(503, "wait") == R"({"error":"wait","code":"busy"})");
+  CHECK(error_json(431, "long") == R"({"error":"long","code":"invalid"})");
+  const Error error = error_from_json(409, error_json(409, "no \"x\"", ErrorKind::kStopping));
+  CHECK(error.message == "no \"x\"");
+  CHECK(error.kind == ErrorKind::kStopping);
+}
+
+TEST_CASE("a code outranks the words of the message") {
+  CHECK(error_from_json(404, error_json(404, "no member has this name: too old")).kind == ErrorKind::kNotFound);
+  CHECK(error_from_json(503, R"({"error":"too old","code":"of_a_later_release"})").kind == ErrorKind::kBusy);
+}
+
+TEST_CASE("the errors of releases without codes are classified") {
+  const auto kind_of = [](int status, const std::string& message) {
+    return error_from_json(status, R"({"error":")" + message + R"("})").kind;
+  };
+  CHECK(kind_of(409, "the task is stopping") == ErrorKind::kStopping);
+  CHECK(kind_of(409, "this task's shoal is too old to change its weight; restart it with --weight") ==
+        ErrorKind::kTooOld);
+  CHECK(kind_of(409,
+                "this command needs an operator's token; set SHOAL_TOKEN to the output of `shoal token --operator`, or "
+                "run the command on a proxy's host") == ErrorKind::kDenied);
+  CHECK(kind_of(409, "this member is not a task") == ErrorKind::kRefused);
+  CHECK(kind_of_released_text("gossip reports it as failed; if it is gone for good, run `shoal force-leave` for it") ==
+        ErrorKind::kMemberFailed);
+}
+
+TEST_CASE("a body that is not an error of shoal's has no message") {
+  for (const char* body : {"{}", "<html>", R"({"error":"cut)", R"({"error":"x"} more)"}) {
+    CHECK(error_from_json(504, body).message.empty());
+    CHECK(error_from_json(504, body).kind == ErrorKind::kTimedOut);
+  }
+}
+
+}  // namespace shoal::admin::api_error_test
