@@ -58,6 +58,8 @@ ErrorKind kind_of_released_text(std::string_view message) {
   return ErrorKind::kOther;
 }
 
+bool is_unknown_token(std::string_view body) { return body.find("token") != std::string_view::npos; }
+
 std::string error_json(int status, std::string_view message, ErrorKind kind) {
   std::string out;
   JsonWriter json(out);

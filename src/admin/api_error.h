@@ -18,6 +18,10 @@ namespace shoal::admin {
 /// only text. This is the one function that knows those sentences.
 [[nodiscard]] ErrorKind kind_of_released_text(std::string_view message);
 
+/// Tells the two meanings of status 404 from a path about tokens apart, which have the same code. Returns true if the
+/// token is unknown, and false if the path is.
+[[nodiscard]] bool is_unknown_token(std::string_view body);
+
 /// If `kind` is kOther, the code follows from the HTTP status.
 [[nodiscard]] std::string error_json(int status, std::string_view message, ErrorKind kind = ErrorKind::kOther);
 

@@ -42,6 +42,12 @@ struct SidecarSetup {
   friend bool operator==(const SidecarSetup&, const SidecarSetup&) = default;
 };
 
+/// Absence describes a finding that a sidecar knows no task, or that a task sees no sidecar (admin/absences.h).
+struct Absence {
+  bool lacks_task = false;
+  std::string fix_if_running;  // This is the advice for the case that the missing peer is already running.
+};
+
 /// The texts of a Finding are shown to the operator. Each is at most one sentence, without a final full stop.
 struct Finding {
   std::string about;                       // This names the affected node, file or setting.
@@ -57,9 +63,13 @@ struct Finding {
   std::optional<SidecarSetup> setup{};
   bool intended = false;  // True if an operator requested this state, for example with a drain or a stop.
   /// If this is true, the part of `seen` after the first colon may quote configuration lines, which can contain
-  /// passwords. The flag is not serialized.
+  /// passwords. This field and the following ones are not serialized.
   bool quotes_lines = false;
+  bool is_about_phrase = false;      // `about` is a phrase such as "the sidecar NAME", which may be reworded.
+  bool names_gossip_key = false;     // A seed cannot be joined, and `fix` points to the setting gossip.key.
+  std::optional<Absence> absence{};  // Only the decoder sets this, because only `shoal doctor` needs it.
 };
+void classify_text(Finding& finding);
 
 template <typename V>
 void visit(V& v, BackendSetup& x) {

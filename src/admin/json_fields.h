@@ -5,7 +5,7 @@
 //
 // A field may be a string, an integer, a bool, another struct with a `visit` function, or a vector or optional of these
 // types. An empty optional is omitted. A vector of string pairs becomes a JSON object, and an OpenEnum becomes a
-// string.
+// string. A struct may also declare `void classify_text(Row& x)`, which runs after parsing (see released_text.cc).
 #pragma once
 
 #include <optional>
@@ -120,6 +120,7 @@ void read_object(JsonReader& r, T& x) {
     visit(reader, x);
     if (!reader.taken) r.skip();
   });
+  if constexpr (requires { classify_text(x); }) classify_text(x);
 }
 
 /// Returns `x` as a JSON object. `x` is copied because `visit`, which also serves parsing, needs a non-const reference.

@@ -17,6 +17,7 @@ admin_sources = files(
   'http_request.cc',
   'maintenance.cc',
   'output_lines.cc',
+  'released_text.cc',
   'renewal.cc',
   'route_list.cc',
   'servers.cc',

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -54,6 +55,9 @@ struct LastOutput {
   std::int64_t since_ms = 0;  // The worker was started at this Unix time.
 };
 
+/// A fix may end with a guess that begins with these words. Commands of all releases look for them.
+inline constexpr std::string_view kLockHint = "if a lock or a pid file";
+
 struct RenewReport {
   OpenEnum<RenewState> state;
   std::string reason{};  // This explains a refusal or failure, or names the step in progress.
@@ -63,7 +67,10 @@ struct RenewReport {
   LastOutput output{};
   // In a response to kCheck, this lists the task's backends, separated by spaces.
   std::string backends{};
+  // If `fix` has kLockHint, this is the length of the advice before it. Only the decoder sets this, for the command.
+  std::optional<std::size_t> lock_hint_at{};
 };
+void classify_text(RenewReport& report);
 
 /// Returns the refusal to report on behalf of a task whose version of shoal predates `shoal renew`.
 [[nodiscard]] RenewReport too_old_to_renew();

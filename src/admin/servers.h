@@ -69,7 +69,9 @@ struct Server {
   // `proxies_excused` counts the HAProxies in which the server's health check fails but the failure is tolerated,
   // because the task passes the check in another backend listed in its setting health.any_of.
   std::uint32_t proxies_excused = 0;
+  bool is_backend_in_maintenance = false;  // This is not serialized. The decoder derives it from `reason`.
 };
+void classify_text(Server& server);
 
 /// SidecarServers is one sidecar's part of the response to GET /v1/survey, which collects all sidecars' server lists.
 struct SidecarServers {

@@ -10,7 +10,10 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
+
+#include "base/error_kind.h"
 
 namespace shoal::admin {
 
@@ -87,6 +90,8 @@ struct BackendShares {
   // `rollout` is set only in GET /v1/shares, and only while the rollout command keeps polling.
   std::optional<RolloutProgress> rollout{};
   std::optional<bool> is_in_maintenance{};  // This is set only if it is true.
+  // This has the problem and the fix of each warning. It is not serialized, so only the sidecar itself has it.
+  std::vector<std::pair<std::string, std::string>> problems_and_fixes{};
 };
 
 struct SidecarShares {
@@ -98,11 +103,9 @@ struct SidecarShares {
   std::vector<BackendShares> backends;
 
   std::optional<std::string> default_backend;  // This is the setting haproxy.backend. Older sidecars omit it.
-
-  /// Returns true if the sidecar is too old to support rules, so that a retry cannot help. Released versions send no
-  /// flag for this case, so we match the error text.
-  [[nodiscard]] bool is_too_old() const { return error.find("too old") != std::string::npos; }
+  ErrorKind error_kind = ErrorKind::kOther;    // This is not serialized. The decoder derives it from `error`.
 };
+void classify_text(SidecarShares& shares);
 
 struct ShareRequest {
   std::string backend;  // An empty name selects all backends that have a rule.

@@ -12,6 +12,7 @@
 #include "admin/findings.h"
 #include "admin/maintenance.h"
 #include "admin/route_list.h"
+#include "base/error_kind.h"
 
 namespace shoal::admin {
 
@@ -46,6 +47,7 @@ struct SidecarReport {
   std::string name;
   std::string error{};  // This explains why there is no report. A sidecar sets it when it rejects the question.
   bool is_silent = false;
+  ErrorKind error_kind = ErrorKind::kOther;  // This is not serialized. The decoder derives it from `error`.
 
   bool keeps_routes = false;
   std::vector<RouteRow> routes{};
@@ -60,6 +62,7 @@ struct SidecarReport {
   std::optional<RouteLookup> lookup{};
   std::optional<MaintenanceReport> maintenance{};
 };
+void classify_text(SidecarReport& report);
 
 /// ClusterReport is the response to POST /v1/reports and POST /v1/maintenance.
 struct ClusterReport {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "announce/idle_reasons.h"
 #include "base/backoff.h"
 #include "base/check.h"
 #include "base/hash.h"
@@ -46,6 +45,7 @@ std::uint64_t refusal_hash(Reason reason, std::string_view text) {
 void explain_unknown_backup(bool is_shoal, AnnounceAnswer& answer) {
   if (is_shoal && !answer.is_state_unknown) return;
   answer.accepted = answer.pending = answer.by_operator = false;
+  answer.idle = Idle::kNo;
   answer.reason = Reason::kRetry;
   answer.reason_text = ReasonText(is_shoal ? "the sidecar is too old for task.backup, and adds no server; update it"
                                            : "the sidecar is not shoal, and may ignore task.backup; replace it");
@@ -236,6 +236,7 @@ void Announcer::begin(Instant now, Sidecar& sidecar, AnnouncerOutbox& out) {
   sidecar.asked.clear();
   sidecar.answered = Answered::kNothing;
   if (!sidecar.by_operator) sidecar.reason_text.clear();  // A mark outlasts this.
+  sidecar.idle = Idle::kNo;
   sidecar.reason = Reason::kNone;
   sidecar.next_try = kNever;
   if (was_announced_) ask(now, sidecar, out);
@@ -437,12 +438,12 @@ Announcer::Sidecar* Announcer::forget_predecessors(const Sidecar& sidecar, Insta
 
 /// For those who look. The numbers of a Go peer are all 0.
 template <typename AnyAnswer>
-void Announcer::keep(Instant now, Sidecar& sidecar, const AnyAnswer& answer) {
+void Announcer::keep(Instant now, Sidecar& sidecar, const AnyAnswer& answer, Idle idle) {
   sidecar.answered_at = now;
   sidecar.answered = answer.accepted ? Answered::kAccepted : answer.pending ? Answered::kPending : Answered::kRefused;
   sidecar.reason = answer.accepted ? Reason::kNone : answer.reason;
-  sidecar.reason_text =
-      answer.accepted && !is_idle_reason(answer.reason_text.view()) ? ReasonText() : answer.reason_text;
+  sidecar.idle = idle;
+  sidecar.reason_text = answer.accepted && idle == Idle::kNo ? ReasonText() : answer.reason_text;
   sidecar.by_operator = !answer.accepted && answer.by_operator;
   if (!answer.server.empty()) sidecar.server = answer.server;
   sidecar.proxies_up = answer.proxies_up;
@@ -451,7 +452,7 @@ void Announcer::keep(Instant now, Sidecar& sidecar, const AnyAnswer& answer) {
 }
 
 void Announcer::on_announce_answer(Instant now, Sidecar& sidecar, const AnnounceAnswer& answer, AnnouncerOutbox& out) {
-  keep(now, sidecar, answer);
+  keep(now, sidecar, answer, answer.idle);
   sidecar.holds = answer.holds;
   if (answer.takes_lifelines) out.add(LifelineOffered{sidecar.name, sidecar.gossip});
   // One that tells no number: all that are up, when it has accepted; a Go sidecar has one.
@@ -487,7 +488,7 @@ void Announcer::on_announce_answer(Instant now, Sidecar& sidecar, const Announce
 
 void Announcer::on_depart_answer(Instant now, Sidecar& sidecar, const DepartAnswer& answer, AnnouncerOutbox& out) {
   if (sidecar.drained) return;
-  keep(now, sidecar, answer);
+  keep(now, sidecar, answer, Idle::kNo);
   sidecar.in_flight = answer.in_flight;
   sidecar.others = answer.others == Others::kNone ? Others::kNone : Others::kServe;
   if (answer.accepted) sidecar.move = std::max(sidecar.move, answer.drained ? MoveStage::kDone : MoveStage::kDraining);

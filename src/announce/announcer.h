@@ -77,6 +77,7 @@ class Announcer final {
     Answered answered = Answered::kNothing;
     Reason reason = Reason::kNone;  // With kPending, kRefused.
     bool by_operator = false;       // The reason is that an operator has taken the server out.
+    Idle idle = Idle::kNo;
     std::string_view reason_text;
     std::string_view server;  // In HAProxy; empty until told.
     std::uint32_t proxies_up = 0;
@@ -195,6 +196,7 @@ class Announcer final {
     Answered answered = Answered::kNothing;
     Reason reason = Reason::kNone;
     bool by_operator = false;
+    Idle idle = Idle::kNo;
     ReasonText reason_text;
     ServerName server;
     std::uint32_t proxies_up = 0;
@@ -215,7 +217,7 @@ class Announcer final {
   void on_announce_answer(Instant now, Sidecar& sidecar, const AnnounceAnswer& answer, AnnouncerOutbox& out);
   void on_depart_answer(Instant now, Sidecar& sidecar, const DepartAnswer& answer, AnnouncerOutbox& out);
   template <typename AnyAnswer>
-  void keep(Instant now, Sidecar& sidecar, const AnyAnswer& answer);
+  void keep(Instant now, Sidecar& sidecar, const AnyAnswer& answer, Idle idle);
   [[nodiscard]] static SidecarView view_of(const Sidecar& sidecar);
   void refused(Instant now, Sidecar& sidecar, Reason reason, const ReasonText& text, AnnouncerOutbox& out);
   void begin_move(Instant now, std::uint16_t port);

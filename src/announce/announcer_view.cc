@@ -54,6 +54,7 @@ Announcer::SidecarView Announcer::view_of(const Sidecar& sidecar) {
   view.answered = sidecar.answered;
   view.reason = sidecar.reason;
   view.by_operator = sidecar.by_operator;
+  view.idle = sidecar.idle;
   view.reason_text = sidecar.reason_text;
   view.server = sidecar.server;
   view.proxies_up = sidecar.proxies_up;

@@ -241,6 +241,8 @@ std::optional<AnnounceAnswer> decode_announce_answer(Bytes payload) {
   if (number_of(raw.move) <= shoal_v1_MoveStage_MOVE_DONE) out.move = static_cast<MoveStage>(raw.move);
   out.holds = raw.holds;
   out.is_state_unknown = refuses_unknown_state(out.reason_text);
+  if (out.reason_text == kOnStandbyReason) out.idle = Idle::kOnStandby;
+  if (out.reason_text == kEjectedReason) out.idle = Idle::kEjected;
   return out;
 }
 

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 
+#include "announce/idle_reasons.h"
 #include "base/containers.h"
 #include "base/warm_up.h"
 
@@ -132,6 +133,7 @@ struct Standing {
   ProcessWatch watch;
   bool lacks_route = false;  // A route of its task does not work, whatever HAProxy shows of the server.
   bool by_operator = false;  // The reason is that an operator has taken the server out on purpose.
+  bool is_haproxy_unreachable = false;  // The reason is that no HAProxy answers.
   MoveStage move = MoveStage::kDone;
   Others others = Others::kUnknown;
   bool holds = false;  // Every HAProxy lets requests wait while this backend is empty.
@@ -148,7 +150,8 @@ struct AnnounceAnswer {
   std::uint32_t proxies_in_rotation = 0;
   bool takes_lifelines = false;  // The sidecar notices the end of a connection that the task holds to it.
   ProcessWatch watch;
-  // The decoder derives these two from `reason_text`, and the encoder ignores them.
+  // The decoder derives these three from `reason_text`, and the encoder ignores them.
+  Idle idle = Idle::kNo;
   bool by_operator = false;
   bool is_state_unknown = false;  // The sidecar is too old for the announced state.
 

@@ -36,7 +36,7 @@ Result<Bundle> read_bundle(const std::vector<std::string>& files) {
     return Error{leaf.is_authority ? kNoServerCertificate : 0,
                  "has no private key; add it, or put it beside the file as NAME.key"};
   }
-  if (!leaf.has_dates) return Error{0, kCutOff};
+  if (!leaf.has_dates) return Error{kCutOffCode, kCutOff};
   if (leaf.is_only_authority()) {
     return Error{public_key.empty() || public_key == leaf.public_key ? kNoServerCertificate : 0,
                  "has only certificates of authorities; add the server's own"};

@@ -35,7 +35,7 @@ void CertificateDirectory::add(const std::string& name, std::string_view bytes) 
   // Authorities offer their intermediates for download in DER, which begins with a sequence of over 255 bytes.
   const bool is_der = bytes.starts_with("\x30\x82");
   const Result<std::vector<PemBlock>> read = is_der ? std::vector{certificate_block(bytes)} : read_blocks(bytes);
-  has_damaged_file_ = has_damaged_file_ || bytes.empty() || (!read.ok() && read.error().message == kCutOff);
+  has_damaged_file_ = has_damaged_file_ || bytes.empty() || (!read.ok() && read.error().code == kCutOffCode);
   if (!read.ok()) return;
   const std::vector<PemBlock>& blocks = read.value();
   const auto key = std::find_if(blocks.begin(), blocks.end(), [](const auto& block) { return block.is_private_key(); });

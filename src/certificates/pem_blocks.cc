@@ -23,7 +23,7 @@ bool PemBlock::is_private_key() const {
 Result<std::vector<PemBlock>> read_blocks(std::string_view bytes) {
   const std::string whole = text_from_file(bytes);
   // A power cut can leave zero bytes in the place of a whole block, so that the other blocks look intact.
-  if (whole.find(std::string(kZeroRunMin, '\0')) != std::string::npos) return Error{0, kCutOff};
+  if (whole.find(std::string(kZeroRunMin, '\0')) != std::string::npos) return Error{kCutOffCode, kCutOff};
   std::string_view text = whole;
   std::vector<PemBlock> blocks;
   for (std::size_t begin = 0; (begin = text.find(kPemBegin)) != std::string_view::npos;) {
@@ -33,7 +33,7 @@ Result<std::vector<PemBlock>> read_blocks(std::string_view bytes) {
     const std::string end_line = "-----END " + block.label + std::string(kPemDashes);
     const std::size_t start = block.label.size() + kPemDashes.size();
     const std::size_t end = text.find(end_line, start);
-    if (end == std::string_view::npos) return Error{0, kCutOff};
+    if (end == std::string_view::npos) return Error{kCutOffCode, kCutOff};
     std::string_view body = text.substr(start, end - start);
     text.remove_prefix(end + end_line.size());
     if (block.label.starts_with("ENCRYPTED") || body.find("ENCRYPTED") != std::string_view::npos) {
@@ -42,11 +42,11 @@ Result<std::vector<PemBlock>> read_blocks(std::string_view bytes) {
     while (!body.empty()) block.base64 += take_word(body);
     block.der.resize(block.base64.size());
     const std::optional<std::size_t> size = base64_decode(block.base64, block.der);
-    if (!size || *size == 0) return Error{0, kCutOff};
+    if (!size || *size == 0) return Error{kCutOffCode, kCutOff};
     block.der.resize(*size);
   }
   if (text.find('-') != std::string_view::npos && text.find_first_not_of("-BEGIN\r\n\t ") == std::string_view::npos) {
-    return Error{0, kCutOff};  // The text ends partway through the next "-----BEGIN".
+    return Error{kCutOffCode, kCutOff};  // The text ends partway through the next "-----BEGIN".
   }
   return blocks;
 }

@@ -11,6 +11,7 @@
 namespace shoal::certificates {
 
 inline constexpr const char* kCutOff = "is cut off or damaged; write it again";
+inline constexpr int kCutOffCode = -1;  // This is the Error::code that comes with kCutOff.
 
 struct PemBlock {
   [[nodiscard]] bool is_certificate() const { return label == "CERTIFICATE"; }

@@ -1,18 +1,13 @@
 #include "doctor/host_findings.h"
 
-#include "admin/absences.h"
-
 namespace shoal::doctor {
 
 void correct_absences(RolesOnHost host, std::vector<admin::Finding>& findings) {
   for (admin::Finding& finding : findings) {
-    const bool runs_here = finding.seen == admin::kNoTaskKnown
-                               ? host.has_task
-                               : finding.seen.starts_with(admin::kSeesNo) && host.has_sidecar;
+    const bool runs_here = finding.absence && (finding.absence->lacks_task ? host.has_task : host.has_sidecar);
     if (!runs_here) continue;
     finding.seen += ", although one runs on this host";
-    const std::size_t at = finding.fix.find(admin::kIfOneRuns);
-    if (at != std::string::npos) finding.fix.erase(0, at + admin::kIfOneRuns.size());
+    finding.fix = finding.absence->fix_if_running;
   }
 }
 

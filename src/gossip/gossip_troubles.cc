@@ -10,9 +10,7 @@ void GossipTroubles::note(Instant now, std::string_view what, const admin::Findi
 }
 
 void GossipTroubles::forget_seed(std::string_view seed) {
-  std::erase_if(troubles_, [seed](const Trouble& t) {
-    return t.what.starts_with(kSeed) && std::string_view(t.what).substr(std::string_view(kSeed).size()) == seed;
-  });
+  std::erase_if(troubles_, [seed](const Trouble& t) { return t.cure.seed == seed; });
 }
 
 void GossipTroubles::on_member_joined(std::string_view name, const Endpoint& at) {
@@ -33,7 +31,7 @@ void GossipTroubles::on_allowed(const std::vector<Cidr>& ranges) {
 }
 
 void GossipTroubles::forget_seeds() {
-  std::erase_if(troubles_, [](const Trouble& t) { return t.what.rfind(kSeed, 0) == 0; });
+  std::erase_if(troubles_, [](const Trouble& t) { return !t.cure.seed.empty(); });
 }
 
 void GossipTroubles::tell(Instant now, std::vector<admin::Finding>& out) const {

@@ -19,8 +19,6 @@ class GossipTroubles {
   static constexpr Duration kRecent = 2min;
   static constexpr std::size_t kMost = 32;
 
-  /// For a problem with a seed (an address in gossip.join), the `what` argument of `note` begins with this prefix.
-  static constexpr const char* kSeed = "seed ";
   static constexpr const char* kAlone = "this node is isolated until it reaches a seed, or another member joins it";
 
   /// Cure lists the events that resolve a problem. Any one of them is enough.
@@ -30,6 +28,7 @@ class GossipTroubles {
     // A member joins from this endpoint with a name other than `member`, which ends a name conflict.
     Endpoint renamed{};
     std::string member{};  // The member with this name goes away.
+    std::string seed{};    // This seed (an address in gossip.join) resolves, or the node no longer needs it.
   };
 
   /// Records a problem. `what` identifies the problem, and an earlier entry with the same `what` is replaced.

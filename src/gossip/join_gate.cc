@@ -40,7 +40,7 @@ void JoinGate::on_join(Instant now, const Endpoint& to, std::string_view error) 
     for (Address& address : seed.addresses) {
       if (!same_place(address.place, to)) continue;
       address.is_tried = true;
-      if (!error.empty() && !is_nobody_there(error)) {
+      if (!error.empty() && seed_fault_of(error) != SeedFault::kNobodyThere) {
         address.refusal = error;
         address.refused_at = now;
       } else if (error.empty() || now - address.refused_at >= kRestartTakes) {
@@ -72,9 +72,10 @@ void JoinGate::add_blockers(admin::Blockers& out) const {
       const std::string place(to_text(address.place).view());
       const auto is_same = [&](const admin::Blocker& b) { return b.cause == admin::kCauseJoin && b.about == place; };
       if (std::any_of(out.begin(), out.end(), is_same)) continue;  // Two seeds can resolve to the same address.
-      admin::add_blocker(
-          out, admin::kCauseJoin, place, "the seed " + place + " is reachable but cannot be joined: " + address.refusal,
-          "this sidecar sees none of that cluster's tasks, and is not ready", hint_at_seed(address.refusal), true)
+      admin::add_blocker(out, admin::kCauseJoin, place,
+                         "the seed " + place + " is reachable but cannot be joined: " + address.refusal,
+                         "this sidecar sees none of that cluster's tasks, and is not ready",
+                         hint_at_seed(seed_fault_of(address.refusal)), true)
           .logged = admin::Blocker::Logged::kNothing;
     }
   }

@@ -2,6 +2,7 @@
 // text.
 #pragma once
 
+#include <cstdint>
 #include <string_view>
 
 namespace shoal::gossip {
@@ -20,25 +21,39 @@ inline constexpr std::string_view kFailed = "the connection failed";
 inline constexpr std::string_view kNobodyOnLoopback =
     "check that a proxy or sidecar runs on this machine, or in this container, and has that gossip port";
 
-/// Returns true if the seed could not be reached at all, and false if it was reached but rejected the join.
-[[nodiscard]] inline bool is_nobody_there(std::string_view reason) {
-  using namespace seed_reason;
-  return reason == kRefused || reason == kTimedOut || reason == kNoWay || reason == kFailed;
-}
+enum class SeedFault : std::uint8_t {
+  kNobodyThere,  // The seed could not be reached at all. In the other cases it was reached, but rejected the join.
+  kLabel,
+  kKey,
+  kOther,
+};
 
-[[nodiscard]] inline std::string_view hint_at_seed(std::string_view reason, bool has_token = false) {
+/// Decodes the error of a join. The gossip protocol has only text for it, and a peer of any release may have written
+/// it.
+[[nodiscard]] inline SeedFault seed_fault_of(std::string_view reason) {
   using namespace seed_reason;
   const auto says = [reason](std::string_view word) { return reason.find(word) != std::string_view::npos; };
-  if (is_nobody_there(reason))
-    return "check that a member runs on that address and port, and that the firewall allows TCP; a member with "
-           "--local can be joined only on loopback";
+  if (reason == kRefused || reason == kTimedOut || reason == kNoWay || reason == kFailed)
+    return SeedFault::kNobodyThere;
   // A peer with a different gossip.label closes the connection silently, whereas a peer with a different key sends an
   // error.
-  if (reason == kHungUp || says("label")) {
+  if (reason == kHungUp || says("label")) return SeedFault::kLabel;
+  return says("key") || says("crypt") ? SeedFault::kKey : SeedFault::kOther;
+}
+
+[[nodiscard]] inline bool hint_names_gossip_key(SeedFault fault, bool has_token) {
+  return fault == SeedFault::kOther || (fault == SeedFault::kKey && !has_token);
+}
+
+[[nodiscard]] inline std::string_view hint_at_seed(SeedFault fault, bool has_token = false) {
+  if (fault == SeedFault::kNobodyThere)
+    return "check that a member runs on that address and port, and that the firewall allows TCP; a member with "
+           "--local can be joined only on loopback";
+  if (fault == SeedFault::kLabel) {
     return "check that gossip.label is the same on both sides, that this is a member's gossip port, and that its "
            "gossip.public_needs_key does not shut this host out";
   }
-  if (says("key") || says("crypt")) {
+  if (fault == SeedFault::kKey) {
     return has_token ? "the token is for another cluster, or has an old gossip key; get a new one from `shoal token`"
                      : "give both sides the same gossip.key, or set SHOAL_TOKEN if the cluster requires tokens";
   }

@@ -142,9 +142,10 @@ void TroubleLog::on_foreign(Instant now, const serf::ForeignEvent& foreign) {
 }
 
 void TroubleLog::on_seed_unresolved(Instant now, const std::string& seed, std::string_view reason) {
-  troubles_.note(now, GossipTroubles::kSeed + seed,
+  troubles_.note(now, "seed " + seed,
                  {"gossip.join", "the seed " + seed + " cannot be resolved: " + std::string(reason),
-                  GossipTroubles::kAlone, "correct the name, or the DNS of this host"});
+                  GossipTroubles::kAlone, "correct the name, or the DNS of this host"},
+                 {.seed = seed});
   if (!seed_trouble_.is_news(now, seed, reason)) return;
   log_.warn("cannot resolve a seed yet; tried again for ever", {{"seed", seed}, {"reason", reason}});
 }
@@ -154,13 +155,15 @@ void TroubleLog::on_join_failed(Instant now, const serf::JoinEvent& join, bool h
   const std::string_view reason = join.error.view();
   const bool needs_this_seed = !has_joined && join.tried && !join.is_rejoin;
   const bool has_token = !config_.trust.token.empty();
+  const SeedFault fault = seed_fault_of(reason);
   const std::string_view hint =
-      config_.node.local && is_nobody_there(reason) ? kNobodyOnLoopback : hint_at_seed(reason, has_token);
+      config_.node.local && fault == SeedFault::kNobodyThere ? kNobodyOnLoopback : hint_at_seed(fault, has_token);
   if (needs_this_seed && is_alone) {
     const std::string seed(address.view());
-    troubles_.note(now, GossipTroubles::kSeed + seed,
-                   {"gossip.join", "the seed " + seed + " cannot be joined: " + std::string(reason),
-                    GossipTroubles::kAlone, std::string(hint)});
+    admin::Finding finding{"gossip.join", "the seed " + seed + " cannot be joined: " + std::string(reason),
+                           GossipTroubles::kAlone, std::string(hint)};
+    finding.names_gossip_key = hint_names_gossip_key(fault, has_token);
+    troubles_.note(now, "seed " + seed, finding, {.seed = seed});
   }
   if (needs_this_seed && seed_trouble_.is_news(now, address.view(), reason)) {
     log_.warn("cannot reach a seed yet; tried again for ever", {{"seed", address}, {"reason", reason}, {"hint", hint}});

@@ -18,6 +18,7 @@ constexpr Traits row(Version since, Gate gate, std::string_view fault) {
   traits.adds_backends = !(since < Version{3, 4});
   if (since < Version{3, 0}) traits.server_defaults = "pool-max-conn -1 pool-purge-delay 5s";
   traits.fault = fault;
+  traits.redispatch_cures_fault = !(since < Version{2, 6}) && since < Version{3, 0};
   return traits;
 }
 

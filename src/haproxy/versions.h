@@ -43,6 +43,7 @@ struct Traits {
   // What a `server` line has by default and `add server` does not. Without these no connection is reused.
   std::string_view server_defaults = {};
   std::string_view fault = {};  // For people: what is wrong with this version and what to do. Empty: nothing known.
+  bool redispatch_cures_fault = false;
 };
 
 /// Whether `retry-on empty-response` repeats a request that `shutdown session` has ended. Since a fix of March 2025,

@@ -97,12 +97,12 @@ Result<OwnedFd> bind_socket(const Endpoint& local, const BindOptions& options) {
   return fd;
 }
 
-Error system_error(int code, std::string doing) {
+Error system_error(int code, std::string doing, bool advises) {
   const char* name = ::strerrorname_np(code);
   doing += ": ";
   doing += ::strerror(code);
   if (name != nullptr) doing += std::string(" (") + name + ")";
-  if (code == EMFILE) doing += "; raise `ulimit -n` (systemd: LimitNOFILE)";
+  if (code == EMFILE && advises) doing += "; raise `ulimit -n` (systemd: LimitNOFILE)";
   return {code, std::move(doing)};
 }
 

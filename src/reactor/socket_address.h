@@ -37,6 +37,6 @@ struct BindOptions {
 [[nodiscard]] Result<OwnedFd> bind_socket(const Endpoint& local, const BindOptions& options);
 
 /// "doing: the system's words (NAME)".
-[[nodiscard]] Error system_error(int code, std::string doing);
+[[nodiscard]] Error system_error(int code, std::string doing, bool advises = true);
 
 }  // namespace shoal::reactor

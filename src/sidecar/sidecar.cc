@@ -127,6 +127,7 @@ void Sidecar::note_refusal(const TaskRecord& record, const announce::Standing& s
   changed.kind = standing.reason == announce::Reason::kFix ? EventKind::kTaskNeedsFix : EventKind::kTaskWaits;
   changed.text = standing.reason_text;
   changed.by_operator = standing.by_operator;
+  changed.is_haproxy_unreachable = standing.is_haproxy_unreachable;
   if (const auto pool = haproxy::BackendName::parse(record.announcement->pool)) changed.pool = *pool;
 }
 

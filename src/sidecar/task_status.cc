@@ -66,8 +66,10 @@ void explain_status(const Shared& shared, std::span<const HaproxyInstance> proxi
     return explain_objection(record, shared.options.policy, objected, standing);
   }
   if (standing.proxies_up == 0) {
-    return because(standing, Reason::kRetry, "HAProxy is unreachable: ", shared.options.sockets[0], ": ",
-                   proxies[0].session().down_text());
+    because(standing, Reason::kRetry, "HAProxy is unreachable: ", shared.options.sockets[0], ": ",
+            proxies[0].session().down_text());
+    standing.is_haproxy_unreachable = true;
+    return;
   }
   if (!record.departs()) {
     explain_cause(deciding_cause(shared, proxies, record), record, shared.registry.claim_of(record), standing);

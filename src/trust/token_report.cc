@@ -96,6 +96,7 @@ void TokenReport::add_expiry_finding(const admin::TokenRow& token, std::vector<a
                                       : "its commands are refused after that time",
                  "replace it with a new one from `shoal token`, and then run `shoal token revoke " + token.id + "`",
                  has_expired ? admin::kError : admin::kWarning});
+  out.back().is_about_phrase = true;
 }
 
 void TokenReport::add_refusal_findings(std::vector<admin::Finding>& out) const {

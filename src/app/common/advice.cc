@@ -27,7 +27,7 @@ admin::Health adapted(admin::Health health) {
 
 void adapt(admin::Finding& finding) {
   // Reword `about` only if it is a phrase. Otherwise it names a node, file or setting, which scripts match on.
-  if (finding.about.starts_with("the ")) finding.about = adapted(finding.about);
+  if (finding.is_about_phrase) finding.about = adapted(finding.about);
   if (!finding.quotes_lines) finding.seen = adapted(finding.seen);
   finding.matters = adapted(finding.matters);
   adapt_fix(finding.fix);

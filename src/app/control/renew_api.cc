@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "admin/api_error.h"
 #include "announce/renew_codec.h"
 #include "announce/report_codec.h"
 #include "config/private_ranges.h"
@@ -51,7 +52,7 @@ void RenewApi::fetch(const admin::RenewRequest& request, const std::string& rece
     const auto part = announce::decode_report_part(*payload);
     // A task that refuses the command responds as to `shoal drain`.
     const auto refusal = part && part->is_report ? std::nullopt : announce::decode_steering_answer(*payload);
-    if (refusal && refusal->reason_text == admin::kNeedsOperatorsToken)
+    if (refusal && admin::kind_of_released_text(refusal->reason_text) == ErrorKind::kDenied)
       return reply.fail(403, refusal->reason_text.view());
     if (part && !part->is_report) return reply.json(to_json(admin::too_old_to_renew()));
     if (!part || part->text.empty() || part->size > kRenewReportBytesMax) {

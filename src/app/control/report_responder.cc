@@ -83,13 +83,14 @@ void ReportResponder::arm_timer() {
 }
 
 admin::SidecarReport ReportResponder::report_routes(std::string_view question, std::string_view from) {
-  if (question == admin::kAskWithoutRight) return {{}, std::string(admin::kNeedsOperatorsToken)};
+  if (question == admin::kAskWithoutRight)
+    return {{}, std::string(admin::kNeedsOperatorsToken), false, ErrorKind::kDenied};
   const bool removes = question.starts_with(admin::kAskRemoval);
   const bool is_about_one = removes || question.starts_with(admin::kAskRoute);
   const bool looks_up = question.starts_with(admin::kAskLookup);
   const std::optional<admin::MaintenanceRequest> maintenance = admin::parse_maintenance_question(question);
   if (!is_about_one && !looks_up && !maintenance && question != admin::kAskRoutes)
-    return {{}, "its version of shoal is too old for this question"};
+    return {{}, "its version of shoal is too old for this question", false, ErrorKind::kTooOld};
   // The settings of a proxy are not known to the cluster. Without tokens, the options that tasks declare are.
   const auto hide_secrets = [this](admin::RouteRow& row) {
     if (row.source == "settings" || hides_options_of_tasks_) row.hide_header_values();

@@ -61,9 +61,9 @@ void ReportSurvey::list_members() {
     if (member.name == gossip_.name()) {
       fetch.result = own_.report_routes(request_.question, "the control socket");
     } else if (has_failed) {
-      fetch.result = silence(admin::kSidecarHasFailed);
+      fetch.result = {{}, admin::kSidecarHasFailed, true, ErrorKind::kMemberFailed};
     } else if (!knows_rules(member)) {
-      fetch.result = {{}, kTooOldForReports};
+      fetch.result = {{}, kTooOldForReports, false, ErrorKind::kTooOld};
     }
   }
 }
@@ -141,7 +141,7 @@ void ReportSurvey::on_etcd_answers(const RuleStore::Replies& answers) {
 void ReportSurvey::take_part(Fetch& fetch, std::uint32_t offset, const std::optional<announce::ReportPart>& part) {
   if (fetch.result) return;
   if (part && !part->is_report) {
-    fetch.result = {{}, kTooOldForReports};
+    fetch.result = {{}, kTooOldForReports, false, ErrorKind::kTooOld};
     return;
   }
   const bool is_added = part && fetch.parts.add(offset, *part);

@@ -66,6 +66,7 @@ admin::Server server_of(const announce::ServerNote& note) {
   out.weight = note.weight;
   out.state.decode(note.state.view());
   out.reason = note.reason.view();
+  classify_text(out);
   out.proxies = note.proxies;
   out.proxies_in_rotation = note.proxies_in_rotation;
   if (note.is_counted) out.requests_now = note.requests_now;

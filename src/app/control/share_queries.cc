@@ -91,7 +91,7 @@ void SharesSurvey::begin(const announce::SharesRequest& request, Done done) {
     if (knows_rules(member)) {
       fetches_.push_back({std::string(member.name.view()), member.endpoint(), {}});
     } else {
-      fail(member.name.view(), "its version of shoal is too old for shares; upgrade it");
+      fail(member.name.view(), "its version of shoal is too old for shares; upgrade it", ErrorKind::kTooOld);
     }
   }
   begin_fetches();
@@ -138,10 +138,11 @@ void SharesSurvey::on_part(Fetch& fetch, std::optional<Bytes> payload) {
   begin_fetches();
 }
 
-void SharesSurvey::fail(std::string_view node, std::string error) {
+void SharesSurvey::fail(std::string_view node, std::string error, ErrorKind kind) {
   admin::SidecarShares& sidecar = reports_.emplace_back().sidecars.emplace_back();
   sidecar.name = node;
   sidecar.error = std::move(error);
+  sidecar.error_kind = kind;
 }
 
 }  // namespace shoal::app

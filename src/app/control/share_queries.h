@@ -89,7 +89,7 @@ class SharesSurvey {
   void begin_fetches();
   [[nodiscard]] bool request_part(Fetch& fetch);
   void on_part(Fetch& fetch, std::optional<Bytes> payload);
-  void fail(std::string_view node, std::string error);
+  void fail(std::string_view node, std::string error, ErrorKind kind = ErrorKind::kOther);
 
   reactor::Loop& loop_;
   GossipDriver& gossip_;

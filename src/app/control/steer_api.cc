@@ -78,8 +78,8 @@ void SteerApi::steer_node(admin::ApiReply reply, std::string_view node, const an
                       ErrorKind::kTooOld);
   }
   if (member->name.view() == gossip_.node().name()) {
-    const std::string wrong = steer_self_(wish);
-    return wrong.empty() ? reply.done() : reply.fail(409, wrong, admin::kind_of_released_text(wrong));
+    const Result<void> done = steer_self_(wish);
+    return done.ok() ? reply.done() : reply.fail(409, done.error().message, done.error().kind);
   }
   std::array<std::uint8_t, announce::kPayloadBytesMax> memory;
   const announce::DirectQueries::Request request{member->name.view(), member->endpoint(), announce::kSteerQuery,

@@ -18,8 +18,8 @@ namespace shoal::app {
 
 class SteerApi {
  public:
-  /// Executes a command that is addressed to this node. Returns an error message, or an empty string on success.
-  using SteerSelf = std::function<std::string(const announce::Steering&)>;
+  /// Executes a command that is addressed to this node.
+  using SteerSelf = std::function<Result<void>(const announce::Steering&)>;
 
   /// All references outlive this object.
   SteerApi(reactor::Loop& loop, const config::Config& config, GossipDriver& gossip, QueryClient& queries,

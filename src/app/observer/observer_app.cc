@@ -62,7 +62,10 @@ class ObserverApp final : private GossipHandler, private GossipListener {
         log_(config.log.level, LogFormat::kText, &write_log, this, &reactor::wall_clock_ms),
         parent_(loop_, [this] { end(); }),
         gossip_(loop_, config, log_, *this),
-        control_(loop_, config, log_, gossip_, view_, [](const announce::Steering&) { return "this is not a task"; }),
+        control_(loop_, config, log_, gossip_, view_,
+                 [](const announce::Steering&) {
+                   return Error{0, "this is not a task"};
+                 }),
         timer_(loop_, [this] { on_timer(); }) {
     gossip_.observe();
     gossip_.set_listener(this);
@@ -191,7 +194,7 @@ class ObserverApp final : private GossipHandler, private GossipListener {
     bool is_about_key = false;
     for (const admin::Finding& trouble : troubles) {
       text += plain_text(trouble.seen) + "; " + trouble.fix + "\n";
-      is_about_key = is_about_key || trouble.fix.find("gossip.key") != std::string::npos;
+      is_about_key = is_about_key || trouble.names_gossip_key;
     }
     if (is_about_key) return text + "a command takes the key from SHOAL_GOSSIP_KEY or gossip.keyring_file";
     if (troubles.size() >= config_.gossip.join.size()) return text + "no seed can be reached";

@@ -107,7 +107,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
             [this] { tell_core([](auto& core, Instant now, auto& out) { core.recheck(now, out); }); }),
         service_manager_(loop_, log_),
         control_(loop_, config, log_, gossip_, view_,
-                 [](const announce::Steering&) { return std::string("this is a sidecar"); }),
+                 [](const announce::Steering&) { return Error{0, "this is a sidecar"}; }),
         own_tags_(loop_, gossip_, control_.shares(), stop_),
         pool_file_(loop_, log_),
         streams_(loop_, config.haproxy.sockets,
@@ -573,12 +573,13 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   }
 
   /// Once for each time that it goes away, also when it was never there.
-  void tell_haproxy_away(std::size_t proxy, std::string_view reason, bool is_taken) {
+  void tell_haproxy_away(std::size_t proxy, std::string_view reason, bool is_taken,
+                         haproxy::Loss loss = haproxy::Loss::kOther) {
     // The parent of `shoal proxy` reports a crash of HAProxy. If HAProxy stays away, the next attempt has another
     // reason.
-    if (config_.proxy.is_on && reason == "HAProxy closed the connection") return;
+    if (config_.proxy.is_on && loss == haproxy::Loss::kClosedByHaproxy) return;
     if (std::exchange(away_told_[proxy], true)) return;
-    const bool is_ordered = config_.proxy.is_on && reason.find("stopping") != std::string_view::npos;
+    const bool is_ordered = config_.proxy.is_on && loss == haproxy::Loss::kHaproxyStops;
     log_.write(is_ordered ? LogLevel::kInfo : LogLevel::kWarn,
                is_taken ? "waiting for the socket" : "HAProxy is away; tried again for ever",
                {{"socket", socket_text(proxy)}, {"reason", reason}});
@@ -589,16 +590,13 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     if (e.kind == Kind::kHaproxyUp || e.kind == Kind::kHaproxyReplaced) away_told_[e.proxy] = false;
     const bool is_own_reload = routing_ != nullptr && routing_->is_reloading();  // That is no cause for a warning.
     if (e.kind == Kind::kHaproxyReplaced && is_own_reload) return;
-    if (e.kind == Kind::kHaproxyDown && !is_own_reload) tell_haproxy_away(e.proxy, e.text.view(), false);
+    if (e.kind == Kind::kHaproxyDown && !is_own_reload) tell_haproxy_away(e.proxy, e.text.view(), false, e.loss);
     if (e.kind == Kind::kServerEjected && failures_ != nullptr) failures_->on_server_ejected();
     if (e.kind == Kind::kShareLapsed || e.kind == Kind::kCensusTaken) shares_.on_rule_event();
     // The proxy's own configuration already has this remedy.
-    if (e.kind == Kind::kHaproxyFault && config_.proxy.is_on &&
-        e.text.view().find("option redispatch 1") != std::string_view::npos)
-      return;
+    if (e.kind == Kind::kHaproxyFault && config_.proxy.is_on && e.is_cured_by_redispatch) return;
     // A proxy reports once that its HAProxy is away, and not again for each task.
-    if (e.kind == Kind::kTaskWaits && config_.proxy.is_on && e.text.view().starts_with("HAProxy is unreachable"))
-      return;
+    if (e.kind == Kind::kTaskWaits && config_.proxy.is_on && e.is_haproxy_unreachable) return;
     status::log_event(log_, e, socket_text(e.proxy), core_->session(e.proxy).info().version.view());
     if (e.kind == Kind::kHaproxyDown || e.kind == Kind::kOldProcessEnded || e.kind == Kind::kOldProcessGivenUp) {
       if (!any_haproxy()) stop(Stop::Event::kAlone);

@@ -49,7 +49,6 @@ std::string renewal_fault_text(const task::RenewalProgress& progress, const conf
 }
 
 /// Returns true if the new worker may have exited or hung because the old worker still holds a lock or pid file.
-/// on_ended() then adds a hint. Keep that hint's opening words unchanged, because cli::fit_fix_to_output matches them.
 bool may_have_met_a_lock(const task::RenewalProgress& progress) {
   return progress.old_serves &&
          (progress.fault == task::RenewalFault::kExited || progress.fault == task::RenewalFault::kNotReady);
@@ -121,9 +120,9 @@ void RenewHandler::on_ended(const task::RenewalProgress& progress, const status:
   report.old_worker_serves = progress.old_serves;
   if (!trouble.seen.empty()) report.reason.append(": ").append(trouble.seen);
   report.fix = trouble.fix;
-  if (may_have_met_a_lock(progress) && report.fix.find("stop-first") == std::string::npos) {
+  if (may_have_met_a_lock(progress)) {
     report.fix.append(report.fix.empty() ? "" : "; ");
-    report.fix.append("if a lock or a pid file keeps the application from running twice, restart the task with ");
+    report.fix.append(admin::kLockHint).append(" keeps the application from running twice, restart the task with ");
     report.fix.append("worker.renewal = \"stop-first\"");
   }
   if (progress.fault != task::RenewalFault::kNotExecutable) report.output = task_.last_output();

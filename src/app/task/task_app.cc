@@ -154,12 +154,13 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     return all;
   }
 
-  /// What an operator wants, from whichever member. Empty when it is done, else why not.
-  std::string steer(const announce::Steering& wanted, std::string_view from) {
+  /// What an operator wants, from whichever member.
+  Result<void> steer(const announce::Steering& wanted, std::string_view from) {
     if (supervisor_.is_stopping()) {
       const bool wants_it_out = wanted.stop || wanted.wish != announce::Wish::kNone;
       if (wants_it_out && !wanted.stop) departure_.set_held_out(true);
-      return std::string(wants_it_out ? "" : admin::kTaskIsStopping);
+      if (wants_it_out) return {};
+      return Error{0, std::string(admin::kTaskIsStopping), ErrorKind::kStopping};
     }
     if (wanted.stop) {
       log_.info("an operator wants this task to stop", {{"asked_by", from}});
@@ -209,8 +210,9 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     gossip_.answer(ref, {});
   }
 
-  std::string set_weight(std::uint16_t weight, std::string_view from) {
-    if (!gossip_.is_on() && !etcd_.is_json()) return "its key in etcd has no weight; set etcd.value = \"json\"";
+  Result<void> set_weight(std::uint16_t weight, std::string_view from) {
+    if (!gossip_.is_on() && !etcd_.is_json())
+      return Error{0, "its key in etcd has no weight; set etcd.value = \"json\""};
     log_.info("an operator sets this task's weight", {{"weight", weight}, {"asked_by", from}});
     services_.set_weight(weight);
     for (std::size_t i = 0; i < services_.size(); ++i) on_weight(i);
@@ -239,9 +241,9 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
       static_cast<void>(
           answer.reason_text.assign("unknown command; check that both sides run the same version of shoal"));
     } else {
-      const std::string wrong = steer(*wanted, query.source.view());
-      answer.accepted = wrong.empty();
-      answer.reason_text.assign_cut(wrong);
+      const Result<void> done = steer(*wanted, query.source.view());
+      answer.accepted = done.ok();
+      if (!done.ok()) answer.reason_text.assign_cut(done.error().message);
     }
     std::array<std::uint8_t, announce::kPayloadBytesMax> memory;
     gossip_.answer(ref, announce::encode(answer, memory));

@@ -100,11 +100,9 @@ bool speaks_of_taken_port(std::string_view output) {
 void fit_fix_to_output(admin::RenewReport& report) {
   const std::vector<std::string>& lines = report.output.lines;
   std::string& fix = report.fix;
-  const std::size_t guess = fix.find("if a lock or a pid file");
-  if (guess == fix.npos || std::any_of(lines.begin(), lines.end(), speaks_of_running_twice)) return;
-  if (!lines.empty()) fix.resize(guess);
-  fix.insert(0, "mend the program and renew again; ");
-  if (fix.ends_with("; ")) fix.resize(fix.size() - 2);
+  if (!report.lock_hint_at || std::any_of(lines.begin(), lines.end(), speaks_of_running_twice)) return;
+  if (!lines.empty()) fix.resize(*report.lock_hint_at);
+  fix.insert(0, std::string("mend the program and renew again") + (fix.empty() ? "" : "; "));
 }
 
 Outcome tell_renewals(const std::vector<TaskRenewal>& tasks, Format format) {

@@ -50,7 +50,7 @@ std::vector<PendingSidecar> pending_sidecars(const admin::ShareAnswer& answer, s
     PendingSidecar late{plain_text(sidecar.name), {}, false};
     if (!sidecar.error.empty()) {
       late.reason = plain_text(sidecar.error);
-      late.is_final = sidecar.is_too_old();
+      late.is_final = sidecar.error_kind == ErrorKind::kTooOld;
     } else if (shares == nullptr) {
       continue;
     } else if (!sidecar.accepts_rules) {

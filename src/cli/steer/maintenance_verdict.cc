@@ -59,7 +59,7 @@ SidecarResult result_of_proxy(const admin::MaintenanceRequest& request, const ad
 std::optional<SidecarResult> result_of(const admin::MaintenanceRequest& request, const admin::SidecarReport& sidecar,
                                        const std::vector<admin::SidecarServers>& lists) {
   // A host that has been gone for hours is still listed as failed, and must not make every command fail.
-  if (sidecar.error == admin::kSidecarHasFailed) return SidecarResult{"failed", 0, sidecar.error};
+  if (sidecar.error_kind == ErrorKind::kMemberFailed) return SidecarResult{"failed", 0, sidecar.error};
   if (sidecar.is_silent) return SidecarResult{"silent", kExitTemporary, sidecar.error};
   if (shows_page(sidecar)) {
     if (sidecar.maintenance->routes == 0) return std::nullopt;
@@ -84,7 +84,7 @@ std::optional<Outcome> refuse_maintenance(const admin::MaintenanceRequest& reque
   std::string similar;
   Outcome out{kExitFailed, {}, {}};
   for (const admin::SidecarReport& sidecar : report.sidecars) {
-    if (sidecar.is_silent && sidecar.error != admin::kSidecarHasFailed) out.exit_code = kExitTemporary;
+    if (sidecar.is_silent && sidecar.error_kind != ErrorKind::kMemberFailed) out.exit_code = kExitTemporary;
     if (!sidecar.maintenance) continue;
     const admin::MaintenanceReport& state = *sidecar.maintenance;
     // A maintenance can outlast the backend's routes, and it must still be possible to end it.

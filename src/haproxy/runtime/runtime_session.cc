@@ -104,7 +104,7 @@ void RuntimeSession::on_closed(Instant now, Stream stream, SessionOutbox& out) {
     return end_probe(now);
   }
   if (stage_ == Stage::kWaiting) return;
-  lose(now, "HAProxy closed the connection", stage_ == Stage::kReady, out);
+  lose(now, "HAProxy closed the connection", stage_ == Stage::kReady, out, false, Loss::kClosedByHaproxy);
 }
 
 void RuntimeSession::on_bytes(Instant now, Stream stream, Bytes bytes, SessionOutbox& out) {
@@ -224,7 +224,8 @@ void RuntimeSession::take_info(Instant now, std::string_view reply, SessionOutbo
   const auto info = parse_info(reply);
   if (!info) return lose(now, "HAProxy's `show info` cannot be read", false, out);
   if (info->stopping) {
-    return lose(now, "this HAProxy process is stopping, for a reload or a shutdown", true, out, true);
+    return lose(now, "this HAProxy process is stopping, for a reload or a shutdown", true, out, true,
+                Loss::kHaproxyStops);
   }
   if (!is_same_process(*info)) return lose(now, "another HAProxy process answers", true, out);
   info_ = *info;
@@ -251,7 +252,8 @@ void RuntimeSession::take_greeting(Instant now, SessionOutbox& out) {
 void RuntimeSession::take_first_info(Instant now, std::string_view reply, SessionOutbox& out) {
   const auto info = parse_info(reply);
   if (!info) return lose(now, "HAProxy's `show info` cannot be read", false, out);
-  if (info->stopping) return lose(now, "only a stopping HAProxy process answers", false, out);
+  if (info->stopping)
+    return lose(now, "only a stopping HAProxy process answers", false, out, false, Loss::kHaproxyStops);
   new_info_ = *info;
   if (options_.is_master && known_ && is_same_process(new_info_) && now < reload_until_) {
     return lose(now, "HAProxy's master has no new worker yet", false, out);
@@ -410,7 +412,7 @@ bool RuntimeSession::has_unanswered_changes() const {
   return false;
 }
 
-void RuntimeSession::lose(Instant now, std::string_view why, bool soon, SessionOutbox& out, bool is_alive) {
+void RuntimeSession::lose(Instant now, std::string_view why, bool soon, SessionOutbox& out, bool is_alive, Loss loss) {
   const bool unanswered = has_unanswered_changes();
   const bool was_ready = stage_ == Stage::kReady;
   down_text_.assign_cut(why);
@@ -437,6 +439,7 @@ void RuntimeSession::lose(Instant now, std::string_view why, bool soon, SessionO
     SessionEvent down{SessionEvent::Kind::kDown};
     down.text = down_text_.view();
     down.unanswered = unanswered;
+    down.loss = loss;
     out.events.push_back(down);
   }
   // One that greets and is gone again, or is another process each time, is not run after in a tight loop.

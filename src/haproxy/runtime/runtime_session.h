@@ -58,6 +58,9 @@ struct SessionOptions {
   RetiredOptions retired;
 };
 
+/// Why a session was lost, as far as a caller treats the causes differently.
+enum class Loss : std::uint8_t { kOther, kClosedByHaproxy, kHaproxyStops };
+
 struct SessionEvent {
   enum class Kind : std::uint8_t {
     kUp,          // Ready for batches; `replaced`: another process than the last time. Look at everything.
@@ -81,6 +84,7 @@ struct SessionEvent {
   bool finished = false;
   std::uint64_t in_flight = 0;
   std::string_view text;  // Borrowed from the session until its next input.
+  Loss loss = Loss::kOther;
 };
 
 /// Effects of a session, and its events. The shell does, in this order: for each stream close (also one that is still
@@ -240,7 +244,8 @@ class RuntimeSession final {
   [[nodiscard]] bool is_same_process(const Info& info) const;
   /// `is_alive`: the process goes on and may have requests.
   [[nodiscard]] bool has_unanswered_changes() const;
-  void lose(Instant now, std::string_view why, bool soon, SessionOutbox& out, bool is_alive = false);
+  void lose(Instant now, std::string_view why, bool soon, SessionOutbox& out, bool is_alive = false,
+            Loss loss = Loss::kOther);
   void begin_watch(Instant now);
   void retire_process(Instant now, SessionOutbox& out);
   [[nodiscard]] std::size_t find_free_slot(SessionOutbox& out);

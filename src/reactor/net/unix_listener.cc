@@ -151,11 +151,11 @@ UnixListener::UnixListener(Loop& loop, UnixListenerHandler& handler, std::uint32
 
 UnixListener::~UnixListener() { close(); }
 
-Result<void> UnixListener::listen(const std::string& name, int backlog) {
+Result<void> UnixListener::listen(const std::string& name, int backlog, bool advises) {
   SHOAL_ASSERT(!is_open());
   const auto fail = [&](int code) {
-    Error error = system_error(code, "cannot listen on " + name);
-    error.message += advice(code, is_abstract(name));
+    Error error = system_error(code, "cannot listen on " + name, advises);
+    if (advises) error.message += advice(code, is_abstract(name));
     return error;
   };
   const Result<UnixAddress> address = to_unix_address(name);

@@ -184,7 +184,7 @@ void HaproxyInstance::handle_session_events(Instant now, Outbox& out) {
         status_.on_session_changed(report);
         saved_.on_down(now);
         crashes_.lost(now, event.unanswered ? batch_.last_sent() : 0);
-        report.log(EventKind::kHaproxyDown, event.text);
+        if (Event* const down = report.log(EventKind::kHaproxyDown, event.text)) down->loss = event.loss;
         break;
       case Kind::kRetired:
         crashes_.replaced_on_purpose();
@@ -221,7 +221,10 @@ void HaproxyInstance::on_up(Instant now, const haproxy::SessionEvent& event, Rep
   next_read_at_ = next_batch_at_ = now;
   report.log(event.replaced ? EventKind::kHaproxyReplaced : EventKind::kHaproxyUp, event.text);
   const std::string_view fault = session_.traits().fault;
-  if (!fault.empty() && fault != std::exchange(reported_fault_, fault)) report.log(EventKind::kHaproxyFault, fault);
+  if (!fault.empty() && fault != std::exchange(reported_fault_, fault)) {
+    if (Event* const logged = report.log(EventKind::kHaproxyFault, fault))
+      logged->is_cured_by_redispatch = session_.traits().redispatch_cures_fault;
+  }
   const haproxy::Level level = session_.level();
   const bool is_low = level == haproxy::Level::kUser || level == haproxy::Level::kOperator;
   if (is_low && !std::exchange(has_reported_level_, true)) {

@@ -17,7 +17,7 @@ template <typename... Parts>
 void because(announce::Standing& standing, announce::Reason reason, const Parts&... parts) {
   standing.reason = reason;
   standing.reason_text = joined<announce::ReasonText>(parts...);
-  standing.by_operator = false;
+  standing.by_operator = standing.is_haproxy_unreachable = false;
 }
 /// Like because(), for a server that an operator has taken out. `parts` complete the sentence "an operator ...".
 template <typename... Parts>

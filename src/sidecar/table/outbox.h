@@ -76,6 +76,9 @@ struct Event {
   Duration pause{};
   announce::ReasonText text;
   bool by_operator = false;  // With kTaskNeedsFix: an operator has taken the server out on purpose.
+  haproxy::Loss loss = haproxy::Loss::kOther;  // With kHaproxyDown.
+  bool is_cured_by_redispatch = false;         // With kHaproxyFault.
+  bool is_haproxy_unreachable = false;         // With kTaskWaits.
 };
 
 /// With haproxy.dry_run: a command that HAProxy is not sent.

@@ -59,6 +59,7 @@ void note_maintenance(const route::Router& router, std::vector<admin::Server>& s
     const std::string rest =
         server.reason.empty() ? "undo with `shoal ready --backend " + server.pool + "`" : server.reason;
     server.reason = std::string(admin::kBackendIsInMaintenance) + "; " + rest;
+    server.is_backend_in_maintenance = true;
   }
 }
 

@@ -105,6 +105,7 @@ void add_maintenance_findings(const admin::RouteList& all, std::vector<admin::Fi
         "the backend " + row.backend, "an operator has put it into maintenance", "its requests get 503"));
     finding.fix = "end that with `shoal ready --backend " + row.backend + "`";
     finding.backend = row.backend;
+    finding.is_about_phrase = true;
   }
 }
 

@@ -217,6 +217,10 @@ class ShareReport {
   }
 
   void add_warnings() {
+    const auto warn = [this](const std::string& problem, const char* fix) {
+      out_.warnings.push_back(problem + "; " + fix);
+      out_.problems_and_fixes.emplace_back(problem, fix);
+    };
     std::uint64_t rolled_back = 0;
     std::uint64_t serving = 0;
     for (share::Side side = 0; side < share::kSidesMax; ++side) {
@@ -226,13 +230,13 @@ class ShareReport {
       }
       rolled_back += tasks_[side];
       if (serving_[side] + serving_backups_[side] == 0) continue;
-      out_.warnings.push_back(
-          share::tag_text(rule_.shares[side]) +
-          " is rolled back and still gets requests, because no other task can serve; start tasks of a good version");
+      warn(share::tag_text(rule_.shares[side]) +
+               " is rolled back and still gets requests, because no other task can serve",
+           "start tasks of a good version");
     }
     if (const std::uint64_t before = found_->tasks_before_rollback(serving, rolled_back); before > 0) {
-      out_.warnings.push_back("after the rollback, " + std::string(sidecar::few_tasks_text(serving, before).view()) +
-                              "; start more tasks of the good version");
+      warn("after the rollback, " + std::string(sidecar::few_tasks_text(serving, before).view()),
+           "start more tasks of the good version");
     }
   }
 

@@ -61,9 +61,8 @@ void add_share_findings(const admin::BackendShares& shares, std::vector<admin::F
   }
   if (!shares.waits_for.empty())
     add(shares.waits_for, rule + " is not applied everywhere yet", "").severity = admin::kInfo;
-  for (const std::string& warning : shares.warnings) {
-    const std::size_t fix = warning.rfind("; ");
-    add(warning.substr(0, fix), "requests may fail although the bad version has 0%", warning.substr(fix + 2));
+  for (const auto& [problem, fix] : shares.problems_and_fixes) {
+    add(problem, "requests may fail although the bad version has 0%", fix);
   }
   for (const std::string& note : shares.notes) {
     if (is_rule_met(shares)) {

@@ -127,8 +127,8 @@ std::string_view why_idle(const announce::AnnouncerSet& sidecars) {
   for (const announce::AnnouncerSet::Backend& backend : sidecars.backends()) {
     backend.announcer->each_sidecar([&](const SidecarAnswer& sidecar) {
       if (!is_here(sidecar.status) || sidecar.proxies_in_rotation == 0) return;
-      serves = serves || !announce::is_idle_reason(sidecar.reason_text);
-      why = sidecar.reason_text == announce::kEjectedReason ? announce::kEjectedReason : announce::kOnStandbyReason;
+      serves = serves || sidecar.idle == announce::Idle::kNo;
+      why = sidecar.idle == announce::Idle::kEjected ? announce::kEjectedReason : announce::kOnStandbyReason;
     });
   }
   return serves ? std::string_view() : why;
@@ -163,8 +163,8 @@ admin::Server server_row(const SidecarAnswer& sidecar, const admin::ServiceRow& 
   if (row.by_hand || is_withdrawn) if_idle = admin::ServerState::kOut;
   row.state = state_of({.is_serving = sidecar.proxies_in_rotation > 0, .is_draining = sidecar.in_flight > 0}, if_idle);
   if (row.state == admin::ServerState::kDraining) row.requests_now = sidecar.in_flight;
-  if (announce::is_idle_reason(row.reason)) {
-    row.state = row.reason == announce::kEjectedReason ? admin::ServerState::kEjected : admin::ServerState::kStandby;
+  if (sidecar.idle != announce::Idle::kNo) {
+    row.state = sidecar.idle == announce::Idle::kEjected ? admin::ServerState::kEjected : admin::ServerState::kStandby;
     row.proxies_in_rotation = 0;
   }
   if (!row.reason.empty()) return row;

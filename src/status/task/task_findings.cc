@@ -79,6 +79,7 @@ void find_silent_sidecars(const TaskReport& report, const HostFacts& host, std::
                    "its HAProxy sends this task no requests",
                    "open both addresses for UDP and TCP; behind NAT, set gossip.advertise on that side",
                    admin::kError});
+    out.back().is_about_phrase = true;
   });
 }
 
@@ -112,6 +113,7 @@ void find_refusals(const TaskReport& report, const admin::TaskStatus& task, Inst
       if (row.state == admin::ServerState::kRefused) finding.severity = admin::kError;
       if (sidecar.by_operator) finding.severity = admin::kInfo;
       finding.intended = sidecar.by_operator;
+      finding.is_about_phrase = true;
       out.push_back(std::move(finding));
     });
   }

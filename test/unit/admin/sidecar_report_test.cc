@@ -10,7 +10,7 @@ namespace shoal::admin::sidecar_report_test {
 namespace {
 
 SidecarReport proxy_with(std::vector<RouteRow> routes, std::string refusal = {}, bool needs_route = false) {
-  return {"proxy", "", false, true, std::move(routes), std::move(refusal), needs_route};
+  return {"proxy", "", false, ErrorKind::kOther, true, std::move(routes), std::move(refusal), needs_route};
 }
 
 RouteRow row_of(std::string route, std::string backend, std::uint32_t tasks = 0) {

@@ -186,6 +186,20 @@ TEST_CASE("the decoder recognises the reasons that released sidecars send withou
   }
 }
 
+TEST_CASE("the decoder tells from the reason whether an accepted server is idle") {
+  const auto idle_of = [](const char* text) {
+    std::array<std::uint8_t, kPayloadBytesMax> memory{};
+    AnnounceAnswer answer;
+    answer.accepted = true;
+    answer.reason_text = ReasonText(text);
+    return decode_announce_answer(encode(answer, memory)).value().idle;
+  };
+  CHECK(idle_of("on standby") == Idle::kOnStandby);
+  CHECK(idle_of("ejected") == Idle::kEjected);
+  CHECK(idle_of("ejected twice") == Idle::kNo);
+  CHECK(idle_of("") == Idle::kNo);
+}
+
 TEST_CASE("an operator's wish and its answer come back as they were, and an unknown wish is refused") {
   std::array<std::uint8_t, kPayloadBytesMax> memory{};
   for (const Wish wish : {Wish::kNone, Wish::kDrain, Wish::kMaint}) {

@@ -36,7 +36,7 @@ TEST_CASE_FIXTURE(Cluster, "a maintenance that another command has ended is a fa
 }
 
 TEST_CASE_FIXTURE(Cluster, "a silent proxy fails a maintenance, but one that gossip has given up does not") {
-  report.sidecars.push_back({"b", admin::kSidecarHasFailed, true});
+  report.sidecars.push_back({"b", admin::kSidecarHasFailed, true, ErrorKind::kMemberFailed});
   CHECK(tell().exit_code == 0);
   CHECK(tell().errors.at(0).starts_with("warning: not confirmed by b"));
   report.sidecars.push_back({"c", "it does not answer", true});

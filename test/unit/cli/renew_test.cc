@@ -88,6 +88,7 @@ TEST_CASE("renew: the advice about a lock stays only if the worker's output allo
     admin::RenewReport report;
     report.fix = guess;
     report.output.lines = lines;
+    REQUIRE(from_json(to_json(report), report));
     fit_fix_to_output(report);
     return report.fix;
   };

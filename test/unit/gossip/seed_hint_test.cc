@@ -25,9 +25,14 @@ TEST_CASE("a seed's hint asks about what can be the cause, and about nothing els
   };
   for (const auto& row : rows) {
     CAPTURE(row.reason);
-    const std::string_view hint = hint_at_seed(row.reason);
+    const std::string_view hint = hint_at_seed(seed_fault_of(row.reason));
     CHECK((hint.find("gossip.key") != std::string_view::npos) == row.key);
     CHECK((hint.find("gossip.label") != std::string_view::npos) == row.label);
+    for (const bool has_token : {false, true}) {
+      const SeedFault fault = seed_fault_of(row.reason);
+      CHECK(hint_names_gossip_key(fault, has_token) ==
+            (hint_at_seed(fault, has_token).find("gossip.key") != std::string_view::npos));
+    }
   }
 }
 

@@ -34,9 +34,8 @@ PasswordServer::PasswordServer(reactor::Loop& loop, Log& log)
 
 void PasswordServer::listen(const std::string& socket) {
   if (listener_.is_open()) return;
-  const Result<void> listens = listener_.listen(socket, kPasswordBacklog);
-  // The listener's advice, which follows a semicolon, is about control.socket.
-  listen_fault_ = listens.ok() ? "" : listens.error().message.substr(0, listens.error().message.find(';'));
+  const Result<void> listens = listener_.listen(socket, kPasswordBacklog, /*advises=*/false);
+  listen_fault_ = listens.ok() ? "" : listens.error().message;
   if (!listens.ok()) log_.error("passwords cannot be checked outside HAProxy", {{"reason", listen_fault_}});
 }
 
