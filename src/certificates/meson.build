@@ -11,6 +11,7 @@ certificates_sources = files(
   'acme/certificate_needs.cc',
   'acme/http_challenge.cc',
   'acme/lego.cc',
+  'acme/lego_attempt.cc',
   'acme/lego_output.cc',
   'acme/order_book.cc',
   'acme/order_failure.cc',

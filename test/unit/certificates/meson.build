@@ -9,6 +9,7 @@ unit_certificates_sources = files(
   'handshake_book_test.cc',
   'host_report_test.cc',
   'http_challenge_test.cc',
+  'lego_attempt_test.cc',
   'lego_output_test.cc',
   'lego_test.cc',
   'local_leaves_test.cc',

@@ -1,20 +1,17 @@
-// LegoRun carries out one step of OrderPlanner with the ACME client lego:
-//
-//   read lego's help -> fill the workspace -> run lego -> keep the account and the certificate
-//
-// The help is read each time, because lego can be replaced while the proxy runs. Two failures are mended at once by
-// another run. If the authority will not replace the present certificate, lego orders one without naming it. If the
-// authority does not accept the account, lego registers a new one.
+// LegoRun carries out one step of OrderPlanner with the ACME client lego. It runs the processes and handles the files,
+// and certificates::LegoAttempt takes the decisions. lego's help is read each time, because lego can be replaced while
+// the proxy runs.
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
+#include <string_view>
 
 #include "app/proxy/certificates/acme/account_registration.h"
 #include "app/proxy/certificates/acme/acme_dir.h"
 #include "base/log.h"
-#include "certificates/acme/lego.h"
-#include "certificates/acme/order_planner.h"
+#include "certificates/acme/lego_attempt.h"
 #include "reactor/process/background_job.h"
 #include "reactor/process/subprocess.h"
 
@@ -33,8 +30,8 @@ class LegoRun {
   void stop();
 
  private:
-  void on_help(const reactor::ProcessResult& answer);
-  void begin();
+  /// `roots_pem` holds the CAs that verify acme.server, which only the registration of an account needs.
+  void perform(certificates::LegoAttempt::Action action, std::string_view roots_pem = {});
   void in_job(const reactor::ForkedCall::Work& work, void (LegoRun::*then)(const std::string& output));
   void on_job_done(const Result<void>& done);
   void fill_workspace();
@@ -42,9 +39,8 @@ class LegoRun {
   void register_account(std::string roots_pem);
   void run_lego();
   void watch_lego();
-  void on_exit(const reactor::ProcessResult& answer);
+  void on_exit(certificates::LegoEnd end, const std::string& raw_output);
   void on_kept(const std::string& output);
-  void fail(certificates::Cause cause, const std::string& text);
 
   reactor::Loop& loop_;
   const config::Acme& settings_;
@@ -57,14 +53,9 @@ class LegoRun {
   reactor::Timer timer_;
   void (LegoRun::*after_job_)(const std::string& output) = nullptr;
 
-  certificates::LegoAbilities lego_;
-  certificates::LegoCall call_;
-  certificates::OrderOutcome outcome_;
+  std::optional<certificates::LegoAttempt> attempt_;
+  certificates::Certificate issued_;
   Instant started_at_{};
-  bool may_replace_account_ = false;
-  bool uses_stored_account_ = true;
-  bool has_account_ = false;       // True if the workspace had an account before lego ran.
-  bool has_placed_order_ = false;  // True if lego's last output shows that the authority has accepted an order.
 };
 
 }  // namespace shoal::app
