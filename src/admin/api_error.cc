@@ -16,11 +16,10 @@ constexpr auto kErrorCodes = std::to_array<std::pair<ErrorKind, std::string_view
     {ErrorKind::kDenied, "denied"},
     {ErrorKind::kNotFound, "not_found"},
     {ErrorKind::kRefused, "refused"},
-    {ErrorKind::kTooOld, "too_old"},
+    {ErrorKind::kTooOld, "unsupported"},
     {ErrorKind::kBusy, "busy"},
     {ErrorKind::kStopping, "stopping"},
     {ErrorKind::kTimedOut, "timed_out"},
-    {ErrorKind::kMemberFailed, "member_failed"},
 });
 
 ErrorKind kind_of_status(int status) {
@@ -33,8 +32,6 @@ ErrorKind kind_of_status(int status) {
     default: return status >= 400 ? ErrorKind::kInvalid : ErrorKind::kOther;
   }
 }
-
-}  // namespace
 
 std::string_view code_of(ErrorKind kind) {
   for (const auto& [known, code] : kErrorCodes) {
@@ -50,15 +47,15 @@ ErrorKind kind_of_code(std::string_view code) {
   return ErrorKind::kOther;
 }
 
+}  // namespace
+
 ErrorKind kind_of_released_text(std::string_view message) {
   if (message == kTaskIsStopping) return ErrorKind::kStopping;
   if (message == kNeedsOperatorsToken) return ErrorKind::kDenied;
   if (message == kSidecarHasFailed) return ErrorKind::kMemberFailed;
-  if (message.find("too old") != std::string_view::npos) return ErrorKind::kTooOld;
+  if (message == kNoSuchPath || message.find("too old") != std::string_view::npos) return ErrorKind::kTooOld;
   return ErrorKind::kOther;
 }
-
-bool is_unknown_token(std::string_view body) { return body.find("token") != std::string_view::npos; }
 
 std::string error_json(int status, std::string_view message, ErrorKind kind) {
   std::string out;

@@ -184,7 +184,7 @@ void HttpRequestParser::on_content_length(std::string_view value) {
 
 void HttpRequestParser::on_head_end() {
   if (hosts_ != 1 && !(http_1_0_ && hosts_ == 0)) return fail(400, "exactly one Host header is required");
-  if (endpoint_ == nullptr) return fail(404, "there is no such path");
+  if (endpoint_ == nullptr) return fail(404, kNoSuchPath);
   if (has_bad_query_) return fail(400, "the query is not ?from=NUMBER");
   const bool fits =
       method_ != Known::kOther && (method_ == Known::kGet) == (endpoint_->method == Method::kGet);
@@ -209,7 +209,8 @@ std::string http_response(int status, std::string_view body, std::string_view al
 }
 
 std::string http_response(const HttpError& error) {
-  return http_response(error.status, error_json(error.status, error.message), error.allow);
+  const ErrorKind kind = error.status == 404 ? ErrorKind::kTooOld : ErrorKind::kOther;  // The path is unknown.
+  return http_response(error.status, error_json(error.status, error.message, kind), error.allow);
 }
 
 }  // namespace shoal::admin

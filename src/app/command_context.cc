@@ -2,7 +2,8 @@
 
 #include <utility>
 
-#include "app/cli/control_exchange.h"
+#include "app/cli/client/shoal_choice.h"
+#include "app/cli/client/system_host.h"
 #include "app/cli/output.h"
 #include "app/command_settings.h"
 #include "app/common/process.h"
@@ -22,7 +23,9 @@ Observer::Failure observe_if_needed(const cli::Invocation& invocation, config::L
   Observer::Failure failure = observer.start(loaded, reach);
   if (failure.exit_code == 0) return {};
   // Report first that no shoal runs on this host, and then why the cluster could not be queried.
-  if (const auto none = choose_control_socket(loaded, true).failure) {
+  SystemHost host;
+  Client client(host, loaded);
+  if (const auto none = choose_control_socket(client, true).failure) {
     failure.errors.insert(failure.errors.begin(), none->errors.begin(), none->errors.end());
   }
   return {kExitUnavailable, std::move(failure.errors)};
@@ -36,8 +39,7 @@ config::Loaded CommandContext::load_settings() {
   return load_command_settings(invocation_, start_.environment, start_.input);
 }
 
-int CommandContext::with_client(const std::function<cli::Outcome(const ControlClient&)>& ask,
-                                std::span<const std::string> notes) {
+int CommandContext::with_client(const std::function<cli::Outcome(Client&)>& ask, std::span<const std::string> notes) {
   config::Loaded loaded = load_settings();
   if (!ensure_descriptors(kDescriptorsToAsk)) return kExitSystemLimit;
   if (!loaded.errors.empty()) return fail_with(loaded);
@@ -48,12 +50,15 @@ int CommandContext::with_client(const std::function<cli::Outcome(const ControlCl
     print_errors(failure.errors);
     return failure.exit_code;
   }
-  return print_outcome(ask({loaded, format(), observer.is_started()}));
+  SystemHost host;
+  Client client(host, loaded, format(), observer.is_started());
+  return print_outcome(ask(client));
 }
 
 bool falls_back_to_cluster(const config::Loaded& loaded) {
+  SystemHost host;
   return loaded.config.control.kind == config::Control::Kind::kAuto && knows_cluster(loaded.config) &&
-         control_sockets_here(loaded).empty();
+         control_sockets_here(host, loaded).empty();
 }
 
 }  // namespace shoal::app

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "app/cli/control_client.h"
+#include "app/cli/client/client.h"
 #include "app/common/settings_input.h"
 #include "cli/command.h"
 #include "cli/outcome.h"
@@ -40,7 +40,7 @@ class CommandContext {
   /// Loads the settings, prints `notes`, calls `ask`, prints its outcome, and returns the exit code. If the command
   /// addresses a cluster rather than a local shoal, it first starts an Observer, which queries the cluster without
   /// joining it.
-  [[nodiscard]] int with_client(const std::function<cli::Outcome(const ControlClient&)>& ask,
+  [[nodiscard]] int with_client(const std::function<cli::Outcome(Client&)>& ask,
                                 std::span<const std::string> notes = {});
 
   /// Calls `function` with the command's options and `argument`.
@@ -65,12 +65,11 @@ int runs(CommandContext& context) {
   return context.call_with_options(kRun, context);
 }
 
-/// Adapts a command of the form `cli::Outcome ask(const Options&, const ControlClient&)`, which queries a running
+/// Adapts a command of the form `cli::Outcome ask(const Options&, Client&)`, which queries a running
 /// shoal.
 template <auto kAsk>
 int asks(CommandContext& context) {
-  return context.with_client(
-      [&context](const ControlClient& client) { return context.call_with_options(kAsk, client); });
+  return context.with_client([&context](Client& client) { return context.call_with_options(kAsk, client); });
 }
 
 /// Returns true if no shoal runs on this host, but the settings name a cluster that the command can query instead.

@@ -5,6 +5,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/result.h"
+
 namespace shoal::cli {
 
 inline constexpr int kExitFailed = 1;      // The command was rejected, or succeeded on only some members.
@@ -22,9 +24,17 @@ struct Outcome {
   int exit_code = 0;
   std::string out;                  // This goes to stdout.
   std::vector<std::string> errors;  // Each of these is a line on stderr.
+  // If this is not empty, it says in one line what `errors` says in a list, and leaves out the notes.
+  std::string summary{};
 };
 
 [[nodiscard]] Outcome failed(int exit_code, std::string error);
+/// The error's code is the exit code.
+[[nodiscard]] Outcome failed(const Error& error);
+/// Adds an error that consists of a headline, and one indented line for each item.
+void add_error_list(Outcome& out, std::string headline, const std::vector<std::string>& items);
+/// Returns the exit code and the errors in one line, for a command that has run another command as one of its steps.
+[[nodiscard]] Error error_of(const Outcome& outcome);
 
 /// Returns `{"key":"value"}` followed by a newline.
 [[nodiscard]] std::string json_line(std::string_view key, std::string_view value);

@@ -9,6 +9,19 @@
 #include "base/check.h"
 
 namespace shoal::reactor {
+namespace {
+
+char last_words[512];
+std::size_t last_words_size = 0;
+
+void say_and_die(int signal) {
+  ::signal(signal, SIG_DFL);
+  [[maybe_unused]] const ssize_t written = ::write(STDERR_FILENO, last_words, last_words_size);
+  ::raise(signal);
+  ::_exit(128 + signal);  // PID 1 does not die of a signal.
+}
+
+}  // namespace
 
 void ignore_sigpipe() { ::signal(SIGPIPE, SIG_IGN); }
 
@@ -19,6 +32,23 @@ void ignore_signals(std::initializer_list<int> signals) {
 bool is_signal_ignored(int signal) {
   struct sigaction action {};
   return ::sigaction(signal, nullptr, &action) == 0 && action.sa_handler == SIG_IGN;
+}
+
+void say_before_dying(std::string_view words) {
+  const std::initializer_list<int> endings = {SIGINT, SIGTERM, SIGHUP};
+  sigset_t blocked;
+  sigset_t before;
+  sigemptyset(&blocked);
+  for (const int signal : endings) sigaddset(&blocked, signal);
+  ::sigprocmask(SIG_BLOCK, &blocked, &before);  // The handler must not see half of the words.
+  last_words_size = words.copy(last_words, sizeof last_words);
+  struct sigaction action {};
+  action.sa_handler = say_and_die;
+  action.sa_flags = SA_NODEFER;  // A second signal ends a write that blocks.
+  for (const int signal : endings) {
+    if (!is_signal_ignored(signal)) ::sigaction(signal, &action, nullptr);
+  }
+  ::sigprocmask(SIG_SETMASK, &before, nullptr);
 }
 
 Signals::Signals(Loop& loop, std::initializer_list<int> signals, Handler handler)

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <initializer_list>
+#include <string_view>
 
 #include "reactor/handle.h"
 
@@ -18,6 +19,10 @@ void ignore_signals(std::initializer_list<int> signals);
 
 /// As `nohup` leaves SIGHUP.
 [[nodiscard]] bool is_signal_ignored(int signal);
+
+/// Makes SIGINT, SIGTERM and SIGHUP write `words` to stderr before they end the process as usual. A signal that is
+/// ignored stays so. Each call replaces the words, and a long text is cut off.
+void say_before_dying(std::string_view words);
 
 class Signals {
  public:

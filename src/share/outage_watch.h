@@ -17,7 +17,7 @@ class OutageWatch {
  public:
   /// Processes one poll of the sidecars (`snapshot`). `ended` counts the requests since the previous poll, and must
   /// already have been added to `judge`. `is_accused` is true if the new side has shown a fault and its rollback is
-  /// pending. REQUIRES: `look.sidecars` is not empty.
+  /// pending. REQUIRES: `snapshot.sidecars` is not empty.
   void on_snapshot(Instant now, const RolloutSnapshot& snapshot, const SideCounts& ended, const Judge& judge,
                    bool is_accused);
 

@@ -86,7 +86,7 @@ std::uint64_t crashes_allowed(const Limits& limits, const SidecarSnapshot& sidec
 }  // namespace
 
 Rollout::Rollout(RolloutPlan plan, Instant now)
-    : plan_(std::move(plan)), judge_(plan_.limits, plan_.earlier), looked_at_(now) {
+    : plan_(std::move(plan)), judge_(plan_.limits, plan_.earlier), snapshot_at_(now) {
   SHOAL_ASSERT(!plan_.steps.empty());
   if (!plan_.has_old_tasks) judge_.expect_little();
   begin_step(now, 0);
@@ -282,7 +282,7 @@ void Rollout::take_sample(Instant now, const RolloutSnapshot& snapshot) {
     return sidecar.old_side.possible >= kControlShareMin;
   };
   sample.has_control = has_control_ = !is_trial_in_vain && any_sidecar(snapshot, has_old_share);
-  sample.span = now - std::exchange(looked_at_, now);
+  sample.span = now - std::exchange(snapshot_at_, now);
   sample.is_excused = outage_.excuses(now);
   judge_.add(sample);
   has_served_well_ = has_served_well_ || (sample.ended.new_side.requests > 0 && sample.ended.new_side.failures == 0);

@@ -151,7 +151,7 @@ class Rollout {
   Instant deadline_{};  // The current step, or the rollback, times out at this instant.
   Instant hold_until_{};
   Instant stretch_since_{};
-  Instant looked_at_{};
+  Instant snapshot_at_{};
   Instant unhealthy_since_ = kNever;
   std::vector<Counter> counters_;
   SideCounts counts_;

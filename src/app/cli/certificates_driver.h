@@ -3,8 +3,8 @@
 
 #include <string>
 
+#include "app/cli/client/client.h"
 #include "cli/outcome.h"
-#include "config/load.h"
 
 namespace shoal::app {
 
@@ -13,7 +13,6 @@ struct CertificatesOptions {
   bool renews = false;
 };
 
-[[nodiscard]] cli::Outcome run_certificates(const CertificatesOptions& command, cli::Format format,
-                                            const config::Loaded& loaded);
+[[nodiscard]] cli::Outcome run_certificates(const CertificatesOptions& command, Client& client);
 
 }  // namespace shoal::app

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "admin/servers.h"
-#include "app/cli/control_exchange.h"
+#include "app/cli/client/client.h"
 #include "cli/steer/steer_options.h"
 
 namespace shoal::app {

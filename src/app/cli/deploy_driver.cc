@@ -6,9 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "app/cli/cluster_look.h"
-#include "app/cli/local_tasks.h"
-#include "app/cli/output.h"
+#include "app/cli/client/local_tasks.h"
 #include "app/cli/rollout_check.h"
 #include "app/cli/rollout_driver.h"
 #include "app/cli/share_driver.h"
@@ -25,7 +23,6 @@
 #include "cli/tasks/task_choice.h"
 #include "reactor/process/detached_process.h"
 #include "reactor/process/subprocess.h"
-#include "reactor/signals.h"
 #include "reactor/system.h"
 
 namespace shoal::app {
@@ -34,8 +31,6 @@ namespace {
 /// The poll interval doubles between these bounds, so short steps finish quickly and long steps cause little load.
 constexpr Duration kDeployPauseFirst = 50ms;
 constexpr Duration kDeployPauseMost = 400ms;
-// The queried member may take 4 s to collect the server lists of all sidecars, so this timeout must be longer.
-constexpr Duration kDeployLookWait = 6s;
 // Failed queries are retried for this long, because the member that we query may be restarting. Our systemd units
 // restart shoal after 1 s, and it then needs time to rejoin.
 constexpr Duration kDeployMemberWait = 10s;
@@ -53,31 +48,29 @@ bool has_refused_token(const std::string& task, const std::vector<admin::Server>
 
 class DeployDriver {
  public:
-  DeployDriver(const cli::DeployOptions& options, bool json, const config::Loaded& loaded, const std::string& socket)
-      : options_(options), json_(json), loaded_(loaded), deployment_(options, reactor::wall_clock_ms()) {
-    ask_at(socket);
-  }
+  DeployDriver(const cli::DeployOptions& options, Client& client)
+      : options_(options), client_(client), deployment_(options, reactor::wall_clock_ms()) {}
 
   cli::Outcome run() {
     for (DoublingWait wait(kDeployPauseFirst, kDeployPauseMost);;) {
-      pause(wait.take());
+      client_.host.pause(wait.take());
       // Check whether the user's command has exited before querying the cluster, so that the snapshot includes the
       // final state of the tasks that the command started.
       if (const auto status = command_.take_exit()) deployment_.on_command_ended(*status);
-      Result<cli::DeploySnapshot> seen = look_patiently();
+      Result<cli::DeploySnapshot> seen = fetch_patiently();
       if (seen.ok()) deployment_.on_snapshot(seen.value());
-      pause({});
-      if (signal_ != 0) return interrupted({128 + signal_, "interrupted"});
-      if (!seen.ok())
-        return has_looked_ ? interrupted(seen.error()) : cli::failed(seen.error().code, seen.error().message);
-      if (!std::exchange(has_looked_, true) && cli::is_unknown_backend(seen->shares, options_.backend)) {
-        tell({"note", "no sidecar has the backend " + options_.backend + " yet" + client().suggest_backend()});
+      if (const auto error = client_.interruption()) return interrupted(*error);
+      if (!seen.ok()) return has_snapshot_ ? interrupted(seen.error()) : cli::failed(seen.error());
+      if (!std::exchange(has_snapshot_, true) && cli::is_unknown_backend(seen->shares, options_.backend)) {
+        tell({"note", "no sidecar has the backend " + options_.backend + " yet" +
+                          ShareClient(client_, options_.backend).suggest_backend()});
       }
-      const cli::DeployStep step = deployment_.next(loop_.now());
+      const cli::DeployStep step = deployment_.next(client_.host.now());
       for (const cli::DeployNews& news : deployment_.take_news()) pass_on(news);
       if (step.kind == Kind::kEnd) return finish(deployment_.end());
       if (step.kind == Kind::kWait) continue;
-      if (const cli::Outcome done = carry_out(step); done.exit_code != 0) deployment_.on_step_failed(done);
+      if (const cli::Outcome done = carry_out(step); done.exit_code != 0)
+        deployment_.on_step_failed(cli::error_of(done));
       wait.reset();
     }
   }
@@ -85,42 +78,35 @@ class DeployDriver {
  private:
   using Kind = cli::DeployStep::Kind;
 
-  void ask_at(const std::string& socket) { member_.config.control = {config::Control::Kind::kSocket, socket}; }
-  [[nodiscard]] const std::string& socket() const { return member_.config.control.socket; }
-  [[nodiscard]] ShareClient client() const { return {socket(), options_.backend}; }
-
-  /// Waits for `time` while handling signals, then copies new output of the user's command to stderr.
-  void pause(Duration time) {
-    if (!signals_) {
-      signals_.emplace(loop_, std::initializer_list<int>{SIGINT, SIGTERM},
-                       [this](int signal, int) { signal_ = signal; });
-    }
-    timer_.at(time_now() + time);
-    loop_.run();
+  /// Copies new output of the user's command to stderr.
+  void forward_output() {
     const std::string output = command_.take_output();
     is_port_taken_ = is_port_taken_ || cli::speaks_of_taken_port(output);
     static_cast<void>(std::fwrite(output.data(), 1, output.size(), stderr));
   }
 
-  Result<cli::DeploySnapshot> look_patiently() {
-    const Instant deadline = time_now() + kDeployMemberWait;
-    for (DoublingWait wait(kDeployPauseFirst, 1s);;) {
-      Result<cli::DeploySnapshot> seen = look();
-      if (seen.ok()) last_ = seen.value();
-      if (!seen.ok() && has_stopped_member_) {
+  Result<cli::DeploySnapshot> fetch_patiently() {
+    const Pace pace{kForever, kDeployPauseFirst, 1s, has_snapshot_ ? kDeployMemberWait : Duration{}};
+    const Result<bool> fetched = client_.poll(pace, [this]() -> Result<bool> {
+      Result<cli::DeploySnapshot> seen = fetch();
+      forward_output();
+      if (seen.ok()) {
+        last_ = std::move(seen.value());
+      } else if (has_stopped_member_) {
         last_.cluster.members.clear();
-        return last_;
+      } else {
+        return seen.error();
       }
-      if (seen.ok() || !has_looked_ || signal_ != 0 || time_now() >= deadline) return seen;
-      pause(wait.take());
-      if (const ControlChoice choice = choose_control_socket(loaded_, true); !choice.failure) ask_at(choice.socket);
-    }
+      return true;
+    });
+    if (!fetched.ok()) return fetched.error();
+    return last_;
   }
 
-  Result<cli::DeploySnapshot> look() {
-    Result<cli::ClusterSnapshot> cluster = look_at_cluster_afresh(socket(), kDeployLookWait);
+  Result<cli::DeploySnapshot> fetch() {
+    Result<cli::ClusterSnapshot> cluster = client_.fresh_cluster();
     if (!cluster.ok()) return cluster.error();
-    Result<admin::ShareAnswer> shares = client().look_until_answered();
+    Result<admin::ShareAnswer> shares = ShareClient(client_, options_.backend).fetch_until_answered();
     if (!shares.ok()) return shares.error();
     members_ = cluster->members;
     cli::DeploySnapshot seen{std::move(cluster.value()), std::move(shares.value()), {}};
@@ -133,8 +119,8 @@ class DeployDriver {
   /// ready, so tasks that are starting or failing would otherwise be missed.
   void add_local_members(std::vector<admin::Member>& members) {
     local_new_tasks_.clear();
-    for (const LocalTask& task : local_tasks(loaded_, {})) {
-      const std::vector<admin::Member> own = members_at(task.socket);
+    for (const LocalTask& task : local_tasks(client_, {})) {
+      const std::vector<admin::Member> own = client_.at(task.socket).members();
       if (!cli::is_without_gossip(own) || !cli::has_all_tags(own[0].tags, {share::tag_text(options_.tag)})) continue;
       members.push_back(own[0]);
       local_new_tasks_.insert(task.socket);
@@ -142,7 +128,7 @@ class DeployDriver {
   }
 
   void add_other_rules(cli::DeploySnapshot& seen) const {
-    const Result<admin::ShareAnswer> all = ShareClient(socket(), {}).look();
+    const Result<admin::ShareAnswer> all = ShareClient(client_, {}).fetch();
     if (!all.ok()) return;
     for (const admin::SidecarShares& sidecar : all.value().sidecars) {
       for (const admin::BackendShares& each : sidecar.backends) {
@@ -161,14 +147,14 @@ class DeployDriver {
     share.backend = options_.backend;
     share.rule = step.shares;
     share.clear = step.kind == Kind::kClearShare;
-    return run_share(share, true, member_);
+    return run_share(share, client_);
   }
 
   cli::Outcome start_command() {
     reactor::SpawnOptions spawn;
     spawn.argv = options_.command;
     for (const std::string_view inherited : reactor::environment()) spawn.env.emplace_back(inherited);
-    withhold_operators_rights(loaded_, spawn.env);
+    withhold_operators_rights(client_.loaded, spawn.env);
     const std::vector<std::string> variables = {"DEPLOY_BACKEND=" + options_.backend,
                                                 "DEPLOY_TAG=" + share::tag_text(options_.tag),
                                                 "DEPLOY_VERSION=" + std::string(options_.tag.value.view()),
@@ -181,16 +167,18 @@ class DeployDriver {
   }
 
   cli::Outcome roll_out() {
-    signals_.reset();  // run_rollout() installs its own signal handlers.
     cli::RolloutOptions rollout = static_cast<const cli::RolloutOptions&>(options_);
     rollout.deployment_began_at = began_at_;
-    return run_rollout(rollout, json_, member_, [this](const std::string& line) { return write(line); });
+    cli::Outcome out = run_rollout(rollout, client_, [this](const std::string& line) { return write(line); });
+    // If a signal has ended the rollout, its outcome says which share stays, and the deployment passes that on.
+    if (out.exit_code != 0) client_.host.forget_signal();
+    return out;
   }
 
   /// Tells all tasks to stop, and then waits for them together.
   cli::Outcome stop_tasks(const std::vector<std::string>& names) {
-    const std::vector<admin::Server> servers = all_servers(last_.cluster);
-    const std::vector<LocalTask> local = local_tasks(loaded_, servers);
+    const std::vector<admin::Server> servers = last_.cluster.servers();
+    const std::vector<LocalTask> local = local_tasks(client_, servers);
     cli::WaitGoal goal;
     goal.kind = cli::WaitGoal::Kind::kEnded;
     std::vector<std::string> members;
@@ -204,14 +192,15 @@ class DeployDriver {
       if (std::any_of(members_.begin(), members_.end(), is_member)) {
         members.push_back(name);
       } else if (here != local.end()) {
-        stop_tasks_through(here->socket, {name}, goal, out);
+        Client direct = client_.at(here->socket);
+        stop_tasks_through(direct, {name}, goal, out);
       } else if (has_refused_token(name, servers)) {
         tell({"note", "the task " + name + " takes no commands, because its token is refused; stop it yourself"});
       } else {
         unreachable.push_back(name);
       }
     }
-    stop_tasks_through(socket(), std::move(members), goal, out);
+    stop_tasks_through(client_, std::move(members), goal, out);
     has_stopped_member_ = goal.ends_with_asked_task;
     if (!unreachable.empty()) {
       tell({"note", "tasks that only etcd knows cannot be stopped from here, and stand by until you stop them: " +
@@ -221,11 +210,7 @@ class DeployDriver {
     std::string unused;
     JsonWriter json(unused);
     json.begin_object();
-    const auto should_continue = [this] {
-      pause({});
-      return signal_ == 0;
-    };
-    wait_for_goal(options_.longest_wait(), loaded_, socket(), goal, json, out, {local, should_continue});
+    wait_for_goal(client_, options_.longest_wait(), goal, json, out, {local, [this] { forward_output(); }});
     json.end_object();
     return out;
   }
@@ -238,13 +223,13 @@ class DeployDriver {
   void end_command() {
     if (command_.take_exit() || command_.pid() == 0) return;
     static_cast<void>(reactor::signal_group(command_.pid(), SIGTERM));
-    const Instant deadline = time_now() + kCommandEndWait;
-    while (!command_.take_exit() && signal_ == 0 && time_now() < deadline) pause(kDeployPauseFirst);
+    const Pace pace{kCommandEndWait, kDeployPauseFirst, kDeployPauseFirst};
+    static_cast<void>(client_.poll(pace, [this] { return command_.take_exit().has_value(); }));
   }
 
   cli::Outcome finish(const cli::DeployEnd& end) {
     if (end.ends_command) end_command();
-    pause({});
+    forward_output();
     if (!command_.take_exit() && command_.pid() != 0) {
       tell({"note", "the command keeps running as process " + std::to_string(command_.pid())});
     }
@@ -259,7 +244,7 @@ class DeployDriver {
     }
     if (cli::is_in_maintenance(last_.shares, options_.backend)) tell({"note", cli::maintenance_note(options_.backend)});
     const std::string message = end.message + "; " + cli::serving_text(deployment_.serving());
-    if (json_ || end.exit_code == 0) tell({"end", message}, end.result);
+    if (client_.format.json || end.exit_code == 0) tell({"end", message}, end.result);
     return end.exit_code == 0 ? cli::Outcome() : cli::failed(end.exit_code, plain_text(message));
   }
 
@@ -267,14 +252,14 @@ class DeployDriver {
   /// only the final error message reports the failure, so that it does not appear twice in a row.
   void pass_on(const cli::DeployNews& news) {
     if (!untold_failure_.empty()) tell({"failure", std::exchange(untold_failure_, {})});
-    if (json_ || news.event != "failure") return tell(news);
+    if (client_.format.json || news.event != "failure") return tell(news);
     untold_failure_ = news.message;
   }
 
   void tell(const cli::DeployNews& news, std::string_view result = {}) {
-    const std::int64_t elapsed_ms = to_ms(time_now() - began_at_);
+    const std::int64_t elapsed_ms = to_ms(client_.host.now() - began_at_);
     std::string line;
-    if (json_) {
+    if (client_.format.json) {
       JsonWriter json(line);
       json.begin_object();
       json.text("event", news.event);
@@ -297,30 +282,21 @@ class DeployDriver {
 
   /// Always returns 0 (success), because a closed stdout must not abort a deployment halfway.
   int write(const std::string& line) {
-    is_stdout_closed_ = is_stdout_closed_ || print(line) != 0;
+    is_stdout_closed_ = is_stdout_closed_ || client_.host.print(line) != 0;
     return 0;
   }
 
   const cli::DeployOptions& options_;
-  const bool json_;
-  const config::Loaded& loaded_;
-  // These settings name the control socket of the member that we query, so that run_share() and run_rollout() do not
-  // search for a socket. That search fails if this host's shoals are in different clusters, and a new task that has not
-  // managed to join counts as a separate cluster.
-  config::Loaded member_;
-  reactor::Loop loop_;
-  reactor::Timer timer_{loop_, [this] { loop_.stop(); }};
-  std::optional<reactor::Signals> signals_;
-  const Instant began_at_ = loop_.now();
+  Client& client_;
+  const Instant began_at_ = client_.host.now();
   cli::Deployment deployment_;
   reactor::DetachedProcess command_;
   cli::DeploySnapshot last_;
   std::vector<admin::Member> members_;     // This is the member list of the shoal that we query.
   std::set<std::string> local_new_tasks_;  // These are the control sockets of the new version's tasks on this host.
   std::string untold_failure_;
-  int signal_ = 0;
   bool is_port_taken_ = false;  // True if the output of the user's command reported that a port is in use.
-  bool has_looked_ = false;
+  bool has_snapshot_ = false;
   // `has_stopped_member_` is true if the member that we query is an old task that this deployment has stopped. Queries
   // are then expected to fail, and fall back on `last_`.
   bool has_stopped_member_ = false;
@@ -329,14 +305,13 @@ class DeployDriver {
 
 }  // namespace
 
-cli::Outcome run_deploy(const cli::DeployOptions& options, bool json, const config::Loaded& loaded) {
+cli::Outcome run_deploy(const cli::DeployOptions& options, Client& client) {
   if (const auto check = check_argv(options.check); !check.ok()) {
     return cli::failed(cli::kExitFailed, check.error().message + "; nothing was changed");
   }
-  const ControlChoice choice = choose_control_socket(loaded, true);
-  if (choice.failure) return *choice.failure;
-  reactor::ignore_sigpipe();
-  return DeployDriver(options, json, loaded, choice.socket).run();
+  if (auto failure = client.connect()) return *std::move(failure);
+  client.host.defer_signals();
+  return DeployDriver(options, client).run();
 }
 
 }  // namespace shoal::app

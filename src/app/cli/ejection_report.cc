@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "app/cli/cluster_look.h"
-#include "app/cli/control_exchange.h"
 #include "base/safe_text.h"
 
 namespace shoal::app {
@@ -11,8 +9,7 @@ namespace {
 
 /// `shoal ready` waits this long for servers to return to rotation before it prints a warning. The wait covers the 3 s
 /// during which a task retries forwarding the command to a sidecar.
-constexpr Duration kEjectionsEndWithin = 5s;
-constexpr Duration kEjectionsPoll = 100ms;
+constexpr Pace kEjectionsPace{5s, 100ms, 100ms};
 
 bool is_ejected_in(const std::vector<admin::Server>& servers, const std::string& task) {
   return std::any_of(servers.begin(), servers.end(), [&task](const admin::Server& server) {
@@ -22,10 +19,10 @@ bool is_ejected_in(const std::vector<admin::Server>& servers, const std::string&
 
 /// Returns a warning if the task is or may still be ejected (out of rotation for failing requests). Returns an empty
 /// string if all sidecars confirm that it is not.
-std::string doubt_about_ejection(const Result<cli::ClusterSnapshot>& look, const std::string& task) {
-  if (!look.ok()) return "may still be ejected: " + look.error().message;
-  std::string doubt = look.value().sidecars.empty() ? "may still be ejected: no sidecar answers" : "";
-  for (const admin::SidecarServers& sidecar : look.value().sidecars) {
+std::string doubt_about_ejection(const Result<cli::ClusterSnapshot>& cluster, const std::string& task) {
+  if (!cluster.ok()) return "may still be ejected: " + cluster.error().message;
+  std::string doubt = cluster.value().sidecars.empty() ? "may still be ejected: no sidecar answers" : "";
+  for (const admin::SidecarServers& sidecar : cluster.value().sidecars) {
     if (is_ejected_in(sidecar.servers, task)) {
       return "is still ejected at " + sidecar.name +
              ": it fails again, or the task cannot reach that sidecar, or one of them is too old to end an ejection";
@@ -37,26 +34,23 @@ std::string doubt_about_ejection(const Result<cli::ClusterSnapshot>& look, const
 
 }  // namespace
 
-std::vector<std::string> report_ejections(const std::string& socket, std::vector<std::string> tasks,
+std::vector<std::string> report_ejections(Client& client, std::vector<std::string> tasks,
                                           const std::vector<admin::Server>& before) {
   std::erase_if(tasks, [&before](const std::string& task) { return !is_ejected_in(before, task); });
   std::vector<std::string> lines;
-  const Instant deadline = time_now() + kEjectionsEndWithin;
-  while (!tasks.empty()) {
-    pause_command(kEjectionsPoll);
-    const Result<cli::ClusterSnapshot> look = look_at_cluster(socket, kEjectionsEndWithin);
-    const bool is_last_look = time_now() >= deadline;
-    for (auto task = tasks.begin(); task != tasks.end();) {
-      const std::string doubt = doubt_about_ejection(look, *task);
-      if (!doubt.empty() && !is_last_look) {
-        ++task;
-        continue;
-      }
-      lines.push_back(plain_text(doubt.empty() ? "note: the ejection of " + *task + " has ended"
-                                               : "warning: " + *task + " " + doubt));
-      task = tasks.erase(task);
-    }
-  }
+  if (tasks.empty()) return lines;
+  Result<cli::ClusterSnapshot> cluster = Error();
+  static_cast<void>(client.poll(kEjectionsPace, [&] {
+    cluster = client.cluster(kEjectionsPace.limit);
+    std::erase_if(tasks, [&](const std::string& task) {
+      const bool has_ended = doubt_about_ejection(cluster, task).empty();
+      if (has_ended) lines.push_back(plain_text("note: the ejection of " + task + " has ended"));
+      return has_ended;
+    });
+    return tasks.empty();
+  }));
+  for (const std::string& task : tasks)
+    lines.push_back(plain_text("warning: " + task + " " + doubt_about_ejection(cluster, task)));
   return lines;
 }
 

@@ -7,12 +7,13 @@
 #include <vector>
 
 #include "admin/servers.h"
+#include "app/cli/client/client.h"
 
 namespace shoal::app {
 
 /// For each of `tasks` that is ejected in `before`, returns a note that the ejection has ended, or else a warning.
 /// Waits up to a few seconds for the ejections to end, and returns immediately if no task was ejected.
-[[nodiscard]] std::vector<std::string> report_ejections(const std::string& socket, std::vector<std::string> tasks,
+[[nodiscard]] std::vector<std::string> report_ejections(Client& client, std::vector<std::string> tasks,
                                                         const std::vector<admin::Server>& before);
 
 }  // namespace shoal::app

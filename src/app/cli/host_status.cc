@@ -21,26 +21,21 @@ std::vector<std::string> sidecars_first(const std::vector<ControlPlace>& shoals)
   return sockets;
 }
 
-/// Returns what `shoal status` would print for this one process.
-cli::Outcome status_of_one(cli::Format format, const Result<cli::ControlReply>& reply) {
-  if (!reply.ok()) return no_answer(reply.error());
-  return cli::tell_status(reply.value(), format);
-}
-
 }  // namespace
 
-cli::Outcome host_status(cli::Format format, const std::vector<ControlPlace>& shoals, Duration timeout) {
+cli::Outcome host_status(Client& client, const std::vector<ControlPlace>& shoals, Duration timeout) {
   const std::vector<std::string> sockets = sidecars_first(shoals);
-  const std::vector<Result<cli::ControlReply>> replies = ask_each(sockets, "/v1/status", timeout);
+  const std::vector<Result<cli::ControlReply>> replies = client.send_to_each(sockets, {"/v1/status", timeout});
   cli::Outcome out;
   for (std::size_t i = 0; i < sockets.size(); ++i) {
-    const cli::Outcome one = status_of_one(format, replies[i]);
+    const cli::Outcome one =
+        replies[i].ok() ? cli::tell_status(replies[i].value(), client.format) : cli::failed(replies[i].error());
     if (out.exit_code == 0) out.exit_code = one.exit_code;
     for (const std::string& error : one.errors) {
-      const bool names_socket = error.find(sockets[i]) != std::string::npos;
-      out.errors.push_back(plain_text(names_socket ? error : sockets[i] + ": " + error));
+      // The error of a failed connection already names the socket.
+      out.errors.push_back(plain_text(replies[i].ok() ? sockets[i] + ": " + error : error));
     }
-    if (!format.json && !one.out.empty()) {
+    if (!client.format.json && !one.out.empty()) {
       out.out.append(out.out.empty() ? "==> " : "\n==> ").append(plain_text(sockets[i])).append(" <==\n");
     }
     out.out.append(one.out);

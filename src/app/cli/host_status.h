@@ -3,12 +3,12 @@
 
 #include <vector>
 
-#include "app/cli/control_exchange.h"
+#include "app/cli/client/client.h"
 
 namespace shoal::app {
 
 /// Queries all `shoals` concurrently and returns their statuses, sidecars first. JSON output has one object per line. A
 /// failed query is reported and sets the exit code, but the remaining statuses are still shown.
-[[nodiscard]] cli::Outcome host_status(cli::Format format, const std::vector<ControlPlace>& shoals, Duration timeout);
+[[nodiscard]] cli::Outcome host_status(Client& client, const std::vector<ControlPlace>& shoals, Duration timeout);
 
 }  // namespace shoal::app

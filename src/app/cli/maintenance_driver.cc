@@ -3,11 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "app/cli/cluster_look.h"
-#include "app/cli/cluster_reports.h"
 #include "app/cli/confirmation.h"
 #include "app/cli/wait_driver.h"
-#include "base/backoff.h"
 #include "cli/steer/maintenance_verdict.h"
 #include "route/option_values.h"
 
@@ -16,18 +13,17 @@ namespace {
 
 // A proxy usually confirms within milliseconds. This allows for one that is reloading HAProxy, or has just started and
 // is still fetching the routes of the others.
-constexpr Duration kConfirmationWait = 10s;
-constexpr Duration kServerListsWait = 6s;  // A member may take 4 s to collect the server lists of all sidecars.
+constexpr Pace kConfirmationPace{10s, 20ms, 500ms, {}, 2};
+constexpr const char* kSeeRoutes = "`shoal routes` shows what has changed";
 
-Result<admin::ClusterReport> change_until_confirmed(const std::string& socket,
-                                                    const admin::MaintenanceRequest& request) {
-  const Instant deadline = time_now() + kConfirmationWait;
-  for (DoublingWait pause(20ms, 500ms);; pause_command(pause.take())) {
-    // Check the deadline before the query, because a silent sidecar can make one query outlast it.
-    const bool is_last = time_now() >= deadline;
-    Result<admin::ClusterReport> report = ask_about_maintenance(socket, request);
-    if (!report.ok() || is_last || !cli::awaits_a_proxy(request, report.value())) return report;
-  }
+Result<admin::ClusterReport> change_until_confirmed(Client& client, const admin::MaintenanceRequest& change) {
+  client.host.say_if_interrupted(kSeeRoutes);
+  Result<admin::ClusterReport> report = Error();
+  static_cast<void>(client.poll(kConfirmationPace, [&] {
+    report = client.reports(request::kMaintenance, to_json(change));
+    return !report.ok() || !cli::awaits_a_proxy(change, report.value());
+  }));
+  return report;
 }
 
 bool needs_a_task(const admin::ClusterReport& report) {
@@ -37,11 +33,11 @@ bool needs_a_task(const admin::ClusterReport& report) {
 
 }  // namespace
 
-cli::Outcome run_maintenance(const cli::SteerOptions& command, cli::Format format, const config::Loaded& loaded) {
-  const ControlChoice choice = choose_control_socket(loaded, true);
-  if (choice.failure) return *choice.failure;
-  const Result<admin::ClusterReport> before = ask_about_maintenance(choice.socket, {command.backend});
-  if (!before.ok()) return cli::failed(before.error().code, before.error().message);
+cli::Outcome run_maintenance(const cli::SteerOptions& command, Client& client) {
+  if (auto failure = client.connect()) return *std::move(failure);
+  const Result<admin::ClusterReport> before =
+      client.reports(request::kMaintenance, to_json(admin::MaintenanceRequest{command.backend}));
+  if (!before.ok()) return cli::failed(before.error());
   const admin::MaintenanceRequest request{command.backend, command.wish,
                                           command.message.value_or(std::string(route::kDefaultMaintenanceMessage)),
                                           cli::newest_maintenance_version(before.value())};
@@ -52,20 +48,20 @@ cli::Outcome run_maintenance(const cli::SteerOptions& command, cli::Format forma
     const std::string question = "Answer all requests for the backend " + command.backend + " with 503? [y/N] ";
     if (auto called_off = ask_to_proceed(question)) return *std::move(called_off);
   }
-  const Result<admin::ClusterReport> report = change_until_confirmed(choice.socket, request);
+  const Result<admin::ClusterReport> report = change_until_confirmed(client, request);
   if (!report.ok()) {
-    return cli::failed(report.error().code, report.error().message + "; `shoal routes` shows what has changed");
+    return cli::failed(report.error().code, report.error().message + "; " + kSeeRoutes);
   }
   // The lists only refine the messages, so the command does without them if they cannot be had.
-  Result<cli::ClusterSnapshot> look = look_at_cluster(choice.socket, kServerListsWait);
-  if (!look.ok()) look = cli::ClusterSnapshot();
+  Result<cli::ClusterSnapshot> cluster = client.cluster();
+  if (!cluster.ok()) cluster = cli::ClusterSnapshot();
   std::string text;
   JsonWriter json(text);
   json.begin_object();
-  cli::Outcome out = cli::tell_maintenance(request, report.value(), look->sidecars, json);
+  cli::Outcome out = cli::tell_maintenance(request, report.value(), cluster->sidecars, json);
   if (ends && !was_in_maintenance) out.errors.push_back("note: " + command.backend + " was not in maintenance");
   if (ends) {
-    for (std::string& note : cli::notes_after_maintenance(command.backend, all_servers(look.value()))) {
+    for (std::string& note : cli::notes_after_maintenance(command.backend, cluster.value().servers())) {
       out.errors.push_back(std::move(note));
     }
   }
@@ -73,10 +69,10 @@ cli::Outcome run_maintenance(const cli::SteerOptions& command, cli::Format forma
   if (command.waits && out.exit_code == 0 && (!ends || needs_a_task(report.value()))) {
     const cli::WaitGoal goal{
         ends ? cli::WaitGoal::Kind::kServing : cli::WaitGoal::Kind::kIdle, 1, command.backend, {}, {}};
-    wait_for_goal(command.timeout, loaded, choice.socket, goal, json, out);
+    wait_for_goal(client, command.timeout, goal, json, out);
   }
   json.end_object();
-  if (format.json) out.out = text + "\n";
+  if (client.format.json) out.out = text + "\n";
   return out;
 }
 

@@ -2,13 +2,12 @@
 // whole backend's requests with a maintenance page, and end that.
 #pragma once
 
-#include "app/cli/control_exchange.h"
+#include "app/cli/client/client.h"
 #include "cli/steer/steer_options.h"
 
 namespace shoal::app {
 
 /// Returns once every proxy's HAProxy has the change, or a few seconds have passed. --wait extends that.
-[[nodiscard]] cli::Outcome run_maintenance(const cli::SteerOptions& command, cli::Format format,
-                                           const config::Loaded& loaded);
+[[nodiscard]] cli::Outcome run_maintenance(const cli::SteerOptions& command, Client& client);
 
 }  // namespace shoal::app

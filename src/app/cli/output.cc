@@ -6,7 +6,6 @@
 #include <cstdio>
 #include <cstring>
 
-#include "app/cli/control_exchange.h"
 #include "app/common/process.h"
 #include "base/safe_text.h"
 #include "config/audience.h"
@@ -16,9 +15,6 @@
 
 namespace shoal::app {
 namespace {
-
-constexpr Duration kWatchEvery = 2s;
-constexpr const char* kClearScreen = "\x1b[H\x1b[2J";
 
 /// Rewords a problem's advice to match how the user runs and configures shoal. The text has the form "PLACE: KEY =
 /// VALUE: ADVICE", and the part before ADVICE is left alone because it quotes the user's input.
@@ -73,17 +69,6 @@ bool shows_colours() {
   const auto is_set = [](const char* name) { return !reactor::environment_variable(name).value_or("").empty(); };
   return reactor::is_terminal(STDOUT_FILENO) && !is_set("NO_COLOR") &&
          reactor::environment_variable("TERM").value_or("dumb") != "dumb";
-}
-
-cli::Outcome print_repeatedly(cli::Format format, const std::function<cli::Outcome()>& show) {
-  for (bool is_first = true;; is_first = false, pause_command(kWatchEvery)) {
-    cli::Outcome shown = show();
-    if (shown.exit_code != 0 && shown.out.empty()) return shown;
-    const std::string before = format.has_colours ? kClearScreen : is_first || format.json ? "" : "\n";
-    if (const int code = print(before + shown.out); code != 0) return {code, {}, {}};
-    // A failure with output means that only some of the queried processes failed, so keep watching.
-    if (shown.exit_code != 0) print_errors(shown.errors);
-  }
 }
 
 }  // namespace shoal::app

@@ -1,7 +1,6 @@
 // Writes a command's data to stdout, and its errors and warnings to stderr. Every int return value is an exit code.
 #pragma once
 
-#include <functional>
 #include <string>
 #include <vector>
 
@@ -29,8 +28,5 @@ void print_warnings(const config::Loaded& loaded);
 
 /// Returns true if stdout is a terminal that shows colours, and NO_COLOR (https://no-color.org) is not set.
 [[nodiscard]] bool shows_colours();
-
-/// Prints the outcome of `show` every two seconds. Stops if `show` fails without output, or if writing to stdout fails.
-[[nodiscard]] cli::Outcome print_repeatedly(cli::Format format, const std::function<cli::Outcome()>& show);
 
 }  // namespace shoal::app

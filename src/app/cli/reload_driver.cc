@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "app/cli/control_exchange.h"
+#include "app/cli/client/shoal_choice.h"
 #include "app/cli/renew_targets.h"
 #include "app/common/process.h"
 #include "reactor/process/process.h"
@@ -17,17 +17,17 @@ namespace {
 
 /// Returns the control socket of the task `pid`, or an empty string if none is found. A task listens on no other Unix
 /// socket, so the first listener is the control socket.
-std::string control_socket_of(pid_t pid, const reactor::WorkerSockets& sockets) {
+std::string control_socket_of(Host& host, pid_t pid, const reactor::WorkerSockets& sockets) {
   const std::string process = "/proc/" + std::to_string(pid);
   for (const reactor::ListeningSocket& socket : sockets.unix_listeners(process + "/net")) {
-    if (socket.path[0] == '@' || process_at(socket.path) == pid) return socket.path;
+    if (socket.path[0] == '@' || host.process_at(socket.path) == pid) return socket.path;
     // Resolve the path through /proc, because the task may have a private /tmp or another working directory.
     return process + (socket.path[0] == '/' ? "/root" : "/cwd/") + socket.path;
   }
   // Fall back to the default socket locations, because /proc hides the file descriptors of a process that has a
   // token, or more capabilities than we do.
-  for (const std::string& socket : control_sockets_here({})) {
-    if (process_at(socket) == pid) return socket;
+  for (const std::string& socket : control_sockets_here(host, {})) {
+    if (host.process_at(socket) == pid) return socket;
   }
   return {};
 }
@@ -63,19 +63,20 @@ cli::Outcome reload_by_signal(cli::Format format, pid_t pid, cli::TaskRenewal ta
 
 }  // namespace
 
-cli::Outcome run_reload(const RenewRun& run, pid_t pid, const std::function<config::Control()>& configured) {
+cli::Outcome run_reload(Client& client, const RenewRun& run, pid_t pid,
+                        const std::function<config::Control()>& configured) {
   const std::string process = "process " + std::to_string(pid);
   const std::string name = reactor::text_of(pid, "comm");
   const bool is_shoal = name.starts_with("shoal");
   const reactor::WorkerSockets sockets({pid});
   // If /proc is mounted with hidepid, as by systemd's ProtectProc, even the name of a task with a token is hidden.
-  std::string socket = is_shoal || name.empty() ? control_socket_of(pid, sockets) : "";
+  std::string socket = is_shoal || name.empty() ? control_socket_of(client.host, pid, sockets) : "";
   if (socket.empty() && !is_shoal) {
     return cli::failed(kExitUnavailable, process + " is not a running shoal; --reload takes the pid of `shoal task`");
   }
   if (socket.empty() && !sockets.are_all_seen()) {
     const config::Control control = configured();
-    if (control.kind == config::Control::Kind::kSocket && process_at(control.socket) == pid) {
+    if (control.kind == config::Control::Kind::kSocket && client.host.process_at(control.socket) == pid) {
       socket = control.socket;
     } else if (control.kind != config::Control::Kind::kOff) {
       return cli::failed(kExitUnavailable, "the control socket of " + process +
@@ -86,13 +87,13 @@ cli::Outcome run_reload(const RenewRun& run, pid_t pid, const std::function<conf
   if (socket.empty()) {
     cli::TaskRenewal task{process, {}};
     task.report = {{}, "it has no control socket", "restart the task without control.socket = \"off\""};
-    return reload_by_signal(run.format, pid, task);
+    return reload_by_signal(client.format, pid, task);
   }
-  std::optional<cli::TaskRenewal> task = task_at(socket);
+  std::optional<cli::TaskRenewal> task = task_at(client, socket);
   if (!task) return cli::failed(cli::kExitFailed, process + " is not a task, or does not answer at " + socket);
-  if (!lacks_renew(socket)) return run_renew(run, {*task});
+  if (!lacks_renew(client, socket)) return run_renew(client, run, {*task});
   task->report = admin::too_old_to_renew();
-  return reload_by_signal(run.format, pid, *task);
+  return reload_by_signal(client.format, pid, *task);
 }
 
 }  // namespace shoal::app

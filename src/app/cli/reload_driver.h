@@ -17,7 +17,7 @@ namespace shoal::app {
 ///
 /// /proc hides the sockets of a task that has a token. Only in such a case is `configured` called, which returns the
 /// control socket that the task's settings name.
-[[nodiscard]] cli::Outcome run_reload(const RenewRun& run, pid_t pid,
+[[nodiscard]] cli::Outcome run_reload(Client& client, const RenewRun& run, pid_t pid,
                                       const std::function<config::Control()>& configured);
 
 }  // namespace shoal::app

@@ -4,9 +4,6 @@
 #include <utility>
 
 #include "admin/output_lines.h"
-#include "app/cli/cluster_look.h"
-#include "app/cli/control_exchange.h"
-#include "app/cli/output.h"
 #include "app/cli/renew_targets.h"
 #include "base/safe_text.h"
 #include "cli/renew/renew_rotation.h"
@@ -23,13 +20,10 @@ using admin::RenewAction;
 using admin::RenewState;
 using RenewResult = cli::TaskRenewal::Result;
 
-// The poll interval grows between these bounds, so short renewals finish quickly and long renewals cause little load.
 constexpr Duration kRenewPollFirst = 50ms;
 constexpr Duration kRenewPollMost = 300ms;
 // Failed polls are retried for this long, which gives the member that relays our requests time to restart.
 constexpr Duration kRenewSilenceMost = 15s;
-// The queried member may take 4 s to collect the server lists of all sidecars, so this timeout must be longer.
-constexpr Duration kRotationLookWait = 6s;
 // A server that dropped out of rotation during the renewal gets this long to return, because HAProxy may require
 // several successful health checks.
 constexpr Duration kLostRotationWait = 1min;
@@ -40,7 +34,7 @@ constexpr Duration kJournalWait = 3s;
 
 /// Fetches the worker's last output with journalctl. A task under systemd lacks permission to read the journal, but the
 /// operator who runs this command usually has it.
-void add_lines_from_journal(admin::LastOutput& output) {
+void add_lines_from_journal(Host& host, admin::LastOutput& output) {
   reactor::SpawnOptions command;
   command.argv = cli::journal_command(output);
   if (command.argv.empty() || !output.lines.empty()) return;
@@ -48,7 +42,7 @@ void add_lines_from_journal(admin::LastOutput& output) {
     command.argv.emplace_back(flag);
   command.env = {"PATH=" + std::string(reactor::environment_variable("PATH").value_or("/usr/bin:/bin"))};
   command.without_stdin = true;
-  pause_command(kRenewPollMost);  // journald may not have stored the last lines yet.
+  host.pause(kRenewPollMost);  // journald may not have stored the last lines yet.
   const reactor::ProcessResult result = reactor::run_to_end(std::move(command), kJournalWait);
   if (!result.succeeded()) return;
   // Restore the chronological order. We passed --reverse because run_to_end() keeps only the start of a long output.
@@ -59,11 +53,11 @@ void add_lines_from_journal(admin::LastOutput& output) {
 
 class OneRenewal {
  public:
-  OneRenewal(const RenewRun& run, cli::TaskRenewal& task) : run_(run), task_(task) {}
+  OneRenewal(Client& client, const RenewRun& run, cli::TaskRenewal& task) : client_(client), run_(run), task_(task) {}
 
   /// Checks whether the task can replace its worker, and sets `task_.result` only if it cannot.
   void check() {
-    const Result<admin::RenewReport> report = ask_about_renewal(task_, RenewAction::kCheck);
+    const Result<admin::RenewReport> report = ask_about_renewal(client_, task_.name, RenewAction::kCheck);
     if (!report.ok()) return end(RenewResult::kRefused, report.error().message);
     if (report.value().state == RenewState::kPossible) return;
     task_.report = report.value();
@@ -74,8 +68,7 @@ class OneRenewal {
 
   void renew() {
     cli::ClusterSnapshot before;
-    if (auto look = look_at_cluster_afresh(task_.socket, kRotationLookWait); look.ok())
-      before = std::move(look.value());
+    if (auto cluster = client_.fresh_cluster(); cluster.ok()) before = std::move(cluster.value());
     if (!follow_task()) return;
     switch (task_.report.state.value()) {
       case RenewState::kRenewed: return await_rotation(before);
@@ -84,7 +77,7 @@ class OneRenewal {
         task_.result = RenewResult::kFailed;
         // Do not fetch the worker's output during a systemd reload, because we would print it back into the same
         // journal.
-        if (!run_.is_reload) add_lines_from_journal(task_.report.output);
+        if (!run_.is_reload) add_lines_from_journal(client_.host, task_.report.output);
         cli::fit_fix_to_output(task_.report);
         return;
       case RenewState::kStopping:
@@ -105,44 +98,45 @@ class OneRenewal {
     // The id must be nonzero and fit into 63 bits, because our JSON writer uses signed integers.
     const std::uint64_t id = (reactor::entropy_u64() >> 1U) | 1U;
     const RenewAction first = run_.is_reload ? RenewAction::kReload : RenewAction::kBegin;
-    Instant heard_at = time_now();
-    do {
-      const auto report = ask_about_renewal(task_, has_begun_ ? RenewAction::kPoll : first, id);
-      if (report.ok()) {
-        task_.report = report.value();
-        if (task_.report.state != RenewState::kRunning) return true;
-        has_begun_ = true;
-        heard_at = time_now();
-        say(task_.report.reason);
-      } else if (report.error().code == cli::kExitFailed || time_now() - heard_at >= kRenewSilenceMost) {
-        end(RenewResult::kUnknown, "the result is not known: " + report.error().message);
-        return false;
-      }
-    } while (pause_before(deadline_));
-    end(RenewResult::kUnknown,
-        "timed out after " + config::duration_text(run_.timeout) +
-            " (--timeout); the renewal is not cancelled, and the task's log will show its result");
-    return false;
+    client_.host.say_if_interrupted("the renewal of " + task_.name +
+                                    " is not cancelled, and no further task is renewed");
+    const Pace pace{time_left(), kRenewPollFirst, kRenewPollMost, kRenewSilenceMost};
+    const Result<bool> has_ended = client_.poll(pace, [&]() -> Result<bool> {
+      const auto report = ask_about_renewal(client_, task_.name, has_begun_ ? RenewAction::kPoll : first, id);
+      if (!report.ok()) return report.error();
+      task_.report = report.value();
+      if (task_.report.state != RenewState::kRunning) return true;
+      has_begun_ = true;
+      say(task_.report.reason);
+      return false;
+    });
+    if (!has_ended.ok()) {
+      end(RenewResult::kUnknown, "the result is not known: " + has_ended.error().message);
+    } else if (!has_ended.value()) {
+      end(RenewResult::kUnknown,
+          "timed out after " + config::duration_text(run_.timeout) +
+              " (--timeout); the renewal is not cancelled, and the task's log will show its result");
+    }
+    return has_ended.ok() && has_ended.value();
   }
 
   void await_rotation(const cli::ClusterSnapshot& before) {
     using Kind = cli::RenewedRotation::Kind;
-    const Instant since = time_now();
+    const Instant since = client_.host.now();
     cli::RenewedRotation rotation;
-    bool has_looked = false;
-    pause_ = kRenewPollFirst;
-    while (true) {
-      const auto look = look_at_cluster_afresh(task_.socket, kRotationLookWait);
-      has_looked = look.ok();
-      rotation = has_looked ? cli::judge_renewed(task_.name, task_.report.ports, before, look.value())
-                            : cli::RenewedRotation{Kind::kLost, "HAProxy was not checked: " + look.error().message};
-      if (rotation.kind == Kind::kSettled) break;
+    bool is_checked = false;
+    static_cast<void>(client_.poll({std::min(time_left(), kLostRotationWait), kRenewPollFirst, kRenewPollMost}, [&] {
+      const auto cluster = client_.fresh_cluster();
+      is_checked = cluster.ok();
+      if (!is_checked) client_.reconnect();
+      rotation = is_checked ? cli::judge_renewed(task_.name, task_.report.ports, before, cluster.value())
+                            : cli::RenewedRotation{Kind::kLost, "HAProxy was not checked: " + cluster.error().message};
+      if (rotation.kind == Kind::kSettled) return true;
       say("waiting for HAProxy to use the new worker");
-      const Duration patience = rotation.kind == Kind::kLost ? kLostRotationWait : kAbsentRotationWait;
-      if (!pause_before(std::min(deadline_, since + patience))) break;
-    }
+      return rotation.kind == Kind::kAbsent && client_.host.now() - since >= kAbsentRotationWait;
+    }));
     if (rotation.kind == Kind::kLost) {
-      return end(has_looked ? RenewResult::kFailed : RenewResult::kUnknown,
+      return end(is_checked ? RenewResult::kFailed : RenewResult::kUnknown,
                  "the new worker has replaced the old one, but " + rotation.note);
     }
     end(RenewResult::kRenewed, rotation.note);
@@ -160,51 +154,51 @@ class OneRenewal {
     task_.report.reason = std::move(reason);
   }
 
-  /// Sleeps until the next poll. Returns false without sleeping if the deadline has passed.
-  bool pause_before(Instant deadline) {
-    if (time_now() >= deadline) return false;
-    pause_command(pause_);
-    pause_ = std::min(pause_ * 3 / 2, kRenewPollMost);
-    return true;
-  }
+  [[nodiscard]] Duration time_left() const { return deadline_ - client_.host.now(); }
 
   void say(const std::string& step) {
-    if (run_.format.json || std::exchange(last_step_, step) == step) return;
-    static_cast<void>(print(plain_text(task_.name + ": " + step) + "\n"));
+    if (client_.format.json || std::exchange(last_step_, step) == step) return;
+    static_cast<void>(client_.host.print(plain_text(task_.name + ": " + step) + "\n"));
   }
 
+  Client& client_;
   const RenewRun& run_;
   cli::TaskRenewal& task_;
-  const Instant deadline_ = time_now() + run_.timeout;
-  Duration pause_ = kRenewPollFirst;
+  const Instant deadline_ = client_.host.now() + run_.timeout;
   std::string last_step_;
   bool has_begun_ = false;
 };
 
 }  // namespace
 
-cli::Outcome run_renew(const RenewRun& run, std::vector<cli::TaskRenewal> tasks) {
+cli::Outcome run_renew(Client& client, const RenewRun& run, std::vector<cli::TaskRenewal> tasks) {
   reactor::ignore_sigpipe();  // A closed stdout pipe must not kill the command with only some tasks renewed.
+  // Tasks that the client's member relays to are reached through another member if that one is lost.
+  const std::string relay = client.socket();
+  std::optional<Client> direct;
+  const auto client_of = [&](const cli::TaskRenewal& task) -> Client& {
+    return task.socket == relay ? client : direct.emplace(client.at(task.socket));
+  };
   bool should_continue = true;
   for (cli::TaskRenewal& task : tasks) {
     if (task.result == RenewResult::kSkipped) {
-      OneRenewal(run, task).say_skipped();
+      OneRenewal(client_of(task), run, task).say_skipped();
     } else if (task.socket.empty()) {
       // We have no way to reach this task, which is normal for a task on another host when gossip is off. Unlike other
       // refusals, this one therefore does not keep the remaining tasks from being renewed.
       task.result = RenewResult::kRefused;
       task.report.reason = "it is known only from etcd; run `shoal renew` on its host or in its container";
     } else if (!run.is_reload) {
-      OneRenewal(run, task).check();
+      OneRenewal(client_of(task), run, task).check();
       should_continue = should_continue && task.result != RenewResult::kRefused;
     }
   }
   for (cli::TaskRenewal& task : tasks) {
     if (!should_continue || task.result != RenewResult::kUntouched) continue;
-    OneRenewal(run, task).renew();
+    OneRenewal(client_of(task), run, task).renew();
     should_continue = task.went_well();
   }
-  return cli::tell_renewals(tasks, run.format);
+  return cli::tell_renewals(tasks, client.format);
 }
 
 }  // namespace shoal::app

@@ -4,6 +4,7 @@
 
 #include <vector>
 
+#include "app/cli/client/client.h"
 #include "base/time.h"
 #include "cli/outcome.h"
 #include "cli/renew/renew_text.h"
@@ -11,7 +12,6 @@
 namespace shoal::app {
 
 struct RenewRun {
-  cli::Format format;
   Duration timeout{};  // The timeout applies to each task separately.
   // `are_named` is true if the user listed the tasks by name. A stopping task then counts as a failure instead of being
   // skipped.
@@ -20,6 +20,6 @@ struct RenewRun {
 };
 
 /// Prints a line for each step, unless the format is JSON.
-[[nodiscard]] cli::Outcome run_renew(const RenewRun& run, std::vector<cli::TaskRenewal> tasks);
+[[nodiscard]] cli::Outcome run_renew(Client& client, const RenewRun& run, std::vector<cli::TaskRenewal> tasks);
 
 }  // namespace shoal::app

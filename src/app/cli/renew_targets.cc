@@ -5,10 +5,8 @@
 #include <utility>
 
 #include "admin/status.h"
-#include "app/cli/cluster_look.h"
-#include "app/cli/control_exchange.h"
-#include "app/cli/output.h"
-#include "app/cli/share_client.h"
+#include "app/cli/client/share_client.h"
+#include "app/cli/client/shoal_choice.h"
 #include "cli/client/member_views.h"
 #include "cli/control_text.h"
 #include "cli/renew/renew_rotation.h"
@@ -17,13 +15,6 @@
 
 namespace shoal::app {
 namespace {
-
-// The queried shoal reports an unresponsive task after about 5 s. We wait longer in order to receive that error.
-constexpr Duration kRenewAnswerWait = 7s;
-
-Result<cli::ControlReply> post_renew(const std::string& socket, const admin::RenewRequest& request) {
-  return ask_control(socket, "/v1/renew", to_json(request), 0, kRenewAnswerWait);
-}
 
 struct ReachableTasks {
   std::string socket;  // This control socket is used to fetch the sidecars' server lists.
@@ -35,12 +26,12 @@ struct ReachableTasks {
 
 /// Finds this host's tasks when gossip is off. No member can relay requests in that case, so each task must be reached
 /// through its own socket. Returns an empty result if any local shoal uses gossip.
-ReachableTasks tasks_without_gossip(const std::vector<std::string>& sockets) {
+ReachableTasks tasks_without_gossip(const Client& client, const std::vector<std::string>& sockets) {
   ReachableTasks out;
   for (const std::string& socket : sockets) {
-    const std::vector<admin::Member> members = members_at(socket);
+    const std::vector<admin::Member> members = client.at(socket).members();
     if (members.empty()) {
-      print_problem("warning: ", "the shoal at " + socket + " does not answer");
+      client.host.print_problem("warning: the shoal at " + socket + " does not answer");
       continue;
     }
     if (!cli::is_without_gossip(members)) return {};
@@ -53,20 +44,20 @@ ReachableTasks tasks_without_gossip(const std::vector<std::string>& sockets) {
   return out;
 }
 
-std::optional<cli::Outcome> find_reachable(const config::Loaded& loaded, std::string_view name, ReachableTasks& out) {
-  const std::vector<std::string> here = control_sockets_here(loaded);
-  if (here.size() > 1) out = tasks_without_gossip(here);
+std::optional<cli::Outcome> find_reachable(Client& client, std::string_view name, ReachableTasks& out) {
+  const std::vector<std::string> here = control_sockets_here(client.host, client.loaded);
+  if (here.size() > 1) out = tasks_without_gossip(client, here);
   if (out.members.empty()) {
-    const ControlChoice choice = choose_control_socket(loaded, true, name);
-    if (choice.failure) return choice.failure;
-    out.socket = choice.socket;
-    const auto body = ask_for(out.socket, "/v1/members");
-    if (!body.ok()) return no_answer(body.error());
-    if (!from_json(body.value(), out.members)) return cli::failed(cli::kExitFailed, cli::kNoShoalAnswers);
+    if (auto failure = client.connect(name)) return failure;
+    out.socket = client.socket();
+    auto members = client.ask<std::vector<admin::Member>>(request::kMembers);
+    if (!members.ok()) return cli::failed(members.error());
+    out.members = std::move(members.value());
     // After an upgrade, the sidecar may still run a version without `shoal renew`. If so, relay through a local task
     // that already runs the new version.
-    if (!cli::is_without_gossip(out.members) && lacks_renew(out.socket)) {
-      const auto newer = std::find_if_not(here.begin(), here.end(), lacks_renew);
+    if (!cli::is_without_gossip(out.members) && lacks_renew(client, out.socket)) {
+      const auto is_newer = [&client](const std::string& socket) { return !lacks_renew(client, socket); };
+      const auto newer = std::find_if(here.begin(), here.end(), is_newer);
       if (newer == here.end()) {
         return cli::failed(cli::kExitFailed,
                            "the running shoal is too old for `shoal renew`; restart it, or use --join");
@@ -76,33 +67,35 @@ std::optional<cli::Outcome> find_reachable(const config::Loaded& loaded, std::st
     for (const admin::Member& member : out.members) out.sockets[member.name] = out.socket;
   }
   // Ignore a failure here, because tasks must remain renewable while no sidecar responds.
-  if (const auto look = look_at_cluster_afresh(out.socket, kRenewAnswerWait); look.ok()) {
-    out.servers = all_servers(look.value());
-    out.has_sidecar = cli::has_answering_sidecar(look.value());
+  if (const auto cluster = client.at(out.socket).fresh_cluster(request::kRenew.timeout); cluster.ok()) {
+    out.servers = cluster.value().servers();
+    out.has_sidecar = cli::has_answering_sidecar(cluster.value());
   }
-  for (const admin::Member& member : out.members) cli::set_node_of_keys(out.servers, member.name);
+  cli::complete_servers(out.servers, out.members);
   return std::nullopt;
 }
 
 /// Queries each task whose backends are still unknown. A task may drop the gossip tag kBackendsTag once it is ready, so
 /// if no sidecar lists the task either, only the task itself knows its backends.
-void ask_for_unknown_backends(const cli::SteerOptions& choice, ReachableTasks& reach) {
+void ask_for_unknown_backends(const Client& client, const cli::SteerOptions& choice, ReachableTasks& reach) {
   for (admin::Member& member : reach.members) {
     if (!cli::is_living_task(member) || !cli::has_all_tags(member.tags, choice.tags)) continue;
     const auto is_its = [&member](const admin::Server& server) { return server.node == member.name; };
     if (!cli::tag_of(member, admin::kBackendsTag).empty()) continue;
     if (std::any_of(reach.servers.begin(), reach.servers.end(), is_its)) continue;
-    const auto report = ask_about_renewal({member.name, reach.sockets[member.name]}, admin::RenewAction::kCheck);
+    Client relay = client.at(reach.sockets[member.name]);
+    const auto report = ask_about_renewal(relay, member.name, admin::RenewAction::kCheck);
     if (report.ok()) member.tags.emplace_back(admin::kBackendsTag, report.value().backends);
   }
 }
 
-std::optional<cli::Outcome> find_own_task(const ControlClient& client, std::vector<cli::TaskRenewal>& tasks) {
-  const ControlChoice choice = choose_control_socket(client.loaded, false);
+std::optional<cli::Outcome> find_own_task(Client& client, std::vector<cli::TaskRenewal>& tasks) {
+  const ControlChoice choice = choose_control_socket(client, false);
   if (choice.failure && choice.candidates.empty()) return choice.failure;
   if (!choice.failure && !client.has_observer) {
-    if (const auto body = ask_for(choice.socket, "/v1/members"); !body.ok()) return no_answer(body.error());
-    if (auto task = task_at(choice.socket)) {
+    if (const auto body = client.at(choice.socket).call(request::kMembers); !body.ok())
+      return cli::failed(body.error());
+    if (auto task = task_at(client, choice.socket)) {
       tasks.push_back(*std::move(task));
       return std::nullopt;
     }
@@ -113,41 +106,39 @@ std::optional<cli::Outcome> find_own_task(const ControlClient& client, std::vect
 
 }  // namespace
 
-bool lacks_renew(const std::string& socket) {
-  const auto reply = post_renew(socket, {{}, admin::RenewAction::kCheck});
-  return reply.ok() && reply.value().status == 404;
+bool lacks_renew(const Client& client, const std::string& socket) {
+  const auto body =
+      client.at(socket).call(request::kRenew, to_json(admin::RenewRequest{{}, admin::RenewAction::kCheck}));
+  return !body.ok() && body.error().kind == ErrorKind::kTooOld;
 }
 
-Result<admin::RenewReport> ask_about_renewal(const cli::TaskRenewal& task, admin::RenewAction action,
+Result<admin::RenewReport> ask_about_renewal(Client& client, const std::string& task, admin::RenewAction action,
                                              std::uint64_t id) {
-  const auto reply = post_renew(task.socket, {task.name, action, id});
-  if (!reply.ok()) return Error{exit_code_without_reply(reply.error()), reply.error().message};
-  if (reply.value().status == 404) return admin::too_old_to_renew();
-  admin::RenewReport report;
-  if (cli::read_answer(reply.value(), report)) return report;
-  const cli::Outcome failure = cli::tell_failure(reply.value());
-  return Error{failure.exit_code, failure.errors[0]};
+  auto report = client.ask<admin::RenewReport>(request::kRenew, to_json(admin::RenewRequest{task, action, id}));
+  // A poll may go through an older member than the request that began the renewal, and is then no refusal.
+  const bool is_too_old = !report.ok() && report.error().kind == ErrorKind::kTooOld;
+  return is_too_old && action != admin::RenewAction::kPoll ? admin::too_old_to_renew() : report;
 }
 
-std::optional<cli::TaskRenewal> task_at(const std::string& socket) {
-  const auto body = ask_for(socket, "/v1/status");
-  admin::Status status;
-  if (!body.ok() || !from_json(body.value(), status) || !status.task) return std::nullopt;
-  return cli::TaskRenewal{status.name, socket};
+std::optional<cli::TaskRenewal> task_at(const Client& client, const std::string& socket) {
+  const auto status = client.at(socket).ask<admin::Status>(request::kStatus);
+  if (!status.ok() || !status.value().task) return std::nullopt;
+  return cli::TaskRenewal{status.value().name, socket};
 }
 
-std::optional<cli::Outcome> find_tasks_to_renew(const cli::SteerOptions& choice, const ControlClient& client,
+std::optional<cli::Outcome> find_tasks_to_renew(const cli::SteerOptions& choice, Client& client,
                                                 std::vector<cli::TaskRenewal>& tasks) {
   if (choice.names.empty() && choice.tags.empty() && choice.backend.empty()) return find_own_task(client, tasks);
   ReachableTasks reach;
-  if (auto failure = find_reachable(client.loaded, choice.names.empty() ? "" : choice.names[0], reach)) return failure;
+  if (auto failure = find_reachable(client, choice.names.empty() ? "" : choice.names[0], reach)) return failure;
   std::vector<admin::SidecarShares> shares;  // This provides each sidecar's default backend and traffic split.
   if (!choice.backend.empty()) {
-    ask_for_unknown_backends(choice, reach);
-    if (auto answer = ShareClient(reach.socket, {}).look(); answer.ok()) shares = std::move(answer.value().sidecars);
+    ask_for_unknown_backends(client, choice, reach);
+    Client member = client.at(reach.socket);
+    if (auto answer = ShareClient(member, {}).fetch(); answer.ok()) shares = std::move(answer.value().sidecars);
   }
   cli::TaskChoice chosen = cli::choose_tasks(choice, reach.members, reach.servers, shares);
-  for (const std::string& warning : chosen.warnings) print_problem("warning: ", warning);
+  for (const std::string& warning : chosen.warnings) client.host.print_problem("warning: " + warning);
   // A task without gossip cannot tell whether any sidecar is running, so check on its behalf. If none were running, the
   // task would switch to its new worker's port while HAProxy kept using the old port.
   if (!reach.has_sidecar && choice.names.empty() && !chosen.tasks.empty() &&

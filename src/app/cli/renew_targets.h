@@ -6,27 +6,26 @@
 #include <optional>
 #include <vector>
 
-#include "app/cli/control_client.h"
+#include "app/cli/client/client.h"
 #include "base/result.h"
 #include "cli/renew/renew_text.h"
 #include "cli/steer/steer_options.h"
 
 namespace shoal::app {
 
-/// Sends one request to a task. Error::code is 1 if a retry cannot help.
-[[nodiscard]] Result<admin::RenewReport> ask_about_renewal(const cli::TaskRenewal& task, admin::RenewAction action,
-                                                           std::uint64_t id = 0);
+/// Sends one request to `task`, through the client's shoal. Error::code is 1 if a retry cannot help.
+[[nodiscard]] Result<admin::RenewReport> ask_about_renewal(Client& client, const std::string& task,
+                                                           admin::RenewAction action, std::uint64_t id = 0);
 
 /// Fills `tasks` and prints any warnings about the selection. Returns nullopt on success, or a failed outcome if the
 /// command must not proceed.
-[[nodiscard]] std::optional<cli::Outcome> find_tasks_to_renew(const cli::SteerOptions& choice,
-                                                              const ControlClient& client,
+[[nodiscard]] std::optional<cli::Outcome> find_tasks_to_renew(const cli::SteerOptions& choice, Client& client,
                                                               std::vector<cli::TaskRenewal>& tasks);
 
 /// Returns the task that listens on `socket`, or nullopt if the listener is not a task or does not respond.
-[[nodiscard]] std::optional<cli::TaskRenewal> task_at(const std::string& socket);
+[[nodiscard]] std::optional<cli::TaskRenewal> task_at(const Client& client, const std::string& socket);
 
 /// Returns true if the shoal at `socket` is too old to support `shoal renew`.
-[[nodiscard]] bool lacks_renew(const std::string& socket);
+[[nodiscard]] bool lacks_renew(const Client& client, const std::string& socket);
 
 }  // namespace shoal::app

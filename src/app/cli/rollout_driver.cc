@@ -1,7 +1,6 @@
 #include "app/cli/rollout_driver.h"
 
 #include <algorithm>
-#include <csignal>
 #include <utility>
 
 #include "app/cli/rollout_check.h"
@@ -16,15 +15,13 @@
 #include "cli/share/share_answer.h"
 #include "config/text.h"
 #include "config/values.h"
-#include "reactor/loop.h"
-#include "reactor/signals.h"
 
 namespace shoal::app {
 namespace {
 
-constexpr Duration kLookEvery = 1s;  // This matches the interval at which a sidecar reads HAProxy's counters.
-// While we wait for sidecars to apply a change, the poll interval starts short and doubles up to kLookEvery.
-constexpr Duration kQuickLookFirst = 10ms;
+constexpr Duration kRolloutPollEvery = 1s;  // This matches the interval at which a sidecar reads HAProxy's counters.
+// While we wait for sidecars to apply a change, the poll interval starts short and doubles up to kRolloutPollEvery.
+constexpr Duration kQuickPollFirst = 10ms;
 // Progress is printed at least this often, so that a long step does not look like a hang.
 constexpr Duration kProgressEveryMost = 10s;
 /// The rollout gives up if the cluster member that relays our requests to the sidecars is unreachable for this long.
@@ -33,41 +30,41 @@ constexpr Duration kMemberLostAfter = 5s;
 // Sidecars get this long to catch up before a rollout is refused, because they lag briefly whenever a task starts or
 // stops. Without the wait, a rollout that directly followed a task's start was refused one time in twelve.
 constexpr Duration kFitWait = 5s;
-constexpr int kExitSignalled = 128;
 
 /// Polls for up to kFitWait until all sidecars are ready for the rollout, and returns the sidecars that are not. Stores
 /// the last response in `answer`.
-Result<std::vector<cli::PendingSidecar>> await_fit_sidecars(const ShareClient& client, const std::string& backend,
+Result<std::vector<cli::PendingSidecar>> await_fit_sidecars(Client& client, const std::string& backend,
                                                             admin::ShareAnswer& answer) {
-  const Instant deadline = time_now() + kFitWait;
-  const auto is_final = [](const cli::PendingSidecar& sidecar) { return sidecar.is_final; };
   std::vector<cli::PendingSidecar> unfit = cli::unfit_sidecars(answer, backend);
-  for (DoublingWait pause(kQuickLookFirst, kLookEvery); !unfit.empty();) {
-    if (std::any_of(unfit.begin(), unfit.end(), is_final)) break;
-    pause_command(pause.take());
-    if (time_now() >= deadline) break;
-    Result<admin::ShareAnswer> next = client.look();
-    if (!next.ok()) return next.error();
-    answer = std::move(next.value());
-    const auto earlier_unfit = std::exchange(unfit, cli::unfit_sidecars(answer, backend));
-    cli::add_lost(unfit, earlier_unfit, answer);
-  }
+  bool is_first = true;
+  const Result<bool> polled = client.poll({kFitWait, kQuickPollFirst, kRolloutPollEvery}, [&]() -> Result<bool> {
+    if (!std::exchange(is_first, false)) {
+      Result<admin::ShareAnswer> next = ShareClient(client, backend).fetch();
+      if (!next.ok()) return next.error();
+      answer = std::move(next.value());
+      const auto earlier_unfit = std::exchange(unfit, cli::unfit_sidecars(answer, backend));
+      cli::add_lost(unfit, earlier_unfit, answer);
+    }
+    const auto is_final = [](const cli::PendingSidecar& sidecar) { return sidecar.is_final; };
+    return unfit.empty() || std::any_of(unfit.begin(), unfit.end(), is_final);
+  });
+  if (!polled.ok()) return polled.error();
   return unfit;
 }
 
 class RolloutDriver {
  public:
-  RolloutDriver(const cli::RolloutOptions& command, bool json, const ShareClient& client, share::RolloutPlan plan,
-                share::RolloutRules rules, const share::Fleet& fleet, admin::ShareAnswer answer,
-                std::vector<std::string> check, const std::function<int(const std::string&)>& print)
+  RolloutDriver(const cli::RolloutOptions& command, Client& client, share::RolloutPlan plan, share::RolloutRules rules,
+                const share::Fleet& fleet, admin::ShareAnswer answer, std::vector<std::string> check,
+                const std::function<int(const std::string&)>& print)
       : command_(command),
-        json_(json),
         client_(client),
+        shares_(client, command.backend),
         print_(print),
-        rollout_(std::move(plan), loop_.now()),
+        rollout_(std::move(plan), now()),
         rules_(std::move(rules)),
         notes_(command, rollout_.plan(), fleet),
-        check_(loop_, std::move(check), command.check_timeout,
+        check_(client.host.loop(), std::move(check), command.check_timeout,
                [this](std::string failure) { on_check_ended(std::move(failure)); }),
         answer_(std::move(answer)) {}
 
@@ -83,14 +80,15 @@ class RolloutDriver {
       if (stop_.code != 0 && !(rollout_.has_failed() && rollout_.must_set_rule())) {
         return rollout_.has_failed() ? rolled_back() : interrupted(stop_);
       }
-      const Result<void> looked = look();
+      const Result<void> asked = advance();
       if (rollout_.has_failed()) check_.stop();
-      if (rollout_.take_due_check(loop_.now())) run_check();
-      if (looked.ok()) continue;
-      failing_since_ = earlier(failing_since_, loop_.now());
-      if (looked.error().code == 1 || loop_.now() - failing_since_ >= kMemberLostAfter) {
-        return rollout_.has_failed() && !rollout_.must_set_rule() ? rolled_back() : interrupted(looked.error());
+      if (rollout_.take_due_check(now())) run_check();
+      if (asked.ok()) continue;
+      failing_since_ = earlier(failing_since_, now());
+      if (asked.error().code == 1 || now() - failing_since_ >= kMemberLostAfter) {
+        return rollout_.has_failed() && !rollout_.must_set_rule() ? rolled_back() : interrupted(asked.error());
       }
+      client_.reconnect();
     }
     return ended();
   }
@@ -98,21 +96,17 @@ class RolloutDriver {
  private:
   using Phase = share::Rollout::Phase;
 
+  [[nodiscard]] Instant now() const { return client_.host.now(); }
+
   void pause(Duration time) {
-    timer_.at(loop_.now() + time);
-    loop_.run();
+    client_.host.pause(time);
+    if (auto error = client_.interruption()) stop_ = *std::move(error);
   }
 
   Duration next_pause() {
-    if (failing_since_ != kNever) return rng_.jittered(std::max(kLookEvery / 4, (loop_.now() - failing_since_) / 2));
-    if (rollout_.phase() == Phase::kHolding) return kLookEvery;
+    if (failing_since_ != kNever) return rng_.jittered(std::max(kRolloutPollEvery / 4, (now() - failing_since_) / 2));
+    if (rollout_.phase() == Phase::kHolding) return kRolloutPollEvery;
     return quick_pause_.take();
-  }
-
-  void on_signal(int signal) {
-    if (signal == SIGHUP && ignores_hangup_) return;
-    stop_ = {kExitSignalled + signal, "interrupted"};
-    loop_.stop();
   }
 
   void run_check() {
@@ -123,7 +117,7 @@ class RolloutDriver {
   }
 
   void on_check_ended(std::string failure) {
-    rollout_.on_check(loop_.now(), failure.empty());
+    rollout_.on_check(now(), failure.empty());
     check_failure_ = std::move(failure);
   }
 
@@ -140,7 +134,7 @@ class RolloutDriver {
     if (begins_step) notes_.warn_of_step(rollout_.step());
     tell_notes();
     wanted_rule_ = share::to_text(rule.value());
-    Result<admin::ShareAnswer> answer = client_.set(wanted_rule_, std::max(version_, answer_.version), progress());
+    Result<admin::ShareAnswer> answer = shares_.set(wanted_rule_, std::max(version_, answer_.version), progress());
     if (!answer.ok()) return answer;
     version_ = answer.value().version;
     set_rule_ = wanted_rule_;
@@ -170,9 +164,9 @@ class RolloutDriver {
 
   /// Sends the next traffic rule if it is due, or else polls the sidecars. Then advances the rollout and prints
   /// progress.
-  Result<void> look() {
-    Result<admin::ShareAnswer> answer = rollout_.must_set_rule() ? set_rule() : client_.look(progress());
-    pause({});  // Run the loop once to refresh its cached time after the blocking request.
+  Result<void> advance() {
+    Result<admin::ShareAnswer> answer = rollout_.must_set_rule() ? set_rule() : shares_.fetch(progress());
+    pause({});  // Notice a signal, or the end of the check, that came during the request.
     if (!answer.ok()) return answer.error();
     answer_ = std::move(answer.value());
     failing_since_ = kNever;
@@ -183,7 +177,7 @@ class RolloutDriver {
     notes_.on_snapshot(answer_, seen);
     if (seen.is_applied && !had_failed) notes_.note_sidecars(answer_);
     tell_notes();
-    rollout_.on_snapshot(loop_.now(), seen);
+    rollout_.on_snapshot(now(), seen);
     tell_change(step, had_failed);
     return {};
   }
@@ -203,7 +197,7 @@ class RolloutDriver {
           "the new tasks do as well as the old ones; back to " + share::amount_text(rollout_.amount());
       return tell({"note", step, rollout_.counts(), "note: " + (rollout_.is_in_trial() ? reason() : back)});
     }
-    if (loop_.now() - told_at_ >= std::clamp(command_.hold / 4, kLookEvery, kProgressEveryMost)) {
+    if (now() - told_at_ >= std::clamp(command_.hold / 4, kRolloutPollEvery, kProgressEveryMost)) {
       tell({"progress", step, rollout_.counts(), reason()});
     }
   }
@@ -213,9 +207,9 @@ class RolloutDriver {
   }
 
   void tell(const cli::RolloutNews& news) {
-    told_at_ = loop_.now();
+    told_at_ = now();
     if (is_stdout_closed_) return;
-    const int code = print_(cli::rollout_line(rollout_, news, loop_.now() - begun_at_, json_));
+    const int code = print_(cli::rollout_line(rollout_, news, now() - begun_at_, client_.format.json));
     is_stdout_closed_ = code != 0;
     if (is_stdout_closed_) stop_ = {code, "stopped, because stdout was closed"};
   }
@@ -255,7 +249,8 @@ class RolloutDriver {
     message += (failing_since_ == kNever ? "; " : "; at the last look, ") + cli::serving_text(serving);
     cli::Outcome out{exit_code, {}, notes_.gone_sidecars(answer_)};
     for (std::string& warning : cli::share_warnings(answer_)) out.errors.push_back(std::move(warning));
-    if (json_ || exit_code == 0) tell({"end", rollout_.step(), rollout_.counts(), message, result, serving});
+    if (client_.format.json || exit_code == 0)
+      tell({"end", rollout_.step(), rollout_.counts(), message, result, serving});
     if (exit_code != 0) out.errors.push_back(std::move(message));
     return out;
   }
@@ -283,8 +278,8 @@ class RolloutDriver {
 
   cli::Outcome ended() {
     if (rollout_.reason() == share::Rollout::Reason::kReplaced) {
-      const std::string now = answer_.rule.empty() ? "cleared" : config::in_quotes(plain_text(answer_.rule));
-      return finish(1, "replaced", "stopped: " + reason() + "; now it is " + now);
+      const std::string rule = answer_.rule.empty() ? "cleared" : config::in_quotes(plain_text(answer_.rule));
+      return finish(1, "replaced", "stopped: " + reason() + "; now it is " + rule);
     }
     if (rollout_.has_failed()) return rolled_back();
     if (rollout_.reason() == share::Rollout::Reason::kDone) return finish(0, "done", "done: " + plain_text(set_rule_));
@@ -294,14 +289,10 @@ class RolloutDriver {
   }
 
   const cli::RolloutOptions& command_;
-  const bool json_;
-  const ShareClient& client_;
+  Client& client_;
+  const ShareClient shares_;
   const std::function<int(const std::string&)>& print_;
-  reactor::Loop loop_;
-  reactor::Timer timer_{loop_, [this] { loop_.stop(); }};
-  const bool ignores_hangup_ = reactor::is_signal_ignored(SIGHUP);  // This is true under nohup.
-  reactor::Signals signals_{loop_, {SIGINT, SIGTERM, SIGHUP}, [this](int signal, int) { on_signal(signal); }};
-  const Instant begun_at_ = command_.deployment_began_at.value_or(loop_.now());
+  const Instant begun_at_ = command_.deployment_began_at.value_or(now());
   Rng rng_{static_cast<std::uint64_t>(begun_at_.time_since_epoch().count())};
   share::Rollout rollout_;
   share::RolloutRules rules_;
@@ -314,7 +305,7 @@ class RolloutDriver {
   std::uint64_t version_ = 0;  // This is the version number of `set_rule_`.
   std::string fault_;          // This is the reason for the rollback.
   Error stop_;                 // A nonzero code means that the rollout must stop, for example after a signal.
-  DoublingWait quick_pause_{2 * kQuickLookFirst, kLookEvery};
+  DoublingWait quick_pause_{2 * kQuickPollFirst, kRolloutPollEvery};
   Instant told_at_{};
   Instant failing_since_ = kNever;  // Requests to the member have been failing since this time.
   bool is_stdout_closed_ = false;
@@ -322,36 +313,35 @@ class RolloutDriver {
 
 }  // namespace
 
-cli::Outcome run_rollout(const cli::RolloutOptions& command, bool json, const config::Loaded& loaded,
+cli::Outcome run_rollout(const cli::RolloutOptions& command, Client& client,
                          const std::function<int(const std::string&)>& print) {
   Result<std::vector<std::string>> check = check_argv(command.check);
   if (!check.ok()) return cli::failed(1, check.error().message + "; nothing was changed");
-  const ControlChoice choice = choose_control_socket(loaded, true);
-  if (choice.failure) return *choice.failure;
-  const ShareClient client(choice.socket, command.backend);
-  Result<admin::ShareAnswer> looked = client.look_until_answered();
-  if (!looked.ok()) return cli::failed(looked.error().code, looked.error().message);
-  admin::ShareAnswer& answer = looked.value();
-  if (cli::is_unknown_backend(answer, command.backend)) return unknown_backend(client, answer, command.backend);
+  if (auto failure = client.connect()) return *std::move(failure);
+  const ShareClient shares(client, command.backend);
+  Result<admin::ShareAnswer> asked = shares.fetch_until_answered();
+  if (!asked.ok()) return cli::failed(asked.error());
+  admin::ShareAnswer& answer = asked.value();
+  if (cli::is_unknown_backend(answer, command.backend)) return unknown_backend(shares, answer, command.backend);
   if (std::vector<std::string> why = cli::why_no_rule(answer, command.backend); !why.empty())
     return {1, {}, std::move(why)};
   const Result<std::vector<cli::PendingSidecar>> unfit = await_fit_sidecars(client, command.backend, answer);
   if (!unfit.ok()) return cli::failed(unfit.error().code, unfit.error().message + "; nothing was changed");
   if (!unfit.value().empty()) {
-    cli::Outcome out = cli::failed(1, "a rollout needs all sidecars, so nothing was changed");
-    for (const cli::PendingSidecar& sidecar : unfit.value()) out.errors.push_back("  " + to_text(sidecar));
+    cli::Outcome out{1, {}, {}};
+    cli::add_error_list(out, "a rollout needs all sidecars, so nothing was changed", to_texts(unfit.value()));
     return out;
   }
-  const Result<std::vector<admin::Server>> servers = client.servers();
-  if (!servers.ok()) return cli::failed(servers.error().code, servers.error().message);
+  const Result<cli::ClusterSnapshot> cluster = client.cluster();
+  if (!cluster.ok()) return cli::failed(cluster.error());
   share::RolloutRules rules(cli::rule_in_force(answer, command.backend), command.tag, command.keeps_clients,
                             cli::rule_facts(answer, command.backend));
-  const share::Fleet fleet = cli::fleet_of(command, answer, servers.value());
+  const share::Fleet fleet = cli::fleet_of(command, answer, cluster.value().servers());
   share::RolloutPlan plan = cli::wanted_plan(command, answer);
   if (const std::string why = fit_plan(plan, rules, fleet, command.backend); !why.empty())
     return cli::failed(1, why + "; nothing was changed");
-  reactor::ignore_sigpipe();
-  return RolloutDriver(command, json, client, std::move(plan), std::move(rules), fleet, std::move(looked.value()),
+  client.host.defer_signals();
+  return RolloutDriver(command, client, std::move(plan), std::move(rules), fleet, std::move(asked.value()),
                        std::move(check.value()), print)
       .run();
 }

@@ -5,9 +5,8 @@
 #include <functional>
 #include <string>
 
-#include "app/cli/control_exchange.h"
+#include "app/cli/client/client.h"
 #include "cli/rollout/rollout_options.h"
-#include "config/load.h"
 
 namespace shoal::app {
 
@@ -17,7 +16,7 @@ namespace shoal::app {
 ///   69       if no member is reachable
 ///   75       if a step timed out
 ///   128 + N  if signal N interrupted the rollout
-[[nodiscard]] cli::Outcome run_rollout(const cli::RolloutOptions& command, bool json, const config::Loaded& loaded,
+[[nodiscard]] cli::Outcome run_rollout(const cli::RolloutOptions& command, Client& client,
                                        const std::function<int(const std::string&)>& print);
 
 }  // namespace shoal::app

@@ -4,17 +4,16 @@
 
 #include <string>
 
-#include "app/cli/control_exchange.h"
-#include "app/cli/share_client.h"
+#include "app/cli/client/client.h"
+#include "app/cli/client/share_client.h"
 #include "cli/share/share_change.h"
-#include "config/load.h"
 
 namespace shoal::app {
 
-[[nodiscard]] cli::Outcome run_share(const cli::ShareOptions& command, bool json, const config::Loaded& loaded);
+[[nodiscard]] cli::Outcome run_share(const cli::ShareOptions& command, Client& client);
 
 /// Returns the error outcome for a backend that no sidecar has.
-[[nodiscard]] cli::Outcome unknown_backend(const ShareClient& client, const admin::ShareAnswer& answer,
+[[nodiscard]] cli::Outcome unknown_backend(const ShareClient& shares, const admin::ShareAnswer& answer,
                                            const std::string& backend);
 
 }  // namespace shoal::app

@@ -1,6 +1,6 @@
 #include "app/cli/token_driver.h"
 
-#include "app/cli/control_exchange.h"
+#include "app/cli/client/shoal_choice.h"
 #include "app/common/process.h"
 #include "app/common/trust_settings.h"
 #include "app/gossip/gossip_keys.h"
@@ -15,10 +15,9 @@ namespace shoal::app {
 namespace {
 
 // Scripts ask for a token right after they have started the proxy, whose control socket listens a moment later.
-constexpr Duration kProxyStartWait = 5s;
-constexpr Duration kProxyStartPoll = 100ms;
+constexpr Pace kProxyStartPace{5s, 100ms, 100ms};
 
-cli::Outcome make_token_from_secret(const admin::TokenRequest& request, const ControlClient& client) {
+cli::Outcome make_token_from_secret(const admin::TokenRequest& request, const Client& client) {
   const config::Config& config = client.loaded.config;
   const Result<serf::KeyList> keys = load_gossip_keys(config.gossip);
   if (!keys.ok()) return cli::failed(config::kExitBadSettings, "gossip.keyring_file: " + keys.error().message);
@@ -32,33 +31,31 @@ cli::Outcome make_token_from_secret(const admin::TokenRequest& request, const Co
   return cli::show_new_token(issued.value().description, client.format);
 }
 
-cli::Outcome ask_proxy_for_token(const admin::TokenRequest& request, const ControlClient& client) {
-  const ControlChoice choice = choose_control_socket(client.loaded, true);
-  if (!choice.failure) {
-    return ask_once(choice.socket, {"/v1/tokens/create", to_json(request)}, client.format, cli::tell_new_token);
-  }
-  cli::Outcome failure = *choice.failure;
-  failure.errors.emplace_back("a token is made on a proxy's host, or anywhere with the secret in SHOAL_TRUST_SECRET");
-  return failure;
+/// `client` is a copy, so that each attempt chooses its shoal again.
+cli::Outcome ask_proxy_for_token(const admin::TokenRequest& request, Client client) {
+  std::optional<cli::Outcome> failure = client.connect();
+  if (!failure) return client.tell({"/v1/tokens/create"}, cli::tell_new_token, to_json(request));
+  failure->errors.emplace_back("a token is made on a proxy's host, or anywhere with the secret in SHOAL_TRUST_SECRET");
+  return *std::move(failure);
 }
 
 }  // namespace
 
-cli::Outcome make_token(const admin::TokenRequest& request, const ControlClient& client) {
+cli::Outcome make_token(const admin::TokenRequest& request, Client& client) {
   // With a seed, the secret wins, because a shoal that happens to run on this host may belong to another cluster.
   const bool has_seed = !request.seeds.empty() || client.loaded.is_given("gossip.join");
-  if (!client.loaded.config.trust.secrets.empty() && (has_seed || choose_control_socket(client.loaded, true).failure)) {
+  if (!client.loaded.config.trust.secrets.empty() && (has_seed || choose_control_socket(client, true).failure)) {
     return make_token_from_secret(request, client);
   }
-  const Instant deadline = time_now() + kProxyStartWait;
-  for (;; pause_command(kProxyStartPoll)) {
-    cli::Outcome outcome = ask_proxy_for_token(request, client);
-    const bool may_be_starting = outcome.exit_code == kExitUnavailable || outcome.exit_code == cli::kExitTemporary;
-    if (!may_be_starting || time_now() >= deadline) return outcome;
-  }
+  cli::Outcome outcome;
+  static_cast<void>(client.poll(kProxyStartPace, [&] {
+    outcome = ask_proxy_for_token(request, client);
+    return outcome.exit_code != kExitUnavailable && outcome.exit_code != cli::kExitTemporary;
+  }));
+  return outcome;
 }
 
-cli::Outcome revoke_token(const std::string& subject, const ControlClient& client) {
+cli::Outcome revoke_token(const std::string& subject, Client& client) {
   admin::Revocation request{config::lowered(subject)};
   if (!trust::parse_id(request.id)) {
     const Result<trust::Token> token = trust::parse_token(subject);
@@ -68,7 +65,7 @@ cli::Outcome revoke_token(const std::string& subject, const ControlClient& clien
     const trust::Grant& grant = token.value().credential.grant;
     request = {trust::id_text(grant.id), base64url_text(as_bytes(grant.encoded))};
   }
-  return client.ask({"/v1/tokens/revoke", to_json(request)}, cli::tell_revocation);
+  return client.tell({"/v1/tokens/revoke"}, cli::tell_revocation, to_json(request));
 }
 
 }  // namespace shoal::app

@@ -3,12 +3,10 @@
 #include <optional>
 #include <utility>
 
-#include "app/cli/cluster_look.h"
-#include "app/cli/cluster_reports.h"
-#include "app/cli/routes_driver.h"
 #include "base/safe_text.h"
 #include "cli/explain/explanation.h"
 #include "cli/explain/url_text.h"
+#include "cli/show/routes_text.h"
 #include "route/route.h"
 
 namespace shoal::app {
@@ -25,23 +23,19 @@ std::string lookup_subject(const route::Url& url) {
   return (url.host + url.path).substr(0, admin::kQuestionSizeMax - admin::kAskLookup.size());
 }
 
-UrlAnswer ask_one_proxy(const route::Url& url, const std::string& socket, const std::vector<admin::Server>& servers) {
-  const Result<std::string> body =
-      ask_about_routes(socket, "/v1/routes/lookup", to_json(admin::ReportsRequest{lookup_subject(url)}));
-  if (!body.ok()) return {cli::failed(body.error().code, body.error().message)};
-  admin::RouteLookup lookup;
-  if (!admin::from_json(body.value(), lookup)) return {cli::failed(cli::kExitFailed, cli::kNoShoalAnswers)};
-  return {{}, cli::judge_url(url, lookup, servers, members_at(socket))};
+UrlAnswer ask_one_proxy(const route::Url& url, Client& client, const std::vector<admin::Server>& servers) {
+  const auto lookup =
+      client.ask<admin::RouteLookup>(request::kRouteLookup, to_json(admin::ReportsRequest{lookup_subject(url)}));
+  if (!lookup.ok()) return {cli::failed(lookup.error())};
+  return {{}, cli::judge_url(url, lookup.value(), servers, client.members())};
 }
 
 /// If the proxies disagree, returns the worst verdict, because any proxy may receive a client's request.
-UrlAnswer ask_all_proxies(const route::Url& url, const std::string& socket) {
-  const Result<admin::ClusterReport> report =
-      ask_sidecars(socket, std::string(admin::kAskLookup) + lookup_subject(url));
+UrlAnswer ask_all_proxies(const route::Url& url, Client& client) {
+  const Result<admin::ClusterReport> report = client.reports(std::string(admin::kAskLookup) + lookup_subject(url));
   if (auto failure = cli::failure_without_proxy(report)) return {*std::move(failure)};
-  // The timeout exceeds the 4 s that collecting the server lists of all sidecars may take.
-  const Result<cli::ClusterSnapshot> look = look_at_cluster_afresh(socket, 6s);
-  if (!look.ok()) return {cli::failed(look.error().code, look.error().message)};
+  const Result<cli::ClusterSnapshot> cluster = client.fresh_cluster();
+  if (!cluster.ok()) return {cli::failed(cluster.error())};
   UrlAnswer out;
   std::string first;
   std::string each;
@@ -49,10 +43,10 @@ UrlAnswer ask_all_proxies(const route::Url& url, const std::string& socket) {
   for (const admin::SidecarReport& proxy : report.value().sidecars) {
     if (!proxy.lookup) continue;
     std::vector<admin::Server> servers;
-    for (const admin::SidecarServers& list : look.value().sidecars) {
+    for (const admin::SidecarServers& list : cluster.value().sidecars) {
       if (list.name == proxy.name) servers = list.servers;
     }
-    cli::UrlVerdict verdict = cli::judge_url(url, *proxy.lookup, servers, look.value().members);
+    cli::UrlVerdict verdict = cli::judge_url(url, *proxy.lookup, servers, cluster.value().members);
     std::string summary(to_text(verdict.result));
     if (verdict.route) summary += " (backend " + verdict.route->backend + ")";
     for (const std::string& option : verdict.route ? verdict.route->options : std::vector<std::string>()) {
@@ -71,15 +65,14 @@ UrlAnswer ask_all_proxies(const route::Url& url, const std::string& socket) {
 
 }  // namespace
 
-cli::Outcome explain_url(const std::string& name, const ControlClient& client, const std::string& socket,
-                         const std::vector<admin::Server>& servers) {
+cli::Outcome explain_url(const std::string& name, Client& client, const std::vector<admin::Server>& servers) {
   cli::Outcome no_task = cli::nothing_to_explain(name, servers);
   route::Url url;
   // The error message omits the URL, which may contain a password.
   if (const std::string wrong = route::parse_url(name, url); !wrong.empty()) {
     return url.scheme.empty() ? no_task : cli::failed(cli::kExitFailed, "the URL " + wrong);
   }
-  UrlAnswer answer = client.has_observer ? ask_all_proxies(url, socket) : ask_one_proxy(url, socket, servers);
+  UrlAnswer answer = client.has_observer ? ask_all_proxies(url, client) : ask_one_proxy(url, client, servers);
   cli::Outcome& out = answer.outcome;
   const bool may_mean_task = url.scheme.empty();
   bool has_route = false;

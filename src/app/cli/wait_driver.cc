@@ -4,9 +4,7 @@
 #include <map>
 #include <utility>
 
-#include "app/cli/cluster_look.h"
-#include "app/cli/output.h"
-#include "app/cli/share_client.h"
+#include "app/cli/client/share_client.h"
 #include "app/common/process.h"
 #include "cli/control_text.h"
 #include "cli/steer/maintenance_verdict.h"
@@ -15,21 +13,15 @@
 #include "config/duration.h"
 #include "config/text.h"
 #include "config/values.h"
-#include "reactor/system.h"
 
 namespace shoal::app {
 namespace {
 
 // This default for --timeout must allow for a worker to start, or for its requests to drain.
 constexpr Duration kWaitByDefault = 2min;
-// A query's timeout is the time left until --timeout, clamped between kLookLeast and kLookMost. The lower bound lets
-// even the last query name an unresponsive sidecar, which the queried member reports after 2 s.
-constexpr Duration kLookLeast = 3s;
-// This upper bound on a query's timeout exceeds the 4 s that a member may take to collect all sidecars' server lists.
-constexpr Duration kLookMost = 6s;
-// The poll interval grows between these bounds, so a quick change is noticed early and a slow one causes little load.
-constexpr Duration kFirstPause = 50ms;
-constexpr Duration kLongestPause = 500ms;
+// A query's timeout is the time left until --timeout, but at least this. Then even the last query can name an
+// unresponsive sidecar, which the queried member reports after 2 s.
+constexpr Duration kQueryTimeoutLeast = 3s;
 /// We cache for this long which sidecars have a backend, because finding out costs a query to every sidecar. A longer
 /// time would delay noticing that a sidecar has gained or lost the backend.
 constexpr Duration kBackendsCachedFor = 5s;
@@ -44,25 +36,18 @@ constexpr std::size_t kMissingShownMost = 50;
 
 class GoalWait {
  public:
-  GoalWait(const config::Loaded& loaded, std::string socket, const cli::WaitGoal& goal, Duration timeout,
-           const WaitExtras& extras)
-      : loaded_(loaded),
-        socket_(std::move(socket)),
-        goal_(goal),
-        timeout_(timeout),
-        extras_(extras),
-        exits_(goal.names) {}
+  GoalWait(Client& client, const cli::WaitGoal& goal, Duration timeout, const WaitExtras& extras)
+      : client_(client), goal_(goal), timeout_(timeout), extras_(extras), exits_(goal.names) {}
 
   /// Polls until the goal is reached or the wait fails, and returns the exit code.
   int run() {
-    for (Duration pause = kFirstPause;; pause = std::min(pause * 3 / 2, kLongestPause)) {
-      const int code = look_once();
-      if (has_given_up_ || code == 0) return code;
-      const Duration left = began_ + timeout_ - time_now();
-      if (left <= Duration{} || (extras_.should_continue && !extras_.should_continue())) return code;
-      const auto jitter = pause * static_cast<std::int64_t>(reactor::entropy_u64() % 25) / 100;
-      pause_command(std::min(left, pause + jitter));
-    }
+    int code = 0;
+    static_cast<void>(client_.poll({timeout_, 50ms, 500ms}, [&] {
+      if (extras_.before_poll) extras_.before_poll();
+      code = poll_once();
+      return has_given_up_ || code == 0;
+    }));
+    return code;
   }
 
   [[nodiscard]] const cli::WaitVerdict& verdict() const { return verdict_; }
@@ -72,90 +57,89 @@ class GoalWait {
   [[nodiscard]] const std::vector<std::string>& failed_sidecars() const { return failed_sidecars_; }
 
  private:
-  int look_once() {
-    Result<cli::ClusterSnapshot> looked =
-        look_at_cluster(socket_, std::clamp(began_ + timeout_ - time_now(), kLookLeast, kLookMost));
+  int poll_once() {
+    Result<cli::ClusterSnapshot> fetched = client_.cluster(
+        std::clamp(began_ + timeout_ - client_.host.now(), kQueryTimeoutLeast, request::kSurvey.timeout));
     const bool is_first = std::exchange(is_first_, false);
-    if (!looked.ok()) {
-      const int code = looked.error().code;
+    if (!fetched.ok()) {
+      const int code = fetched.error().code;
       has_given_up_ = is_first && code != cli::kExitTemporary && goal_.names.empty();
-      verdict_ = {false, 0, "cannot query the cluster", {looked.error().message}, {}};
-      const ControlChoice choice = choose_control_socket(loaded_, true);
-      const bool is_nobody_left = code == kExitUnavailable && (choice.failure || choice.socket == socket_);
+      verdict_ = {false, 0, "cannot query the cluster", {fetched.error().message}, {}};
+      const bool is_nobody_left = !client_.reconnect() && code == kExitUnavailable;
       if (goal_.ends_with_asked_task && is_nobody_left) {
         verdict_ = {true, 0, "the task has exited", {}, {}};
         return 0;
       }
-      if (!choice.failure) socket_ = choice.socket;
       return code;
     }
-    cli::ClusterSnapshot& look = looked.value();
-    check_sidecars(look);
-    has_seen_tags_ = has_seen_tags_ || cli::are_tags_known(goal_.tags, look);
-    if (!goal_.backend.empty() && is_unknown(goal_.backend) && !has_seen_backend_) return await_backend(look);
-    if (goal_.kind == cli::WaitGoal::Kind::kEnded) return await_exits(look);
-    look.absent_backends = absent_backends_;
-    verdict_ = cli::judge_wait(goal_, look);
+    cli::ClusterSnapshot& cluster = fetched.value();
+    check_sidecars(cluster);
+    has_seen_tags_ = has_seen_tags_ || cli::are_tags_known(goal_.tags, cluster);
+    if (!goal_.backend.empty() && is_unknown(goal_.backend) && !has_seen_backend_) return await_backend(cluster);
+    if (goal_.kind == cli::WaitGoal::Kind::kEnded) return await_exits(cluster);
+    cluster.absent_backends = absent_backends_;
+    verdict_ = cli::judge_wait(goal_, cluster);
     if (!verdict_.holds && !verdict_.backends.empty()) {
-      const Instant until = time_now() + kLookLeast;
+      const Instant until = client_.host.now() + kQueryTimeoutLeast;
       for (const std::string& backend : verdict_.backends) {
-        if (time_now() < until) static_cast<void>(is_unknown(backend));
+        if (client_.host.now() < until) static_cast<void>(is_unknown(backend));
       }
-      look.absent_backends = absent_backends_;
-      verdict_ = cli::judge_wait(goal_, look);
+      cluster.absent_backends = absent_backends_;
+      verdict_ = cli::judge_wait(goal_, cluster);
     }
     return verdict_.holds ? 0 : cli::kExitFailed;
   }
 
   /// Handles a backend that no sidecar has. With --serving we keep waiting, because a proxy creates a backend when its
   /// first task is ready. We give up if the proxy keeps rejecting that task.
-  int await_backend(const cli::ClusterSnapshot& look) {
+  int await_backend(const cli::ClusterSnapshot& cluster) {
     asked_at_.erase(goal_.backend);
-    const std::vector<admin::Server> servers = all_servers(look);
+    const std::vector<admin::Server> servers = cluster.servers();
     const bool is_task_refused = std::any_of(servers.begin(), servers.end(), [this](const admin::Server& server) {
       return server.pool == goal_.backend && server.state == admin::ServerState::kRefused;
     });
-    const Instant now = time_now();
+    const Instant now = client_.host.now();
     if (!is_task_refused) unrefused_at_ = now;
     has_given_up_ = goal_.kind != cli::WaitGoal::Kind::kServing || now - unrefused_at_ >= kRefusalLasts;
     verdict_ = {};
     verdict_.summary = "no sidecar has the backend " + config::in_quotes(goal_.backend) +
-                       ShareClient(socket_, goal_.backend).suggest_backend();
+                       ShareClient(client_, goal_.backend).suggest_backend();
     if (has_given_up_) return cli::kExitFailed;
-    verdict_.missing = cli::judge_wait(goal_, look).missing;
+    verdict_.missing = cli::judge_wait(goal_, cluster).missing;
     if (now - began_ >= kRefusalLasts && !std::exchange(has_noted_backend_, true)) {
-      print_problem("note: ", "still waiting, because " + verdict_.summary);
+      client_.host.print_problem("note: still waiting, because " + verdict_.summary);
     }
     return cli::kExitFailed;
   }
 
-  int await_exits(const cli::ClusterSnapshot& look) {
+  int await_exits(const cli::ClusterSnapshot& cluster) {
     for (const LocalTask& task : extras_.local_tasks) {
-      if (task.pid != 0 && task.has_server) exits_.on_process(task.name, process_at(task.socket) == task.pid);
+      if (task.pid != 0 && task.has_server)
+        exits_.on_process(task.name, client_.host.process_at(task.socket) == task.pid);
     }
-    verdict_ = exits_.judge(time_now(), look);
+    verdict_ = exits_.judge(client_.host.now(), cluster);
     return verdict_.holds ? 0 : cli::kExitFailed;
   }
 
   /// Marks stale server lists as unreliable, and adds an error entry for each sidecar that recently vanished from the
   /// member list.
-  void check_sidecars(cli::ClusterSnapshot& look) {
-    const Instant now = time_now();
+  void check_sidecars(cli::ClusterSnapshot& cluster) {
+    const Instant now = client_.host.now();
     failed_sidecars_.clear();
-    for (admin::SidecarServers& sidecar : look.sidecars) {
+    for (admin::SidecarServers& sidecar : cluster.sidecars) {
       seen_at_[sidecar.name] = now;
       // A cached list may predate the change that we are waiting for.
       const bool is_stale = std::chrono::milliseconds(sidecar.age_ms) > now - began_;
       if (is_stale && sidecar.doubt.empty()) sidecar.doubt = "its list is older than this command";
     }
-    for (const admin::Member& member : look.members) {
+    for (const admin::Member& member : cluster.members) {
       if (member.status == admin::MemberState::kAlive || member.role() != MemberRole::kSidecar) continue;
       if (member.status == admin::MemberState::kFailed) failed_sidecars_.push_back(member.name);
       seen_at_.erase(member.name);
     }
     for (const auto& [name, at] : seen_at_) {
       if (at == now || now - at > kSidecarMissedFor) continue;
-      look.sidecars.push_back({name, "it is no longer in the member list", {}, 0, {}});
+      cluster.sidecars.push_back({name, "it is no longer in the member list", {}, 0, {}});
     }
   }
 
@@ -163,9 +147,9 @@ class GoalWait {
   /// Returns false without a query if the backend was queried within kBackendsCachedFor.
   bool is_unknown(const std::string& backend) {
     const auto asked = asked_at_.find(backend);
-    if (asked != asked_at_.end() && time_now() - asked->second < kBackendsCachedFor) return false;
-    const Result<admin::ShareAnswer> answer = ShareClient(socket_, backend).look();
-    asked_at_[backend] = time_now();
+    if (asked != asked_at_.end() && client_.host.now() - asked->second < kBackendsCachedFor) return false;
+    const Result<admin::ShareAnswer> answer = ShareClient(client_, backend).fetch();
+    asked_at_[backend] = client_.host.now();
     if (!answer.ok()) return false;
     std::size_t without = 0;
     for (const admin::SidecarShares& sidecar : answer.value().sidecars) {
@@ -181,13 +165,12 @@ class GoalWait {
     return without > 0 && without == answer.value().sidecars.size();
   }
 
-  const config::Loaded& loaded_;
-  std::string socket_;
+  Client& client_;
   const cli::WaitGoal& goal_;
   const Duration timeout_;
   const WaitExtras& extras_;
   cli::ExitWatch exits_;
-  const Instant began_ = time_now();
+  const Instant began_ = client_.host.now();
   // While we wait for the backend to appear, this is the last time at which none of its tasks was being rejected.
   Instant unrefused_at_ = began_;
   bool has_noted_backend_ = false;
@@ -204,10 +187,10 @@ class GoalWait {
 
 }  // namespace
 
-void wait_for_goal(Duration timeout, const config::Loaded& loaded, const std::string& socket, const cli::WaitGoal& goal,
-                   JsonWriter& json, cli::Outcome& out, const WaitExtras& extras) {
+void wait_for_goal(Client& client, Duration timeout, const cli::WaitGoal& goal, JsonWriter& json, cli::Outcome& out,
+                   const WaitExtras& extras) {
   if (timeout == Duration{}) timeout = kWaitByDefault;
-  GoalWait wait(loaded, socket, goal, timeout, extras);
+  GoalWait wait(client, goal, timeout, extras);
   const int code = wait.run();
   if (out.exit_code == 0) out.exit_code = code;
   const cli::WaitVerdict& verdict = wait.verdict();
@@ -233,12 +216,12 @@ void wait_for_goal(Duration timeout, const config::Loaded& loaded, const std::st
     return;
   }
   const std::string after = wait.has_given_up() ? "" : "timed out after " + config::duration_text(timeout) + ": ";
-  out.errors.push_back(after + verdict.summary);
-  const std::size_t shown = std::min(verdict.missing.size(), kMissingShownMost);
-  for (std::size_t i = 0; i < shown; ++i) out.errors.push_back("  " + verdict.missing[i]);
-  if (shown < verdict.missing.size()) {
-    out.errors.push_back("  and " + std::to_string(verdict.missing.size() - shown) + " more; -o json has all");
+  std::vector<std::string> missing = verdict.missing;
+  if (missing.size() > kMissingShownMost) {
+    missing.resize(kMissingShownMost);
+    missing.push_back("and " + std::to_string(verdict.missing.size() - kMissingShownMost) + " more; -o json has all");
   }
+  cli::add_error_list(out, after + verdict.summary, missing);
 }
 
 }  // namespace shoal::app

@@ -6,8 +6,8 @@
 #include <span>
 #include <string>
 
-#include "app/cli/control_exchange.h"
-#include "app/cli/local_tasks.h"
+#include "app/cli/client/client.h"
+#include "app/cli/client/local_tasks.h"
 #include "base/json.h"
 #include "cli/wait/wait_verdict.h"
 
@@ -17,13 +17,13 @@ struct WaitExtras {
   /// This lists the tasks on this host, collected before any were told to stop, so that the wait can watch their
   /// processes exit.
   std::span<const LocalTask> local_tasks{};
-  /// If set, this callback runs between polls, and cancels the wait by returning false.
-  std::function<bool()> should_continue{};
+  /// If this callback is set, it runs before each poll.
+  std::function<void()> before_poll{};
 };
 
 /// Waits for `goal`. Appends the result as text to `out`, and as fields to the object that is open in `json`. If the
-/// shoal at `socket` exits, another local shoal is chosen. A `timeout` of zero selects the default.
-void wait_for_goal(Duration timeout, const config::Loaded& loaded, const std::string& socket, const cli::WaitGoal& goal,
-                   JsonWriter& json, cli::Outcome& out, const WaitExtras& extras = {});
+/// client's shoal exits, another local shoal is chosen. A `timeout` of zero selects the default.
+void wait_for_goal(Client& client, Duration timeout, const cli::WaitGoal& goal, JsonWriter& json, cli::Outcome& out,
+                   const WaitExtras& extras = {});
 
 }  // namespace shoal::app

@@ -48,9 +48,7 @@ inline std::string read_operands(const cli::Invocation& invocation, Options& opt
   return wrong.empty() ? wrong : config::in_quotes(invocation.operands[0]) + " " + wrong;
 }
 
-inline cli::Outcome ask(const Options& options, const ControlClient& client) {
-  return run_certificates(options, client.format, client.loaded);
-}
+inline cli::Outcome ask(const Options& options, Client& client) { return run_certificates(options, client); }
 
 inline constexpr cli::Command kCommand{
     .name = "certificates",

@@ -101,9 +101,7 @@ inline std::string read_operands(const cli::Invocation& invocation, Options& opt
 }
 
 inline int run(const Options& options, CommandContext& context) {
-  const auto ask = [&options](const ControlClient& client) {
-    return run_deploy(options, client.format.json, client.loaded);
-  };
+  const auto ask = [&options](Client& client) { return run_deploy(options, client); };
   return context.with_client(ask, options.notes);
 }
 

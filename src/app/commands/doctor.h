@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "app/cli/client/system_host.h"
 #include "app/cli/output.h"
 #include "app/command_context.h"
 #include "app/common/process_limits.h"
@@ -75,10 +76,12 @@ inline int print_diff(const cli::Outcome& diff) {
 /// - no shoal runs here, and the settings only say how to reach a cluster.
 /// Settings that also configure a shoal for this host mean that it is down, so this host is checked.
 inline int examine(const Options& options, const CommandContext& context, config::Loaded& loaded) {
+  SystemHost host;
+  Client client(host, loaded, context.format());
   if (options.diff) {
     if (!loaded.errors.empty()) return fail_with(loaded);
     if (names_cluster(loaded)) print_problem("", "note: --diff reads this host's files, and asks no cluster");
-    return print_diff(run_doctor_diff(options, loaded));
+    return print_diff(run_doctor_diff(options, client));
   }
   Observer observer;
   Observer::Failure failure;
@@ -86,8 +89,8 @@ inline int examine(const Options& options, const CommandContext& context, config
       (names_cluster(loaded) || (!describes_local_shoal(loaded) && falls_back_to_cluster(loaded)))) {
     failure = observer.start(loaded, context.invocation().command->reach);
   }
-  const cli::Outcome found = observer.is_started() ? run_doctor_in_cluster(context.format(), loaded)
-                                                   : run_doctor(options, context.format(), loaded, failure.errors);
+  const cli::Outcome found =
+      observer.is_started() ? run_doctor_in_cluster(client) : run_doctor(options, client, failure.errors);
   const int printed = print(found.out);
   print_errors(found.errors);
   return printed != 0 ? printed : found.exit_code;

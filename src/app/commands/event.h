@@ -8,6 +8,7 @@
 #include "admin/api.h"
 #include "app/command_context.h"
 #include "cli/command.h"
+#include "cli/show/control_answer.h"
 
 namespace shoal::app::event_command {
 
@@ -35,9 +36,9 @@ inline std::string read_operands(const cli::Invocation& invocation, Options& opt
   return {};
 }
 
-inline cli::Outcome ask(const Options& options, const ControlClient& client) {
+inline cli::Outcome ask(const Options& options, Client& client) {
   const admin::EventRequest request{options.name, options.payload, options.coalesce};
-  return client.ask({"/v1/event", to_json(request)}, cli::tell_done);
+  return client.tell({"/v1/event"}, cli::tell_done, to_json(request));
 }
 
 inline constexpr cli::Command kCommand{

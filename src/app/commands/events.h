@@ -7,10 +7,10 @@
 #include <string>
 #include <string_view>
 
-#include "app/cli/control_exchange.h"
-#include "app/cli/output.h"
+#include "app/cli/client/client.h"
 #include "app/command_context.h"
 #include "cli/command.h"
+#include "cli/show/control_answer.h"
 #include "cli/show/event_text.h"
 
 namespace shoal::app::events_command {
@@ -37,12 +37,14 @@ inline constexpr std::array kFlags = {
     cli::switch_flag<&Options::follows>("-f"),
 };
 
-inline cli::Outcome follow(const std::string& socket, cli::Format format) {
-  for (std::uint64_t from = 0;; pause_command(kFollowEvery)) {
-    const auto body = ask_for(socket, "/v1/events", from);
-    if (!body.ok()) return no_answer(body.error());
-    cli::ShownEvents told;
-    if (!from_json(body.value(), told)) return no_answer({0, cli::kNoShoalAnswers});
+inline cli::Outcome follow(Client& client) {
+  const cli::Format format = client.format;
+  std::uint64_t from = 0;
+  int exit_code = 0;
+  const Result<bool> polled = client.poll({kForever, kFollowEvery, kFollowEvery}, [&]() -> Result<bool> {
+    const auto answer = client.ask<cli::ShownEvents>(request::kEvents, {}, from);
+    if (!answer.ok()) return answer.error();
+    const cli::ShownEvents& told = answer.value();
     const std::size_t skipped =
         from == 0 && told.events.size() > kEventsBefore ? told.events.size() - kEventsBefore : 0;
     std::string text;
@@ -51,16 +53,17 @@ inline cli::Outcome follow(const std::string& socket, cli::Format format) {
       text +=
           format.json ? cli::event_json(told.events[i]) + "\n" : cli::event_text(told.events[i], format.has_colours);
     }
-    if (const int code = text.empty() ? 0 : print(text); code != 0) return {code, {}, {}};
+    exit_code = text.empty() ? 0 : client.host.print(text);
     from = told.next;
-  }
+    return exit_code != 0;
+  });
+  return polled.ok() ? cli::Outcome{exit_code, {}, {}} : cli::failed(polled.error());
 }
 
-inline cli::Outcome ask(const Options& options, const ControlClient& client) {
-  if (!options.follows) return client.ask({"/v1/events"}, cli::tell_events);
-  const ControlChoice choice = choose_control_socket(client.loaded, true);
-  if (choice.failure) return *choice.failure;
-  return follow(choice.socket, client.format);
+inline cli::Outcome ask(const Options& options, Client& client) {
+  if (!options.follows) return client.tell({"/v1/events"}, cli::tell_events);
+  if (auto failure = client.connect()) return *failure;
+  return follow(client);
 }
 
 inline constexpr cli::Command kCommand{

@@ -8,8 +8,7 @@
 
 #include "admin/api.h"
 #include "admin/status.h"
-#include "app/cli/control_exchange.h"
-#include "app/cli/routes_driver.h"
+#include "app/cli/client/client.h"
 #include "app/cli/url_driver.h"
 #include "app/command_context.h"
 #include "cli/command.h"
@@ -39,36 +38,26 @@ struct Options {
 
 /// If the shoal at `socket` is the task `name`, returns the task's explanation of why it is not ready, which is more
 /// precise than a sidecar's. Returns an empty string for any other shoal, or if the task is ready.
-inline std::string own_unready_reason(const std::string& socket, const std::string& name) {
-  const auto body = ask_for(socket, "/v1/status");
-  admin::Status status;
-  if (!body.ok() || !admin::from_json(body.value(), status)) return {};
-  return status.task && status.name == name && !status.ready.healthy ? status.ready.reason : "";
+inline std::string own_unready_reason(Client& client, const std::string& name) {
+  auto status = client.ask<admin::Status>(request::kStatus);
+  return status.ok() && status->task && status->name == name && !status->ready.healthy ? status->ready.reason : "";
 }
 
-inline cli::TaskReason ask_why_no_server(const std::string& socket, const std::string& name) {
-  const auto body = ask_for(socket, "/v1/members");
-  std::vector<admin::Member> members;
-  if (!body.ok() || !admin::from_json(body.value(), members)) return {};
-  return cli::why_no_server(name, members);
-}
-
-inline cli::Outcome ask(const Options& options, const ControlClient& client) {
-  const ControlChoice choice = choose_control_socket(client.loaded, true);
-  if (choice.failure) return *choice.failure;
-  const auto servers = ask_for(choice.socket, "/v1/servers");
-  if (!servers.ok()) return no_answer(servers.error());
-  const auto events = ask_for(choice.socket, "/v1/events");
-  if (!events.ok()) return no_answer(events.error());
-  std::vector<admin::Server> all;
-  cli::ShownEvents told;
-  if (!admin::from_json(servers.value(), all) || !from_json(events.value(), told))
-    return no_answer({0, cli::kNoShoalAnswers});
-  cli::Explanation found = cli::explanation_of(options.name, all, told.events);
-  found.why.text = own_unready_reason(choice.socket, options.name);
-  if (found.servers.empty() && found.why.text.empty()) found.why = ask_why_no_server(choice.socket, options.name);
-  if (found.is_empty()) return explain_url(options.name, client, choice.socket, all);
-  return cli::tell_explanation(std::move(found), {routes_at(choice.socket)}, client.format);
+inline cli::Outcome ask(const Options& options, Client& client) {
+  if (auto failure = client.connect()) return *failure;
+  const auto servers = client.ask<std::vector<admin::Server>>(request::kServers);
+  if (!servers.ok()) return cli::failed(servers.error());
+  const auto told = client.ask<cli::ShownEvents>(request::kEvents);
+  if (!told.ok()) return cli::failed(told.error());
+  cli::Explanation found = cli::explanation_of(options.name, servers.value(), told.value().events);
+  found.why.text = own_unready_reason(client, options.name);
+  if (found.servers.empty() && found.why.text.empty()) {
+    const auto members = client.ask<std::vector<admin::Member>>(request::kMembers);
+    if (members.ok()) found.why = cli::why_no_server(options.name, members.value());
+  }
+  if (found.is_empty()) return explain_url(options.name, client, servers.value());
+  const auto routes = client.ask<admin::RouteList>(request::kRoutes);
+  return cli::tell_explanation(std::move(found), routes.ok() ? routes.value() : admin::RouteList(), client.format);
 }
 
 inline constexpr cli::Command kCommand{

@@ -8,6 +8,7 @@
 #include "admin/api.h"
 #include "app/command_context.h"
 #include "cli/command.h"
+#include "cli/show/control_answer.h"
 
 namespace shoal::app::force_leave_command {
 
@@ -28,9 +29,9 @@ inline constexpr std::array kFlags = {
     cli::switch_flag<&Options::prune>("--prune"),
 };
 
-inline cli::Outcome ask(const Options& options, const ControlClient& client) {
+inline cli::Outcome ask(const Options& options, Client& client) {
   const admin::ForceLeaveRequest request{options.name, options.prune};
-  return client.ask({"/v1/force-leave", to_json(request)}, cli::tell_done);
+  return client.tell({"/v1/force-leave"}, cli::tell_done, to_json(request));
 }
 
 inline constexpr cli::Command kCommand{

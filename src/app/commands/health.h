@@ -5,11 +5,12 @@
 #include <array>
 #include <string_view>
 
-#include "app/cli/control_exchange.h"
+#include "app/cli/client/shoal_choice.h"
 #include "app/command_context.h"
 #include "app/common/process_limits.h"
 #include "cli/command.h"
 #include "cli/flag_values.h"
+#include "cli/show/control_answer.h"
 #include "config/exit_codes.h"
 
 namespace shoal::app::health_command {
@@ -42,14 +43,13 @@ inline constexpr std::array kFlags = {
     cli::value_flag<&Options::timeout, cli::read_up_to_a_minute>("--timeout"),
 };
 
-inline cli::Outcome ask(const Options& options, const ControlClient& client) {
-  const ControlQuestion question{
-      options.ready ? admin::ApiPath("/v1/ready") : admin::ApiPath("/v1/health"), {}, options.timeout};
+inline cli::Outcome ask(const Options& options, Client& client) {
+  const Request question{options.ready ? admin::ApiPath("/v1/ready") : admin::ApiPath("/v1/health"), options.timeout};
   const auto tell = [&options](const cli::ControlReply& reply, cli::Format format) {
     return cli::tell_health(reply, format, options.ready);
   };
-  const ControlChoice choice = choose_control_socket(client.loaded, false);
-  cli::Outcome out = choice.failure ? *choice.failure : ask_once(choice.socket, question, client.format, tell);
+  const ControlChoice choice = choose_control_socket(client, false);
+  cli::Outcome out = choice.failure ? *choice.failure : client.at(choice.socket).tell(question, tell);
   if (out.exit_code != 0) out.exit_code = cli::kExitFailed;
   return out;
 }

@@ -13,6 +13,7 @@
 #include "admin/api.h"
 #include "app/command_context.h"
 #include "cli/command.h"
+#include "cli/show/control_answer.h"
 #include "config/exit_codes.h"
 #include "config/text.h"
 #include "config/values.h"
@@ -53,28 +54,26 @@ inline std::string read_line(int fd) {
   return std::string(config::trimmed(out));
 }
 
-inline cli::Outcome list(const NoOptions& /*options*/, const ControlClient& client) {
-  return client.ask({"/v1/keys"}, cli::tell_key_list);
+inline cli::Outcome list(const NoOptions& /*options*/, Client& client) {
+  return client.tell({"/v1/keys"}, cli::tell_key_list);
 }
 
-inline cli::Outcome send_key(admin::ApiPath path, const Options& options, const ControlClient& client) {
+inline cli::Outcome send_key(admin::ApiPath path, const Options& options, Client& client) {
   const std::string key = options.key == "-" ? read_line(STDIN_FILENO) : options.key;
   if (key.empty()) return cli::failed(config::kExitUsage, "there is no key on stdin");
   std::vector<std::uint8_t> bytes;
   const std::string wrong = config::read_key(key, bytes);
   if (!wrong.empty()) return cli::failed(config::kExitUsage, "the key " + wrong);
-  return client.ask({path, to_json(admin::KeyRequest{key})}, cli::tell_key_change);
+  return client.tell({path}, cli::tell_key_change, to_json(admin::KeyRequest{key}));
 }
 
-inline cli::Outcome install(const Options& options, const ControlClient& client) {
+inline cli::Outcome install(const Options& options, Client& client) {
   return send_key("/v1/keys/install", options, client);
 }
 
-inline cli::Outcome use(const Options& options, const ControlClient& client) {
-  return send_key("/v1/keys/use", options, client);
-}
+inline cli::Outcome use(const Options& options, Client& client) { return send_key("/v1/keys/use", options, client); }
 
-inline cli::Outcome remove(const Options& options, const ControlClient& client) {
+inline cli::Outcome remove(const Options& options, Client& client) {
   return send_key("/v1/keys/remove", options, client);
 }
 

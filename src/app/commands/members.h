@@ -10,6 +10,7 @@
 #include "app/command_context.h"
 #include "cli/command.h"
 #include "cli/flag_values.h"
+#include "cli/show/control_answer.h"
 #include "config/text.h"
 
 namespace shoal::app::members_command {
@@ -41,8 +42,8 @@ inline constexpr std::array kFlags = {
     cli::value_flag<&Options::tags, cli::read_tag_filter>("--tag"),
 };
 
-inline cli::Outcome ask(const Options& options, const ControlClient& client) {
-  return client.ask({"/v1/members"}, [&options](const cli::ControlReply& reply, cli::Format format) {
+inline cli::Outcome ask(const Options& options, Client& client) {
+  return client.tell({"/v1/members"}, [&options](const cli::ControlReply& reply, cli::Format format) {
     return cli::tell_members(reply, format, options);
   });
 }

@@ -10,6 +10,7 @@
 #include <variant>
 #include <vector>
 
+#include "app/cli/client/system_host.h"
 #include "app/cli/output.h"
 #include "app/cli/reload_driver.h"
 #include "app/cli/renew_driver.h"
@@ -102,19 +103,21 @@ inline config::Control configured_control_of(pid_t pid, const CommandContext& co
 }
 
 inline int run(const Options& options, CommandContext& context) {
-  const RenewRun how{context.format(), options.timeout,
-                     !options.names.empty() || (options.tags.empty() && options.backend.empty()),
+  const RenewRun how{options.timeout, !options.names.empty() || (options.tags.empty() && options.backend.empty()),
                      options.reload_pid != 0};
   // In a task's unit or container, this command has the task's variables and the worker's user, and runs for seconds.
   reactor::make_undumpable();
   if (how.is_reload) {
     const auto pid = static_cast<pid_t>(options.reload_pid);
-    return print_outcome(run_reload(how, pid, [&] { return configured_control_of(pid, context); }));
+    SystemHost host;
+    const config::Loaded no_settings;
+    Client client(host, no_settings, context.format());
+    return print_outcome(run_reload(client, how, pid, [&] { return configured_control_of(pid, context); }));
   }
-  return context.with_client([&](const ControlClient& client) {
+  return context.with_client([&](Client& client) {
     std::vector<cli::TaskRenewal> tasks;
     const auto failure = find_tasks_to_renew({"renew", options.names, options.tags, options.backend}, client, tasks);
-    return failure ? *failure : run_renew(how, std::move(tasks));
+    return failure ? *failure : run_renew(client, how, std::move(tasks));
   });
 }
 

@@ -155,9 +155,7 @@ inline std::string read_operands(const cli::Invocation& invocation, Options& opt
 }
 
 inline int run(const Options& options, CommandContext& context) {
-  const auto ask = [&options](const ControlClient& client) {
-    return run_rollout(options, client.format.json, client.loaded, print);
-  };
+  const auto ask = [&options](Client& client) { return run_rollout(options, client, print); };
   return context.with_client(ask, options.notes);
 }
 

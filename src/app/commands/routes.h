@@ -53,10 +53,7 @@ inline std::string read_operands(const cli::Invocation& invocation, Options& opt
   return wrong.empty() ? wrong : config::in_quotes(words[0]) + " " + wrong;
 }
 
-inline cli::Outcome ask(const Options& options, const ControlClient& client) {
-  if (!client.has_observer) return run_routes(options, client.format.json, client.loaded);
-  return run_routes_in_cluster(options, client.format.json, client.loaded.config.control.socket);
-}
+inline cli::Outcome ask(const Options& options, Client& client) { return run_routes(options, client); }
 
 inline constexpr cli::Command kCommand{
     .name = "routes",

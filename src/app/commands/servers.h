@@ -8,13 +8,14 @@
 #include <vector>
 
 #include "admin/api.h"
-#include "app/cli/control_exchange.h"
-#include "app/cli/output.h"
+#include "app/cli/client/client.h"
+#include "app/cli/watch_driver.h"
 #include "app/command_context.h"
 #include "cli/client/member_views.h"
 #include "cli/command.h"
 #include "cli/control_text.h"
 #include "cli/flag_values.h"
+#include "cli/show/control_answer.h"
 #include "cli/tasks/task_choice.h"
 
 namespace shoal::app::servers_command {
@@ -56,36 +57,34 @@ inline constexpr std::array kFlags = {
     cli::value_flag<&Options::tags, cli::read_tag_filter>("--tag"),
 };
 
-inline bool is_task_without_gossip(const std::string& socket) {
-  const std::vector<admin::Member> members = members_at(socket);
+inline bool is_task_without_gossip(Client& client) {
+  const std::vector<admin::Member> members = client.members();
   return cli::is_without_gossip(members) && members[0].role() == MemberRole::kTask;
 }
 
 /// Fills in the servers' tags from the member list, because an older shoal omits them from /v1/servers.
-inline std::string with_tags(const std::string& socket, const std::string& body) {
+inline std::string with_tags(Client& client, const std::string& body) {
   std::vector<admin::Server> servers;
   const auto lacks_tags = [](const admin::Server& server) { return !server.tags && !server.node.empty(); };
   if (!admin::from_json(body, servers) || std::none_of(servers.begin(), servers.end(), lacks_tags)) return body;
-  cli::add_tags_of_members(servers, members_at(socket));
+  cli::complete_servers(servers, client.members());
   return admin::to_json(servers);
 }
 
-inline cli::Outcome look(const Options& options, const ControlClient& client) {
-  const ControlChoice choice = choose_control_socket(client.loaded, true);
-  if (choice.failure) return *choice.failure;
+inline cli::Outcome show_once(const Options& options, Client& client) {
   const auto tell = [&](cli::ControlReply reply, cli::Format format) {
-    if (reply.status == 200) reply.body = with_tags(choice.socket, reply.body);
+    if (reply.status == 200) reply.body = with_tags(client, reply.body);
     return cli::tell_servers(reply, format, options.pattern, options.tags);
   };
-  cli::Outcome out = ask_once(choice.socket, {"/v1/servers"}, client.format, tell);
+  cli::Outcome out = client.tell({"/v1/servers"}, tell);
   const bool has_no_rows = !client.format.json && std::count(out.out.begin(), out.out.end(), '\n') == 1;
-  if (has_no_rows && is_task_without_gossip(choice.socket)) out.errors.emplace_back(cli::kServersAreElsewhere);
+  if (has_no_rows && is_task_without_gossip(client)) out.errors.emplace_back(cli::kServersAreElsewhere);
   return out;
 }
 
-inline cli::Outcome ask(const Options& options, const ControlClient& client) {
-  const auto show = [&] { return look(options, client); };
-  return options.watches ? print_repeatedly(client.format, show) : show();
+inline cli::Outcome ask(const Options& options, Client& client) {
+  const auto show = [&options](Client& each) { return show_once(options, each); };
+  return options.watches ? print_repeatedly(client, show) : show(client);
 }
 
 inline constexpr cli::Command kCommand{

@@ -4,12 +4,13 @@
 #include <array>
 #include <string_view>
 
-#include "app/cli/control_exchange.h"
+#include "app/cli/client/shoal_choice.h"
 #include "app/cli/host_status.h"
-#include "app/cli/output.h"
+#include "app/cli/watch_driver.h"
 #include "app/command_context.h"
 #include "cli/command.h"
 #include "cli/flag_values.h"
+#include "cli/show/control_answer.h"
 
 namespace shoal::app::status_command {
 
@@ -39,16 +40,16 @@ inline constexpr std::array kFlags = {
     cli::value_flag<&Options::timeout, cli::read_up_to_a_minute>("--timeout"),
 };
 
-inline cli::Outcome look(const Options& options, const ControlClient& client) {
-  const ControlChoice choice = choose_control_socket(client.loaded, false);
-  if (!choice.candidates.empty()) return host_status(client.format, choice.candidates, options.timeout);
+inline cli::Outcome show_once(const Options& options, Client& client) {
+  const ControlChoice choice = choose_control_socket(client, false);
+  if (!choice.candidates.empty()) return host_status(client, choice.candidates, options.timeout);
   if (choice.failure) return *choice.failure;
-  return ask_once(choice.socket, {"/v1/status", {}, options.timeout}, client.format, cli::tell_status);
+  return client.at(choice.socket).tell({"/v1/status", options.timeout}, cli::tell_status);
 }
 
-inline cli::Outcome ask(const Options& options, const ControlClient& client) {
-  const auto show = [&] { return look(options, client); };
-  return options.watches ? print_repeatedly(client.format, show) : show();
+inline cli::Outcome ask(const Options& options, Client& client) {
+  const auto show = [&options](Client& each) { return show_once(options, each); };
+  return options.watches ? print_repeatedly(client, show) : show(client);
 }
 
 inline constexpr cli::Command kCommand{

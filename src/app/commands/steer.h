@@ -123,9 +123,9 @@ inline std::string read_operands(cli::Invocation& invocation) {
   return check_whole_backend(options);
 }
 
-inline cli::Outcome ask(const Options& options, const ControlClient& client) {
-  if (options.is_for_whole_backend()) return run_maintenance(options, client.format, client.loaded);
-  return run_steer(options, client.format, client.loaded);
+inline cli::Outcome ask(const Options& options, Client& client) {
+  if (options.is_for_whole_backend()) return run_maintenance(options, client);
+  return run_steer(options, client);
 }
 
 inline constexpr cli::Command kDrain{

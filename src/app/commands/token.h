@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "admin/tokens.h"
+#include "app/cli/client/system_host.h"
 #include "app/cli/output.h"
 #include "app/cli/token_driver.h"
 #include "app/command_context.h"
@@ -105,8 +106,8 @@ inline std::string read_operands(const cli::Invocation& invocation, Options& opt
   return "write shoal token --route ROUTE, shoal token list, or shoal token revoke ID";
 }
 
-inline cli::Outcome ask(const Options& options, const ControlClient& client) {
-  if (options.action == Options::Action::kList) return client.ask({"/v1/tokens"}, cli::tell_token_list);
+inline cli::Outcome ask(const Options& options, Client& client) {
+  if (options.action == Options::Action::kList) return client.tell({"/v1/tokens"}, cli::tell_token_list);
   return revoke_token(options.subject == "-" ? keys_command::read_line(STDIN_FILENO) : options.subject, client);
 }
 
@@ -115,7 +116,9 @@ inline int run(const Options& options, CommandContext& context) {
   // A new token never travels by gossip, so this command does not go through the cluster.
   const config::Loaded loaded = context.load_settings();
   if (!loaded.errors.empty()) return fail_with(loaded);
-  return print_outcome(make_token(options.request, {loaded, context.format()}));
+  SystemHost host;
+  Client client(host, loaded, context.format());
+  return print_outcome(make_token(options.request, client));
 }
 
 inline constexpr cli::Command kCommand{

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "app/cli/control_exchange.h"
+#include "app/cli/client/client.h"
 #include "app/cli/wait_driver.h"
 #include "app/command_context.h"
 #include "base/json.h"
@@ -56,9 +56,8 @@ inline std::string check_goal(const cli::Invocation& /*invocation*/, Options& op
   return {};
 }
 
-inline cli::Outcome ask(const Options& options, const ControlClient& client) {
-  const ControlChoice choice = choose_control_socket(client.loaded, true);
-  if (choice.failure) return *choice.failure;
+inline cli::Outcome ask(const Options& options, Client& client) {
+  if (auto failure = client.connect()) return *failure;
   const cli::WaitGoal goal{options.gone ? cli::WaitGoal::Kind::kGone : cli::WaitGoal::Kind::kServing,
                            options.serving,
                            options.backend,
@@ -68,7 +67,7 @@ inline cli::Outcome ask(const Options& options, const ControlClient& client) {
   std::string text;
   JsonWriter json(text);
   json.begin_object();
-  wait_for_goal(options.timeout, client.loaded, choice.socket, goal, json, out);
+  wait_for_goal(client, options.timeout, goal, json, out);
   json.end_object();
   if (client.format.json) out.out = text + "\n";
   return out;

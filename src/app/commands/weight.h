@@ -10,6 +10,7 @@
 #include "app/command_context.h"
 #include "cli/command.h"
 #include "cli/flag_values.h"
+#include "cli/show/control_answer.h"
 #include "config/text.h"
 
 namespace shoal::app::weight_command {
@@ -42,9 +43,10 @@ inline cli::Outcome tell(const cli::ControlReply& reply, cli::Format format) {
                      "the running shoal is too old to change a weight; ask a newer one, or use --join");
 }
 
-inline cli::Outcome ask(const Options& options, const ControlClient& client) {
+inline cli::Outcome ask(const Options& options, Client& client) {
   const admin::SteerRequest request{options.name, {}, false, static_cast<std::uint16_t>(options.weight)};
-  return client.ask({"/v1/steer", to_json(request)}, tell, options.name);
+  if (auto failure = client.connect(options.name)) return *failure;
+  return client.tell({"/v1/steer"}, tell, to_json(request));
 }
 
 inline constexpr cli::Command kCommand{

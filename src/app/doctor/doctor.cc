@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "admin/findings.h"
-#include "app/cli/cluster_reports.h"
+#include "app/cli/client/shoal_choice.h"
 #include "app/common/host_settings.h"
 #include "app/doctor/doctor_config.h"
 #include "app/doctor/doctor_diff.h"
@@ -177,31 +177,31 @@ struct Asked {
 };
 
 /// Collects the findings of each shoal process that listens on one of the control sockets in `sockets`.
-Asked look_at_shoals(const std::vector<std::string>& sockets, const config::Haproxy& settings, Findings& out) {
-  const auto answers = ask_each_for(sockets, "/v1/findings");
+Asked look_at_shoals(Client& client, const std::vector<std::string>& sockets, Findings& out) {
+  const auto answers = client.ask_each<Findings>(sockets, request::kFindings);
   Asked asked;
   std::vector<std::string> answering;
   std::vector<Findings> of_each;
   for (std::size_t i = 0; i < sockets.size(); ++i) {
-    const Result<std::string>& body = answers[i];
-    if (!body.ok() && (body.error().code == ENOENT || body.error().code == ECONNREFUSED)) continue;
-    Findings of_one;
-    if (body.ok() && admin::from_json(body.value(), of_one)) {
+    if (answers[i].ok()) {
       answering.push_back(sockets[i]);
-      of_each.push_back(std::move(of_one));
+      of_each.push_back(answers[i].value());
       continue;
     }
+    const Error& error = answers[i].error();
+    if (error.kind == ErrorKind::kAbsent) continue;
     ++asked.silent;
-    const bool hangs = !body.ok() && body.error().code == ETIME;
+    const bool hangs = error.kind == ErrorKind::kSilent;
     out.push_back({sockets[i],
-                   body.ok() ? "the program on this socket is not shoal, or an older version"
-                             : without_place(body.error().message, sockets[i]),
+                   error.kind == ErrorKind::kGarbled ? "the program on this socket is not shoal, or an older version"
+                                                     : without_place(error.message, sockets[i]),
                    "its checks were skipped",
                    hangs ? "check whether the process has just exited, is stopped (SIGSTOP) or starved of CPU" : ""});
   }
-  const auto statuses = ask_each_for(answering, "/v1/status");
+  const auto statuses = client.ask_each<admin::Status>(answering, request::kStatus);
   for (std::size_t i = 0; i < answering.size(); ++i) {
-    complete_config_findings(answering[i], statuses[i].ok() ? statuses[i].value() : "", settings, of_each[i]);
+    complete_config_findings(client.at(answering[i]), statuses[i].ok() ? statuses[i].value().sidecar : std::nullopt,
+                             of_each[i]);
     // Every shoal on this host reports the same finding about its private network, so doctor shows it once.
     std::erase_if(of_each[i], [&out](const Finding& finding) {
       return finding.about == gossip::kAboutExposure && finding.severity == admin::kInfo &&
@@ -221,11 +221,13 @@ void look_at_shared_environment(Findings& out) {
   for (Finding& finding : doctor::shared_secret_findings(bytes.value())) out.push_back(std::move(finding));
 }
 
-Asked look_at_host(const config::Loaded& loaded, Findings& out) {
+Asked look_at_host(Client& client, Findings& out) {
+  const config::Loaded& loaded = client.loaded;
   look_at_shared_environment(out);
-  std::vector<std::string> sockets = control_sockets_here(loaded);
-  const Asked asked = look_at_shoals(sockets, loaded.config.haproxy, out);
-  const std::vector<ControlPlace> closed = other_users_places(loaded);
+  std::vector<std::string> sockets = control_sockets_here(client.host, loaded);
+  const Asked asked = look_at_shoals(client, sockets, out);
+  std::vector<ControlPlace> closed;
+  if (loaded.config.control.kind == config::Control::Kind::kAuto) closed = client.host.find_shoals(loaded).denied;
   for (const ControlPlace& place : closed) {
     out.push_back(doctor::other_user_finding(place.socket, asked.answered > 0));
     sockets.push_back(place.socket);
@@ -245,15 +247,15 @@ Asked look_at_host(const config::Loaded& loaded, Findings& out) {
 
 }  // namespace
 
-cli::Outcome run_doctor(const DoctorOptions& command, cli::Format format, const config::Loaded& loaded,
-                        const std::vector<std::string>& cluster_errors) {
+cli::Outcome run_doctor(const DoctorOptions& command, Client& client, const std::vector<std::string>& cluster_errors) {
+  const config::Loaded& loaded = client.loaded;
   Findings found;
   Asked asked;
   look_at_settings(loaded, found);
   if (loaded.errors.empty() && !command.paths.empty()) {
-    check_named_files(command, loaded, found);
+    check_named_files(command, client, found);
   } else if (loaded.errors.empty()) {
-    asked = look_at_host(loaded, found);
+    asked = look_at_host(client, found);
   }
   std::string why;
   for (const std::string& error : cluster_errors) why += (why.empty() ? "" : "; ") + error;
@@ -264,19 +266,20 @@ cli::Outcome run_doctor(const DoctorOptions& command, cli::Format format, const 
   // If several shoal processes responded, label each finding with its node, to show whose settings or worker it
   // concerns.
   return cli::tell_findings(found, command.paths.empty() ? count : "only the files were checked", asked.answered > 1,
-                            format);
+                            client.format);
 }
 
-cli::Outcome run_doctor_in_cluster(cli::Format format, const config::Loaded& loaded) {
-  const Result<admin::ClusterReport> report = ask_sidecars(loaded.config.control.socket, admin::kAskFindings);
-  if (!report.ok()) return cli::failed(report.error().code, report.error().message);
+cli::Outcome run_doctor_in_cluster(Client& client) {
+  if (auto failure = client.connect()) return *failure;
+  const Result<admin::ClusterReport> report = client.reports(std::string(admin::kAskFindings));
+  if (!report.ok()) return cli::failed(report.error());
   Findings found;
-  add_problems(loaded, "", found);
+  add_problems(client.loaded, "", found);
   const std::size_t answered = cli::add_cluster_findings(report.value(), found);
   return cli::tell_findings(found,
                             std::to_string(answered) + " of " + std::to_string(report.value().sidecars.size()) +
                                 " proxies and sidecars checked",
-                            true, format);
+                            true, client.format);
 }
 
 }  // namespace shoal::app

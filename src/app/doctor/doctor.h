@@ -5,19 +5,19 @@
 #include <string>
 #include <vector>
 
-#include "app/cli/control_exchange.h"
+#include "app/cli/client/client.h"
 #include "app/doctor/doctor_options.h"
 
 namespace shoal::app {
 
-/// The exit code is 1 if there is an error or a warning, and 0 otherwise. Errors in `loaded` are reported as findings.
-/// `cluster_errors` holds the errors of any earlier attempt to query the configured cluster.
-[[nodiscard]] cli::Outcome run_doctor(const DoctorOptions& command, cli::Format format, const config::Loaded& loaded,
+/// The exit code is 1 if there is an error or a warning, and 0 otherwise. Errors in the settings are reported as
+/// findings. `cluster_errors` holds the errors of any earlier attempt to query the configured cluster.
+[[nodiscard]] cli::Outcome run_doctor(const DoctorOptions& command, Client& client,
                                       const std::vector<std::string>& cluster_errors);
 
 /// Reports the findings of every proxy and sidecar in the cluster.
-/// REQUIRES: the control socket in `loaded` belongs to the helper process that queries a cluster from outside (see
+/// REQUIRES: the control socket in the settings belongs to the helper process that queries a cluster from outside (see
 /// app/observer/observer.h).
-[[nodiscard]] cli::Outcome run_doctor_in_cluster(cli::Format format, const config::Loaded& loaded);
+[[nodiscard]] cli::Outcome run_doctor_in_cluster(Client& client);
 
 }  // namespace shoal::app

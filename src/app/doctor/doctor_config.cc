@@ -5,7 +5,6 @@
 
 #include "admin/servers.h"
 #include "admin/status.h"
-#include "app/cli/control_exchange.h"
 #include "app/inspect/config_check.h"
 #include "config/runtime_socket.h"
 #include "doctor/config_findings.h"
@@ -20,11 +19,10 @@ std::vector<admin::Finding> all_findings(const LocatedConfig& config, const admi
 }
 
 /// Checks HAProxy's configuration on behalf of a sidecar that is too old to report its settings or to check the files.
-void check_for_older_sidecar(const std::string& control_socket, const admin::SidecarStatus& sidecar,
-                             const config::Haproxy& settings, std::vector<admin::Finding>& out) {
-  std::vector<admin::Server> servers;
-  const Result<std::string> body = ask_for(control_socket, "/v1/servers");
-  if (!body.ok() || !from_json(body.value(), servers)) servers.clear();
+void check_for_older_sidecar(Client& client, const admin::SidecarStatus& sidecar, const config::Haproxy& settings,
+                             std::vector<admin::Finding>& out) {
+  const auto listed = client.ask<std::vector<admin::Server>>(request::kServers);
+  const std::vector<admin::Server> servers = listed.ok() ? listed.value() : std::vector<admin::Server>();
   for (const admin::ProxyRow& proxy : sidecar.proxies) {
     if (!proxy.connected) continue;
     admin::SidecarSetup setup = doctor::setup_of(settings, proxy.socket);
@@ -38,7 +36,7 @@ void check_for_older_sidecar(const std::string& control_socket, const admin::Sid
     const LocatedConfig config = locate_config_of(proxy, settings);
     std::vector<admin::Finding> found = all_findings(config, setup);
     if (config.is_found() && !found.empty()) {
-      found.push_back({control_socket, "this sidecar is an older shoal, which does not report its settings",
+      found.push_back({client.socket(), "this sidecar is an older shoal, which does not report its settings",
                        "HAProxy's configuration is checked against doctor's own settings",
                        "give doctor the sidecar's settings with -c", admin::kInfo});
     }
@@ -79,12 +77,11 @@ LocatedConfig locate_config_of(const admin::ProxyRow& proxy, const config::Hapro
   return out;
 }
 
-void complete_config_findings(const std::string& control_socket, const std::string& status_json,
-                              const config::Haproxy& settings, std::vector<admin::Finding>& findings) {
-  admin::Status status;
-  const bool is_sidecar = from_json(status_json, status) && status.sidecar;
-  const admin::SidecarStatus sidecar = is_sidecar ? std::move(*status.sidecar) : admin::SidecarStatus();
-  if (!sidecar.findings && is_sidecar) return check_for_older_sidecar(control_socket, sidecar, settings, findings);
+void complete_config_findings(Client client, const std::optional<admin::SidecarStatus>& status,
+                              std::vector<admin::Finding>& findings) {
+  const config::Haproxy& settings = client.loaded.config.haproxy;
+  const admin::SidecarStatus sidecar = status.value_or(admin::SidecarStatus());
+  if (status && !sidecar.findings) return check_for_older_sidecar(client, sidecar, settings, findings);
   std::vector<admin::Finding> own;
   std::erase_if(findings, [&](admin::Finding& finding) {
     const std::optional<admin::SidecarSetup> setup = std::exchange(finding.setup, std::nullopt);

@@ -8,6 +8,7 @@
 
 #include "admin/findings.h"
 #include "admin/status.h"
+#include "app/cli/client/client.h"
 #include "app/inspect/config_locator.h"
 #include "config/config.h"
 
@@ -17,11 +18,10 @@ namespace shoal::app {
 /// Locates the configuration files of one HAProxy that a running sidecar manages.
 [[nodiscard]] LocatedConfig locate_config_of(const admin::ProxyRow& proxy, const config::Haproxy& settings);
 
-/// Updates `findings`, which came from the shoal process at `control_socket`. If that process could not check an
-/// HAProxy configuration but doctor can read it, doctor's results replace the "not checked" finding. `settings` are the
-/// settings that doctor itself has loaded.
-void complete_config_findings(const std::string& control_socket, const std::string& status_json,
-                              const config::Haproxy& settings, std::vector<admin::Finding>& findings);
+/// Updates `findings`, which came from the client's shoal. If that process could not check an HAProxy configuration but
+/// doctor can read it, doctor's results replace the "not checked" finding. `status` is empty unless it is a sidecar.
+void complete_config_findings(Client client, const std::optional<admin::SidecarStatus>& status,
+                              std::vector<admin::Finding>& findings);
 
 /// Checks the configuration of each HAProxy named in `settings`. Use this when the sidecar is not running.
 void check_configs_by_settings(const config::Haproxy& settings, std::vector<admin::Finding>& out);

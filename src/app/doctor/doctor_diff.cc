@@ -166,10 +166,10 @@ bool add_choices(const doctor::Patch& patch, std::vector<std::string>& notes) {
 
 }  // namespace
 
-cli::Outcome run_doctor_diff(const DoctorOptions& command, const config::Loaded& loaded) {
+cli::Outcome run_doctor_diff(const DoctorOptions& command, Client& client) {
   cli::Outcome out;
-  const HaproxyProgram program = HaproxyProgram::find(loaded.config.haproxy);
-  const Result<doctor::PatchInputs> inputs = gather_patch_inputs(command, loaded, program, out.errors);
+  const HaproxyProgram program = HaproxyProgram::find(client.loaded.config.haproxy);
+  const Result<doctor::PatchInputs> inputs = gather_patch_inputs(command, client, program, out.errors);
   const Result<doctor::Patch> patch =
       inputs.ok() ? doctor::plan_patch(inputs.value(), hold_script_text()) : inputs.error();
   if (!patch.ok()) return cli::failed(kExitUnavailable, patch.error().message);
@@ -190,10 +190,10 @@ cli::Outcome run_doctor_diff(const DoctorOptions& command, const config::Loaded&
   return out;
 }
 
-void check_named_files(const DoctorOptions& command, const config::Loaded& loaded, std::vector<admin::Finding>& out) {
+void check_named_files(const DoctorOptions& command, Client& client, std::vector<admin::Finding>& out) {
   std::vector<std::string> notes;
   const Result<doctor::PatchInputs> inputs =
-      gather_patch_inputs(command, loaded, HaproxyProgram::find(loaded.config.haproxy), notes);
+      gather_patch_inputs(command, client, HaproxyProgram::find(client.loaded.config.haproxy), notes);
   if (!inputs.ok())
     return out.push_back({command.paths.front(), inputs.error().message, "it was not checked", "", admin::kError});
   const doctor::PatchTarget& target = inputs.value().targets.front();

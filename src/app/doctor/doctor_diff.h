@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "admin/findings.h"
-#include "app/cli/control_exchange.h"
+#include "app/cli/client/client.h"
 #include "app/doctor/doctor_options.h"
 #include "config/load.h"
 
@@ -13,8 +13,8 @@ namespace shoal::app {
 
 /// The exit code is 0 if nothing needs changing, and 1 if there is a patch or a problem to fix by hand. If the patch
 /// cannot be made, the exit code is 69 and stdout is empty.
-/// REQUIRES: `loaded` has no errors. The same applies to check_named_files.
-[[nodiscard]] cli::Outcome run_doctor_diff(const DoctorOptions& command, const config::Loaded& loaded);
-void check_named_files(const DoctorOptions& command, const config::Loaded& loaded, std::vector<admin::Finding>& out);
+/// REQUIRES: the client's settings have no errors. The same applies to check_named_files.
+[[nodiscard]] cli::Outcome run_doctor_diff(const DoctorOptions& command, Client& client);
+void check_named_files(const DoctorOptions& command, Client& client, std::vector<admin::Finding>& out);
 
 }  // namespace shoal::app

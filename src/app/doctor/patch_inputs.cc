@@ -7,7 +7,7 @@
 
 #include "admin/servers.h"
 #include "admin/status.h"
-#include "app/cli/control_exchange.h"
+#include "app/cli/client/shoal_choice.h"
 #include "app/doctor/doctor_config.h"
 #include "app/inspect/config_check.h"
 #include "cli/command_line.h"
@@ -32,24 +32,21 @@ struct RunningSidecar {
   admin::SidecarStatus status;
 };
 
-std::vector<RunningSidecar> sidecars_at(const std::vector<std::string>& sockets) {
-  const auto answers = ask_each_for(sockets, "/v1/status");
+std::vector<RunningSidecar> sidecars_at(Client& client, const std::vector<std::string>& sockets) {
+  auto statuses = client.ask_each<admin::Status>(sockets, request::kStatus);
   std::vector<RunningSidecar> out;
   for (std::size_t i = 0; i < sockets.size(); ++i) {
-    admin::Status status;
-    if (answers[i].ok() && from_json(answers[i].value(), status) && status.sidecar)
-      out.push_back({sockets[i], std::move(*status.sidecar)});
+    if (statuses[i].ok() && statuses[i]->sidecar) out.push_back({sockets[i], std::move(*statuses[i]->sidecar)});
   }
   return out;
 }
 
-std::vector<admin::BackendSetup> backends_in_use(const RunningSidecar& sidecar, const config::Haproxy& settings) {
-  std::vector<admin::Server> servers;
-  const Result<std::string> body = ask_for(sidecar.socket, "/v1/servers");
-  if (!body.ok() || !from_json(body.value(), servers)) return {};
+std::vector<admin::BackendSetup> backends_in_use(Client sidecar, const config::Haproxy& settings) {
+  const auto servers = sidecar.ask<std::vector<admin::Server>>(request::kServers);
+  if (!servers.ok()) return {};
   admin::SidecarSetup setup;
   const std::vector<std::string>& allowed = settings.backends;
-  for (const admin::Server& server : servers) {
+  for (const admin::Server& server : servers.value()) {
     if (!allowed.empty() && std::find(allowed.begin(), allowed.end(), server.pool) == allowed.end()) continue;
     admin::BackendSetup& backend = doctor::backend_in(setup, settings, server.pool);
     if (server.state != admin::ServerState::kGone)
@@ -73,16 +70,17 @@ std::string listed(const std::vector<std::string>& names) {
 
 class InputFinder {
  public:
-  InputFinder(const DoctorOptions& command, const config::Loaded& loaded, const HaproxyProgram& program,
+  InputFinder(const DoctorOptions& command, Client& client, const HaproxyProgram& program,
               std::vector<std::string>& notes)
-      : command_(command), program_(program), notes_(notes) {
-    out_.settings = loaded;
+      : command_(command), client_(client), program_(program), notes_(notes) {
+    out_.settings = client.loaded;
     for (const std::string_view variable : reactor::environment()) out_.variables.emplace_back(variable);
   }
 
   Result<doctor::PatchInputs> find() {
     const std::vector<RunningSidecar> sidecars =
-        command_.paths.empty() ? sidecars_at(control_sockets_here(out_.settings)) : std::vector<RunningSidecar>();
+        command_.paths.empty() ? sidecars_at(client_, control_sockets_here(client_.host, out_.settings))
+                               : std::vector<RunningSidecar>();
     if (sidecars.size() > 1) return Error{EINVAL, "several sidecars run here; choose one with -c or --control-socket"};
     if (!sidecars.empty()) sidecar_ = sidecars.front();
     if (sidecar_ ? sidecar_->status.is_proxy : out_.settings.config.proxy.is_on) return Error{EINVAL, kIsProxysOwn};
@@ -98,7 +96,8 @@ class InputFinder {
 
   /// Returns true if an HAProxy's pid or connection state, as the sidecar reports it, has changed since `find` began.
   [[nodiscard]] bool has_missed_a_reload() const {
-    const std::vector<RunningSidecar> now = sidecar_ ? sidecars_at({sidecar_->socket}) : std::vector<RunningSidecar>();
+    const std::vector<RunningSidecar> now =
+        sidecar_ ? sidecars_at(client_, {sidecar_->socket}) : std::vector<RunningSidecar>();
     const auto is_same = [](const admin::ProxyRow& a, const admin::ProxyRow& b) {
       return a.pid == b.pid && a.connected == b.connected;
     };
@@ -139,7 +138,7 @@ class InputFinder {
 
   /// Adopts the running sidecar's flags and environment, read from /proc, and sets `path` to its settings file.
   void follow_sidecar(std::string& path) {
-    const pid_t pid = process_at(sidecar_->socket);
+    const pid_t pid = client_.host.process_at(sidecar_->socket);
     std::vector<std::string> words = haproxy::split_list(reactor::text_of(pid, "cmdline"), '\0');
     // Drop leading arguments until the rest can be parsed. This removes the program's name, and any arguments added by
     // a parent shoal process.
@@ -213,7 +212,7 @@ class InputFinder {
     if (config.sections().empty())
       return Error{EINVAL, located.loaded.summary() + " has no section of HAProxy's; shoal's settings go after -c"};
     target.hold_script = find_hold_script(located, config);
-    if (sidecar_) target.in_use = backends_in_use(*sidecar_, settings());
+    if (sidecar_) target.in_use = backends_in_use(client_.at(sidecar_->socket), settings());
     if (Result<void> chosen = choose_backends(config, target); !chosen.ok()) return chosen;
     out_.targets.push_back(std::move(target));
     return {};
@@ -353,6 +352,7 @@ class InputFinder {
   }
 
   const DoctorOptions& command_;
+  Client& client_;
   const HaproxyProgram& program_;
   std::vector<std::string>& notes_;
   std::optional<RunningSidecar> sidecar_;
@@ -361,14 +361,14 @@ class InputFinder {
 
 }  // namespace
 
-Result<doctor::PatchInputs> gather_patch_inputs(const DoctorOptions& command, const config::Loaded& loaded,
+Result<doctor::PatchInputs> gather_patch_inputs(const DoctorOptions& command, Client& client,
                                                 const HaproxyProgram& program, std::vector<std::string>& notes) {
   // A reload can end the HAProxy process that we are inspecting, so retry. The limit ends the loop if reloads never
   // stop.
   constexpr int kAttemptsMax = 4;
   const std::size_t earlier_notes = notes.size();
   for (int attempt = 1;; ++attempt) {
-    InputFinder finder(command, loaded, program, notes);
+    InputFinder finder(command, client, program, notes);
     Result<doctor::PatchInputs> inputs = finder.find();
     if (inputs.ok() || attempt == kAttemptsMax || !finder.has_missed_a_reload()) return inputs;
     notes.resize(earlier_notes);

@@ -6,16 +6,16 @@
 #include <string>
 #include <vector>
 
+#include "app/cli/client/client.h"
 #include "app/doctor/doctor_options.h"
 #include "app/haproxy/haproxy_program.h"
 #include "doctor/patch_plan.h"
 
 namespace shoal::app {
 
-/// `loaded` holds the settings that the doctor command itself has loaded, and must have no errors. Remarks for the
+/// The client has the settings that the doctor command itself has loaded, and must have no errors. Remarks for the
 /// user, such as which backends were guessed, are appended to `notes`.
-[[nodiscard]] Result<doctor::PatchInputs> gather_patch_inputs(const DoctorOptions& command,
-                                                              const config::Loaded& loaded,
+[[nodiscard]] Result<doctor::PatchInputs> gather_patch_inputs(const DoctorOptions& command, Client& client,
                                                               const HaproxyProgram& program,
                                                               std::vector<std::string>& notes);
 

@@ -9,21 +9,17 @@
 namespace shoal::cli {
 namespace {
 
-std::size_t task_position(const DeployTasks& tasks, const std::string& name) {
-  const auto is_before = [](const DeployTask& task, const std::string& other) { return task.name < other; };
-  return static_cast<std::size_t>(std::lower_bound(tasks.begin(), tasks.end(), name, is_before) - tasks.begin());
-}
-
 class TaskMerger {
  public:
   TaskMerger(const DeploySnapshot& snapshot, const std::string& backend, const share::Share& tag)
       : snapshot_(snapshot), backend_(backend), tag_(tag), rule_(rule_in_force(snapshot.shares, backend)) {}
 
   DeployTasks merge() {
-    for (const admin::SidecarServers& sidecar : snapshot_.cluster.sidecars) {
-      for (const admin::Server& server : sidecar.servers) add_server(server);
+    const TaskTable table(snapshot_.cluster);
+    for (const auto& [name, row] : table.rows()) {
+      for (const ServerAtSidecar& each : row.servers) add_server(name, *each.server);
+      if (row.member != nullptr) add_member(*row.member);
     }
-    for (const admin::Member& member : snapshot_.cluster.members) add_member(member);
     for (DeployTask& task : tasks_) {
       task.is_in_backend = task.backends.contains(backend_);
       if (accepted_.contains(task.name)) task.refusal.clear();
@@ -40,10 +36,8 @@ class TaskMerger {
       return found == tags.end() ? std::string_view() : std::string_view(found->second);
     };
     if (share::is_pending(tag_.tag.view(), value_of(share::kPendingTag))) return nullptr;
-    const std::size_t at = task_position(tasks_, name);
-    if (at == tasks_.size() || tasks_[at].name != name)
-      tasks_.emplace(tasks_.begin() + static_cast<std::ptrdiff_t>(at));
-    DeployTask& task = tasks_[at];
+    if (tasks_.empty() || tasks_.back().name != name) tasks_.emplace_back();
+    DeployTask& task = tasks_.back();
     task.name = name;
     task.version = value_of(tag_.tag.view());
     task.has_new_tag = task.version == tag_.value.view();
@@ -53,9 +47,9 @@ class TaskMerger {
     return &task;
   }
 
-  void add_server(const admin::Server& server) {
-    if (server.node.empty() || server.state == admin::ServerState::kGone) return;
-    DeployTask* const task = add(server.node, server.tags.value_or(admin::TagPairs()));
+  void add_server(const std::string& name, const admin::Server& server) {
+    if ((server.node.empty() && server.key.empty()) || server.state == admin::ServerState::kGone) return;
+    DeployTask* const task = add(name, server.tags.value_or(admin::TagPairs()));
     if (task == nullptr) return;
     task->runs = true;
     task->backends.insert(server.pool);
@@ -70,12 +64,12 @@ class TaskMerger {
     if (server.state == admin::ServerState::kRefused) {
       task->refusal = server.reason;
     } else {
-      accepted_.insert(server.node);
+      accepted_.insert(name);
     }
   }
 
   void add_member(const admin::Member& member) {
-    DeployTask* const task = member.role() == MemberRole::kTask ? add(member.name, member.tags) : nullptr;
+    DeployTask* const task = add(member.name, member.tags);
     if (task == nullptr) return;
     task->is_member = true;
     // Gossip can wrongly declare a task failed, so the task counts as running while a sidecar finds it healthy.
@@ -106,30 +100,14 @@ class TaskMerger {
 
 }  // namespace
 
-void name_tasks_of_keys(ClusterSnapshot& snapshot) {
-  for (admin::SidecarServers& sidecar : snapshot.sidecars) {
-    std::set<std::string> keys;
-    for (const admin::Server& server : sidecar.servers) keys.insert(server.key);
-    for (admin::Server& server : sidecar.servers) {
-      if (!server.node.empty()) continue;
-      server.node = server.key;
-      // A task's first etcd key is named NODE, and its other keys are named NODE.BACKEND.
-      for (const std::string& suffix : {"." + server.pool, std::string(".default")}) {
-        if (!server.key.ends_with(suffix)) continue;
-        const std::string node = server.key.substr(0, server.key.size() - suffix.size());
-        if (keys.contains(node)) server.node = node;
-      }
-    }
-  }
-}
-
 DeployTasks deploy_tasks(const DeploySnapshot& snapshot, const std::string& backend, const share::Share& tag) {
   return TaskMerger(snapshot, backend, tag).merge();
 }
 
 const DeployTask* find_task(const DeployTasks& tasks, const std::string& name) {
-  const std::size_t at = task_position(tasks, name);
-  return at < tasks.size() && tasks[at].name == name ? &tasks[at] : nullptr;
+  const auto is_before = [](const DeployTask& task, const std::string& other) { return task.name < other; };
+  const auto found = std::lower_bound(tasks.begin(), tasks.end(), name, is_before);
+  return found != tasks.end() && found->name == name ? &*found : nullptr;
 }
 
 std::vector<std::string> names_where(const DeployTasks& tasks, bool (*fits)(const DeployTask&)) {

@@ -52,9 +52,6 @@ struct DeployTask {
 };
 using DeployTasks = std::vector<DeployTask>;
 
-/// Fills in the task name (`node`) of each server that is known only from etcd, by deriving it from the server's key.
-void name_tasks_of_keys(ClusterSnapshot& snapshot);
-
 /// Returns the tasks of all backends, sorted by name. This includes tasks that have left but are still in the member
 /// list, and omits tasks that are still fetching their version tag from ECS.
 [[nodiscard]] DeployTasks deploy_tasks(const DeploySnapshot& snapshot, const std::string& backend,

@@ -70,7 +70,6 @@ std::string find_obstacle(const DeployOptions& options, const admin::ShareAnswer
 
 void Deployment::on_snapshot(DeploySnapshot snapshot) {
   snapshot_ = std::move(snapshot);
-  name_tasks_of_keys(snapshot_.cluster);
   for (const admin::SidecarShares& sidecar : snapshot_.shares.sidecars) {
     if (!sidecar.error.empty() || backend_at(sidecar, options_.backend) != nullptr) continue;
     snapshot_.cluster.absent_backends.insert(backend_at(sidecar.name, options_.backend));
@@ -97,13 +96,8 @@ DeployStep Deployment::next(Instant now) {
   return {DeployStep::Kind::kEnd};
 }
 
-void Deployment::on_step_failed(const Outcome& outcome) {
-  step_error_ = {outcome.exit_code, {}};
-  for (const std::string& line : outcome.errors) {
-    if (line.starts_with("note: ")) continue;
-    if (!step_error_.message.empty()) step_error_.message += step_error_.message.ends_with(':') ? " " : "; ";
-    step_error_.message += line.substr(line.starts_with("  ") ? 2 : 0);
-  }
+void Deployment::on_step_failed(Error error) {
+  step_error_ = std::move(error);
   if (phase_ >= Phase::kFailing) tell("note", step_error_.message);
 }
 

@@ -1,4 +1,4 @@
-// Deployment is the state machine of `shoal deploy`. Its caller repeatedly takes a snapshot of the cluster (a "look"),
+// Deployment is the state machine of `shoal deploy`. Its caller repeatedly takes a snapshot of the cluster,
 // asks for the next step, and executes that step. A task is one instance of the user's server, and a sidecar is the
 // shoal process beside an HAProxy.
 //
@@ -83,8 +83,8 @@ class Deployment {
   void on_snapshot(DeploySnapshot snapshot);
   /// REQUIRES: on_snapshot() has been called since the last step.
   [[nodiscard]] DeployStep next(Instant now);
-  /// Call this if the last step failed.
-  void on_step_failed(const Outcome& outcome);
+  /// Call this if the last step failed. The error's code is an exit code.
+  void on_step_failed(Error error);
   /// `status` is the exit status as a shell reports it, which is 128 + N for signal N.
   void on_command_ended(int status);
 

@@ -8,6 +8,7 @@
 #include "cli/client/member_views.h"
 #include "cli/control_text.h"
 #include "cli/tasks/task_names.h"
+#include "cli/tasks/task_table.h"
 #include "config/text.h"
 
 namespace shoal::cli {
@@ -79,8 +80,10 @@ Explanation explanation_of(const std::string& name, const std::vector<admin::Ser
                            const std::vector<ShownEvent>& events) {
   std::vector<admin::Server> servers;
   std::vector<std::string> names = {name};
+  const TaskTable table(all);
   for (const admin::Server& server : all) {
-    if (server.node != name && !is_server_named(server, name) && server.key != name && server.address != name) continue;
+    if (table.task_of(server) != name && !is_server_named(server, name) && server.key != name && server.address != name)
+      continue;
     for (const std::string& other : {server.node, server.server, server.key}) {
       if (!other.empty()) names.push_back(other);
     }

@@ -80,9 +80,10 @@ std::string url_verdict_text(const UrlVerdict& verdict, Format format) {
     for (const std::string& option : verdict.route->options) add_line("option", option);
   }
   for (const std::string& route : verdict.nearest) add_line("nearest", route);
+  const TaskTable tasks(verdict.servers);
   for (std::size_t i = 0; i < verdict.servers.size() && i < kTasksShown; ++i) {
     const admin::Server& server = verdict.servers[i];
-    add_line("task", task_name_of(server) + ": " + std::string(server.state.text()) +
+    add_line("task", tasks.task_of(server) + ": " + std::string(server.state.text()) +
                          (server.reason.empty() ? "" : ", " + server.reason));
   }
   if (verdict.servers.size() > kTasksShown) {

@@ -250,13 +250,14 @@ class UrlJudge {
   }
 
   void add_claims() {
+    const TaskTable tasks(servers_);
     for (const admin::RouteClaim& claim : lookup_.claims) {
       std::string text = "the task at " + claim.address;
       std::string why = claim.refusal;
       bool is_refused = !why.empty();
       for (const admin::Server& server : servers_) {
         if (server.pool != claim.backend || server.address != claim.address) continue;
-        text = "the task " + task_name_of(server);
+        text = "the task " + tasks.task_of(server);
         if (why.empty()) why = server.reason;
         is_refused = is_refused || server.state == admin::ServerState::kRefused;
       }

@@ -17,20 +17,14 @@ std::uint32_t proxies_using(const admin::Server& server) {
   return server.proxies_in_rotation + server.proxies_standby + server.proxies_excused;
 }
 
-/// A server discovered only through etcd has no node name, so match its key, which is NODE or NODE.BACKEND.
-bool is_server_of(const std::string& task, const admin::Server& server) {
-  if (server.state == admin::ServerState::kGone) return false;
-  if (!server.node.empty()) return server.node == task;
-  return server.key == task || server.key == task + ".default" || server.key == task + "." + server.pool;
-}
-
 /// Returns the task's server in `backend` that the most HAProxies use, or null. If `ports` is not empty, only servers
 /// on those ports are considered.
-const admin::Server* best_server_of(const std::string& task, const admin::SidecarServers& sidecar,
-                                    const std::string& backend, std::span<const std::uint32_t> ports) {
+const admin::Server* best_server_of(const TaskRow& task, const std::string& sidecar, const std::string& backend,
+                                    std::span<const std::uint32_t> ports) {
   const admin::Server* best = nullptr;
-  for (const admin::Server& server : sidecar.servers) {
-    if (server.pool != backend || !is_server_of(task, server)) continue;
+  for (const ServerAtSidecar& each : task.servers) {
+    const admin::Server& server = *each.server;
+    if (each.sidecar->name != sidecar || server.pool != backend || server.state == admin::ServerState::kGone) continue;
     const auto is_its = [&server](std::uint32_t port) { return server.address.ends_with(":" + std::to_string(port)); };
     if (!ports.empty() && std::none_of(ports.begin(), ports.end(), is_its)) continue;
     if (best == nullptr || proxies_using(server) > proxies_using(*best)) best = &server;
@@ -63,27 +57,24 @@ bool has_answering_sidecar(const ClusterSnapshot& snapshot) {
 
 RenewedRotation judge_renewed(const std::string& task, std::span<const std::uint32_t> ports,
                               const ClusterSnapshot& before, const ClusterSnapshot& now) {
-  for (const admin::Member& member : now.members) {
-    if (member.name == task && !tag_of(member, "wish").empty()) return kept_out();
-  }
+  const TaskTable tasks_before(before);
+  const TaskTable tasks_now(now);
+  const TaskRow& earlier = tasks_before.row(task);
+  const TaskRow& current = tasks_now.row(task);
+  if (current.member != nullptr && !tag_of(*current.member, "wish").empty()) return kept_out();
   RenewedRotation worst;
   bool has_server = false;
   for (const admin::SidecarServers& sidecar : now.sidecars) {
-    const admin::SidecarServers none;
-    const admin::SidecarServers* earlier = &none;
-    for (const admin::SidecarServers& list : before.sidecars) {
-      if (list.name == sidecar.name) earlier = &list;
-    }
     std::set<std::string> backends;
-    for (const admin::SidecarServers* list : {earlier, &sidecar}) {
-      for (const admin::Server& server : list->servers) {
-        if (is_server_of(task, server)) backends.insert(server.pool);
+    for (const TaskRow* row : {&earlier, &current}) {
+      for (const auto& [at, server] : row->servers) {
+        if (at->name == sidecar.name && server->state != admin::ServerState::kGone) backends.insert(server->pool);
       }
     }
     for (const std::string& backend : backends) {
       has_server = true;
-      RenewedRotation one = judge_new_server(sidecar, backend, best_server_of(task, *earlier, backend, {}),
-                                             best_server_of(task, sidecar, backend, ports));
+      RenewedRotation one = judge_new_server(sidecar, backend, best_server_of(earlier, sidecar.name, backend, {}),
+                                             best_server_of(current, sidecar.name, backend, ports));
       if (one.kind > worst.kind || worst.note.empty()) worst = std::move(one);
     }
   }

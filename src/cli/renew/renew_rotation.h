@@ -7,7 +7,7 @@
 #include <span>
 #include <string>
 
-#include "cli/wait/wait_verdict.h"
+#include "cli/tasks/task_table.h"
 
 namespace shoal::cli {
 

@@ -151,4 +151,11 @@ std::string serving_text(const std::vector<std::string>& tags) {
   return text.empty() ? "no task is known to serve this backend" : "serving now: " + text;
 }
 
+std::vector<std::string> to_texts(const std::vector<PendingSidecar>& sidecars) {
+  std::vector<std::string> lines;
+  lines.reserve(sidecars.size());
+  for (const PendingSidecar& sidecar : sidecars) lines.push_back(to_text(sidecar));
+  return lines;
+}
+
 }  // namespace shoal::cli

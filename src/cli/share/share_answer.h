@@ -36,6 +36,7 @@ std::size_t add_lost(std::vector<PendingSidecar>& pending, const std::vector<Pen
                      const admin::ShareAnswer& answer);
 /// Returns "NAME: REASON".
 [[nodiscard]] std::string to_text(const PendingSidecar& sidecar);
+[[nodiscard]] std::vector<std::string> to_texts(const std::vector<PendingSidecar>& sidecars);
 
 /// Returns lines that explain why no sidecar would apply a rule for this backend, or no lines if some sidecar would.
 [[nodiscard]] std::vector<std::string> why_no_rule(const admin::ShareAnswer& answer, std::string_view backend);

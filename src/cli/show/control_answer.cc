@@ -5,7 +5,6 @@
 #include <tuple>
 
 #include "admin/api.h"
-#include "admin/api_error.h"
 #include "base/pattern.h"
 #include "cli/client/member_views.h"
 #include "cli/control_text.h"
@@ -47,13 +46,7 @@ Outcome tell_keys(const ControlReply& reply, Format format, bool lists) {
 
 }  // namespace
 
-Outcome tell_failure(const ControlReply& reply) {
-  if (reply.status == 200) return failed(kExitFailed, kNoShoalAnswers);
-  const auto error = std::optional(admin::error_from_json(reply.status, reply.body).message);
-  const bool later = reply.status == 503 || reply.status == 504;
-  return failed(later ? kExitTemporary : kExitFailed,
-                plain_text(error.value_or("it answered " + std::to_string(reply.status) + " without a reason")));
-}
+Outcome tell_failure(const ControlReply& reply) { return failed(error_in(reply)); }
 
 Outcome tell_done(const ControlReply& reply, Format format) {
   if (reply.status != 200) return tell_failure(reply);

@@ -4,18 +4,13 @@
 #include <string>
 #include <vector>
 
+#include "cli/client/control_reply.h"
 #include "cli/outcome.h"
 
 namespace shoal::cli {
 
 inline constexpr const char* kServersAreElsewhere =
     "gossip is off here; `shoal servers` at a sidecar lists the tasks in etcd";
-
-/// Holds an HTTP response from the control socket.
-struct ControlReply {
-  int status = 0;
-  std::string body;
-};
 
 /// A member is listed if it matches every field that is not empty.
 struct MemberFilter {

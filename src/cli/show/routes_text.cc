@@ -112,7 +112,7 @@ void name_unasked(const admin::ClusterReport& report, const std::string& lead, O
 }
 
 std::optional<Outcome> failure_without_proxy(const Result<admin::ClusterReport>& report) {
-  if (!report.ok()) return failed(report.error().code, report.error().message);
+  if (!report.ok()) return failed(report.error());
   Outcome out{kExitFailed, {}, {}};
   for (const admin::SidecarReport& sidecar : report.value().sidecars) {
     if (sidecar.keeps_routes) return std::nullopt;

@@ -3,7 +3,6 @@
 #include <string>
 #include <vector>
 
-#include "admin/api_error.h"
 #include "base/safe_text.h"
 #include "base/utc.h"
 #include "cli/control_text.h"
@@ -45,7 +44,7 @@ std::string refusals_text(const admin::TokenList& list) {
 
 Outcome failure_of(const ControlReply& reply) {
   if (reply.status == 200) return failed(kExitFailed, kNoShoalAnswers);
-  const bool is_too_old = reply.status == 404 && !admin::is_unknown_token(reply.body);
+  const bool is_too_old = error_in(reply).kind == ErrorKind::kTooOld;
   return is_too_old ? failed(kExitFailed, "the running shoal is too old for tokens; update it") : tell_failure(reply);
 }
 

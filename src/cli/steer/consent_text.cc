@@ -22,8 +22,9 @@ std::string several_backends_warning(const SteerOptions& command, const std::vec
   if (command.tags.empty() || !command.backend.empty() || command.wish == "ready") return {};
   std::map<std::string, std::set<std::string>> tasks_of;
   std::set<std::string> all;
+  const TaskTable table(servers);
   for (const admin::Server& server : servers) {
-    const std::string& task = task_name_of(server);
+    const std::string task = table.task_of(server);
     if (!std::binary_search(tasks.begin(), tasks.end(), task)) continue;
     tasks_of[server.pool].insert(task);
     all.insert(task);

@@ -177,9 +177,10 @@ Outcome tell_maintenance(const admin::MaintenanceRequest& request, const admin::
 
 std::vector<std::string> notes_after_maintenance(const std::string& backend,
                                                  const std::vector<admin::Server>& servers) {
+  const TaskTable table(servers);
   std::set<std::string> by_hand;
   for (const admin::Server& server : servers) {
-    if (server.pool == backend && server.by_hand) by_hand.insert(task_name_of(server));
+    if (server.pool == backend && server.by_hand) by_hand.insert(table.task_of(server));
   }
   if (by_hand.empty()) return {};
   return {plain_text(

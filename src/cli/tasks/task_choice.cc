@@ -58,21 +58,22 @@ void choose_by_name(const SteerOptions& command, const std::string& name, const 
 
 /// Selects the tasks that have the command's tags, including tasks that have no server in HAProxy yet. Otherwise,
 /// draining a bad version would miss a task that is still starting, and that task would serve later.
-void choose_by_tags(const SteerOptions& command, const std::vector<admin::Member>& members,
-                    const std::vector<admin::Server>& servers, TaskChoice& out) {
-  std::set<std::string> addresses;  // These are the server addresses of the gossip members.
-  for (const admin::Member& member : members) {
-    if (can_be_chosen(command, member) && has_all_tags(member.tags, command.tags)) out.tasks.push_back(member.name);
-  }
-  for (const admin::Server& server : servers) {
-    if (!server.node.empty()) addresses.insert(server.address);
-  }
-  // Also select the tasks that are known only from etcd. The command cannot reach them, but the resulting error tells
-  // the user where to run it instead.
-  for (const admin::Server& server : servers) {
-    const bool is_of_etcd =
-        !server.key.empty() && server.state != admin::ServerState::kGone && !addresses.contains(server.address);
-    if (is_of_etcd && server.tags && has_all_tags(*server.tags, command.tags)) out.tasks.push_back(server.key);
+void choose_by_tags(const SteerOptions& command, const TaskTable& table, TaskChoice& out) {
+  const auto is_named = [](const ServerAtSidecar& each) { return !each.server->node.empty(); };
+  const auto is_tagged_key = [&command](const ServerAtSidecar& each) {
+    const admin::Server& server = *each.server;
+    return !server.key.empty() && server.state != admin::ServerState::kGone && server.tags &&
+           has_all_tags(*server.tags, command.tags);
+  };
+  for (const auto& [name, task] : table.rows()) {
+    const admin::Member* const member = task.member;
+    // A task that is known only from etcd is selected too. The command cannot reach it, but the resulting error tells
+    // the user where to run the command instead.
+    if ((member != nullptr && can_be_chosen(command, *member) && has_all_tags(member->tags, command.tags)) ||
+        (std::none_of(task.servers.begin(), task.servers.end(), is_named) &&
+         std::any_of(task.servers.begin(), task.servers.end(), is_tagged_key))) {
+      out.tasks.push_back(name);
+    }
   }
 }
 
@@ -96,25 +97,17 @@ std::optional<bool> joins_backend(const admin::Member& member, const std::string
   return have_all_told ? std::optional(false) : std::nullopt;
 }
 
-void keep_those_of_backend(const SteerOptions& command, const std::vector<admin::Member>& members,
-                           const std::vector<admin::Server>& servers, const std::vector<admin::SidecarShares>& shares,
-                           TaskChoice& out) {
-  std::set<std::string> of_backend;
-  std::set<std::string> known;  // These are the tasks whose backends we know.
-  for (const admin::Server& server : servers) {
-    known.insert(task_name_of(server));
-    if (server.pool == command.backend) of_backend.insert(task_name_of(server));
-  }
-  for (const admin::Member& member : members) {
-    const std::optional<bool> joins = joins_backend(member, command.backend, shares);
-    if (joins.has_value()) known.insert(member.name);
-    if (joins.value_or(false)) of_backend.insert(member.name);
-  }
+void keep_those_of_backend(const SteerOptions& command, const TaskTable& table,
+                           const std::vector<admin::SidecarShares>& shares, TaskChoice& out) {
+  const auto is_in_backend = [&command](const ServerAtSidecar& each) { return each.server->pool == command.backend; };
   std::erase_if(out.tasks, [&](const std::string& task) {
-    if (of_backend.contains(task)) return false;
+    const TaskRow& row = table.row(task);
+    const std::optional<bool> joins =
+        row.member == nullptr ? std::nullopt : joins_backend(*row.member, command.backend, shares);
+    if (joins.value_or(false) || std::any_of(row.servers.begin(), row.servers.end(), is_in_backend)) return false;
     if (!command.names.empty()) {
       out.errors.push_back(config::in_quotes(task) + " has no server" + choice_text({}, command.backend));
-    } else if (!known.contains(task)) {
+    } else if (row.servers.empty() && !joins.has_value()) {
       out.warnings.push_back(plain_text(task) +
                              " is skipped: it has no server, and its backend is not known; name it, without --backend");
     }
@@ -135,17 +128,18 @@ bool has_zero_share(const share::Rule& rule, const admin::Server& server) {
 
 /// Returns true if the backend has healthy servers, and each of them belongs to one of `tasks` and runs a version that
 /// is set to get 0% of the requests. Backup servers are ignored.
-bool is_served_only_by_standby(const admin::BackendShares& backend, const std::vector<admin::Server>& servers,
+bool is_served_only_by_standby(const admin::BackendShares& backend, const TaskTable& table,
                                const std::vector<std::string>& tasks) {
   share::Rule rule;
   if (!share::parse_rule(backend.rule, rule).empty()) return false;
   bool is_served = false;
-  for (const admin::Server& server : servers) {
-    if (server.pool != backend.backend || server.proxies_in_rotation + server.proxies_standby == 0) continue;
-    if (server.backup > 0) continue;
-    if (!std::binary_search(tasks.begin(), tasks.end(), task_name_of(server))) return false;
-    if (!has_zero_share(rule, server)) return false;
-    is_served = true;
+  for (const auto& [name, task] : table.rows()) {
+    for (const auto& [sidecar, server] : task.servers) {
+      if (server->pool != backend.backend || server->proxies_in_rotation + server->proxies_standby == 0) continue;
+      if (server->backup > 0) continue;
+      if (!std::binary_search(tasks.begin(), tasks.end(), name) || !has_zero_share(rule, *server)) return false;
+      is_served = true;
+    }
   }
   return is_served;
 }
@@ -153,12 +147,12 @@ bool is_served_only_by_standby(const admin::BackendShares& backend, const std::v
 /// Adds an error if the selected tasks are set to 0% of the requests but are a backend's last healthy tasks. An
 /// operator who cleans up after a rollback assumes that such tasks are idle, but they get all requests if the old
 /// version is gone.
-void refuse_last_standby(const SteerOptions& command, const std::vector<admin::Server>& servers,
+void refuse_last_standby(const SteerOptions& command, const TaskTable& table,
                          const std::vector<admin::SidecarShares>& shares, TaskChoice& out) {
   std::set<std::string> refused;
   for (const admin::SidecarShares& sidecar : shares) {
     for (const admin::BackendShares& backend : sidecar.backends) {
-      if (!is_served_only_by_standby(backend, servers, out.tasks) || !refused.insert(backend.backend).second) continue;
+      if (!is_served_only_by_standby(backend, table, out.tasks) || !refused.insert(backend.backend).second) continue;
       const std::string name = plain_text(backend.backend);
       std::string& error = out.errors.emplace_back("the tasks" + choice_text(command.tags, {}));
       error.append(" have a share of 0% but get all requests, because the backend ").append(name);
@@ -180,34 +174,6 @@ bool has_all_tags(const admin::TagPairs& tags, const std::vector<std::string>& w
   });
 }
 
-void add_tags_of_members(std::vector<admin::Server>& servers, const std::vector<admin::Member>& members) {
-  for (admin::Server& server : servers) {
-    if (server.tags || server.node.empty()) continue;
-    const auto is_its = [&server](const admin::Member& member) { return member.name == server.node; };
-    const auto member = std::find_if(members.begin(), members.end(), is_its);
-    if (member == members.end()) continue;
-    server.tags = member->tags;
-    std::erase_if(*server.tags, [](const auto& tag) { return admin::is_own_tag(tag.first); });
-  }
-}
-
-void set_node_of_keys(std::vector<admin::Server>& servers, const std::string& node) {
-  for (admin::Server& server : servers) {
-    if (!server.node.empty() || !server.key.starts_with(node)) continue;
-    const std::string rest = server.key.substr(node.size());
-    if (rest.empty() || rest == ".default" || rest == "." + server.pool) server.node = node;
-  }
-}
-
-const std::string& task_name_of(const admin::Server& server) {
-  if (!server.node.empty()) return server.node;
-  return server.key.empty() ? server.server : server.key;
-}
-
-bool is_living_task(const admin::Member& member) {
-  return member.status == admin::MemberState::kAlive && member.role() == MemberRole::kTask;
-}
-
 std::string choice_text(const std::vector<std::string>& tags, const std::string& backend) {
   std::string out;
   for (const std::string& tag : tags) out.append(out.empty() ? " with " : " and ").append(plain_text(tag));
@@ -217,13 +183,14 @@ std::string choice_text(const std::vector<std::string>& tags, const std::string&
 TaskChoice choose_tasks(const SteerOptions& command, const std::vector<admin::Member>& members,
                         const std::vector<admin::Server>& servers, const std::vector<admin::SidecarShares>& shares) {
   TaskChoice out;
+  const TaskTable table(servers, members);
   for (const std::string& name : command.names) choose_by_name(command, name, members, servers, out);
-  if (command.names.empty()) choose_by_tags(command, members, servers, out);
+  if (command.names.empty()) choose_by_tags(command, table, out);
   std::sort(out.tasks.begin(), out.tasks.end());
   out.tasks.erase(std::unique(out.tasks.begin(), out.tasks.end()), out.tasks.end());
-  if (!command.backend.empty()) keep_those_of_backend(command, members, servers, shares, out);
+  if (!command.backend.empty()) keep_those_of_backend(command, table, shares, out);
   if (command.names.empty() && !command.tags.empty() && command.wish != "ready" && command.wish != "renew") {
-    refuse_last_standby(command, servers, shares, out);
+    refuse_last_standby(command, table, shares, out);
   }
   if (out.tasks.empty() && out.errors.empty()) {
     out.errors.push_back("there is no task" + choice_text(command.tags, command.backend) +
@@ -239,12 +206,13 @@ std::set<std::string> tasks_on_standby(const std::string& backend, const std::ve
     const admin::BackendShares* const own = backend_at(sidecar, backend);
     if (own != nullptr && rule.empty() && !share::parse_rule(own->rule, rule).empty()) rule = {};
   }
+  const TaskTable table(servers);
   std::set<std::string> tasks;
   bool other_serves = false;
   for (const admin::Server& server : servers) {
     if (server.pool != backend || server.backup > 0 || server.state == admin::ServerState::kGone) continue;
     if (has_zero_share(rule, server)) {
-      tasks.insert(task_name_of(server));
+      tasks.insert(table.task_of(server));
     } else if (server.proxies_in_rotation > 0) {
       other_serves = true;
     }

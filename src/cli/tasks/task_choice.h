@@ -11,20 +11,12 @@
 #include "admin/servers.h"
 #include "admin/shares.h"
 #include "cli/steer/steer_options.h"
+#include "cli/tasks/task_table.h"
 
 namespace shoal::cli {
 
 /// Returns true if `tags` match every NAME=PATTERN in `wanted`. A missing tag matches only the empty pattern, not `*`.
 [[nodiscard]] bool has_all_tags(const admin::TagPairs& tags, const std::vector<std::string>& wanted);
-/// Copies each member's tags to its servers if they have none. Older sidecars report servers without tags.
-void add_tags_of_members(std::vector<admin::Server>& servers, const std::vector<admin::Member>& members);
-/// Sets the node name of the servers whose etcd keys belong to the task `node`. If a task does not use gossip, the
-/// sidecars know only its keys and not its node name.
-void set_node_of_keys(std::vector<admin::Server>& servers, const std::string& node);
-
-/// Returns the server's node name, falling back to its etcd key and then to its name in HAProxy.
-[[nodiscard]] const std::string& task_name_of(const admin::Server& server);
-[[nodiscard]] bool is_living_task(const admin::Member& member);
 /// Returns a text such as " with version=v2 in the backend web". The part for an empty argument is left out.
 [[nodiscard]] std::string choice_text(const std::vector<std::string>& tags, const std::string& backend);
 

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/ascii.h"
+#include "cli/tasks/task_table.h"
 #include "config/text.h"
 
 namespace shoal::cli {
@@ -41,17 +42,6 @@ std::string command_text(const SteerCommand& command, std::string_view node) {
   out.append(" ").append(std::all_of(node.begin(), node.end(), is_plain) ? node : "NODE");
   if (command.weight > 0) out.append(" ").append(std::to_string(command.weight));
   return out.append(command.stop ? " --stop`" : "`");
-}
-
-/// Returns the node name in the server's etcd key. A task names its keys NODE and NODE.BACKEND.
-std::string_view node_of_key(const admin::Server& server, std::span<const admin::Server> servers) {
-  const std::string_view key = server.key;
-  for (const admin::Server& first : servers) {
-    if (first.key.empty() || !key.starts_with(first.key)) continue;
-    const std::string_view rest = key.substr(first.key.size());
-    if (rest == ".default" || (rest.starts_with('.') && rest.substr(1) == server.pool)) return first.key;
-  }
-  return key;
 }
 
 }  // namespace
@@ -113,7 +103,7 @@ std::string etcd_server_error(const SteerCommand& command, std::span<const admin
     if (server.key.empty() || (server.key != command.name && !is_server_named(server, command.name))) continue;
     std::string out = config::in_quotes(command.name);
     out.append(" comes from etcd, whose keys a sidecar does not change: run ")
-        .append(command_text(command, node_of_key(server, servers)))
+        .append(command_text(command, TaskTable(servers).task_of(server)))
         .append(" on its task's host or in its container (")
         .append(server.address)
         .append("), and every sidecar follows");

@@ -62,10 +62,7 @@ class WaitJudge {
   }
 
  private:
-  struct Row {
-    const admin::SidecarServers* sidecar;
-    const admin::Server* server;
-  };
+  using Row = ServerAtSidecar;
 
   [[nodiscard]] bool is_named(const std::string& name) const {
     return goal_.names.empty() || std::binary_search(goal_.names.begin(), goal_.names.end(), name);
@@ -76,27 +73,17 @@ class WaitJudge {
   void miss(const std::string& who, const std::string& why) { out_.missing.push_back(plain_text(who + ": " + why)); }
 
   void collect_rows() {
-    // A sidecar may list a server without a node name, because it knows only the etcd key or has not identified the
-    // task yet. We look up the name by address in the lists of all sidecars.
-    std::map<std::string, std::string> node_at;
-    for (const admin::SidecarServers& sidecar : snapshot_.sidecars) {
-      for (const admin::Server& server : sidecar.servers) {
-        if (!server.node.empty() && server.state != admin::ServerState::kGone) node_at[server.address] = server.node;
-      }
-    }
-    for (const admin::SidecarServers& sidecar : snapshot_.sidecars) {
-      for (const admin::Server& server : sidecar.servers) {
+    const TaskTable table(snapshot_);
+    for (const auto& [name, task] : table.rows()) {
+      for (const Row& row : task.servers) {
+        const admin::Server& server = *row.server;
         if (!goal_.backend.empty() && server.pool != goal_.backend) continue;
-        const auto known = server.node.empty() && server.state != admin::ServerState::kGone
-                               ? node_at.find(server.address)
-                               : node_at.end();
-        const std::string& name = known == node_at.end() ? task_name_of(server) : known->second;
         // When we wait for tasks to go away, a server with unknown tags counts as a match, to be safe.
         const bool has_tags = server.tags ? has_all_tags(*server.tags, goal_.tags)
                                           : goal_.tags.empty() || goal_.kind != WaitGoal::Kind::kServing;
         if (!has_tags || !is_named(name)) continue;
-        tasks_[name].push_back({&sidecar, &server});
-        if (server.reason.starts_with(admin::kBackendIsInMaintenance)) out_.in_maintenance.insert(server.pool);
+        tasks_[name].push_back(row);
+        if (server.is_backend_in_maintenance) out_.in_maintenance.insert(server.pool);
       }
     }
   }

@@ -9,6 +9,7 @@
 
 #include "admin/api.h"
 #include "admin/servers.h"
+#include "cli/tasks/task_table.h"
 
 namespace shoal::cli {
 
@@ -30,12 +31,6 @@ struct WaitGoal {
   bool ends_with_asked_task = false;
 };
 
-struct ClusterSnapshot {
-  std::vector<admin::Member> members;
-  std::vector<admin::SidecarServers> sidecars;
-  // This records which sidecars lack which backends. Each entry is a key made by backend_at().
-  std::set<std::string> absent_backends;
-};
 [[nodiscard]] std::string backend_at(const std::string& sidecar, const std::string& backend);
 
 struct WaitVerdict {

@@ -61,7 +61,7 @@ TEST_CASE("a handler can answer later, and in another order") {
   kept.at(1).fail(504, "\"late\"");
   kept.at(0).done();
   CHECK(api.answers[1] == "200 {}");
-  CHECK(api.answers[2] == R"(504 {"error":"\"late\""})");
+  CHECK(api.answers[2] == R"(504 {"error":"\"late\"","code":"timed_out"})");
 }
 
 TEST_CASE("a bad body is refused first, then an unmet need, then a missing handler") {
@@ -69,7 +69,7 @@ TEST_CASE("a bad body is refused first, then an unmet need, then a missing handl
   const std::string good = to_json(RouteRemoval{"example.com"});
   api.has_started = false;
   CHECK(api.ask("/v1/routes/remove", "{").starts_with("400 "));
-  CHECK(api.ask("/v1/routes/remove", good) == R"(503 {"error":"not started"})");
+  CHECK(api.ask("/v1/routes/remove", good) == R"(503 {"error":"not started","code":"busy"})");
   api.has_started = true;
   CHECK(api.ask("/v1/routes/remove", good).starts_with(R"(409 {"error":"this shoal keeps no routes)"));
 }

@@ -68,8 +68,8 @@ TEST_CASE("a renewal's report tells where the guess about a lock begins") {
 }
 
 TEST_CASE("an unknown token differs from an unknown path") {
-  CHECK(is_unknown_token(R"({"error":"the proxy knows no token with this id"})"));
-  CHECK_FALSE(is_unknown_token(R"({"error":"there is no such path"})"));
+  CHECK(error_from_json(404, R"({"error":"the proxy knows no token with this id"})").kind == ErrorKind::kNotFound);
+  CHECK(error_from_json(404, R"({"error":"there is no such path"})").kind == ErrorKind::kTooOld);
 }
 
 }  // namespace shoal::admin::released_text_test

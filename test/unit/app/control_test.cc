@@ -11,6 +11,7 @@
 #include "app/commands/status.h"
 #include "app/control/control_server.h"
 #include "reactor/net/client_stream.h"
+#include "app/cli/client/system_host.h"
 
 namespace control_test {
 
@@ -102,7 +103,7 @@ TEST_CASE("each request reaches the handler with what it says, and is answered a
   CHECK(f.asked<admin::EventRequest>().coalesce);
   f.on_request = [&] { f.reply->fail(404, "no such member"); };
   CHECK(f.post("/v1/force-leave", R"({"name":"web-1","prune":true})") ==
-        R"(HTTP/1.1 404 Not Found {"error":"no such member"})");
+        R"(HTTP/1.1 404 Not Found {"error":"no such member","code":"not_found"})");
   CHECK(f.asked<admin::ForceLeaveRequest>().name == "web-1");
   CHECK(f.asked<admin::ForceLeaveRequest>().prune);
   f.on_request = [&] { f.reply->done(); };
@@ -168,7 +169,9 @@ TEST_CASE("a command finds the named socket, asks, and prints the answer") {
     config::Loaded loaded;
     loaded.config.control.kind = config::Control::Kind::kSocket;
     loaded.config.control.socket = socket;
-    const Outcome outcome = members_command::ask({}, {loaded});
+    SystemHost host;
+    Client client(host, loaded);
+    const Outcome outcome = members_command::ask({}, client);
     const ssize_t written = ::write(pipe_fds[1], outcome.out.data(), outcome.out.size());
     ::_exit(written < 0 ? 99 : outcome.exit_code);
   }
@@ -197,15 +200,17 @@ TEST_CASE("health of a shoal that is not there, or is silent, is 1 within its de
   config::Loaded loaded;
   loaded.config.control.kind = config::Control::Kind::kSocket;
   loaded.config.control.socket = socket_name() + "/nobody";
+  SystemHost host;
+  Client client(host, loaded);
   health_command::Options command;
   command.timeout = 50ms;
-  CHECK(health_command::ask(command, {loaded}).exit_code == 1);
+  CHECK(health_command::ask(command, client).exit_code == 1);
   Fixture f;  // Its loop does not turn.
   loaded.config.control.socket = socket_name();
-  const Outcome silent = health_command::ask(command, {loaded});
+  const Outcome silent = health_command::ask(command, client);
   CHECK(silent.exit_code == 1);
   CHECK(silent.errors[0] == socket_name() + ": no answer in 50ms; the process is busy or hung");
-  CHECK(status_command::ask({.timeout = 50ms}, {loaded}).exit_code == 75);
+  CHECK(status_command::ask({.timeout = 50ms}, client).exit_code == 75);
 }
 
 TEST_CASE("default places are read as they are made, and only those that fit the settings are looked at") {

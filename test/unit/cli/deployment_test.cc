@@ -86,7 +86,7 @@ struct Site {
       steps.emplace_back("start");
     } else if (step.kind == Kind::kRollOut) {
       set_rule(rule_after_rollout);
-      if (rollout_status != 0) deployment.on_step_failed(failed(rollout_status, "its verdict"));
+      if (rollout_status != 0) deployment.on_step_failed({rollout_status, "its verdict"});
       steps.emplace_back("rollout");
     } else if (step.kind == Kind::kStopTasks) {
       for (const std::string& name : step.tasks) task(name).is_alive = false;

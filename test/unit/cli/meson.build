@@ -16,6 +16,7 @@ unit_cli_sources = files(
   'share_test.cc',
   'task_choice_test.cc',
   'task_names_test.cc',
+  'task_table_test.cc',
   'url_verdict_test.cc',
   'wait_verdict_test.cc',
 )

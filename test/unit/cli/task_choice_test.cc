@@ -56,7 +56,7 @@ struct Drain {
   Drain() {
     command.wish = "drain";
     command.tags = {"version=v1"};
-    add_tags_of_members(servers, all);
+    complete_servers(servers, all);
     sidecar.backends.emplace_back().backend = "web";
   }
   [[nodiscard]] TaskChoice choice() const { return choose_tasks(command, all, servers, {sidecar}); }
@@ -177,7 +177,7 @@ TEST_CASE("a warning suggests `shoal ready` only if the tasks keep running") {
 TEST_CASE("servers get a column of tags only if one has any, and tags stay text") {
   std::vector<admin::Server> servers = {server("a", "web"), server("unknown", "web")};
   CHECK(servers_text(servers, false).find("TAGS") == std::string::npos);
-  add_tags_of_members(servers, {member("a", "v1\x1b[2J")});
+  complete_servers(servers, {member("a", "v1\x1b[2J")});
   const std::string text = servers_text(servers, false);
   CHECK(text.find("version=v1") != std::string::npos);
   CHECK(text.find("role=") == std::string::npos);

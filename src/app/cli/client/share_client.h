@@ -9,6 +9,7 @@
 
 #include "admin/servers.h"
 #include "admin/shares.h"
+#include "app/cli/client/client.h"
 #include "base/result.h"
 
 namespace shoal::app {
@@ -18,19 +19,16 @@ class ShareClient {
   /// A rollout sends its current step with each request, so that the sidecars' status pages can show it.
   using Progress = std::optional<admin::RolloutProgress>;
 
-  ShareClient(std::string socket, std::string backend) : socket_(std::move(socket)), backend_(std::move(backend)) {}
+  ShareClient(Client& client, std::string backend) : client_(client), backend_(std::move(backend)) {}
 
   // Fetches the current rules from all sidecars. In every method, Error::code is the command's exit code.
-  [[nodiscard]] Result<admin::ShareAnswer> look(Progress rollout = {}) const;
-  /// Calls look(), and retries a few times if sidecars exist but none responds.
-  [[nodiscard]] Result<admin::ShareAnswer> look_until_answered() const;
+  [[nodiscard]] Result<admin::ShareAnswer> fetch(Progress rollout = {}) const;
+  /// Calls fetch(), and retries a few times if sidecars exist but none responds.
+  [[nodiscard]] Result<admin::ShareAnswer> fetch_until_answered() const;
   /// Sets the rule, or clears it if `rule` is empty. The change gets a revision number above `after`, the highest that
   /// the caller has seen.
   [[nodiscard]] Result<admin::ShareAnswer> set(const std::string& rule, std::uint64_t after,
                                                Progress rollout = {}) const;
-
-  /// Returns the servers of all backends. A server is listed once for each sidecar that has it.
-  [[nodiscard]] Result<std::vector<admin::Server>> servers() const;
 
   /// Returns a suffix for the error that the backend is unknown. If a task is trying to join this backend, the suffix
   /// explains why the task is not serving. Otherwise it is "; did you mean X?", or empty if no backend has a similar
@@ -38,9 +36,9 @@ class ShareClient {
   [[nodiscard]] std::string suggest_backend() const;
 
  private:
-  [[nodiscard]] Result<admin::ShareAnswer> ask(const admin::ShareRequest& request) const;
+  [[nodiscard]] Result<admin::ShareAnswer> ask(const admin::ShareRequest& wanted) const;
 
-  std::string socket_;
+  Client& client_;
   std::string backend_;  // An empty name selects all backends that have a rule.
 };
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "admin/servers.h"
-#include "config/load.h"
+#include "app/cli/client/client.h"
 
 namespace shoal::app {
 
@@ -22,7 +22,6 @@ struct LocalTask {
 };
 
 /// Returns the tasks whose control socket is in a default location or is named in the settings.
-[[nodiscard]] std::vector<LocalTask> local_tasks(const config::Loaded& loaded,
-                                                 const std::vector<admin::Server>& servers);
+[[nodiscard]] std::vector<LocalTask> local_tasks(Client& client, const std::vector<admin::Server>& servers);
 
 }  // namespace shoal::app

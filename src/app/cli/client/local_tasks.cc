@@ -1,30 +1,30 @@
-#include "app/cli/local_tasks.h"
+#include "app/cli/client/local_tasks.h"
 
 #include <algorithm>
 
 #include "admin/status.h"
-#include "app/cli/control_exchange.h"
+#include "app/cli/client/shoal_choice.h"
 
 namespace shoal::app {
 
-std::vector<LocalTask> local_tasks(const config::Loaded& loaded, const std::vector<admin::Server>& servers) {
+std::vector<LocalTask> local_tasks(Client& client, const std::vector<admin::Server>& servers) {
   config::Loaded any_task;
   any_task.config.role = config::Role::kTask;
-  std::vector<std::string> sockets = control_sockets_here(any_task);
-  const std::string& named = loaded.config.control.socket;
+  std::vector<std::string> sockets = control_sockets_here(client.host, any_task);
+  const std::string& named = client.loaded.config.control.socket;
   if (!named.empty() && std::find(sockets.begin(), sockets.end(), named) == sockets.end()) sockets.push_back(named);
   // The timeout must exceed the 500 ms for which a task may consult the sidecars before it responds. It is kept short
   // because one hung task makes us wait for the whole timeout.
-  const std::vector<Result<std::string>> bodies = ask_each_for(sockets, "/v1/status", 2s);
+  const auto statuses = client.ask_each<admin::Status>(sockets, request::kStatus.within(2s));
   std::vector<LocalTask> tasks;
   for (std::size_t i = 0; i < sockets.size(); ++i) {
-    admin::Status status;
-    if (!bodies[i].ok() || !admin::from_json(bodies[i].value(), status) || !status.task) continue;
+    if (!statuses[i].ok() || !statuses[i].value().task) continue;
+    const admin::Status& status = statuses[i].value();
     bool has_server = false;
     for (const admin::ServiceRow& service : status.task->services) {
       for (const admin::Server& server : servers) has_server = has_server || server.address == service.address;
     }
-    tasks.push_back({status.name, sockets[i], process_at(sockets[i]), has_server});
+    tasks.push_back({status.name, sockets[i], client.host.process_at(sockets[i]), has_server});
   }
   return tasks;
 }

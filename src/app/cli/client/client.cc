@@ -1,0 +1,148 @@
+#include "app/cli/client/client.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "admin/http_client.h"
+#include "app/cli/client/shoal_choice.h"
+#include "base/backoff.h"
+#include "base/rng.h"
+
+namespace shoal::app {
+namespace {
+
+/// Local shoals are probed one after another, so a hung process must not delay the command for long.
+constexpr Duration kProbeTimeout = 1s;
+/// Older sidecars do not report the age of their lists, which then count as 1.5 s old, so the limit must be longer.
+constexpr Pace kFreshListPace{2s, 50ms, 50ms};
+constexpr int kExitSignalled = 128;
+
+}  // namespace
+
+std::optional<cli::Outcome> Client::connect(std::string_view task) {
+  if (!socket_.empty()) return std::nullopt;
+  ControlChoice choice = choose_control_socket(*this, true, task);
+  socket_ = std::move(choice.socket);
+  return std::move(choice.failure);
+}
+
+bool Client::reconnect() {
+  if (is_pinned_) return false;
+  const ControlChoice choice = choose_control_socket(*this, true);
+  return !choice.failure && std::exchange(socket_, choice.socket) != choice.socket;
+}
+
+Client Client::at(std::string socket) const {
+  Client other = *this;
+  other.socket_ = std::move(socket);
+  other.is_pinned_ = true;
+  return other;
+}
+
+std::vector<Result<cli::ControlReply>> Client::send_to_each(const std::vector<std::string>& sockets,
+                                                            const Request& request, std::string_view body,
+                                                            std::uint64_t from) {
+  auto replies = host.send(sockets, admin::http_request(request.path.endpoint(), body, from), request.timeout);
+  for (Result<cli::ControlReply>& reply : replies) {
+    if (reply.ok()) continue;
+    Error error = reply.error();
+    error.code = error.kind == ErrorKind::kSilent ? cli::kExitTemporary : kExitUnavailable;
+    reply = std::move(error);
+  }
+  return replies;
+}
+
+cli::Outcome Client::tell(const Request& request, const TellReply& tell_reply, std::string_view body) {
+  if (auto failure = connect()) return *std::move(failure);
+  const Result<cli::ControlReply> reply = send_to_each({socket_}, request, body).front();
+  return reply.ok() ? tell_reply(reply.value(), format) : cli::failed(reply.error());
+}
+
+Result<std::string> Client::body_of(const Request& request, const Result<cli::ControlReply>& reply) {
+  if (!reply.ok()) return reply.error();
+  if (reply.value().status == 200) return reply.value().body;
+  if (reply.value().status == 404 && !request.too_old.empty()) {
+    return Error{cli::kExitFailed, std::string(request.too_old), ErrorKind::kTooOld};
+  }
+  return cli::error_in(reply.value(), request.exit_codes);
+}
+
+Result<std::string> Client::call(const Request& request, std::string_view body, std::uint64_t from) {
+  Result<std::string> answer = Error();
+  static_cast<void>(poll({request.timeout, 10ms, 200ms}, [&] {
+    answer = body_of(request, send_to_each({socket_}, request, body, from).front());
+    return !request.retries_busy || answer.ok() || answer.error().kind != ErrorKind::kBusy;
+  }));
+  return answer;
+}
+
+std::vector<admin::Member> Client::members() {
+  auto members = ask<std::vector<admin::Member>>(request::kMembers.within(kProbeTimeout));
+  return members.ok() ? std::move(members.value()) : std::vector<admin::Member>();
+}
+
+Result<cli::ClusterSnapshot> Client::cluster(Duration timeout) {
+  auto sidecars = ask<std::vector<admin::SidecarServers>>(request::kSurvey.within(timeout));
+  if (!sidecars.ok()) return sidecars.error();
+  auto members = ask<std::vector<admin::Member>>(request::kSurveyMembers.within(timeout));
+  if (!members.ok()) return members.error();
+  for (admin::SidecarServers& sidecar : sidecars.value()) cli::complete_servers(sidecar.servers, members.value());
+  return cli::ClusterSnapshot{std::move(members.value()), std::move(sidecars.value())};
+}
+
+Result<cli::ClusterSnapshot> Client::fresh_cluster(Duration timeout) {
+  const Instant began = host.now();
+  Result<cli::ClusterSnapshot> snapshot = Error();
+  static_cast<void>(poll(kFreshListPace, [&] {
+    snapshot = cluster(timeout);
+    const auto is_stale = [passed = host.now() - began](const admin::SidecarServers& list) {
+      return list.error.empty() && std::chrono::milliseconds(list.age_ms) > passed;
+    };
+    return !snapshot.ok() || std::none_of(snapshot->sidecars.begin(), snapshot->sidecars.end(), is_stale);
+  }));
+  return snapshot;
+}
+
+Result<admin::ClusterReport> Client::reports(const Request& request, std::string_view body) {
+  Result<admin::ClusterReport> report = ask<admin::ClusterReport>(request, body);
+  if (report.ok() && report->sidecars.empty() && !report->etcd_error.empty())
+    return Error{kExitUnavailable, report->etcd_error};
+  return report;
+}
+
+Result<admin::ClusterReport> Client::reports(std::string question) {
+  return reports(request::kReports, to_json(admin::ReportsRequest{std::move(question)}));
+}
+
+Result<bool> Client::poll(const Pace& pace, const std::function<Result<bool>()>& is_done) {
+  const Instant began = host.now();
+  Instant worked_at = began;
+  Rng rng(static_cast<std::uint64_t>(began.time_since_epoch().count()));
+  DoublingWait pauses(pace.first_pause, pace.longest_pause);
+  for (int attempts = 1;; ++attempts) {
+    Result<bool> done = is_done();
+    if (done.ok() && done.value()) return true;
+    const Instant now = host.now();
+    if (done.ok()) {
+      worked_at = now;
+    } else if (done.error().code == cli::kExitFailed || now - worked_at >= pace.outage_most) {
+      return done;
+    }
+    if (auto error = interruption()) return *std::move(error);
+    const Duration left = began + pace.limit - now;
+    if (left <= Duration{} && attempts >= pace.attempts_least) return false;
+    // Jitter keeps many waiting commands from polling in step. A fixed pause is a rate that the user sees.
+    const Duration pause = pace.first_pause == pace.longest_pause ? pauses.take() : rng.jittered(pauses.take());
+    host.pause(std::clamp(left, Duration{}, pause));
+    if (auto error = interruption()) return *std::move(error);
+    if (!done.ok()) reconnect();
+  }
+}
+
+std::optional<Error> Client::interruption() {
+  const int signal = host.signal();
+  if (signal == 0) return std::nullopt;
+  return Error{kExitSignalled + signal, "interrupted", ErrorKind::kInterrupted};
+}
+
+}  // namespace shoal::app

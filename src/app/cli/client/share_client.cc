@@ -1,0 +1,66 @@
+#include "app/cli/client/share_client.h"
+
+#include <vector>
+
+#include "admin/tokens.h"
+#include "base/safe_text.h"
+#include "cli/tasks/task_choice.h"
+#include "cli/tasks/task_names.h"
+
+namespace shoal::app {
+namespace {
+
+// If no sidecar responds, we try this many times. Each attempt can take 3 s, so the command fails within about 9 s.
+constexpr int kFetchAttemptsMax = 3;
+
+}  // namespace
+
+Result<admin::ShareAnswer> ShareClient::ask(const admin::ShareRequest& wanted) const {
+  Result<admin::ShareAnswer> answer = client_.ask<admin::ShareAnswer>(request::kShare, to_json(wanted));
+  if (answer.ok()) return answer;
+  Error error = answer.error();
+  // An older member rejects the unknown field `rollout`, so retry without it.
+  if (error.kind == ErrorKind::kInvalid && wanted.rollout) return ask({wanted.backend, wanted.rule, wanted.after});
+  if (error.kind == ErrorKind::kSilent && wanted.rule) error.message += "; the rule may have been set anyway";
+  return error;
+}
+
+Result<admin::ShareAnswer> ShareClient::fetch(Progress rollout) const { return ask({backend_, {}, 0, rollout}); }
+
+Result<admin::ShareAnswer> ShareClient::fetch_until_answered() const {
+  for (int attempts = 1;; ++attempts) {
+    Result<admin::ShareAnswer> answer = fetch();
+    if (!answer.ok() || attempts == kFetchAttemptsMax || answer.value().sidecars.empty()) return answer;
+    for (const admin::SidecarShares& sidecar : answer.value().sidecars) {
+      if (sidecar.error.empty()) return answer;
+    }
+  }
+}
+
+Result<admin::ShareAnswer> ShareClient::set(const std::string& rule, std::uint64_t after, Progress rollout) const {
+  Result<admin::ShareAnswer> answer = ask({backend_, rule, after, rollout});
+  if (!answer.ok() || answer.value().sidecars.empty()) return answer;
+  for (const admin::SidecarShares& sidecar : answer.value().sidecars) {
+    if (sidecar.error_kind != ErrorKind::kDenied) return answer;
+  }
+  return Error{cli::kExitFailed, std::string(admin::kNeedsOperatorsToken)};
+}
+
+std::string ShareClient::suggest_backend() const {
+  const Result<cli::ClusterSnapshot> cluster = client_.cluster();
+  if (!cluster.ok()) return {};
+  const std::vector<admin::Server> servers = cluster.value().servers();
+  std::vector<std::string_view> known;
+  known.reserve(servers.size());
+  for (const admin::Server& server : servers) {
+    if (server.pool != backend_) {
+      known.push_back(server.pool);
+    } else if (server.state != admin::ServerState::kGone && !server.reason.empty()) {
+      return plain_text("; its task " + cli::TaskTable(servers).task_of(server) + " is " +
+                        std::string(server.state.text()) + ": " + server.reason);
+    }
+  }
+  return plain_text(cli::suggest_name(backend_, known));
+}
+
+}  // namespace shoal::app
