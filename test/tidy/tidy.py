@@ -13,6 +13,9 @@ import os
 import re
 import sys
 
+sys.dont_write_bytecode = True
+import sentences  # noqa: E402
+
 LAYERS = {
     "base": set(),
     "share": {"base"},
@@ -129,12 +132,14 @@ class Tidy:
             return f.read()
 
 
-def without_comments(text):
-    """The code with comments and the insides of literals blanked, line for line."""
+def without_comments(text, mark=None):
+    """The code with comments and the insides of literals blanked, line for line. `mark` replaces literals instead."""
     def blank(match):
         piece = match.group(0)
         if piece.startswith("/"):
             return re.sub(r"[^\n]", " ", piece)
+        if mark:
+            return mark(piece) + "\n" * piece.count("\n")
         if piece.startswith("R"):
             return '""' + "\n" * piece.count("\n")
         return piece[0] + piece[-1]
@@ -223,6 +228,14 @@ def check_names(tidy, path, code):
             found = re.search(SLEEP, line)
             if found:
                 tidy.breach(path, number, f"{found.group(0)} in a test that must not wait")
+
+
+def check_sentences(tidy, paths):
+    texts = {path: tidy.read(path) for path in paths if path.startswith("src" + os.sep) and path.endswith(CODE)}
+    sources = {path: ({f"src/{name}" for name in re.findall(r'(?m)^#include "(.+?)"', text)},
+                      without_comments(text, sentences.mark)) for path, text in texts.items()}
+    for path, line in sentences.matches(sources):
+        tidy.breach(path, line, "decides by a sentence; pass an enum or a flag (see test/tidy/sentences.py)")
 
 
 class ClassLengths:
@@ -342,6 +355,7 @@ def main(root):
             check_names(tidy, path, code)
         if path.endswith(".cc"):
             check_built(tidy, path, builds)
+    check_sentences(tidy, paths)
     for line in [*tidy.notes, *tidy.classes.notes()]:
         print("note " + line)
     for line in tidy.breaches:

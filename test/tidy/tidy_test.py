@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Tests the notes that tidy.py prints about overly long files and classes, using generated source files."""
+"""Tests what tidy.py prints about overly long files and classes and about sentences, using generated source files."""
 import contextlib
 import io
 import tempfile
@@ -43,6 +43,37 @@ class Lengths(unittest.TestCase):
                    "base/b.cc": functions("Big::Id f(Big::Id id = Big::first())", 7),
                    "wire/big.h": HEADER, "wire/a.cc": functions("void Big::f()", 7)}
         self.assertEqual(notes_about(sources), (0, []))
+
+
+class Sentences(unittest.TestCase):
+    HEADER = ('#pragma once\ninline constexpr std::string_view kGone =\n    "it is gone";\n'
+              "struct Texts {};\nenum class State { kGone };\n"
+              "inline bool has(std::string_view text, std::string_view part) { return text.find(part) != npos; }\n")
+
+    def breaches(self, statement, path="base/a.cc"):
+        source = f'#include "base/texts.h"\nvoid f() {{\n  {statement}\n}}\n'
+        _, lines = notes_about({"base/texts.h": self.HEADER, path: source})
+        return [line.partition(": ")[0] for line in lines if "decides by a sentence" in line]
+
+    def test_each_way_to_match_is_a_breach(self):
+        for statement in ['x.find("too old");', 'x == "too old";', '"too old" != x;', 'contains(f(x), "too old");',
+                          'x.rfind("; ");', "why.find(';');", "x.starts_with(admin::kGone);", "x == Texts::kGone;",
+                          'x.compare(0, 7, "too old");', 'std::strstr(x, "too old");', 'has(x, "too old");',
+                          'x == std::string(kGone);', 'e.message.find("old");', 'contains(e.reason, "old");',
+                          'const auto says = [&](std::string_view w) { return x.ends_with(w); }; says("too old");',
+                          'const std::string_view old = "too old"; x.find(old);',
+                          'for (const char* each : {"too old", "too new"}) x.find(each);']:
+            with self.subTest(statement):
+                self.assertEqual(self.breaches(statement), ["src/base/a.cc:3"])
+
+    def test_keywords_enums_and_written_messages_are_no_breach(self):
+        for statement in ['x == "ready";', 'key.starts_with("gossip.");', "x == State::kGone;", 'x = "too old";',
+                          'x == "PRIVATE KEY";', 'has("a list of words", x);', 'say(kGone);', '// x == "too old"']:
+            with self.subTest(statement):
+                self.assertEqual(self.breaches(statement), [])
+
+    def test_a_decoder_may_match(self):
+        self.assertEqual(self.breaches('x.find("too old");', "admin/released_text.cc"), [])
 
 
 if __name__ == "__main__":
