@@ -99,6 +99,21 @@ TEST_CASE_FIXTURE(ScriptedHost, "a poll goes on through another member, and give
   CHECK(requests.size() == 1);
 }
 
+TEST_CASE_FIXTURE(ScriptedHost, "a lost member is not replaced by a shoal of another cluster") {
+  answer = [](const ScriptedRequest& request) {
+    if (request.path == "/v1/survey") return ok_with(to_json(std::vector<admin::SidecarServers>()));
+    if (request.socket == "/run/stranger") return members_named({"x", "y"});
+    return request.socket == "/run/a" ? members_named({"a", "t"}) : members_named({"t", "newcomer"});
+  };
+  REQUIRE_FALSE(client.connect());
+  REQUIRE(client.cluster().ok());
+  running = {{"/run/stranger", "sidecar", 2}};
+  CHECK_FALSE(client.reconnect());
+  running = {{"/run/newcomer", "task", 3}};
+  CHECK(client.reconnect());
+  CHECK(client.socket() == "/run/newcomer");
+}
+
 TEST_CASE_FIXTURE(ScriptedHost, "a deferred signal ends a poll with the shell's exit code") {
   defer_signals();
   const Result<bool> done = client.poll({kForever, 10ms, 1s}, [this] {

@@ -7,6 +7,7 @@
 #include "app/cli/client/shoal_choice.h"
 #include "base/backoff.h"
 #include "base/rng.h"
+#include "cli/client/member_views.h"
 
 namespace shoal::app {
 namespace {
@@ -29,7 +30,14 @@ std::optional<cli::Outcome> Client::connect(std::string_view task) {
 bool Client::reconnect() {
   if (is_pinned_) return false;
   const ControlChoice choice = choose_control_socket(*this, true);
-  return !choice.failure && std::exchange(socket_, choice.socket) != choice.socket;
+  if (choice.failure || choice.socket == socket_) return false;
+  const auto is_known = [this](const admin::Member& member) { return known_members_.contains(member.name); };
+  if (!known_members_.empty()) {
+    const std::vector<admin::Member> theirs = at(choice.socket).members();
+    if (std::none_of(theirs.begin(), theirs.end(), is_known)) return false;
+  }
+  socket_ = choice.socket;
+  return true;
 }
 
 Client Client::at(std::string socket) const {
@@ -86,6 +94,9 @@ Result<cli::ClusterSnapshot> Client::cluster(Duration timeout) {
   if (!sidecars.ok()) return sidecars.error();
   auto members = ask<std::vector<admin::Member>>(request::kSurveyMembers.within(timeout));
   if (!members.ok()) return members.error();
+  if (!cli::is_without_gossip(members.value())) {
+    for (const admin::Member& member : members.value()) known_members_.insert(member.name);
+  }
   for (admin::SidecarServers& sidecar : sidecars.value()) cli::complete_servers(sidecar.servers, members.value());
   return cli::ClusterSnapshot{std::move(members.value()), std::move(sidecars.value())};
 }

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -54,7 +55,8 @@ class Client {
   /// Chooses any member of the cluster on this host, unless the client has one. Where shoals run without gossip, it
   /// prefers the one that is called `task`. Returns the command's outcome if there is none to choose.
   [[nodiscard]] std::optional<cli::Outcome> connect(std::string_view task = {});
-  /// Chooses again, after a request has failed. Returns true if the client now has another member.
+  /// Chooses again, after a request has failed. Returns true if the client now has another member. A shoal that
+  /// knows none of the members that cluster() has seen belongs to another cluster, and is not chosen.
   bool reconnect();
   /// Returns a client that asks only the shoal at `socket`.
   [[nodiscard]] Client at(std::string socket) const;
@@ -111,6 +113,7 @@ class Client {
 
   std::string socket_;
   bool is_pinned_ = false;
+  std::set<std::string> known_members_;
 };
 
 }  // namespace shoal::app
