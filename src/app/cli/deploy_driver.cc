@@ -147,7 +147,7 @@ class DeployDriver {
     share.backend = options_.backend;
     share.rule = step.shares;
     share.clear = step.kind == Kind::kClearShare;
-    return run_share(share, client_);
+    return run_share(share, true, client_);  // With JSON, the notes are no part of the errors.
   }
 
   cli::Outcome start_command() {

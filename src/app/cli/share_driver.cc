@@ -14,9 +14,8 @@ namespace {
 
 /// Polls until all sidecars have applied `rule`, another command replaces it, or the timeout expires. `answer` is the
 /// response to the request that set the rule.
-cli::Outcome await_rule(const cli::ShareOptions& command, Client& client, const std::string& rule,
+cli::Outcome await_rule(const cli::ShareOptions& command, bool json, Client& client, const std::string& rule,
                         const admin::ShareAnswer& before, admin::ShareAnswer answer) {
-  const bool json = client.format.json;
   const std::string stays = rule.empty() ? "the rule stays cleared" : "the rule stays set";
   client.host.say_if_interrupted(stays);
   const std::uint64_t version = answer.version;
@@ -68,7 +67,7 @@ cli::Outcome unknown_backend(const ShareClient& shares, const admin::ShareAnswer
   return out;
 }
 
-cli::Outcome run_share(const cli::ShareOptions& command, Client& client) {
+cli::Outcome run_share(const cli::ShareOptions& command, bool json, Client& client) {
   if (auto failure = client.connect()) return *std::move(failure);
   const ShareClient shares(client, command.backend);
   const Result<admin::ShareAnswer> fetched = shares.fetch_until_answered();
@@ -81,7 +80,7 @@ cli::Outcome run_share(const cli::ShareOptions& command, Client& client) {
   if (needs_backend && cli::is_unknown_backend(before, command.backend)) {
     return unknown_backend(shares, before, command.backend);
   }
-  if (!changes) return cli::share_report(before, {}, client.format.json);
+  if (!changes) return cli::share_report(before, {}, json);
   if (std::vector<std::string> why = cli::why_no_rule(before, command.backend); needs_backend && !why.empty()) {
     return {1, {}, std::move(why)};
   }
@@ -89,7 +88,7 @@ cli::Outcome run_share(const cli::ShareOptions& command, Client& client) {
   if (!rule.ok()) return cli::failed(rule.error());
   Result<admin::ShareAnswer> set = shares.set(rule.value(), before.version);
   if (!set.ok()) return cli::failed(set.error());
-  return await_rule(command, client, rule.value(), before, std::move(set.value()));
+  return await_rule(command, json, client, rule.value(), before, std::move(set.value()));
 }
 
 }  // namespace shoal::app

@@ -10,7 +10,7 @@
 
 namespace shoal::app {
 
-[[nodiscard]] cli::Outcome run_share(const cli::ShareOptions& command, Client& client);
+[[nodiscard]] cli::Outcome run_share(const cli::ShareOptions& command, bool json, Client& client);
 
 /// Returns the error outcome for a backend that no sidecar has.
 [[nodiscard]] cli::Outcome unknown_backend(const ShareClient& shares, const admin::ShareAnswer& answer,

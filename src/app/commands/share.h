@@ -65,7 +65,7 @@ inline std::string read_operands(const cli::Invocation& invocation, Options& opt
 }
 
 inline int run(const Options& options, CommandContext& context) {
-  const auto ask = [&options](Client& client) { return run_share(options, client); };
+  const auto ask = [&options](Client& client) { return run_share(options, client.format.json, client); };
   return context.with_client(ask, options.notes);
 }
 

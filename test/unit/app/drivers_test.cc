@@ -102,7 +102,7 @@ TEST_CASE_FIXTURE(Cluster, "a share that a sidecar does not apply fails in one l
   cli::ShareOptions options;
   options.backend = "web";
   REQUIRE(share::parse_rule("version=v2 50%", options.rule).empty());
-  const cli::Outcome outcome = run_share(options, client);
+  const cli::Outcome outcome = run_share(options, true, client);
   CHECK(last_words == "the rule stays set");
   CHECK(elapsed >= options.timeout);
   CHECK(outcome.errors.back().starts_with("  b"));
