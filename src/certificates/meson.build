@@ -9,7 +9,7 @@ certificates_sources = files(
   'pem_blocks.cc',
   'acme/account_exchange.cc',
   'acme/certificate_needs.cc',
-  'acme/http_challenge.cc',
+  'acme/challenge_request.cc',
   'acme/lego.cc',
   'acme/lego_attempt.cc',
   'acme/lego_output.cc',

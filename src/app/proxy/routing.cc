@@ -6,7 +6,7 @@
 #include "announce/route_codec.h"
 #include "app/proxy/haproxy/proxy_files.h"
 #include "base/words.h"
-#include "certificates/acme/http_challenge.h"
+#include "certificates/acme/challenge_request.h"
 #include "haproxy/words.h"
 #include "reactor/system.h"
 #include "status/routes/maintenance_report.h"

@@ -1,7 +1,7 @@
 #include "app/proxy/certificates/acme/challenge_server.h"
 
 #include "base/packed.h"
-#include "certificates/acme/http_challenge.h"
+#include "certificates/acme/challenge_request.h"
 #include "proxy/proxy_config.h"
 #include "reactor/fs/file.h"
 #include "reactor/fs/stall_guard.h"

@@ -1,4 +1,4 @@
-#include "certificates/acme/http_challenge.h"
+#include "certificates/acme/challenge_request.h"
 
 #include <doctest/doctest.h>
 
