@@ -45,7 +45,7 @@ void TaskTable::fill(std::span<const admin::Member> members, const std::vector<S
     if (member.role() == MemberRole::kTask) rows_[member.name].member = &member;
   }
   for (const auto& [sidecar, server] : servers) {
-    if (!server->key.empty()) keys_.insert(server->key);
+    if (!server->key.empty()) keys_.emplace(server->key, server);
     if (!server->node.empty() && has_own_address(*server)) node_at_address_[server->address] = server->node;
   }
   for (const ServerAtSidecar& each : servers) rows_[task_of(*each.server)].servers.push_back(each);
@@ -59,7 +59,11 @@ const TaskRow& TaskTable::row(std::string_view name) const {
 
 std::string TaskTable::task_of(const admin::Server& server) const {
   if (!server.node.empty()) return server.node;
-  const std::string_view stem = key_without_backend(server);
+  std::string_view stem = key_without_backend(server);
+  // All keys of a task have the same tags. With other tags, NODE.BACKEND is the name of another task.
+  const auto first = keys_.find(stem);
+  if (first != keys_.end() && first->second->tags && server.tags && first->second->tags != server.tags)
+    stem = server.key;
   if (row(server.key).member != nullptr) return server.key;
   if (row(stem).member != nullptr) return std::string(stem);
   const auto named = node_at_address_.find(server.address);
@@ -69,7 +73,7 @@ std::string TaskTable::task_of(const admin::Server& server) const {
 }
 
 void complete_servers(std::vector<admin::Server>& servers, const std::vector<admin::Member>& members) {
-  const TaskTable table({}, members);
+  const TaskTable table(servers, members);
   for (admin::Server& server : servers) {
     if (server.node.empty() && server.key.empty()) continue;
     const admin::Member* const member = table.row(table.task_of(server)).member;
@@ -78,7 +82,7 @@ void complete_servers(std::vector<admin::Server>& servers, const std::vector<adm
       server.tags = member->tags;
       std::erase_if(*server.tags, [](const auto& tag) { return admin::is_own_tag(tag.first); });
     }
-    server.node = member->name;
+    if (server.node.empty()) server.node = member->name;
   }
 }
 

@@ -62,7 +62,7 @@ class TaskTable {
 
   Rows rows_;
   std::map<std::string_view, std::string_view> node_at_address_;
-  std::set<std::string_view> keys_;
+  std::map<std::string_view, const admin::Server*> keys_;
 };
 
 /// Adds what the member list knows to a sidecar's servers: the names of running tasks whose etcd keys are all that the

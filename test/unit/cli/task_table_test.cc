@@ -60,6 +60,14 @@ TEST_CASE("a key belongs to a member, to the task at its address, to another key
   CHECK(table.row("nobody").servers.empty());
 }
 
+TEST_CASE("a key that looks like a further key is a task of its own if it has other tags") {
+  std::vector<admin::Server> servers = {keyed("w", "web"), keyed("w.api", "api")};
+  servers[1].tags = admin::TagPairs{{"version", "v7"}};
+  CHECK(TaskTable(servers).rows().size() == 2);
+  complete_servers(servers, {task("w")});
+  CHECK(Lines{servers[0].node, servers[1].node} == Lines{"w", ""});
+}
+
 TEST_CASE("an address says nothing about a server that is gone") {
   for (const std::size_t gone : {0U, 1U}) {
     std::vector<admin::Server> servers = {serving("g", "web"), keyed("k", "web")};
