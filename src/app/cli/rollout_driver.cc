@@ -88,7 +88,8 @@ class RolloutDriver {
       if (asked.error().code == 1 || now() - failing_since_ >= kMemberLostAfter) {
         return rollout_.has_failed() && !rollout_.must_set_rule() ? rolled_back() : interrupted(asked.error());
       }
-      client_.reconnect();
+      // Without gossip, another shoal on this host may use another prefix in etcd.
+      if (client_.can_recognise_cluster()) client_.reconnect();
     }
     return ended();
   }

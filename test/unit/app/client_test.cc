@@ -102,16 +102,19 @@ TEST_CASE_FIXTURE(ScriptedHost, "a poll goes on through another member, and give
 TEST_CASE_FIXTURE(ScriptedHost, "a lost member is not replaced by a shoal of another cluster") {
   answer = [](const ScriptedRequest& request) {
     if (request.path == "/v1/survey") return ok_with(to_json(std::vector<admin::SidecarServers>()));
-    if (request.socket == "/run/stranger") return members_named({"x", "y"});
-    return request.socket == "/run/a" ? members_named({"a", "t"}) : members_named({"t", "newcomer"});
+    std::vector<admin::Member> members = {cli::living("proxy", {{"role", "sidecar"}}),
+                                          cli::living("t", {{"role", "task"}})};
+    if (request.socket == "/run/stranger") members[0].port = 8946;
+    if (request.socket == "/run/task") members[0].status = admin::MemberState::kFailed;
+    return ok_with(to_json(members));
   };
   REQUIRE_FALSE(client.connect());
   REQUIRE(client.cluster().ok());
   running = {{"/run/stranger", "sidecar", 2}};
   CHECK_FALSE(client.reconnect());
-  running = {{"/run/newcomer", "task", 3}};
+  running = {{"/run/task", "task", 3}};
   CHECK(client.reconnect());
-  CHECK(client.socket() == "/run/newcomer");
+  CHECK(client.socket() == "/run/task");
 }
 
 TEST_CASE_FIXTURE(ScriptedHost, "a deferred signal ends a poll with the shell's exit code") {

@@ -23,7 +23,8 @@ struct Cluster : ScriptedHost {
       if (std::none_of(running.begin(), running.end(), [&](const auto& one) { return one.socket == request.socket; })) {
         return nobody_listens();
       }
-      if (request.path == "/v1/members") return ok_with(to_json(members));
+      if (request.path == "/v1/members")
+        return ok_with(to_json(request.socket == newcomer ? std::vector{members.back()} : members));
       if (request.path == "/v1/share") return share(request.body);
       if (request.path != "/v1/survey") return other(request);
       return ok_with(to_json(std::vector<admin::SidecarServers>{{"a", {}, {}, 0, servers}, {"b", {}, {}, 0, servers}}));
@@ -61,10 +62,12 @@ struct Cluster : ScriptedHost {
   }
 
   std::vector<admin::Member> members = {cli::living("old", {{"role", "task"}, {"version", "v1"}}),
-                                        cli::living("new", {{"role", "task"}, {"version", "v2"}})};
+                                        cli::living("new", {{"role", "task"}, {"version", "v2"}}),
+                                        cli::living("a", {{"role", "sidecar"}})};
   std::vector<admin::Server> servers = {cli::serving("old", "web", "v1"), cli::serving("new", "web", "v2")};
   admin::ShareAnswer shares = cli::applied_share();
-  std::string lagging;  // The sidecar of this name applies no rule.
+  std::string newcomer;  // The shoal at this socket knows only itself.
+  std::string lagging;   // The sidecar of this name applies no rule.
   std::function<void(const ScriptedRequest&)> before_answer;
   std::function<ScriptedReply(const ScriptedRequest&)> other = [](const ScriptedRequest&) { return status_of(404); };
 };
@@ -130,6 +133,41 @@ TEST_CASE_FIXTURE(Cluster, "a renewal is followed through another member") {
   CHECK(has(out, "old: renewed\n"));
   CHECK(has(out, "new: renewed\n"));
   CHECK(has(last_words, "the renewal of new is not cancelled"));
+}
+
+TEST_CASE_FIXTURE(Cluster, "a member without the right to renew only stands in until the first one is back") {
+  REQUIRE_FALSE(client.connect());
+  before_answer = [this](const ScriptedRequest&) {
+    running = {{"/run/b", "task", 2}};
+    if (elapsed < 1s || elapsed > 4s) running.push_back({"/run/a", "sidecar", 1});
+  };
+  other = [this](const ScriptedRequest& request) {
+    if (request.socket == "/run/b") return status_of(403);
+    if (has(request.body, "check")) return renewal(admin::RenewState::kPossible);
+    return renewal(elapsed < 3s ? admin::RenewState::kRunning : admin::RenewState::kRenewed);
+  };
+  CHECK(run_renew(client, {1min}, {{"old", "/run/a"}}).exit_code == 0);
+  CHECK(client.socket() == "/run/a");
+}
+
+TEST_CASE_FIXTURE(Cluster, "a rollout returns to the first member when that is back, and has met the others") {
+  before_answer = [this](const ScriptedRequest&) {
+    running = {{"/run/b", "task", 2}};
+    if (elapsed < 1s || elapsed > 10s) running.push_back({"/run/a", "sidecar", 1});
+    newcomer = elapsed > 1s && elapsed < 15s ? "/run/a" : "";
+    if (elapsed > 3s && elapsed < 15s) CHECK(client.socket() == "/run/b");
+    if (elapsed >= 20s) arrived_signal = SIGINT;
+  };
+  CHECK(roll_out(options_for("version=v2")).exit_code == 130);
+  CHECK(requests.back().socket == "/run/a");
+}
+
+TEST_CASE_FIXTURE(Cluster, "without gossip a rollout does not go on through another shoal") {
+  members.resize(1);
+  members[0].port = 0;
+  lose_member_at(2s);
+  CHECK(roll_out(options_for("version=v2")).exit_code == 69);
+  CHECK(requests.back().socket == "/run/a");
 }
 
 TEST_CASE_FIXTURE(Cluster, "a renewal that has begun is not reported as refused by a member that is too old") {

@@ -7,7 +7,6 @@
 #include "app/cli/client/shoal_choice.h"
 #include "base/backoff.h"
 #include "base/rng.h"
-#include "cli/client/member_views.h"
 
 namespace shoal::app {
 namespace {
@@ -18,12 +17,21 @@ constexpr Duration kProbeTimeout = 1s;
 constexpr Pace kFreshListPace{2s, 50ms, 50ms};
 constexpr int kExitSignalled = 128;
 
+/// Names alone would not do, because two clusters may use the same ones.
+std::set<std::string> identities_of(const std::vector<admin::Member>& members, bool (*counts)(const admin::Member&)) {
+  std::set<std::string> identities;
+  for (const admin::Member& member : members) {
+    if (counts(member)) identities.insert(member.name + " " + member.addr + " " + std::to_string(member.port));
+  }
+  return identities;
+}
+
 }  // namespace
 
 std::optional<cli::Outcome> Client::connect(std::string_view task) {
   if (!socket_.empty()) return std::nullopt;
   ControlChoice choice = choose_control_socket(*this, true, task);
-  socket_ = std::move(choice.socket);
+  socket_ = first_socket_ = choice.socket;
   return std::move(choice.failure);
 }
 
@@ -31,13 +39,30 @@ bool Client::reconnect() {
   if (is_pinned_) return false;
   const ControlChoice choice = choose_control_socket(*this, true);
   if (choice.failure || choice.socket == socket_) return false;
-  const auto is_known = [this](const admin::Member& member) { return known_members_.contains(member.name); };
-  if (!known_members_.empty()) {
-    const std::vector<admin::Member> theirs = at(choice.socket).members();
+  if (can_recognise_cluster()) {
+    const std::set<std::string> theirs = identities_of(at(choice.socket).members(), [](const auto&) { return true; });
+    const auto is_known = [this](const std::string& identity) { return known_sidecars_.contains(identity); };
     if (std::none_of(theirs.begin(), theirs.end(), is_known)) return false;
   }
   socket_ = choice.socket;
   return true;
+}
+
+void Client::return_to_first_member() {
+  if (!has_stand_in() || host.now() < next_return_at_) return;
+  const auto is_alive = [](const admin::Member& member) { return member.status == admin::MemberState::kAlive; };
+  if (const std::set<std::string> theirs = identities_of(at(first_socket_).members(), is_alive); !theirs.empty()) {
+    // A member that has just restarted would report the tasks that it has not met yet as gone.
+    const std::set<std::string> ours = identities_of(at(socket_).members(), is_alive);
+    if (!ours.empty() && std::includes(theirs.begin(), theirs.end(), ours.begin(), ours.end())) socket_ = first_socket_;
+  }
+  next_return_at_ = host.now() + kProbeTimeout;
+}
+
+Error Client::denial(std::string message, int exit_code) const {
+  if (!has_stand_in()) return {exit_code, std::move(message), ErrorKind::kDenied};
+  return {kExitUnavailable, first_socket_ + " does not answer, and the other shoals here may not change anything",
+          ErrorKind::kAbsent};
 }
 
 Client Client::at(std::string socket) const {
@@ -78,10 +103,12 @@ Result<std::string> Client::body_of(const Request& request, const Result<cli::Co
 Result<std::string> Client::call(const Request& request, std::string_view body, std::uint64_t from) {
   Result<std::string> answer = Error();
   static_cast<void>(poll({request.timeout, 10ms, 200ms}, [&] {
+    return_to_first_member();
     answer = body_of(request, send_to_each({socket_}, request, body, from).front());
     return !request.retries_busy || answer.ok() || answer.error().kind != ErrorKind::kBusy;
   }));
-  return answer;
+  if (answer.ok() || answer.error().kind != ErrorKind::kDenied) return answer;
+  return denial(answer.error().message, answer.error().code);
 }
 
 std::vector<admin::Member> Client::members() {
@@ -94,9 +121,9 @@ Result<cli::ClusterSnapshot> Client::cluster(Duration timeout) {
   if (!sidecars.ok()) return sidecars.error();
   auto members = ask<std::vector<admin::Member>>(request::kSurveyMembers.within(timeout));
   if (!members.ok()) return members.error();
-  if (!cli::is_without_gossip(members.value())) {
-    for (const admin::Member& member : members.value()) known_members_.insert(member.name);
-  }
+  known_sidecars_.merge(identities_of(members.value(), [](const admin::Member& member) {
+    return member.role() == MemberRole::kSidecar && member.port != 0;
+  }));
   for (admin::SidecarServers& sidecar : sidecars.value()) cli::complete_servers(sidecar.servers, members.value());
   return cli::ClusterSnapshot{std::move(members.value()), std::move(sidecars.value())};
 }

@@ -55,9 +55,14 @@ class Client {
   /// Chooses any member of the cluster on this host, unless the client has one. Where shoals run without gossip, it
   /// prefers the one that is called `task`. Returns the command's outcome if there is none to choose.
   [[nodiscard]] std::optional<cli::Outcome> connect(std::string_view task = {});
-  /// Chooses again, after a request has failed. Returns true if the client now has another member. A shoal that
-  /// knows none of the members that cluster() has seen belongs to another cluster, and is not chosen.
+  /// Chooses again, after a request has failed. Returns true if the client now has another member. That member only
+  /// stands in until the first one is back, because with tokens it may lack the first one's rights.
   bool reconnect();
+  /// Returns true if cluster() has seen sidecars in gossip. reconnect() then passes over a shoal that knows none of
+  /// them.
+  [[nodiscard]] bool can_recognise_cluster() const { return !known_sidecars_.empty(); }
+  /// Returns the error for a request that lacked the right. It is temporary while another member stands in.
+  [[nodiscard]] Error denial(std::string message, int exit_code = cli::kExitFailed) const;
   /// Returns a client that asks only the shoal at `socket`.
   [[nodiscard]] Client at(std::string socket) const;
   [[nodiscard]] const std::string& socket() const { return socket_; }
@@ -102,6 +107,8 @@ class Client {
   [[nodiscard]] std::optional<Error> interruption();
 
  private:
+  [[nodiscard]] bool has_stand_in() const { return !is_pinned_ && socket_ != first_socket_ && can_recognise_cluster(); }
+  void return_to_first_member();
   [[nodiscard]] static Result<std::string> body_of(const Request& request, const Result<cli::ControlReply>& reply);
   template <typename Answer>
   [[nodiscard]] static Result<Answer> parsed(const Request& request, const Result<std::string>& body) {
@@ -112,8 +119,10 @@ class Client {
   }
 
   std::string socket_;
+  std::string first_socket_;  // connect() has chosen this socket.
+  Instant next_return_at_{};
   bool is_pinned_ = false;
-  std::set<std::string> known_members_;
+  std::set<std::string> known_sidecars_;
 };
 
 }  // namespace shoal::app

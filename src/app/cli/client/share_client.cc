@@ -43,7 +43,7 @@ Result<admin::ShareAnswer> ShareClient::set(const std::string& rule, std::uint64
   for (const admin::SidecarShares& sidecar : answer.value().sidecars) {
     if (sidecar.error_kind != ErrorKind::kDenied) return answer;
   }
-  return Error{cli::kExitFailed, std::string(admin::kNeedsOperatorsToken)};
+  return client_.denial(std::string(admin::kNeedsOperatorsToken));
 }
 
 std::string ShareClient::suggest_backend() const {
