@@ -169,6 +169,11 @@ class RolloutDriver {
     Result<admin::ShareAnswer> answer = rollout_.must_set_rule() ? set_rule() : shares_.fetch(progress());
     pause({});  // Notice a signal, or the end of the check, that came during the request.
     if (!answer.ok()) return answer.error();
+    // Without any sidecar, the new version would be blamed for the proxy's outage, and could not be rolled back.
+    const auto has_answered = [](const admin::SidecarShares& sidecar) { return sidecar.error.empty(); };
+    if (client_.has_stand_in() && std::none_of(answer->sidecars.begin(), answer->sidecars.end(), has_answered)) {
+      return client_.useless_stand_in("reach no sidecar");
+    }
     answer_ = std::move(answer.value());
     failing_since_ = kNever;
     follow_rule();

@@ -194,6 +194,30 @@ TEST_CASE_FIXTURE(Cluster, "a rollout goes on through another member, until a si
   CHECK(requests.back().socket == "/run/b");
 }
 
+TEST_CASE_FIXTURE(Cluster, "a rollout reaches no verdict through a task that has lost the last sidecar too") {
+  before_answer = [this](const ScriptedRequest&) {
+    if (elapsed < 2s) return;
+    running = {{"/run/b", "task", 2}};
+    shares.sidecars.clear();
+  };
+  const cli::Outcome outcome = roll_out(options_for("version=v2"));
+  CHECK(outcome.exit_code == 69);
+  CHECK(has(outcome.errors.back(),
+            "/run/a does not answer, and the other shoals here reach no sidecar; the last share stays"));
+  CHECK(elapsed < 15s);
+}
+
+TEST_CASE_FIXTURE(Cluster, "a rollout whose only sidecar hangs exits with 75, although a task stands in") {
+  answer = [this, healthy = answer](const ScriptedRequest& request) {
+    if (elapsed < 2s) return healthy(request);
+    running = {{"/run/a", "sidecar", 1}, {"/run/b", "task", 2}};
+    shares.sidecars.clear();
+    return request.socket == "/run/a" ? no_response() : healthy(request);
+  };
+  CHECK(roll_out(options_for("version=v2")).exit_code == 75);
+  CHECK(requests.back().socket == "/run/b");
+}
+
 TEST_CASE_FIXTURE(Cluster, "a rollout gives up when no member is left") {
   before_answer = [this](const ScriptedRequest&) {
     if (elapsed >= 2s) running.clear();

@@ -61,8 +61,11 @@ void Client::return_to_first_member() {
 
 Error Client::denial(std::string message, int exit_code) const {
   if (!has_stand_in()) return {exit_code, std::move(message), ErrorKind::kDenied};
-  return {kExitUnavailable, first_socket_ + " does not answer, and the other shoals here may not change anything",
-          ErrorKind::kAbsent};
+  return useless_stand_in("may not change anything");
+}
+
+Error Client::useless_stand_in(std::string_view why) const {
+  return {outage_exit_code_, first_socket_ + " does not answer, and the other shoals here " + std::string(why)};
 }
 
 Client Client::at(std::string socket) const {
@@ -80,6 +83,7 @@ std::vector<Result<cli::ControlReply>> Client::send_to_each(const std::vector<st
     if (reply.ok()) continue;
     Error error = reply.error();
     error.code = error.kind == ErrorKind::kSilent ? cli::kExitTemporary : kExitUnavailable;
+    if (sockets.size() == 1 && sockets[0] == first_socket_) outage_exit_code_ = error.code;
     reply = std::move(error);
   }
   return replies;

@@ -61,6 +61,9 @@ class Client {
   /// Returns true if cluster() has seen sidecars in gossip. reconnect() then passes over a shoal that knows none of
   /// them.
   [[nodiscard]] bool can_recognise_cluster() const { return !known_sidecars_.empty(); }
+  [[nodiscard]] bool has_stand_in() const { return !is_pinned_ && socket_ != first_socket_ && can_recognise_cluster(); }
+  /// Returns the error for a stand-in that cannot do the job. It counts as a part of the first member's outage.
+  [[nodiscard]] Error useless_stand_in(std::string_view why) const;
   /// Returns the error for a request that lacked the right. It is temporary while another member stands in.
   [[nodiscard]] Error denial(std::string message, int exit_code = cli::kExitFailed) const;
   /// Returns a client that asks only the shoal at `socket`.
@@ -107,7 +110,6 @@ class Client {
   [[nodiscard]] std::optional<Error> interruption();
 
  private:
-  [[nodiscard]] bool has_stand_in() const { return !is_pinned_ && socket_ != first_socket_ && can_recognise_cluster(); }
   void return_to_first_member();
   [[nodiscard]] static Result<std::string> body_of(const Request& request, const Result<cli::ControlReply>& reply);
   template <typename Answer>
@@ -119,7 +121,8 @@ class Client {
   }
 
   std::string socket_;
-  std::string first_socket_;  // connect() has chosen this socket.
+  std::string first_socket_;                 // connect() has chosen this socket.
+  int outage_exit_code_ = kExitUnavailable;  // This tells whether that socket was last absent or silent.
   Instant next_return_at_{};
   bool is_pinned_ = false;
   std::set<std::string> known_sidecars_;
