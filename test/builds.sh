@@ -22,9 +22,10 @@ gossip_decoders=(compound coordinates keys lzw messages msgpack node packet serf
 # These unit tests cover the logic of `shoal task`, `shoal sidecar` and `shoal proxy`.
 role_units=(announce certificates etcd haproxy proxy route share sidecar task)
 # On arm64, test gossip and the code that depends on the processor or kernel. On Debian 13, test gossip, the task, the
-# sidecar and the code that depends on a library.
+# sidecar and the code that depends on a library. The unit tests of doctor and trust also cover the editing of
+# haproxy.cfg and the messages of tokens.
 arm64_units=("${gossip_units[@]}" base reactor share)
-debian13_units=("${gossip_units[@]}" "${role_units[@]}" config reactor tls)
+debian13_units=("${gossip_units[@]}" "${role_units[@]}" config doctor reactor tls trust)
 
 # The tests in test/interop/gate.txt order certificates with lego and Pebble.
 GATE_PACKAGES="$BUILD_PACKAGES $TEST_PACKAGES $QUICK_PACKAGES $TIDY_PACKAGES dpkg-dev lego pebble"

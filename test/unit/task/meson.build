@@ -12,6 +12,7 @@ unit_task_sources = files(
   'port_choice_test.cc',
   'readiness_test.cc',
   'renewal_test.cc',
+  'renewer_test.cc',
   'stop_detector_test.cc',
   'supervisor_log_test.cc',
   'supervisor_restart_test.cc',

@@ -1,0 +1,119 @@
+// Follows single renewals step by step. test/sim/drain/renewal_test.cc mixes them with crashes and signals.
+#include "task/renewer.h"
+
+#include <doctest/doctest.h>
+
+#include "supervisor_trace.h"
+
+namespace shoal::task::renewer_test {
+namespace {
+
+/// The worker of generation 1 serves, and an operator has just requested a renewal.
+struct Requested {
+  /// Shows the supervisor's effects to the renewer, and then adds them to the trace.
+  void settle() {
+    renewer.observe(trace.out);
+    trace.drain();
+  }
+  void step_after(Duration time) {
+    trace.now += time;
+    renewer.step(trace.now, facts, trace.out);
+    settle();
+  }
+  void start_new_worker(RenewalWay way) {
+    facts.way = way;
+    step_after({});
+    REQUIRE(trace.take() == "spawn of 2");
+    trace.started(2);
+  }
+  void begin_trial(RenewalWay way) {
+    start_new_worker(way);
+    renewer.on_worker_ready(trace.now, 2, way == RenewalWay::kNewPort, trace.out);
+    settle();
+    REQUIRE(renewer.on_trial() == 2);
+  }
+  [[nodiscard]] RenewalProgress progress() const { return renewer.progress(ticket); }
+
+  Trace trace = serving();
+  Renewer renewer{trace.supervisor};
+  Renewer::Facts facts;
+  std::uint32_t ticket = renewer.request();
+};
+
+}  // namespace
+
+TEST_CASE_FIXTURE(Requested, "a worker with its own port is announced after its trial, and the old one stands by") {
+  CHECK(progress().stage == RenewalStage::kQueued);
+  begin_trial(RenewalWay::kNewPort);
+  CHECK(renewer.needs_own_port(2));
+  step_after(Renewer::kTrial - 1ms);
+  CHECK(trace.take().empty());
+  CHECK(progress().stage == RenewalStage::kStarting);
+  step_after(1ms);
+  CHECK(trace.take() == "announce");
+  CHECK(progress().stage == RenewalStage::kSwitching);
+  step_after({});
+  step_after(Renewer::kStandBy - 1ms);
+  CHECK(trace.supervisor.has_fallback());
+  step_after(1ms);
+  CHECK(progress().stage == RenewalStage::kDone);
+
+  step_after(5s);
+  CHECK(trace.take().empty());  // The old worker still has requests.
+  facts.is_former_port_idle = true;
+  step_after({});
+  CHECK(trace.take() == "signal 15");
+}
+
+TEST_CASE_FIXTURE(Requested, "the old worker serves again if a HAProxy does not move to the new port in time") {
+  begin_trial(RenewalWay::kNewPort);
+  facts.move = Renewer::Check::kPending;
+  step_after(Renewer::kTrial);
+  step_after(Renewer::kMoveMost - 1ms);
+  CHECK_FALSE(progress().is_over());
+  step_after(1ms);
+  CHECK(progress().fault == RenewalFault::kNotInRotation);
+  CHECK(progress().old_serves);
+  CHECK(trace.supervisor.generation() == 1);
+}
+
+TEST_CASE_FIXTURE(Requested, "a worker that fails its health check on trial is stopped, and never announced") {
+  begin_trial(RenewalWay::kSameSocket);
+  facts.health = Renewer::Check::kPending;
+  step_after(10s);
+  CHECK_FALSE(progress().is_over());
+  facts.health = Renewer::Check::kFailed;
+  step_after({});
+  CHECK(progress().fault == RenewalFault::kUnhealthy);
+  CHECK(progress().old_serves);
+  CHECK(trace.take().ends_with(" of 2"));
+  CHECK(trace.supervisor.is_serving());
+}
+
+TEST_CASE_FIXTURE(Requested, "a new worker's exit is the outcome, which is handed out once") {
+  start_new_worker(RenewalWay::kSameSocket);
+  renewer.on_worker_exit(trace.now, 2, {false, 3}, trace.out);
+  settle();
+  const RenewalProgress outcome = renewer.take_outcome().value_or(RenewalProgress());
+  CHECK(outcome.fault == RenewalFault::kExited);
+  CHECK(outcome.number == 3);
+  CHECK(outcome.old_serves);
+  CHECK_FALSE(renewer.take_outcome().has_value());
+  CHECK_FALSE(renewer.is_renewing());
+}
+
+TEST_CASE_FIXTURE(Requested, "a renewal that stops first starts no worker beside the old one") {
+  facts.way = RenewalWay::kStopFirst;
+  step_after({});
+  CHECK(trace.newest == 1);
+  CHECK(progress().stage == RenewalStage::kStoppingOld);
+  CHECK(renewer.is_between_workers());
+}
+
+TEST_CASE_FIXTURE(Requested, "the task's stop ends a renewal that has not begun") {
+  trace.supervisor.request_stop(trace.now, trace.out);
+  settle();
+  CHECK(progress().fault == RenewalFault::kTaskStops);
+}
+
+}  // namespace shoal::task::renewer_test
