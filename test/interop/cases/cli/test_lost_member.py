@@ -55,7 +55,8 @@ def test_a_rollout_that_loses_its_member_leaves_another_cluster_alone(scene):
 def test_a_deploy_that_loses_its_terminal_says_what_stays(scene):
     own_run_directory()
     proxy, _ = start_cluster(scene, "ours", 10)
-    deploy = Rollout(scene, "app", [SHOAL, *f"deploy {APP} version=v3 -o json".split()])
+    # The command would rightly ignore SIGHUP if the tests run under nohup.
+    deploy = Rollout(scene, "app", ["env", "--default-signal=HUP", SHOAL, *f"deploy {APP} version=v3 -o json".split()])
     wait_until(lambda: "version=v3" in proxy.command("share"), 30, "the standby rule")
     deploy.process.send_signal(signal.SIGHUP)
     check("the same command resumes" in deploy.check_ends(129, "interrupted")["message"], f"it says {deploy}")

@@ -80,7 +80,7 @@ class Questions(threading.Thread):
 
 def start_task(scene, sidecar, server, name, has_flags=True):
     port, own, folder = free_port(), free_port(), scene.path(f"{name}.files")
-    shutil.copytree(os.path.join(PROGRAMS, "zoo"), folder)
+    shutil.copytree(os.path.join(PROGRAMS, "zoo"), folder, ignore=shutil.ignore_patterns("__pycache__"))
     places = {"@PORT@": str(port), "@OWN@": str(own), "@DIR@": folder}
 
     def placed(text):
