@@ -17,7 +17,7 @@ inline constexpr std::string_view kNoSuchPath = "there is no such path";
 /// only text.
 [[nodiscard]] ErrorKind kind_of_released_text(std::string_view message);
 
-/// If `kind` is kOther, the code follows from the HTTP status.
+/// Returns the body of an error response. Its field `code` names `kind`, or else the usual kind for the HTTP status.
 [[nodiscard]] std::string error_json(int status, std::string_view message, ErrorKind kind = ErrorKind::kOther);
 
 /// Decodes the error response of any release. Error::code is `status`. The message is empty if the body has none.

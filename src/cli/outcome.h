@@ -24,7 +24,7 @@ struct Outcome {
   int exit_code = 0;
   std::string out;                  // This goes to stdout.
   std::vector<std::string> errors;  // Each of these is a line on stderr.
-  // If this is not empty, it says in one line what `errors` says in a list, and leaves out the notes.
+  // If `errors` has indented items or notes, this gives the failure as a single line, for error_of() to return.
   std::string summary{};
 };
 

@@ -72,7 +72,7 @@ struct Declaration {
 [[nodiscard]] bool is_exact(std::string_view route);
 /// Returns the route without its conditions on headers.
 [[nodiscard]] std::string_view without_headers(std::string_view route);
-/// Returns the end of the route that has its conditions on headers, or an empty string.
+/// Returns the route's conditions on headers, which are the last part of its text. The result is empty if it has none.
 [[nodiscard]] std::string_view header_conditions(std::string_view route);
 /// Returns the route's path, followed by kExactMark if the route is exact.
 [[nodiscard]] std::string_view path_with_mark(std::string_view route);

@@ -147,7 +147,8 @@ class DeployDriver {
     share.backend = options_.backend;
     share.rule = step.shares;
     share.clear = step.kind == Kind::kClearShare;
-    return run_share(share, true, client_);  // With JSON, the notes are no part of the errors.
+    // We ask for JSON and discard it, because the text form would mix its notes into the step's errors.
+    return run_share(share, true, client_);
   }
 
   cli::Outcome start_command() {

@@ -41,8 +41,8 @@ std::vector<admin::SidecarShares> fetch_shares(const cli::SteerOptions& command,
   return std::move(answer.value().sidecars);
 }
 
-/// Moves the task that the client asks to the end of `tasks`. That task relays our commands, so it must be stopped
-/// last. Returns false if it is not in `tasks`.
+/// If the client's shoal is itself one of `tasks`, moves it to the end of that list and returns true. It relays our
+/// commands to the other tasks, so it must be stopped last.
 bool put_asked_task_last(Client& client, std::vector<std::string>& tasks) {
   const auto status = client.ask<admin::Status>(request::kStatus);
   if (!status.ok()) return false;

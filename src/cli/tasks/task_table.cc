@@ -12,7 +12,7 @@ std::string_view key_without_backend(const admin::Server& server) {
   return key;
 }
 
-/// The address of a server that is gone may already belong to another task.
+/// Returns true if the address identifies the server's task. Once a server is gone, another task may have its address.
 bool has_own_address(const admin::Server& server) {
   return !server.address.empty() && server.state != admin::ServerState::kGone;
 }

@@ -7,6 +7,7 @@
 //   2. Some sidecar names the task of a server with the same address.
 //   3. The key is NODE.BACKEND or NODE.default, and NODE is another key.
 //   4. The server is a task of its own, named after its key, or else after its name in HAProxy.
+// Rules 1 and 3 do not join the keys NODE.BACKEND and NODE if their tags differ.
 #pragma once
 
 #include <functional>

@@ -11,13 +11,16 @@
 namespace shoal::app {
 namespace {
 
-/// Local shoals are probed one after another, so a hung process must not delay the command for long.
+/// A request for the member list gets this timeout. It is short because a command may ask each local shoal in turn,
+/// and one of them may hang.
 constexpr Duration kProbeTimeout = 1s;
-/// Older sidecars do not report the age of their lists, which then count as 1.5 s old, so the limit must be longer.
+/// fresh_cluster() waits at this pace. An older sidecar does not report the age of its server list, and that list then
+/// counts as 1.5 s old. The wait must last longer than that, or such a list would never count as fresh.
 constexpr Pace kFreshListPace{2s, 50ms, 50ms};
 constexpr int kExitSignalled = 128;
 
-/// Names alone would not do, because two clusters may use the same ones.
+/// Returns "NAME ADDRESS PORT" for each member that `counts` accepts. A name alone does not identify a member, because
+/// two clusters may use the same names.
 std::set<std::string> identities_of(const std::vector<admin::Member>& members, bool (*counts)(const admin::Member&)) {
   std::set<std::string> identities;
   for (const admin::Member& member : members) {
@@ -173,7 +176,7 @@ Result<bool> Client::poll(const Pace& pace, const std::function<Result<bool>()>&
     if (auto error = interruption()) return *std::move(error);
     const Duration left = began + pace.limit - now;
     if (left <= Duration{} && attempts >= pace.attempts_least) return false;
-    // Jitter keeps many waiting commands from polling in step. A fixed pause is a rate that the user sees.
+    // Jitter keeps many waiting commands from polling in step. A fixed pause gets none, so --watch refreshes evenly.
     const Duration pause = pace.first_pause == pace.longest_pause ? pauses.take() : rng.jittered(pauses.take());
     host.pause(std::clamp(left, Duration{}, pause));
     if (auto error = interruption()) return *std::move(error);

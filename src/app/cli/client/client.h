@@ -27,14 +27,15 @@ namespace shoal::app {
 inline constexpr Duration kForever = 24h * 365 * 100;
 
 struct Pace {
-  Duration limit;  // The last attempt begins at this time at the latest.
+  Duration limit;  // Polling ends this long after it began, with one last attempt.
   // The pause doubles between these bounds, so a quick change is noticed early and a slow one causes little load.
   Duration first_pause;
   Duration longest_pause;
   // Failed attempts are repeated for this long, through another member if there is one, because the member that we ask
   // may be restarting. An error with the exit code 1 is final.
   Duration outage_most{};
-  int attempts_least = 1;  // This is 2 where one silent sidecar can make the first attempt outlast `limit`.
+  // This many attempts are made even after `limit`. One silent sidecar can make the first attempt outlast it.
+  int attempts_least = 1;
 };
 
 /// cli/show/control_answer.h has functions of this type.
@@ -61,10 +62,13 @@ class Client {
   /// Returns true if cluster() has seen sidecars in gossip. reconnect() then passes over a shoal that knows none of
   /// them.
   [[nodiscard]] bool can_recognise_cluster() const { return !known_sidecars_.empty(); }
+  /// Returns true while the client asks another gossip member in place of the one that connect() chose.
   [[nodiscard]] bool has_stand_in() const { return !is_pinned_ && socket_ != first_socket_ && can_recognise_cluster(); }
-  /// Returns the error for a stand-in that cannot do the job. It counts as a part of the first member's outage.
+  /// Returns the error for a stand-in that cannot serve the command. Its exit code is that of the first member's
+  /// failure.
   [[nodiscard]] Error useless_stand_in(std::string_view why) const;
-  /// Returns the error for a request that lacked the right. It is temporary while another member stands in.
+  /// Returns the error for a request that was denied. If a stand-in was denied, the first member may still have the
+  /// right, so the error is that of useless_stand_in(), which poll() retries.
   [[nodiscard]] Error denial(std::string message, int exit_code = cli::kExitFailed) const;
   /// Returns a client that asks only the shoal at `socket`.
   [[nodiscard]] Client at(std::string socket) const;
@@ -104,9 +108,9 @@ class Client {
   [[nodiscard]] Result<admin::ClusterReport> reports(std::string question);
 
   /// Calls `is_done` until it returns true. Returns false if the time is up first. Returns an error if `is_done` fails
-  /// for longer than the pace allows, or if a deferred signal arrives.
+  /// for longer than `pace.outage_most`, or if interruption() reports a signal.
   [[nodiscard]] Result<bool> poll(const Pace& pace, const std::function<Result<bool>()>& is_done);
-  /// Returns the error for a deferred signal that has arrived.
+  /// Returns the error "interrupted" if SIGINT, SIGTERM or SIGHUP has arrived since Host::defer_signals() was called.
   [[nodiscard]] std::optional<Error> interruption();
 
  private:
