@@ -12,6 +12,7 @@ void visit(V& v, Traffic& x) {
   v("retries", x.retries);
   v("aborts", x.aborts);
   v("status_4xx", x.status_4xx);
+  v("unanswered", x.unanswered);
   v("response_ms", x.response_ms);
   v("past_requests", x.past_requests);
   v("past_failures", x.past_failures);

@@ -32,6 +32,8 @@ struct Traffic {
   // the row was fetched from the sidecar by gossip.
   std::optional<std::uint32_t> aborts{};
   std::optional<std::uint32_t> status_4xx{};
+  // This is set only if the server seems to hang. It counts the requests that it has got since its last response.
+  std::optional<std::uint32_t> unanswered{};
 };
 
 using TagPairs = std::vector<std::pair<std::string, std::string>>;

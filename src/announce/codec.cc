@@ -409,6 +409,7 @@ Bytes encode(const ServersAnswer& message, MutableBytes memory) {
     to.recent_errors = note.recent_errors;
     to.recent_retries = note.recent_retries;
     to.response_ms_plus_one = note.response_ms_plus_one;
+    to.unanswered = note.unanswered;
     to.by_hand = note.by_hand;
     to.backup = note.backup;
     to.proxies_excused = note.proxies_excused;
@@ -453,6 +454,7 @@ std::optional<ServersAnswer> decode_servers_answer(Bytes payload) {
     note.recent_errors = from.recent_errors;
     note.recent_retries = from.recent_retries;
     note.response_ms_plus_one = from.response_ms_plus_one;
+    note.unanswered = from.unanswered;
     note.by_hand = from.by_hand;
     note.backup = from.backup;
     note.proxies_excused = from.proxies_excused;

@@ -220,6 +220,7 @@ struct ServerNote {
   FixedBytes<512> tags;  // As serf encodes a member's. Empty: not known.
   std::uint32_t backup = 0;
   std::uint32_t proxies_excused = 0;
+  std::uint32_t unanswered = 0;
 };
 
 struct ServersAnswer {

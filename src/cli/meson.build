@@ -17,6 +17,8 @@ cli_sources = files(
   'explain/explanation.cc',
   'explain/url_text.cc',
   'explain/url_verdict.cc',
+  'judge/change_judge.cc',
+  'judge/request_tally.cc',
   'renew/renew_rotation.cc',
   'renew/renew_text.cc',
   'rollout/rollout_notes.cc',

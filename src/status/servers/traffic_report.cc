@@ -61,6 +61,7 @@ void TrafficReport::add(Instant now, const sidecar::Server& server) {
     std::snprintf(text, sizeof text, "%.*s", static_cast<int>(why.size()), why.view().data());
   } else if (server.outlier().is_stalled() && server.traffic().waiting_since() != kNever) {
     gravity = admin::kError;
+    traffic.unanswered = traffic.unanswered.value_or(0) + server.traffic().unanswered();
     std::snprintf(text, sizeof text, "it accepts requests and completes none: %u unanswered in %u s",
                   server.traffic().unanswered(), whole_seconds(now - server.traffic().waiting_since()));
   } else {

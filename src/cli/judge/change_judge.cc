@@ -1,0 +1,149 @@
+#include "cli/judge/change_judge.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "share/rule.h"
+
+namespace shoal::cli {
+namespace {
+
+// The old version's latest failure rate is taken over about this many requests.
+constexpr double kLatestOldRequests = 20;
+// Only about this many of a changed task's requests count, so that a task which served well at first and fails later
+// is still noticed soon. A much smaller number would take a moment's trouble on a busy site for a broken version.
+constexpr double kLatestNewRequests = 1000;
+
+bool is_hung_server(const admin::Server& server) { return server.traffic && server.traffic->unanswered > 0U; }
+
+}  // namespace
+
+void ChangeJudge::on_snapshot(Instant now, const ClusterSnapshot& snapshot) {
+  const TaskTable table(snapshot);
+  count_requests(now, table);
+  const auto has_list = [](const admin::SidecarServers& sidecar) { return sidecar.error.empty(); };
+  const bool knows_servers = std::any_of(snapshot.sidecars.begin(), snapshot.sidecars.end(), has_list);
+  for (auto& [name, watched] : watched_) {
+    const TaskRow& row = table.row(name);
+    // A task that is no member is known only through the sidecars, so their silence says nothing about it.
+    if (row.member == nullptr && !knows_servers) continue;
+    judge_life(now, name, row, watched);
+    judge_requests(name, row, watched);
+  }
+  for (const auto& [name, row] : table.rows()) {
+    if (!watched_.contains(name)) lives_[name] = life_of(row);
+  }
+}
+
+void ChangeJudge::watch(const std::string& task) { watched_.try_emplace(task); }
+
+void ChangeJudge::begin_again() {
+  for (auto& [name, watched] : watched_) watched = {};
+  casualty_.reset();
+}
+
+void ChangeJudge::forget(const std::string& task) {
+  watched_.erase(task);
+  if (casualty_ && casualty_->task == task) casualty_.reset();
+}
+
+ChangeJudge::Life ChangeJudge::life_of(const TaskRow& row) {
+  using State = admin::ServerState;
+  Life life;
+  bool is_kept_out = false;
+  const auto take_tags = [&life](const admin::TagPairs& tags) {
+    for (const auto& [name, value] : tags) {
+      if (name == admin::kFailureTag) life.failure = value;
+      if (name == share::kCrashesTag) life.crashes = value;
+    }
+  };
+  for (const ServerAtSidecar& each : row.servers) {
+    const admin::Server& server = *each.server;
+    if (server.state == State::kGone) continue;
+    life.runs = true;
+    life.is_healthy = life.is_healthy || server.state == State::kServing || server.state == State::kStandby;
+    is_kept_out = is_kept_out || server.by_hand || server.is_backend_in_maintenance;
+    if (server.tags && row.member == nullptr) take_tags(*server.tags);
+  }
+  life.is_unhealthy = life.runs && !life.is_healthy && !is_kept_out;
+  if (row.member == nullptr) return life;
+  take_tags(row.member->tags);
+  // Gossip can wrongly declare a task failed, so the task counts as running while a sidecar finds it healthy.
+  life.runs = row.member->status == admin::MemberState::kAlive ||
+              (row.member->status == admin::MemberState::kFailed && life.is_healthy);
+  return life;
+}
+
+void ChangeJudge::count_requests(Instant now, const TaskTable& table) {
+  std::map<std::string, OldVersion> seen;
+  for (const auto& [name, row] : table.rows()) {
+    const auto watched = watched_.find(name);
+    const Life life = life_of(row);
+    const auto before = lives_.find(name);
+    for (const auto& [sidecar, server] : row.servers) {
+      const RequestTally fresh = meter_.take(now, sidecar->name, *server);
+      if (watched != watched_.end()) {
+        (watched->second.requests[server->pool] += fresh).limit(kLatestNewRequests);
+        continue;
+      }
+      if (server->state == admin::ServerState::kGone) continue;
+      OldVersion& old = seen[server->pool];
+      if (server->traffic) old.window += RequestTally::of(*server->traffic);
+      old.latest += fresh;
+      old.hangs = old.hangs || is_hung_server(*server);
+      // Only a task that turns unhealthy while we watch suggests a common cause.
+      const bool has_turned = life.is_unhealthy && before != lives_.end() && before->second.is_healthy;
+      old.is_unhealthy = old.is_unhealthy || (has_turned && !watched_.empty());
+    }
+  }
+  for (const auto& [backend, now_seen] : seen) {
+    OldVersion& old = old_versions_[backend];
+    // After a switch the old version gets no more requests. We keep the last window that had enough of them.
+    if (now_seen.window.requests >= std::min(old.window.requests, kLatestOldRequests)) old.window = now_seen.window;
+    (old.latest += now_seen.latest).limit(kLatestOldRequests);
+    old.hangs = old.hangs || now_seen.hangs;
+    old.is_unhealthy = old.is_unhealthy || now_seen.is_unhealthy;
+  }
+}
+
+void ChangeJudge::judge_life(Instant now, const std::string& name, const TaskRow& row, Watched& watched) {
+  const Life life = life_of(row);
+  const Life last = std::exchange(lives_.try_emplace(name, life).first->second, life);
+  if (!life.failure.empty() && life.failure != last.failure) {
+    const std::string how = life.failure.substr(0, life.failure.rfind(" @"));
+    return report(Casualty::Kind::kCrashed, name, "has failed: its worker " + how);
+  }
+  if (!life.crashes.empty() && life.crashes != last.crashes) {
+    return report(Casualty::Kind::kCrashed, name, "has failed: its worker has crashed");
+  }
+  if (!life.runs && last.runs) return report(Casualty::Kind::kEnded, name, "has ended");
+  const auto is_common = [this](const ServerAtSidecar& each) { return old_versions_[each.server->pool].is_unhealthy; };
+  const bool counts = life.is_unhealthy && std::none_of(row.servers.begin(), row.servers.end(), is_common);
+  watched.unhealthy_since = counts ? earlier(watched.unhealthy_since, now) : kNever;
+  if (!counts || now - watched.unhealthy_since < kUnhealthyTime) return;
+  for (const ServerAtSidecar& each : row.servers) {
+    if (each.server->state == admin::ServerState::kGone) continue;
+    const std::string& why = each.server->reason;
+    return report(Casualty::Kind::kUnhealthy, name, "is no longer healthy" + (why.empty() ? "" : ": " + why));
+  }
+}
+
+void ChangeJudge::judge_requests(const std::string& name, const TaskRow& row, const Watched& watched) {
+  for (const auto& [backend, tally] : watched.requests) {
+    const OldVersion& old = old_versions_[backend];
+    if (tally.fails_most(std::max(old.window.failure_rate(), old.latest.failure_rate()))) {
+      return report(Casualty::Kind::kFailsRequests, name, "fails most of its requests");
+    }
+  }
+  for (const ServerAtSidecar& each : row.servers) {
+    if (is_hung_server(*each.server) && !old_versions_[each.server->pool].hangs) {
+      return report(Casualty::Kind::kFailsRequests, name, "accepts requests and answers none");
+    }
+  }
+}
+
+void ChangeJudge::report(Casualty::Kind kind, const std::string& task, std::string what) {
+  if (!casualty_) casualty_ = {kind, task, std::move(what)};
+}
+
+}  // namespace shoal::cli

@@ -1,0 +1,87 @@
+// ChangeJudge watches the tasks that `shoal renew` or `shoal deploy` has changed, and reports the first one that goes
+// wrong. A task is a `shoal task` process, and its worker is the user's server. A command uses one judge until it ends:
+//
+//   ChangeJudge judge;
+//   judge.on_snapshot(now, before);    // This shows how the old version fares.
+//   judge.watch("web-1");              // web-1 runs the new version from here on.
+//   judge.on_snapshot(now, later);     // Call this for each snapshot that the command fetches.
+//   if (judge.casualty()) ...
+//
+// All tasks that are not watched stand for the old version. What goes wrong with them too counts against nobody, so an
+// outage of a database, or a page that was broken before, does not fail a change.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "base/time.h"
+#include "cli/judge/request_tally.h"
+#include "cli/tasks/task_table.h"
+
+namespace shoal::cli {
+
+struct Casualty {
+  enum class Kind : std::uint8_t {
+    kEnded,    // The task has stopped without reporting a failure. It may have been killed, or told to stop.
+    kCrashed,  // The task's worker has exited.
+    kUnhealthy,
+    kFailsRequests,
+  };
+  Kind kind = Kind::kEnded;
+  std::string task;
+  std::string what;  // This completes a sentence whose subject is the task, as in "fails most of its requests".
+};
+
+class ChangeJudge {
+ public:
+  /// A task may be unhealthy for this long, which lets HAProxy's health checks catch up with a new worker.
+  static constexpr Duration kUnhealthyTime = 5s;
+
+  void on_snapshot(Instant now, const ClusterSnapshot& snapshot);
+  /// Judges the task from the latest snapshot on, or from the first snapshot that has it. Whatever happened to the task
+  /// up to that snapshot does not count.
+  void watch(const std::string& task);
+  /// Drops the casualty, and all that has counted against the watched tasks so far.
+  void begin_again();
+  /// Stops judging the task, and drops the casualty if it is this task.
+  void forget(const std::string& task);
+
+  /// Returns the first casualty. Later snapshots do not change it.
+  [[nodiscard]] const std::optional<Casualty>& casualty() const { return casualty_; }
+
+ private:
+  /// This is what one snapshot shows of a task.
+  struct Life {
+    bool runs = false;
+    bool is_healthy = false;
+    bool is_unhealthy = false;  // A task that an operator has taken out of rotation is neither healthy nor unhealthy.
+    std::string failure;        // This is the value of admin::kFailureTag.
+    std::string crashes;        // This is the value of share::kCrashesTag.
+  };
+  struct Watched {
+    Instant unhealthy_since = kNever;
+    std::map<std::string, RequestTally> requests;  // The keys are backends.
+  };
+  struct OldVersion {
+    RequestTally window;  // This sums the servers' reports, which cover 10 to 20 s.
+    RequestTally latest;  // This has only the last few requests, so it shows an outage that has just begun.
+    bool hangs = false;
+    bool is_unhealthy = false;
+  };
+
+  [[nodiscard]] static Life life_of(const TaskRow& row);
+  void count_requests(Instant now, const TaskTable& table);
+  void judge_life(Instant now, const std::string& name, const TaskRow& row, Watched& watched);
+  void judge_requests(const std::string& name, const TaskRow& row, const Watched& watched);
+  void report(Casualty::Kind kind, const std::string& task, std::string what);
+
+  std::map<std::string, Life> lives_;  // This describes each task in the previous snapshot.
+  std::map<std::string, Watched> watched_;
+  std::map<std::string, OldVersion> old_versions_;  // The keys are backends.
+  RequestMeter meter_;
+  std::optional<Casualty> casualty_;
+};
+
+}  // namespace shoal::cli

@@ -1,0 +1,50 @@
+#include "cli/judge/request_tally.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace shoal::cli {
+namespace {
+
+constexpr double kFailuresLeast = 5;
+// On a quiet site, this many failures suffice if no request has succeeded.
+constexpr double kFailuresLeastWithoutSuccess = 3;
+
+}  // namespace
+
+RequestTally RequestTally::of(const admin::Traffic& traffic) {
+  return {static_cast<double>(traffic.requests), static_cast<double>(traffic.errors) + traffic.retries};
+}
+
+RequestTally& RequestTally::operator+=(const RequestTally& other) {
+  requests += other.requests;
+  failures += other.failures;
+  return *this;
+}
+
+void RequestTally::limit(double most) {
+  if (requests > most) *this = {most, failure_rate() * most};
+}
+
+bool RequestTally::fails_most(double old_failure_rate) const {
+  const double excused = old_failure_rate * requests;
+  const double own = failures - excused;
+  // The old rate is itself an estimate. If it is high, the few requests that it leaves prove nothing.
+  if (old_failure_rate > 0.5) return false;
+  return own >= (failures >= requests ? kFailuresLeastWithoutSuccess : kFailuresLeast) && 2 * own > requests - excused;
+}
+
+RequestTally RequestMeter::take(Instant now, const std::string& sidecar, const admin::Server& server) {
+  began_at_ = earlier(began_at_, now);
+  if (!server.traffic) return {};
+  const RequestTally window = RequestTally::of(*server.traffic);
+  const auto [entry, is_first] = windows_.try_emplace(sidecar + " " + server.pool + " " + server.address);
+  const RequestTally last = std::exchange(entry->second, window);
+  // A server that appears later than the first snapshot is new, unless its window is too long for that.
+  if (is_first && server.traffic->window_ms > to_ms(now - began_at_)) return {};
+  if (window.requests < last.requests || window.failures < last.failures) return {};
+  const double failures = window.failures - last.failures;
+  return {std::max(window.requests - last.requests, failures), failures};
+}
+
+}  // namespace shoal::cli

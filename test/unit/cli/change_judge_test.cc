@@ -1,0 +1,143 @@
+#include "cli/judge/change_judge.h"
+
+#include <doctest/doctest.h>
+
+namespace shoal::cli::change_judge_test {
+namespace {
+
+using Kind = Casualty::Kind;
+
+/// Simulates one sidecar with the tasks "old" and "new" in one backend.
+struct Pair {
+  Pair() {
+    cluster.sidecars.emplace_back().name = "proxy";
+    for (const char* name : {"old", "new"}) {
+      admin::Member& member = cluster.members.emplace_back();
+      member.name = name;
+      member.status = admin::MemberState::kAlive;
+      member.tags = {{"role", "task"}};
+      admin::Server& server = cluster.sidecars[0].servers.emplace_back();
+      server.node = server.address = name;
+      server.pool = "web";
+      server.state = admin::ServerState::kServing;
+      server.traffic = admin::Traffic{.window_ms = 10000, .response_ms = {}, .past_requests = {}, .past_failures = {}};
+    }
+  }
+
+  admin::Server& server(bool is_new) { return cluster.sidecars[0].servers[is_new ? 1 : 0]; }
+  void serve(bool is_new, std::uint32_t requests, std::uint32_t errors) {
+    admin::Traffic traffic = server(is_new).traffic.value_or(admin::Traffic());
+    traffic.requests += requests;
+    traffic.errors += errors;
+    server(is_new).traffic = traffic;
+  }
+  void change() {
+    look();
+    judge.watch("new");
+  }
+  /// Returns what has gone wrong with the new task, or "" if nothing has.
+  std::string look(Duration later = 1s) {
+    judge.on_snapshot(now += later, cluster);
+    return judge.casualty().value_or(Casualty()).what;
+  }
+
+  ClusterSnapshot cluster;
+  ChangeJudge judge;
+  Instant now{};
+};
+
+}  // namespace
+
+TEST_CASE("the judge passes a task without traffic, and one with a few stray errors") {
+  Pair pair;
+  pair.change();
+  CHECK(pair.look(1min).empty());
+  pair.serve(true, 2, 2);
+  CHECK(pair.look().empty());
+  pair.serve(true, 100, 40);
+  CHECK(pair.look().empty());
+}
+
+TEST_CASE("the judge notices failed requests behind the good ones that the former worker has left in the window") {
+  Pair pair;
+  pair.serve(true, 5000, 0);
+  pair.change();
+  pair.serve(true, 3, 3);
+  CHECK(pair.look() == "fails most of its requests");
+  pair.serve(true, 5000, 0);
+  CHECK(pair.look() == "fails most of its requests");
+  pair.judge.begin_again();
+  CHECK(pair.look().empty());
+}
+
+TEST_CASE("the judge does not count the errors that the old version had too") {
+  Pair pair;
+  pair.serve(false, 100, 45);
+  pair.change();
+  pair.serve(true, 100, 60);
+  CHECK(pair.look().empty());
+  pair.serve(true, 100, 100);
+  CHECK(pair.look() == "fails most of its requests");
+}
+
+TEST_CASE("the judge does not blame a change for an outage that has just begun for the old version") {
+  Pair pair;
+  pair.serve(false, 5000, 0);
+  pair.look();
+  pair.serve(false, 30, 30);
+  pair.change();
+  pair.serve(true, 100, 100);
+  CHECK(pair.look().empty());
+}
+
+TEST_CASE("the judge notices a task that hangs, unless the old version hangs too") {
+  for (const bool is_common : {false, true}) {
+    Pair pair;
+    pair.change();
+    admin::Traffic hung;
+    hung.unanswered = 20;
+    pair.server(true).traffic = hung;
+    if (is_common) pair.server(false).traffic = hung;
+    CHECK(pair.look() == (is_common ? "" : "accepts requests and answers none"));
+  }
+}
+
+TEST_CASE("the judge notices each way in which a task can die, but not the crashes before the change") {
+  Pair pair;
+  admin::Member& member = pair.cluster.members[1];
+  member.tags.emplace_back("shoal_crashes", "1");
+  pair.change();
+  CHECK(pair.look().empty());
+  Kind expected = Kind::kCrashed;
+  SUBCASE("a restart") { member.tags.back().second = "2"; }
+  SUBCASE("an exit") { member.tags.emplace_back("shoal_failure", "exited with status 3 @1"); }
+  SUBCASE("a key that has vanished from etcd") {
+    pair.cluster.members.clear();
+    pair.cluster.sidecars[0].servers.pop_back();
+    expected = Kind::kEnded;
+  }
+  CHECK(!pair.look().empty());
+  CHECK(pair.judge.casualty().value_or(Casualty{Kind::kUnhealthy, {}, {}}).kind == expected);
+}
+
+TEST_CASE("the judge does not take a silent sidecar for the end of a task") {
+  Pair pair;
+  pair.cluster.members.clear();
+  pair.change();
+  pair.cluster.sidecars[0] = {"proxy", "it does not answer", {}, 0, {}};
+  CHECK(pair.look().empty());
+}
+
+TEST_CASE("the judge notices a task that stays unhealthy, unless an operator or a common failure is the cause") {
+  Pair pair;
+  pair.change();
+  pair.server(true).state = admin::ServerState::kOut;
+  const char* expected = "";
+  SUBCASE("alone") { expected = "is no longer healthy"; }
+  SUBCASE("drained") { pair.server(true).by_hand = true; }
+  SUBCASE("together") { pair.server(false).state = admin::ServerState::kOut; }
+  CHECK(pair.look().empty());
+  CHECK(pair.look(ChangeJudge::kUnhealthyTime) == expected);
+}
+
+}  // namespace shoal::cli::change_judge_test
