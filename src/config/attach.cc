@@ -78,7 +78,7 @@ std::vector<CheckProblem> settle_attach(Config& config) {
   }
   for (const char* key :
        {"worker.socket", "worker.ready_timeout", "worker.stop_signal", "worker.signal_scope", "worker.restart",
-        "worker.backlog_wait", "worker.on_hup", "worker.renewal", "worker.log", "worker.terminal"}) {
+        "worker.backlog_wait", "worker.on_hup", "worker.renewal", "worker.probation", "worker.log", "worker.terminal"}) {
     out.push_back({key, "has no effect with task.attach: shoal neither starts nor signals that server", false});
   }
   worker.ready_timeout = config.task.attach_timeout;

@@ -445,6 +445,7 @@ struct Worker {
   std::vector<std::string> env;  // Each entry is NAME=VALUE, and each name occurs once. The values may be secrets.
   WorkerSocket socket = WorkerSocket::kPass;
   WorkerRenewal renewal = WorkerRenewal::kAuto;
+  Duration probation{};  // Zero turns the probation off.
   WorkerLog log = WorkerLog::kInherit;
   Ready ready = Ready::kAuto;
   std::string ready_path;  // kHttp only.

@@ -23,7 +23,8 @@ def with_warning(shoal, *words):
 
 def begin(member, *words):
     """Starts a command against `member`. It uses the binary under test, even if `member` runs another release."""
-    return subprocess.Popen(asking(member, *words), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+    env = {**os.environ, **member.scene.probation_variable()} if words[:1] in (("renew",), ("deploy",)) else None
+    return subprocess.Popen(asking(member, *words), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env=env)
 
 
 def end(command, code=0, says=()):

@@ -30,6 +30,7 @@ class Scene:
     """Everything that one test starts, and the folder of its files. Whoever makes one closes it."""
 
     key = None  # Of all gossip in it, unless a member is given another.
+    has_probation = False  # See probation_variable().
 
     def __init__(self):
         become_subreaper()
@@ -53,6 +54,11 @@ class Scene:
         program = Program(self, name, argv, env, folder)
         self.programs.append(program)
         return program
+
+    def probation_variable(self):
+        """Returns the variable that turns worker.probation off, so that renewals and deployments do not take 10 s each.
+        A test gets shoal's default by setting `scene.has_probation = True` before it starts its programs."""
+        return {} if self.has_probation else {"SHOAL_WORKER_PROBATION": "0s"}
 
     def say(self, text):
         """A figure for the reader of the run; no test depends on it."""

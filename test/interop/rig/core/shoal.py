@@ -74,6 +74,8 @@ class Shoal:
         waits until the worker has installed its signal handlers."""
         check(not self.running(), f"{self.name} runs already")
         env = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
+        if self._skips_probation():
+            env.update(self.scene.probation_variable())
         env.update(self.env or {})
         argv = [*self.inside, self.binary, "-c", self.config]
         command = self.settings.get("worker", {}).get("command", [])
@@ -85,6 +87,12 @@ class Shoal:
         if wait and worker_log:
             wait_until(lambda: not self.running() or worker_log.mark() > mark, 30, f"the worker of {self.name}")
         return self
+
+    def _skips_probation(self):
+        """Returns false if the variable would override the test's own setting, or would cause a warning."""
+        is_own_build = self.binary in (SHOAL, self.scene.path(f"public/{os.path.basename(SHOAL)}"))
+        return (is_own_build and self.settings.get("role") == "task" and "attach" not in self.settings.get("task", {})
+                and "probation" not in self.settings.get("worker", {}))
 
     def _is_up(self):
         if not self.control_socket:
