@@ -129,6 +129,7 @@ _shoal() {
         '--worker-health-timeout[Timeout of one health check.]:value:_files' \
         '--worker-log[wrap\: log each line of worker output as an event.]:value:(inherit wrap)' \
         '--worker-on-hup[On SIGHUP, start a new worker generation, or forward the signal.]:value:(renew forward)' \
+        '--worker-probation[How long a new worker is watched before the old one is given up; 0s\: no probation.]:value:_files' \
         '--worker-ready-check-timeout[Timeout of one readiness check.]:value:_files' \
         '--worker-ready-command[Readiness command, run without a shell; 0 means ready.]:value:_files' \
         '--worker-ready-host[Host header for HTTP readiness checks.]:value:_files' \
@@ -340,7 +341,7 @@ _shoal() {
     ready) _arguments --tag --backend --wait --timeout --join --help '*:member:_shoal_members' ;;
     weight) _arguments --join --help '*:member:_shoal_members' ;;
     renew) _arguments --backend --tag --timeout --reload --join --help '*:member:_shoal_members' ;;
-    deploy) _arguments --count --keep-old --rollback --steps --hold --min-requests --max-4xx-rise --max-3xx-rise --max-abort-rise --max-slowdown --slow-above --max-crashes --check --check-timeout --keep-clients --timeout --join --help ;;
+    deploy) _arguments --count --probation --keep-old --rollback --steps --hold --min-requests --max-4xx-rise --max-3xx-rise --max-abort-rise --max-slowdown --slow-above --max-crashes --check --check-timeout --keep-clients --timeout --join --help ;;
     wait) _arguments --backend --tag --serving --gone --timeout --join --help ;;
     share) _arguments --clear --move-clients --timeout --join --help ;;
     rollout) _arguments --steps --hold --min-requests --max-4xx-rise --max-3xx-rise --max-abort-rise --max-slowdown --slow-above --max-crashes --check --check-timeout --keep-clients --timeout --join --help ;;

@@ -63,6 +63,7 @@ void visit(V& v, SidecarShares& x) {
   v("error", x.error);
   v("accepts_rules", x.accepts_rules);
   v("default_backend", x.default_backend);
+  v("remembers_deployments", x.remembers_deployments);
   v("backends", x.backends);
 }
 
@@ -71,6 +72,7 @@ void visit(V& v, ShareRequest& x) {
   v("backend", x.backend);
   v("rule", x.rule);
   v("after", x.after);
+  v("remember", x.remember);
   v("rollout", x.rollout);
 }
 

@@ -92,6 +92,8 @@ struct BackendShares {
   std::optional<bool> is_in_maintenance{};  // This is set only if it is true.
   // This has the problem and the fix of each warning. It is not serialized, so only the sidecar itself has it.
   std::vector<std::pair<std::string, std::string>> problems_and_fixes{};
+  // This has the tag of each rolled-back version whose tasks still run, and their number. It is not serialized either.
+  std::vector<std::pair<std::string, std::uint64_t>> rolled_back_tasks{};
 };
 
 struct SidecarShares {
@@ -104,6 +106,8 @@ struct SidecarShares {
 
   std::optional<std::string> default_backend;  // This is the setting haproxy.backend. Older sidecars omit it.
   ErrorKind error_kind = ErrorKind::kOther;    // This is not serialized. The decoder derives it from `error`.
+  // This is true if the sidecar keeps the record of share/deployment_record.h. Older sidecars omit it.
+  std::optional<bool> remembers_deployments{};
 };
 void classify_text(SidecarShares& shares);
 
@@ -115,6 +119,9 @@ struct ShareRequest {
   std::uint64_t after = 0;
   // This field is set if the caller is a rollout. An older shoal rejects it with status 400.
   std::optional<RolloutProgress> rollout{};
+  // `shoal deploy` adds this to the memory of the rule whose revision is `after` (see ShareAnswer::memory). An older
+  // shoal rejects the field with status 400.
+  std::optional<std::string> remember{};
 };
 
 /// ShareAnswer is the result of querying every sidecar once, which takes at most 3 s. To wait until a rule is applied,

@@ -16,7 +16,10 @@ constexpr std::size_t kPageOverhead = 20;
 constexpr std::size_t kAnnouncementSizeMax =
     shoal_v1_AnnounceRequest_size - sizeof(shoal_v1_AnnounceRequest{}.state) + sizeof("departing");
 static_assert(kAnnouncementSizeMax + share::RulePage::kBytesMost + kPageOverhead <= kPayloadBytesMax);
-static_assert(shoal_v1_Rule_size + 3 <= share::RulePage::kBytesMost + share::RulePage::kSealSize);
+// nanopb's maximum size of a rule is too high by this many bytes. It counts nine tags for the list `seen`, which is
+// packed behind one tag and a length, and ten bytes for a version, which takes at most eight.
+constexpr std::size_t kRuleSizeExcess = 7 + 2;
+static_assert(shoal_v1_Rule_size - kRuleSizeExcess + 3 <= share::RulePage::kBytesMost + share::RulePage::kSealSize);
 static_assert(shoal_v1_SharesRequest_size <= kPayloadBytesMax);
 static_assert(shoal_v1_SharesResponse_size <= kServersBytesMax);
 static_assert(sizeof(shoal_v1_SharesResponse{}.text.bytes) == SharesPart::kBytesMost);
@@ -28,11 +31,13 @@ shoal_v1_RuleMemory raw_memory(const share::RuleMemory& memory) {
   raw.complete = memory.is_complete;
   raw.rolled_back = memory.rolled_back;
   raw.previous = memory.previous;
+  raw.deployment = memory.deployment;
   return raw;
 }
 
 share::RuleMemory read_memory(const shoal_v1_RuleMemory& raw) {
   share::RuleMemory memory{.is_complete = raw.complete, .rolled_back = raw.rolled_back, .previous = raw.previous};
+  memory.deployment = raw.deployment;
   for (std::size_t i = 0; i < raw.seen_count; ++i) memory.add_seen(raw.seen[i]);
   return memory;
 }

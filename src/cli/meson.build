@@ -10,6 +10,7 @@ cli_sources = files(
   'outcome.cc',
   'client/control_reply.cc',
   'client/member_views.cc',
+  'deploy/deploy_checks.cc',
   'deploy/deploy_tasks.cc',
   'deploy/deployment.cc',
   'deploy/rollback_plan.cc',

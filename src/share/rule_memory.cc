@@ -19,6 +19,7 @@ bool read_memory_number(std::string_view digits, Number& out) {
 bool read_memory_field(std::string_view name, std::string_view value, RuleMemory& out) {
   if (name == "rolled_back") return read_memory_number(value, out.rolled_back);
   if (name == "previous") return read_memory_number(value, out.previous);
+  if (name == "deployment") return read_memory_number(value, out.deployment);
   if (name == "complete") out.is_complete = value == "1";
   if (name == "seen") {
     VersionId version = 0;
@@ -53,18 +54,20 @@ bool RuleMemory::merge(const RuleMemory& other) {
   is_complete = is_complete || other.is_complete;
   rolled_back |= other.rolled_back;
   previous = std::max(previous, other.previous);
+  deployment = std::max(deployment, other.deployment);
   return *this != before;
 }
 
 bool RuleMemory::operator==(const RuleMemory& other) const {
   return is_complete == other.is_complete && rolled_back == other.rolled_back && previous == other.previous &&
-         std::equal(seen.begin(), seen.end(), other.seen.begin(), other.seen.end());
+         deployment == other.deployment && std::equal(seen.begin(), seen.end(), other.seen.begin(), other.seen.end());
 }
 
 std::string to_text(const RuleMemory& memory) {
   std::string text = memory.is_complete ? "complete=1" : "complete=0";
   text.append(" rolled_back=").append(std::to_string(memory.rolled_back));
   text.append(" previous=").append(std::to_string(memory.previous));
+  if (memory.deployment != 0) text.append(" deployment=").append(std::to_string(memory.deployment));
   for (const VersionId version : memory.seen) text.append(" seen=").append(std::to_string(version));
   return text;
 }

@@ -35,6 +35,7 @@ struct RuleMemory {
   bool is_complete = false;      // This is false until a sidecar has seen tasks of the backend.
   std::uint8_t rolled_back = 0;  // Bit i is set if the rule's i-th share is at 0% because of a rollback.
   VersionId previous = 0;        // This version had 100% before the current one. It is 0 if there was none.
+  std::uint64_t deployment = 0;  // This is a packed DeploymentRecord, or 0 if no deployment is known.
 
   void add_seen(VersionId version);
   /// Returns true if the version certainly did not exist when the rule was set. This is meaningful only for versions

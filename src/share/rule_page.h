@@ -19,7 +19,7 @@ struct RulePage {
   static constexpr std::size_t kRuleOverhead = 17;
   // A rule's optional `memory` field, which lists the versions that were running when the rule was set, takes this many
   // bytes plus that list.
-  static constexpr std::size_t kMemoryOverhead = 14;
+  static constexpr std::size_t kMemoryOverhead = 23;
   // A rule's optional `seal` field takes this many bytes. The seal of a page's first rule comes on top of kBytesMost.
   static constexpr std::size_t kSealSize = 18;
 

@@ -42,7 +42,7 @@ Effect effect_of(const admin::ApiEndpoint& endpoint, std::string_view body, cons
   }
   if (endpoint.path == "/v1/share") {
     const auto request = request_in<admin::ShareRequest>(body);
-    return change_if(request.rule || request.rollout, request.backend);
+    return change_if(request.rule || request.rollout || request.remember, request.backend);
   }
   if (endpoint.path == "/v1/maintenance") {
     const auto request = request_in<admin::MaintenanceRequest>(body);

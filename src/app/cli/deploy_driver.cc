@@ -68,7 +68,7 @@ class DeployDriver {
       const cli::DeployStep step = deployment_.next(client_.host.now());
       for (const cli::DeployNews& news : deployment_.take_news()) pass_on(news);
       if (step.kind == Kind::kEnd) return finish(deployment_.end());
-      if (step.kind == Kind::kWait) continue;
+      if (step.kind == Kind::kWait && step.mark == cli::DeployMark::kNone) continue;
       if (const cli::Outcome done = carry_out(step); done.exit_code != 0)
         deployment_.on_step_failed(cli::error_of(done));
       wait.reset();
@@ -139,13 +139,36 @@ class DeployDriver {
     }
   }
 
+  /// Leaves the step's mark in the rule's memory. A mark refers to one revision of the rule, so it follows a change of
+  /// the rule, and precedes any other step.
   cli::Outcome carry_out(const cli::DeployStep& step) {
+    const bool changes_rule = step.kind == Kind::kSetShares || step.kind == Kind::kClearShare;
+    if (!changes_rule) leave_mark(step.mark);
+    cli::Outcome out = act(step);
+    if (changes_rule) leave_mark(step.mark);
+    return out;
+  }
+
+  void leave_mark(cli::DeployMark mark) {
+    if (mark == cli::DeployMark::kNone) return;
+    const ShareClient shares(client_, options_.backend);
+    Result<admin::ShareAnswer> answer = shares.fetch();
+    if (answer.ok() && answer->rule.empty()) return;
+    const Result<void> left = answer.ok()
+                                  ? shares.remember(cli::marked_memory(answer.value(), options_, mark), answer->version)
+                                  : Result<void>(answer.error());
+    if (!left.ok()) tell({"note", "the sidecars could not record this deployment: " + left.error().message});
+  }
+
+  cli::Outcome act(const cli::DeployStep& step) {
+    if (step.kind == Kind::kWait) return {};
     if (step.kind == Kind::kStartCommand) return start_command();
     if (step.kind == Kind::kRollOut) return roll_out();
     if (step.kind == Kind::kStopTasks) return stop_tasks(step.tasks);
     cli::ShareOptions share;
     share.backend = options_.backend;
     share.rule = step.shares;
+    share.may_precede_backend = step.is_first;
     share.clear = step.kind == Kind::kClearShare;
     // We ask for JSON and discard it, because the text form would mix its notes into the step's errors.
     return run_share(share, true, client_);
@@ -312,7 +335,9 @@ cli::Outcome run_deploy(const cli::DeployOptions& options, Client& client) {
   }
   if (auto failure = client.connect()) return *std::move(failure);
   client.host.defer_signals();
-  return DeployDriver(options, client).run();
+  cli::DeployOptions complete = options;
+  if (!complete.probation) complete.probation = client.loaded.config.worker.probation;
+  return DeployDriver(complete, client).run();
 }
 
 }  // namespace shoal::app

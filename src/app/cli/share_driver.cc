@@ -76,7 +76,8 @@ cli::Outcome run_share(const cli::ShareOptions& command, bool json, Client& clie
   const bool changes = command.clear || !command.rule.empty();
   // A rule can outlive its backend and all sidecars, so showing or clearing an existing rule does not require the
   // backend.
-  const bool needs_backend = !command.backend.empty() && (before.rule.empty() || (changes && !command.clear));
+  const bool needs_backend =
+      !command.backend.empty() && !command.may_precede_backend && (before.rule.empty() || (changes && !command.clear));
   if (needs_backend && cli::is_unknown_backend(before, command.backend)) {
     return unknown_backend(shares, before, command.backend);
   }

@@ -28,6 +28,7 @@ inline constexpr std::string_view kHelp =
     "Flags:\n"
     "  --count N                 How many new tasks to wait for. Default: as many as serve now, or 1\n"
     "  --steps LIST              Switch in steps, in percent, and judge each as `shoal rollout` does.\n"
+    "  --probation TIME          How long the new tasks must serve before the old ones stop. Default: 10s\n"
     "  --keep-old                Leave the old tasks on standby, so that --rollback can return to them.\n"
     "  --rollback                Return to the previous version, which must still be running.\n"
     "  --timeout TIME            How long the tasks may take to start, and to stop. Default: 5m\n\n";
@@ -36,7 +37,8 @@ inline constexpr std::string_view kDetails =
     "The command:\n"
     "  COMMAND must give its tasks the tag. It may return at once, or stay in the foreground. It gets\n"
     "  DEPLOY_BACKEND, DEPLOY_TAG, DEPLOY_VERSION and DEPLOY_COUNT, and no terminal. It is not run if\n"
-    "  enough new tasks are running, so you can repeat a deployment that was interrupted.\n"
+    "  enough new tasks are running, so you can repeat a deployment that was interrupted. A new release\n"
+    "  needs a new VALUE: shoal refuses another COMMAND for a version that is running.\n"
     "  Without COMMAND, shoal waits for tasks that you start in another way.\n\n"
     "With --steps (see `shoal rollout --help`):\n"
     "  --hold --min-requests --max-4xx-rise --max-3xx-rise --max-abort-rise --max-slowdown\n"
@@ -53,6 +55,10 @@ using Options = cli::DeployOptions;
 
 inline std::string read_count(const std::string& value, Options& options) {
   return cli::read_whole_number(value, 1, 1000000, options.count) ? "" : ": write 1 to 1000000";
+}
+
+inline std::string read_probation(const std::string& value, Options& options) {
+  return cli::read_time(value, 1h, options.probation.emplace()) ? "" : ": write a time of up to 1h, such as 30s";
 }
 
 /// Parses a flag that this command inherits from `shoal rollout`, using that command's parser.
@@ -76,7 +82,8 @@ constexpr cli::Flag rollout_flag() {
 
 template <std::size_t... kIndices>
 constexpr auto all_flags(std::index_sequence<kIndices...> /*of_rollout*/) {
-  return std::array{cli::value_flag<read_count>("--count"), cli::switch_flag<&Options::keeps_old>("--keep-old"),
+  return std::array{cli::value_flag<read_count>("--count"), cli::value_flag<read_probation>("--probation"),
+                    cli::switch_flag<&Options::keeps_old>("--keep-old"),
                     cli::switch_flag<&Options::rolls_back>("--rollback"), rollout_flag<kIndices>()...};
 }
 
@@ -86,7 +93,8 @@ inline std::string read_operands(const cli::Invocation& invocation, Options& opt
   options.command = invocation.program;
   const bool has_tag = invocation.operands.size() == 2;
   if (options.rolls_back) {
-    if (has_tag || !options.command.empty() || options.count > 0 || options.has_judging_flag || options.keeps_old) {
+    if (has_tag || !options.command.empty() || options.count > 0 || options.has_judging_flag || options.keeps_old ||
+        options.probation) {
       return "--rollback takes only a backend; write shoal deploy BACKEND --rollback";
     }
     return cli::read_backend_operand(invocation.operands[0], options.backend);

@@ -125,6 +125,7 @@ admin::SidecarShares ShareService::own_shares(std::string_view backend) const {
   own.name = gossip_.name();
   own.accepts_rules = accepts_;
   if (is_sidecar()) own.default_backend = config_.haproxy.backend;
+  if (is_sidecar()) own.remembers_deployments = true;
   own.backends = view_.shares(loop_.now(), backend);
   for (admin::BackendShares& each : own.backends) {
     if (const share::VersionedRule* const rule = rules().find(each.backend)) each.version = rule->version;
@@ -169,7 +170,17 @@ bool ShareService::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
 
 void ShareService::on_rollout(std::string_view json) {
   admin::ShareRequest request;
-  if (from_json(json, request) && request.rollout) rollouts_.add(loop_.now(), request.backend, *request.rollout);
+  if (!from_json(json, request)) return;
+  if (request.rollout) rollouts_.add(loop_.now(), request.backend, *request.rollout);
+  remember(request);
+}
+
+void ShareService::remember(const admin::ShareRequest& request) {
+  const share::VersionedRule* const known = rules_.find(request.backend);
+  if (!request.remember || known == nullptr || known->version != request.after) return;
+  share::VersionedRule rule = *known;
+  rule.memory = share::parse_memory(*request.remember);
+  merge(rule, gossip_.name());
 }
 
 bool ShareService::on_response(std::uint64_t token, std::string_view from, Bytes payload) {
@@ -223,6 +234,8 @@ void ShareService::on_request(const admin::ShareRequest& asked, admin::ApiReply 
   command->reply = reply;
   command->backend = asked.backend;
   command->rollout = asked.rollout;
+  command->remembering = asked.remember ? std::optional(asked) : std::nullopt;
+  remember(asked);
   begin(*command, asked.rule ? &rule : nullptr);
 }
 
@@ -260,6 +273,10 @@ void ShareService::begin(Command& command, const share::VersionedRule* rule) {
       ++command.pending;
       store_->tell_rollout({command.backend, {}, 0, progress}, [this, &command] { end_step(command); });
     }
+  }
+  if (command.remembering && store_ != nullptr) {
+    ++command.pending;
+    store_->tell_rollout(*command.remembering, [this, &command] { end_step(command); });
   }
   if (asks_itself) {
     responder_.report(command.backend, command.sets, [this, &command](const admin::ShareAnswer& report) {

@@ -44,8 +44,9 @@ class RuleStore {
   /// Collects the server lists of the sidecars that use etcd, except the sidecars named in `skipped`. Calls `done`
   /// once, asynchronously, within 3 s.
   virtual void ask_servers(std::vector<std::string> skipped, std::function<void(Lists)> done) = 0;
-  /// Sends the progress of `shoal rollout` to the sidecars that use etcd, for their status pages. Calls `done` once:
-  /// within 3 s, or immediately if the store is busy and skips the update.
+  /// Sends the progress of `shoal rollout` to the sidecars that use etcd, for their status pages. It also
+  /// sends ShareRequest::remember. Calls `done` once: within 3 s, or immediately if the store is busy and skips a
+  /// report of progress.
   virtual void tell_rollout(const admin::ShareRequest& request, std::function<void()> done) = 0;
 
   struct Replies {
@@ -92,7 +93,8 @@ class ShareService {
   [[nodiscard]] share::DigestText digest_tag() const;
 
   void on_settings_changed();
-  /// Records a rollout's progress. `json` is a request sent by RuleStore::tell_rollout.
+  /// Records a rollout's progress, or a deployment's addition to a rule's memory. `json` is a request sent by
+  /// RuleStore::tell_rollout.
   void on_rollout(std::string_view json);
   /// `member` is null if the member has been removed from the member list.
   void on_member(std::string_view name, const serf::Member* member) { exchanges_.on_member(name, member); }
@@ -108,6 +110,7 @@ class ShareService {
     std::optional<admin::ApiReply> reply;  // `reply` is empty while this entry is unused.
     std::string backend;
     std::optional<admin::RolloutProgress> rollout;
+    std::optional<admin::ShareRequest> remembering;  // This is the request, if it adds to a rule's memory.
     bool sets = false;
     int pending = 0;
     std::string error;
@@ -120,6 +123,7 @@ class ShareService {
   [[nodiscard]] std::string stamp(const admin::ShareRequest& request, share::VersionedRule& out) const;
   [[nodiscard]] share::VersionedRule sealed(share::VersionedRule rule) const;
   void on_request(const admin::ShareRequest& asked, admin::ApiReply reply);
+  void remember(const admin::ShareRequest& request);
   void begin(Command& command, const share::VersionedRule* rule);
   void take_report(Command& command, const admin::ShareAnswer& report);
   void end_step(Command& command);

@@ -78,7 +78,7 @@ void EtcdRuleStore::ask_servers(std::vector<std::string> skipped, std::function<
 
 void EtcdRuleStore::tell_rollout(const admin::ShareRequest& request, std::function<void()> done) {
   // Rollout progress is only shown on the status page, so skip the update if other commands may need the capacity.
-  if (rounds_.size() > kCallsMax / 2) return done();
+  if (!request.remember && rounds_.size() > kCallsMax / 2) return done();
   begin({std::string(kRolloutQuestion) + to_json(request), std::nullopt},
         [done = std::move(done)](const etcd::Survey::Result&) { done(); });
 }

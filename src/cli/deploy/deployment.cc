@@ -10,31 +10,12 @@ namespace shoal::cli {
 namespace {
 
 constexpr Duration kDeployProgressEvery = 15s;
-/// A rollback because of failed requests needs at least this many failures, so that a stray error cannot trigger it.
-constexpr std::uint64_t kFailedRequestsLeast = 5;
 
 bool is_viable_task(const DeployTask& task) { return task.is_viable(); }
 bool is_serving_new_task(const DeployTask& task) { return task.is_new() && task.gets_requests; }
 bool is_healthy_old_task(const DeployTask& task) { return task.is_old() && task.is_healthy; }
 bool is_chosen_old_task(const DeployTask& task) {
   return task.is_old() && (task.gets_requests || (task.has_share && task.failure.empty() && task.refusal.empty()));
-}
-
-/// Returns true if more than half of the backend's recent requests failed, and there were at least `least` failures.
-/// Versions that are set to get 0% of the requests are ignored.
-bool fails_most_requests(const admin::ShareAnswer& answer, const std::string& backend, std::uint64_t least) {
-  std::uint64_t requests = 0;
-  std::uint64_t failures = 0;
-  for (const admin::SidecarShares& sidecar : answer.sidecars) {
-    const admin::BackendShares* const shares = backend_at(sidecar, backend);
-    if (shares == nullptr) continue;
-    for (const admin::ShareSide& side : shares->sides) {
-      if (side.wanted == 0) continue;
-      requests += side.recent_requests;
-      failures += side.recent_failures;
-    }
-  }
-  return failures >= least && 2 * failures > requests;
 }
 
 /// Returns the name of a recently failed sidecar, or an empty string. A failed sidecar is ignored if a live sidecar has
@@ -80,6 +61,10 @@ void Deployment::on_snapshot(DeploySnapshot snapshot) {
 
 DeployStep Deployment::next(Instant now) {
   now_ = now;
+  for (const DeployTask& task : tasks_) {
+    if (task.is_new() && (task.is_healthy || !is_on_probation_)) judge_.watch(task.name);
+  }
+  judge_.on_snapshot(now, snapshot_.cluster);
   switch (phase_) {
     case Phase::kBeginning: return begin();
     case Phase::kStaging: return start_tasks();
@@ -130,6 +115,9 @@ DeployStep Deployment::begin() {
     if (!has_held(true, kServingTime)) return {};
     return refuse("a deployment needs all sidecars (" + sidecar.name + ": " + sidecar.error + ")");
   }
+  if (const std::string why = why_no_steps(options_, snapshot_.shares, tasks_); !why.empty()) {
+    return has_held(true, kServingTime) ? refuse(why) : DeployStep();
+  }
   first_rule_ = rule_;
   for (const DeployTask& task : tasks_) {
     if (task.is_old()) old_versions_.insert(task.version);
@@ -137,8 +125,14 @@ DeployStep Deployment::begin() {
                    (task.is_new() && task.has_share && rule_.find(options_.tag) != nullptr);
   }
   count_ = options_.count > 0 ? options_.count : std::max(count_replaced_tasks(), 1U);
+  if (const std::string why = why_tag_is_used(options_, snapshot_.shares, tasks_, count_); !why.empty()) {
+    return refuse(why);
+  }
+  was_rejected_ = is_rejected(snapshot_.shares, options_);
   watch_.emplace(options_, count_, tasks_, unix_ms_);
   enter(Phase::kStaging);
+  if (rule_.empty() && old_versions_.empty() && !was_serving_ && !options_.command.empty())
+    return stage_first_version();
   return was_serving_ || is_unknown_backend(snapshot_.shares, options_.backend) || old_versions_.empty() ? start_tasks()
                                                                                                          : stage();
 }
@@ -169,6 +163,13 @@ DeployStep Deployment::stage() {
   return {DeployStep::Kind::kSetShares, staged_};
 }
 
+/// A first version needs no standby. It gets its share at once, because only a rule can carry the deployment's record.
+DeployStep Deployment::stage_first_version() {
+  is_first_ = true;
+  staged_.shares.push_back({options_.tag.tag, options_.tag.value, share::kWhole});
+  return {.kind = DeployStep::Kind::kSetShares, .shares = staged_, .is_first = true};
+}
+
 DeployStep Deployment::start_tasks() {
   if (step_error_.code != 0) {
     keeps_healthy_ = true;
@@ -176,17 +177,18 @@ DeployStep Deployment::start_tasks() {
   }
   if (is_overtaken()) return give_way();
   const std::uint32_t running = count_where(tasks_, is_viable_task);
-  const bool starts = running < count_ && !options_.command.empty();
+  const bool starts = (running < count_ || was_rejected_) && !options_.command.empty();
   // An interrupted earlier run may have started tasks that have not joined yet, so wait before starting more. The sign
-  // of an earlier run is that the traffic-splitting rule already names the new version. A backend's first deployment
-  // starts its tasks without setting a rule and so leaves no such sign. In that case, always wait.
-  const bool may_be_rerun = first_rule_.find(options_.tag) != nullptr || old_versions_.empty();
+  // of an earlier run is that the traffic-splitting rule already names the new version. A deployment to a backend
+  // that has a rule but no tasks leaves no such sign. In that case, always wait.
+  const bool may_be_rerun = first_rule_.find(options_.tag) != nullptr || (old_versions_.empty() && !is_first_);
   if (starts && may_be_rerun && now_ - entered_at_ < StartWatch::kJoinTime) return {};
   enter(Phase::kStarting);
   DeployStep step = starts ? start_command() : DeployStep();
   if (!starts && !options_.command.empty()) {
     tell("note", tag() + " has " + tasks_text(running) +
                      " already, so the command is not run; a changed program needs a new value, or `shoal renew`");
+    step.mark = DeployMark::kStarting;
   }
   tell("wait", "waiting for " + tasks_text(count_) + " with " + tag() +
                    (options_.count == 0 && count_ > 1 ? ", as many as the old version has; --count changes that" : ""));
@@ -198,7 +200,7 @@ DeployStep Deployment::start_command() {
   watch_.emplace(options_, count_, tasks_, unix_ms_);
   has_run_command_ = command_runs_ = true;
   tell("start", "running " + options_.command[0]);
-  return {DeployStep::Kind::kStartCommand};
+  return {.kind = DeployStep::Kind::kStartCommand, .mark = DeployMark::kStarting};
 }
 
 DeployStep Deployment::await_tasks() {
@@ -224,8 +226,16 @@ DeployStep Deployment::await_tasks() {
 
 std::string Deployment::find_failure() {
   std::string why = watch_ ? watch_->check(now_, snapshot_, tasks_, command_runs_) : "";
-  if (!why.empty() || command_status_ == 0) return why;
-  return "the command exited with status " + std::to_string(command_status_);
+  return why.empty() ? command_failure() : why;
+}
+
+std::string Deployment::find_casualty() const {
+  const std::optional<Casualty>& casualty = judge_.casualty();
+  return casualty ? "the new task " + casualty->task + " " + casualty->what : command_failure();
+}
+
+std::string Deployment::command_failure() const {
+  return command_status_ == 0 ? "" : "the command exited with status " + std::to_string(command_status_);
 }
 
 std::string Deployment::why_not_ready() const {
@@ -253,12 +263,12 @@ bool Deployment::is_overtaken() const {
 DeployStep Deployment::switch_over() {
   const bool has_old = count_where(tasks_, is_healthy_old_task) > 0;
   version_before_switch_ = snapshot_.shares.version;
-  if (has_old && !has_amount(share::kWhole)) {
-    if (rule_.whole() != nullptr) way_back_.shares.push_back(*rule_.whole());
+  if (has_old && (is_first_ || !has_amount(share::kWhole))) {
+    if (rule_.whole() != nullptr && !is_first_) way_back_.shares.push_back(*rule_.whole());
     way_back_.shares.push_back({options_.tag.tag, options_.tag.value, 0});
     way_back_.moves_clients = !options_.keeps_clients;
-    old_tasks_failed_ = fails_most_requests(snapshot_.shares, options_.backend, 1);
   }
+  begin_probation();
   if (options_.has_steps && has_old) {
     enter(Phase::kRollingOut);
     return {DeployStep::Kind::kRollOut};
@@ -272,33 +282,43 @@ DeployStep Deployment::switch_over() {
   return step;
 }
 
+/// The judge takes over from StartWatch, which has dealt with all failures so far. Some of the tasks that have the new
+/// tag may be failing leftovers of an earlier attempt, so only the healthy ones are judged.
+void Deployment::begin_probation() {
+  judge_.begin_again();
+  is_on_probation_ = true;
+  for (const DeployTask& task : tasks_) {
+    if (task.has_new_tag && !task.is_healthy) judge_.forget(task.name);
+  }
+}
+
 DeployStep Deployment::after_switch() {
   if (step_error_.code != 0) return leave_unfinished(step_error_.message, step_error_.code);
   enter(Phase::kConfirming);
+  if (options_.probation > kServingTime && count_where(tasks_, is_healthy_old_task) > 0) {
+    tell("wait", "watching the new tasks for " + config::duration_text(*options_.probation) + " (--probation)");
+  }
   return confirm();
 }
 
 DeployStep Deployment::after_rollout() {
   const bool is_rolled_back = has_amount(0) && snapshot_.shares.version != version_before_switch_;
   if (step_error_.code == kExitFailed && is_rolled_back) return fail(step_error_.message);
-  // The gradual rollout has already evaluated the crashes up to this point.
-  if (watch_) watch_->forget_failures(tasks_);
+  begin_probation();  // The gradual rollout has already judged what has happened up to this point.
   return after_switch();
 }
 
 DeployStep Deployment::confirm() {
   if (!has_amount(share::kWhole)) return give_way();
-  if (const std::string why = find_failure(); !why.empty()) return switch_back(why);
+  if (const std::string why = find_casualty(); !why.empty()) return switch_back(why);
   const bool has_old = count_where(tasks_, is_healthy_old_task) > 0;
-  if (has_old && !old_tasks_failed_ && fails_most_requests(snapshot_.shares, options_.backend, kFailedRequestsLeast)) {
-    return switch_back("the new tasks fail most of their requests");
-  }
+  const Duration probation = has_old ? std::max(options_.probation.value_or(Duration{}), kServingTime) : Duration{};
   const std::vector<PendingSidecar> pending =
       pending_sidecars(snapshot_.shares, options_.backend, snapshot_.shares.version);
   std::string missing = why_not_ready();
   if (missing.empty() && count_where(tasks_, is_serving_new_task) < count_) missing = "the new tasks get no requests";
-  if (has_held(missing.empty(), has_old ? kServingTime : Duration{}) && pending.empty()) return stop_old();
-  if (now_ - entered_at_ < kServingTimeout) return {};
+  if (has_held(missing.empty(), probation) && pending.empty()) return stop_old();
+  if (now_ - entered_at_ < std::max(probation, kServingTime) + kServingTimeout) return {};
   if (!pending.empty()) return leave_unfinished("a sidecar has not switched (" + to_text(pending[0]) + ")");
   return missing.empty() ? DeployStep() : switch_back(missing);
 }
@@ -353,6 +373,9 @@ DeployStep Deployment::after_stop() {
     return finish(step_error_.code, "unfinished",
                   tag() + " is deployed, but not all old tasks have stopped: " + step_error_.message);
   }
+  if (const std::string why = find_casualty(); judge_.casualty() && !stopped_.empty()) {
+    return finish(kExitFailed, "failed", tag() + " was deployed and the old tasks have stopped, but " + why);
+  }
   std::vector<std::string> restarted;
   for (const DeployTask& task : tasks_) {
     if (!task.is_old() || !task.is_member || !old_versions_.contains(task.version)) continue;
@@ -367,7 +390,11 @@ DeployStep Deployment::after_stop() {
     tell("note", "old tasks were started again and stand by (" + first_few_text(restarted) +
                      "); stop them in their service manager");
   }
-  return finish(0, "done", "deployed " + tag() + " on " + tasks_text(count_where(tasks_, is_serving_new_task)));
+  const std::string where = " on " + tasks_text(count_where(tasks_, is_serving_new_task));
+  if (was_serving_ && !has_run_command_ && !options_.command.empty()) {
+    return finish(0, "done", "an earlier run has deployed " + tag() + where);
+  }
+  return finish(0, "done", "deployed " + tag() + where);
 }
 
 // ---- `shoal deploy --rollback`
@@ -414,21 +441,29 @@ DeployStep Deployment::stop_new() {
       step.tasks.push_back(task.name);
     }
   }
-  if (step.tasks.empty()) return unpin();
+  // Healthy tasks that were merely too few stay on standby, and the same command can go on with them.
+  const auto is_kept = [](const DeployTask& task) { return task.is_new() && task.is_healthy; };
+  is_rejecting_ = has_amount(0) && !(keeps_healthy_ && count_where(tasks_, is_kept) > 0);
+  step.mark = rejection();
+  if (step.tasks.empty()) {
+    step.kind = DeployStep::Kind::kWait;
+    return step;
+  }
   tell("stop", "stopping the new tasks: " + first_few_text(step.tasks));
   return step;
 }
 
 /// After a failure, removes the rule entry with which stage() gave the old version 100% of the requests. The entry
 /// stays if it is keeping requests away from a wrongly tagged task. The new version stays at 0%, because a service
-/// manager may restart its tasks.
+/// manager may restart its tasks. A failed first version leaves no rule behind.
 DeployStep Deployment::unpin() {
   enter(Phase::kEnded);
-  const bool is_pinned = staged_.shares.size() == 2 && rule_.has_whole_of(staged_) && !is_overtaken();
+  const bool is_needless = is_first_ && count_where(tasks_, is_serving_new_task) == 0;
+  const bool is_pinned = (staged_.shares.size() == 2 || is_needless) && rule_.has_whole_of(staged_) && !is_overtaken();
   if (!is_pinned || count_where(tasks_, [](const DeployTask& task) { return task.is_old() && !task.has_share; }) > 0) {
     return {DeployStep::Kind::kEnd};
   }
-  DeployStep step{DeployStep::Kind::kClearShare};
+  DeployStep step{.kind = DeployStep::Kind::kClearShare, .mark = rejection(), .is_first = is_first_};
   step.shares.shares.push_back(staged_.shares[0]);
   return step;
 }

@@ -7,7 +7,7 @@
 //
 //   1. Set the shares `version=v1 100% version=v2 0%`.
 //   2. Run the user's command, and wait until enough new tasks have been ready for a moment.
-//   3. Switch to `version=v2 100%`, at once or gradually, and wait until the new tasks have served for a moment.
+//   3. Switch to `version=v2 100%`, at once or gradually, and wait until the new tasks have served for the probation.
 //   4. Stop the old tasks.
 //
 // Progress can be read from the rule and the tasks, so a second run skips the steps that the first run completed.
@@ -25,9 +25,11 @@
 
 #include "base/result.h"
 #include "base/time.h"
+#include "cli/deploy/deploy_checks.h"
 #include "cli/deploy/deploy_options.h"
 #include "cli/deploy/deploy_tasks.h"
 #include "cli/deploy/start_watch.h"
+#include "cli/judge/change_judge.h"
 #include "cli/outcome.h"
 
 namespace shoal::cli {
@@ -45,6 +47,8 @@ struct DeployStep {
   Kind kind = Kind::kWait;
   share::Rule shares{};
   std::vector<std::string> tasks{};
+  DeployMark mark = DeployMark::kNone;
+  bool is_first = false;  // This is true if the shares are those of the backend's first version.
 };
 
 struct DeployNews {
@@ -71,11 +75,11 @@ class Deployment {
   /// foreground, and proceed. With a much shorter time, requests could switch just before the command reports a
   /// failure.
   static constexpr Duration kForegroundTime = 5s;
-  /// The new tasks must serve for this long before the old tasks are stopped, so that an early failure can be undone.
+  /// The new tasks must serve for the probation, and at least for this long, before the old tasks are stopped.
   static constexpr Duration kServingTime = 3s;
-  /// The deployment gives up if the new tasks do not serve at every sidecar this long after the switch. This must be
-  /// well above kServingTime, or a slow HAProxy reload would fail a good deployment.
-  static constexpr Duration kServingTimeout = 20s;
+  /// The deployment gives up if the new tasks do not serve at every sidecar this long after the probation should have
+  /// ended. With a much shorter time, a slow HAProxy reload would fail a good deployment.
+  static constexpr Duration kServingTimeout = 17s;
 
   /// `unix_ms` is the current wall-clock time.
   Deployment(const DeployOptions& options, std::int64_t unix_ms) : options_(options), unix_ms_(unix_ms) {}
@@ -127,8 +131,10 @@ class Deployment {
 
   DeployStep roll_back();
   DeployStep stage();
+  DeployStep stage_first_version();
   DeployStep start_command();
   DeployStep switch_over();
+  void begin_probation();
   DeployStep switch_back(const std::string& why);
   DeployStep stop_old();
   DeployStep fail(const std::string& why);
@@ -141,7 +147,12 @@ class Deployment {
   void tell(std::string_view event, std::string message);
   /// Returns true once `condition` has been true at every call for `time`.
   [[nodiscard]] bool has_held(bool condition, Duration time);
+  /// Returns why the new version has failed before the switch, or an empty string.
   [[nodiscard]] std::string find_failure();
+  /// Returns why the new version has failed since the switch, or an empty string.
+  [[nodiscard]] std::string find_casualty() const;
+  [[nodiscard]] std::string command_failure() const;
+  [[nodiscard]] DeployMark rejection() const { return is_rejecting_ ? DeployMark::kRejected : DeployMark::kNone; }
   /// Returns the reason why the new tasks are not yet ready at every sidecar, or an empty string if they are.
   [[nodiscard]] std::string why_not_ready() const;
   [[nodiscard]] std::uint32_t count_replaced_tasks() const;
@@ -162,27 +173,29 @@ class Deployment {
   share::Rule first_rule_;
   std::set<std::string> old_versions_;
   std::uint32_t count_ = 0;
-  bool was_serving_ = false;  // This is true if the new version was already receiving requests.
+  bool was_serving_ = false;   // This is true if the new version was already receiving requests.
+  bool was_rejected_ = false;  // This is true if the new version was rolled back, so that its tasks are leftovers.
+  bool is_first_ = false;      // This is true if the backend had neither tasks nor a rule.
 
   Phase phase_ = Phase::kBeginning;
   Instant entered_at_{};
   Instant holds_since_ = kNever;
   Instant told_at_{};
   std::optional<StartWatch> watch_;
+  ChangeJudge judge_;
+  bool is_on_probation_ = false;
   // These are the shares that the first step set. The last share names the version being deployed or rolled back.
   share::Rule staged_;
   share::Rule way_back_;  // Setting these shares undoes the switch. This is empty unless this run made the switch.
   std::uint64_t version_before_switch_ = 0;
-  // This is true if the old tasks already failed most requests before the switch. Failed requests then do not cause a
-  // rollback.
-  bool old_tasks_failed_ = false;
   std::vector<std::string> stopped_;  // These old tasks were told to stop.
   bool has_run_command_ = false;
   bool command_runs_ = false;
   int command_status_ = 0;
   // This is true if healthy new tasks should keep running, because they did not cause the deployment's failure.
   bool keeps_healthy_ = false;
-  Error step_error_;  // The error code is 0 unless the last step failed.
+  bool is_rejecting_ = false;  // This is true once the deployment has failed and blames the new version.
+  Error step_error_;           // The error code is 0 unless the last step failed.
   std::vector<DeployNews> news_;
   DeployEnd end_;
 };

@@ -49,13 +49,6 @@ std::string StartWatch::check(Instant now, const DeploySnapshot& snapshot, const
   return !mistake_.empty() && now - mistake_since_ >= kMistakeTime ? mistake_ : "";
 }
 
-void StartWatch::forget_failures(const DeployTasks& tasks) {
-  last_ = tasks;
-  failure_.clear();
-  survivors_.reset();
-  judge_at_ = kNever;
-}
-
 bool StartWatch::is_newcomer(const DeployTask& task) const {
   const DeployTask* const known = find_task(before_, task.name);
   return known == nullptr || !known->runs;

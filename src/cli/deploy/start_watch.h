@@ -1,5 +1,5 @@
-// StartWatch decides whether the new `shoal task` processes of a deployment have failed, so that `shoal deploy` need
-// not wait for its timeout.
+// StartWatch decides whether the new `shoal task` processes of a deployment have failed to start, so that `shoal
+// deploy` need not wait for its timeout.
 //
 // Usually the first failure of a new task fails the deployment. But if the same version already runs, or failed shortly
 // before, the failing task may be left over from an earlier attempt. In that case the deployment fails only if too few
@@ -38,8 +38,6 @@ class StartWatch {
   [[nodiscard]] const std::string& mistake() const { return mistake_; }
   /// Returns true if the task was not running at the start of the watch.
   [[nodiscard]] bool is_newcomer(const DeployTask& task) const;
-  /// Makes `check` ignore all failures up to and including those in `tasks`.
-  void forget_failures(const DeployTasks& tasks);
 
  private:
   [[nodiscard]] bool is_overdue(const DeploySnapshot& snapshot, const DeployTasks& tasks) const;

@@ -209,6 +209,7 @@ Outcome share_report(const admin::ShareAnswer& answer, const std::vector<Pending
   admin::ShareAnswer told = answer;
   told.notes.clear();
   told.memory.reset();
+  for (admin::SidecarShares& sidecar : told.sidecars) sidecar.remembers_deployments.reset();
   for (const std::string& note : answer.notes) add_note(told.notes, note);
   if (answer.sidecars.empty()) {
     add_note(told.notes, "no sidecar is known" + (answer.rule.empty() ? "" : "; the rule is " + answer.rule));

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "share/deployment_record.h"
 #include "sidecar/tasks/registry.h"
 
 namespace shoal::sidecar {
@@ -46,6 +47,7 @@ RuleCensus RuleCensus::of_next_rule(const share::Rule& last, const share::Rule& 
     if (each.amount > 0 && next.find(each) == nullptr) census.memory_.add_seen(id_of_share(each));
   }
 
+  census.memory_.deployment = share::DeploymentRecord(memory_.deployment).inherited().packed();
   census.memory_.rolled_back = rollback_in_text(next);
   for (const share::Share& each : next.shares) {
     if (each.amount > 0) continue;

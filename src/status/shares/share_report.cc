@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "base/safe_text.h"
 #include "haproxy/words.h"
+#include "share/deployment_record.h"
 #include "sidecar/rotation/rollback_watch.h"
 #include "sidecar/tasks/shared_failure.h"
 #include "sidecar/unnamed_versions.h"
@@ -229,7 +230,12 @@ class ShareReport {
         continue;
       }
       rolled_back += tasks_[side];
-      if (serving_[side] + serving_backups_[side] == 0) continue;
+      if (serving_[side] + serving_backups_[side] == 0) {
+        const share::DeploymentRecord record(found_->census.memory().deployment);
+        if (tasks_[side] > 0 && !record.is_starting(rule_.shares[side]))
+          out_.rolled_back_tasks.emplace_back(share::tag_text(rule_.shares[side]), tasks_[side]);
+        continue;
+      }
       warn(share::tag_text(rule_.shares[side]) +
                " is rolled back and still gets requests, because no other task can serve",
            "start tasks of a good version");

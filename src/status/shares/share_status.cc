@@ -64,6 +64,12 @@ void add_share_findings(const admin::BackendShares& shares, std::vector<admin::F
   for (const auto& [problem, fix] : shares.problems_and_fixes) {
     add(problem, "requests may fail although the bad version has 0%", fix);
   }
+  for (const auto& [tag, count] : shares.rolled_back_tasks) {
+    add(tag + " is rolled back, and " + std::to_string(count) + " of its tasks still " + (count == 1 ? "runs" : "run"),
+        "that version gets the requests if no other task can serve",
+        "stop its tasks in their service manager, or with `shoal drain --backend " + shares.backend + " --tag " + tag +
+            " --stop`");
+  }
   for (const std::string& note : shares.notes) {
     if (is_rule_met(shares)) {
       admin::Finding& finding = add(note, "requests may not be shared exactly as " + rule + " says", "");

@@ -66,7 +66,9 @@ struct Site {
     for (const Task& task : tasks) show(task, out.cluster);
     out.shares.rule = to_text(rule);
     out.shares.memory = to_text(memory);
-    admin::BackendShares& shares = out.shares.sidecars.emplace_back().backends.emplace_back();
+    out.shares.sidecars.emplace_back().remembers_deployments = true;
+    admin::BackendShares& shares = out.shares.sidecars[0].backends.emplace_back();
+    shares.is_counted = true;
     shares.backend = "web";
     shares.exists = !tasks.empty();
     shares.version = out.shares.version = steps.size();
@@ -105,6 +107,7 @@ struct Site {
       const DeployStep step = deployment.next(Instant{} + elapsed);
       for (const DeployNews& news : deployment.take_news()) said += news.message + "\n";
       carry_out(step, deployment);
+      memory = share::parse_memory(marked_memory(look().shares, options, step.mark)).value_or(memory);
       if (step.kind != Kind::kEnd) continue;
       end = deployment.end();
       said += end.message;
@@ -159,7 +162,7 @@ TEST_CASE_FIXTURE(Site, "a first version needs neither standby nor steps") {
   tasks.clear();
   options.has_steps = true;
   CHECK(deploy() == "done");
-  CHECK(steps == Lines{"start", "v=2 100%"});
+  CHECK(steps == Lines{"v=2 100%", "start"});
 }
 
 TEST_CASE_FIXTURE(Site, "a deployment stops untagged tasks, and none that it has not replaced") {
@@ -257,16 +260,77 @@ TEST_CASE_FIXTURE(Site, "a version that fails right after the switch is taken ba
   }
   SUBCASE("it fails its requests") {
     meanwhile = [this](DeploySnapshot& seen) {
-      admin::ShareSide& side = seen.shares.sidecars[0].backends[0].sides.emplace_back();
-      side.wanted = share::kWhole;
-      side.recent_requests = 10;
-      side.recent_failures = has_switched() ? 9 : 0;
+      if (!has_switched()) return;
+      admin::Traffic& traffic = seen.cluster.sidecars[0].servers.back().traffic.emplace();
+      traffic.requests = 10;
+      traffic.errors = 9;
     };
   }
   CHECK(deploy() == "failed");
   CHECK(to_text(rule) == "v=2 0% move-clients");
   CHECK(task("old").is_alive);
   CHECK_FALSE(task("new").is_alive);
+}
+
+TEST_CASE_FIXTURE(Site,
+                  "the old tasks stay for the probation, and a task that dies while they stop fails the command") {
+  options.probation = 10s;
+  bool old_survives = true;
+  SUBCASE("in the probation") {
+    meanwhile = [this](DeploySnapshot&) {
+      if (elapsed == 11s) task("new").failure = kExit3;
+    };
+  }
+  SUBCASE("afterwards") {
+    old_survives = false;
+    meanwhile = [this](DeploySnapshot&) {
+      if (!task("old").is_alive) task("new").failure = kExit3;
+    };
+  }
+  CHECK(deploy() == "failed");
+  CHECK(task("old").is_alive == old_survives);
+}
+
+TEST_CASE_FIXTURE(Site, "a version that serves can be deployed again only with the command that has started it") {
+  CHECK(deploy() == "done");
+  CHECK(deploy() == "done");
+  options.command = {"other"};
+  CHECK(deploy() == "refused");
+  options.command.clear();
+  CHECK(deploy() == "done");
+  CHECK(std::count(steps.begin(), steps.end(), "start") == 1);
+}
+
+TEST_CASE_FIXTURE(Site, "the tasks of a rejected version never stand in for the command") {
+  started.clear();
+  command_status = 7;
+  CHECK(deploy() == "failed");
+  command_status = 0;
+  steps.clear();
+  SUBCASE("they are healthy") {
+    tasks.push_back({"leftover", "2"});
+    CHECK(deploy() == "refused");
+    CHECK(steps.empty());
+  }
+  SUBCASE("they are starting") {
+    tasks.push_back({"leftover", "2", false});
+    CHECK(deploy(2) == "interrupted");
+    CHECK(steps.back() == "start");
+  }
+}
+
+TEST_CASE_FIXTURE(Site, "a failed first version leaves no rule") {
+  tasks.clear();
+  started = {{"new", "2", false, false, kExit3}};
+  CHECK(deploy() == "failed");
+  CHECK(rule.empty());
+}
+
+TEST_CASE_FIXTURE(Site, "a deployment in steps does not begin while a sidecar cannot count requests") {
+  options.has_steps = true;
+  meanwhile = [](DeploySnapshot& seen) { seen.shares.sidecars[0].backends[0].is_counted = false; };
+  CHECK(deploy() == "refused");
+  CHECK(steps.empty());
 }
 
 TEST_CASE_FIXTURE(Site, "a version that fails right after its last step is taken back") {

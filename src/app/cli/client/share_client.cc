@@ -46,6 +46,12 @@ Result<admin::ShareAnswer> ShareClient::set(const std::string& rule, std::uint64
   return client_.denial(std::string(admin::kNeedsOperatorsToken));
 }
 
+Result<void> ShareClient::remember(const std::string& memory, std::uint64_t version) const {
+  const Result<admin::ShareAnswer> answer = ask({backend_, {}, version, {}, memory});
+  if (!answer.ok() && answer.error().kind != ErrorKind::kInvalid) return answer.error();
+  return {};
+}
+
 std::string ShareClient::suggest_backend() const {
   const Result<cli::ClusterSnapshot> cluster = client_.cluster();
   if (!cluster.ok()) return {};

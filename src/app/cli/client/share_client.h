@@ -30,6 +30,9 @@ class ShareClient {
   [[nodiscard]] Result<admin::ShareAnswer> set(const std::string& rule, std::uint64_t after,
                                                Progress rollout = {}) const;
 
+  /// Adds to the memory of the rule with revision `version`. An older shoal keeps no such additions, which is no error.
+  [[nodiscard]] Result<void> remember(const std::string& memory, std::uint64_t version) const;
+
   /// Returns a suffix for the error that the backend is unknown. If a task is trying to join this backend, the suffix
   /// explains why the task is not serving. Otherwise it is "; did you mean X?", or empty if no backend has a similar
   /// name.
