@@ -68,6 +68,18 @@ bool looks_like_metrics(std::string_view response) {
   return mentions_any(response, {"version=0.0.4", "openmetrics-text", "\n# TYPE ", "\n# HELP "});
 }
 
+void SidePorts::add(const PortScan& look, std::uint16_t serving) {
+  for (const OpenPort& port : look.ports) {
+    std::erase(ports_, port.at.port);
+    if (port.at.port != serving) ports_.push_back(port.at.port);
+    if (ports_.size() > kPortsMax) ports_.erase(ports_.begin());
+  }
+}
+
+bool SidePorts::contains(std::uint16_t port) const {
+  return std::find(ports_.begin(), ports_.end(), port) != ports_.end();
+}
+
 PortVerdict PortChoice::on_look(Instant now, const PortScan& look) {
   note_activity(now, look);
   for (const OpenPort& port : look.ports) {
@@ -121,7 +133,7 @@ PortVerdict PortChoice::judge_own(Instant now, const PortScan& look) const {
   if (candidates != 1) return {candidates == 0 ? Kind::kUnfit : Kind::kSeveral};
   if (!port.is_reachable) return {Kind::kUnreachable, port};
   const bool has_doubt = now - busy_at_ < kSettledAfter || look.has_touched_socket ||
-                         port.hint == PortHint::kSidePort || options_.previous == PortSource::kOwn;
+                         port.hint == PortHint::kSidePort || options_.side_ports.contains(port.at.port);
   return {has_doubt && is_patient(now) ? Kind::kDoubtful : Kind::kOwn, port};
 }
 

@@ -54,6 +54,19 @@ struct PortScan {
   bool has_touched_socket = false;
 };
 
+/// SidePorts remembers the ports that a task's workers have had open beside the port on which they served. If a later
+/// worker opens only such a port, its main port is probably yet to come.
+class SidePorts {
+ public:
+  /// Records the ports of a worker that is ready on the port `serving`.
+  void add(const PortScan& look, std::uint16_t serving);
+  [[nodiscard]] bool contains(std::uint16_t port) const;
+
+ private:
+  static constexpr std::size_t kPortsMax = 32;
+  std::vector<std::uint16_t> ports_;  // The oldest port comes first.
+};
+
 struct PortVerdict {
   enum class Kind : std::uint8_t {
     kNothing,      // The worker listens nowhere.
@@ -78,6 +91,7 @@ class PortChoice {
     Duration patience = 45s;
     PortSource previous = PortSource::kNone;  // This and `previous_port` describe the last worker that served.
     std::uint16_t previous_port = 0;
+    SidePorts side_ports{};
   };
 
   PortChoice(const Options& options, Instant now) : options_(options), started_(now), changed_at_(now), busy_at_(now) {}

@@ -16,6 +16,9 @@ namespace {
 constexpr Duration kSurveyPauseMin = 100ms;
 constexpr Duration kSurveyPauseMax = 500ms;
 constexpr int kSurveyPauseShare = 10;
+// A ready worker on a port of its own is surveyed at this interval until worker.ready_timeout, to learn its other
+// ports. A longer interval would miss those of a worker that is replaced soon after its start.
+constexpr Duration kSidePortsPause = 3s;
 // GET /metrics tests whether a port only exports metrics. These are the waits for the response and then for its body.
 // Longer waits would delay the worker's readiness, and shorter waits could mistake a metrics port for the service.
 constexpr Duration kMetricsAnswerWithin = 2s;
@@ -94,7 +97,8 @@ void PortFinder::start(const WorkerFamily& family, const GenerationPorts& ports,
   const task::PortChoice::Options options{.offered = ports.offered->bound().port,
                                           .patience = config_.worker.ready_timeout * 3 / 4,
                                           .previous = previous.source(),
-                                          .previous_port = previous.used[0].bound().port};
+                                          .previous_port = previous.used[0].bound().port,
+                                          .side_ports = side_ports_};
   search_ = Search{.family = family,
                    .passed = ports.given[0],
                    .offered = *ports.offered,
@@ -102,6 +106,7 @@ void PortFinder::start(const WorkerFamily& family, const GenerationPorts& ports,
                    .wanted = passed.addr.is_unspecified() ? advertised : passed.addr,
                    .started = loop_.now(),
                    .previous_port = options.previous_port,
+                   .was_own_port = options.previous == task::PortSource::kOwn,
                    .probed_port = passed.port};
   timer_.at(loop_.now() + kSurveyPauseMin);
 }
@@ -129,12 +134,12 @@ void PortFinder::look(Search& search) {
   if (elapsed > config_.worker.ready_timeout) return stop();
   timer_.at(loop_.now() + std::clamp<Duration>(elapsed / kSurveyPauseShare, kSurveyPauseMin, kSurveyPauseMax));
   if (search.is_ready) {
-    // The worker already serves on some port. The only port that a survey could still prefer is the one that shoal
-    // offered in $PORT, so skip the expensive survey unless something listens there.
-    const std::uint16_t offered = search.offered.bound().port;
-    bool is_open = false;
-    if (search.probed_port == offered) return;
-    if (!reactor::each_listener_at(offered, [&](const reactor::PortListener&) { is_open = true; }) || !is_open) return;
+    if (search.probed_port == search.offered.bound().port) return;
+    if (loop_.now() >= search.side_ports_due) {
+      search.side_ports_due = loop_.now() + kSidePortsPause;
+      side_ports_.add(survey(search), search.probed_port);
+    }
+    if (!has_better_port(search)) return;
   }
   const task::PortScan look = survey(search);
   if (!look.ports.empty() && !std::exchange(search.has_knocked, true)) {
@@ -142,6 +147,17 @@ void PortFinder::look(Search& search) {
     knock_.connect();
   }
   follow(search, search.choice.on_look(loop_.now(), look), look);
+}
+
+/// Returns true if something listens on a port to which a ready worker could still be moved. That is the port offered
+/// in $PORT, or the port that the previous worker chose. This test is much cheaper than a survey.
+bool PortFinder::has_better_port(const Search& search) {
+  bool is_open = false;
+  const auto note = [&is_open](const reactor::PortListener&) { is_open = true; };
+  static_cast<void>(reactor::each_listener_at(search.offered.bound().port, note));
+  if (search.was_own_port && search.probed_port != search.previous_port)
+    static_cast<void>(reactor::each_listener_at(search.previous_port, note));
+  return is_open;
 }
 
 task::PortScan PortFinder::survey(const Search& search) const {
@@ -189,7 +205,9 @@ task::PortScan PortFinder::survey(const Search& search) const {
 
 void PortFinder::follow(Search& search, const task::PortVerdict& verdict, const task::PortScan& look) {
   using Kind = task::PortVerdict::Kind;
-  if (search.is_ready && verdict.kind != Kind::kOffered) return;
+  const bool is_previous =
+      verdict.kind == Kind::kOwn && search.was_own_port && verdict.port.at.port == search.previous_port;
+  if (search.is_ready && verdict.kind != Kind::kOffered && !is_previous) return;
   if (std::exchange(search.told, verdict.kind) != verdict.kind) {
     search.told_at = loop_.now();
     handler_.on_port_trouble(status::say_no_port_chosen(log_, config_.worker, verdict, look, search.wanted));

@@ -3,7 +3,8 @@
 //   1. the "passed" socket, which the worker inherits from shoal, once the worker accepts a connection on it;
 //   2. the "offered" port, which shoal puts in the environment variable PORT;
 //   3. a port that the worker chose itself.
-// The first two are watched until worker.ready_timeout expires, even if the worker already serves on another port.
+// The first two are watched until worker.ready_timeout expires, even if the worker already serves on another port. So
+// is the port that the previous worker chose itself.
 #pragma once
 
 #include <optional>
@@ -49,7 +50,9 @@ class PortFinder {
     IpAddress wanted;  // HAProxy connects to this address.
     Instant started;
     std::uint16_t previous_port = 0;
+    bool was_own_port = false;  // This is true if the previous worker chose `previous_port` itself.
     std::uint16_t probed_port = 0;
+    Instant side_ports_due{};  // The ports of a ready worker are next surveyed at this time.
     bool is_ready = false;
     bool has_knocked = false;  // This is true once `knock_` has opened a test connection to the passed socket.
     task::PortVerdict::Kind told = task::PortVerdict::Kind::kNothing;
@@ -62,6 +65,7 @@ class PortFinder {
   };
 
   void look(Search& search);
+  [[nodiscard]] static bool has_better_port(const Search& search);
   [[nodiscard]] task::PortScan survey(const Search& search) const;
   void follow(Search& search, const task::PortVerdict& verdict, const task::PortScan& look);
   [[nodiscard]] bool is_examined(Search& search, const task::OpenPort& port);
@@ -75,6 +79,7 @@ class PortFinder {
   WorkerProbe metrics_;
   reactor::Timer timer_;
   std::optional<Search> search_;
+  task::SidePorts side_ports_;
 };
 
 }  // namespace shoal::app

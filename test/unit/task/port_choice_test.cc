@@ -22,8 +22,10 @@ OpenPort open_at(std::uint16_t port, PortHint hint = PortHint::kNone) {
 
 /// Reports the open ports in `look` to a PortChoice once a second, for up to a minute. `load` is the CPU time that the
 /// worker uses per second. Returns "PORT at SECOND" if a port is chosen, or else the reason why none was.
-std::string outcome(PortScan look, PortSource previous = PortSource::kNone, Duration load = {}) {
-  PortChoice choice({.offered = kOffered, .previous = previous, .previous_port = 3000}, Instant{});
+std::string outcome(PortScan look, PortSource previous = PortSource::kNone, Duration load = {},
+                    const SidePorts& side_ports = {}) {
+  PortChoice choice({.offered = kOffered, .previous = previous, .previous_port = 3000, .side_ports = side_ports},
+                    Instant{});
   PortVerdict verdict;
   for (int second = 0; second < 60; ++second, look.processor_time += load) {
     verdict = choice.on_look(Instant{} + second * 1s, look);
@@ -62,9 +64,18 @@ TEST_CASE("a sign that a better port may follow makes the wait long") {
 
 TEST_CASE("a new worker is expected where the previous one served") {
   CHECK(outcome({{open_at(3001), open_at(3000)}}, PortSource::kOwn) == "3000 at 0");
-  CHECK(outcome({{open_at(3001)}}, PortSource::kOwn) == "3001 at 45");
+  CHECK(outcome({{open_at(3001)}}, PortSource::kOwn) == "3001 at 5");
   CHECK(outcome({{open_at(3001)}}, PortSource::kOffered) == "none");
   CHECK(outcome({{open_at(3001)}}, PortSource::kPassed) == "none");
+}
+
+TEST_CASE("a port that was open beside an earlier worker's main port makes the wait long") {
+  SidePorts side_ports;
+  side_ports.add({{open_at(3000), open_at(9000)}}, 3000);
+  CHECK(outcome({{open_at(9000)}}, PortSource::kOwn, {}, side_ports) == "9000 at 45");
+  CHECK(outcome({{open_at(3001)}}, PortSource::kOwn, {}, side_ports) == "3001 at 5");
+  side_ports.add({{open_at(9000)}}, 9000);
+  CHECK(outcome({{open_at(9000)}}, PortSource::kOwn, {}, side_ports) == "9000 at 5");
 }
 
 TEST_CASE("arguments and variables say what a port is for") {

@@ -97,6 +97,30 @@ def test_auto_moves_to_what_shoal_gave_when_the_worker_takes_it_late(scene):
 
 
 @test(seconds=120)
+def test_auto_prefers_the_previous_workers_port_if_the_next_worker_opens_it_late(scene):
+    site = Site(scene)
+    gate, steps = scene.path("gate"), {}
+    for name in ("known", "unknown"):
+        app, side = f"app@{free_port()}", f"side@{free_port()}"
+        # The first worker of `known` opens its side port after shoal has chosen the main port.
+        first = f"{app} wait:{scene.path('chosen')} {side}" if name == "known" else app
+        pathlib.Path(scene.path(name)).write_text(first)
+        steps[site.task(name, command=["/bin/sh", "-c", f"exec {PYTHON} {PORT_WORKER} $(cat {scene.path(name)})"],
+                        ready_timeout="100s")] = f"{side} wait:{gate} {app}"
+    before = {task: site.expect(task.name) for task in steps}
+    pathlib.Path(scene.path("chosen")).touch()
+    hold_true(lambda: site.answer("known") == next(iter(before.values())), 5, "the first worker")
+    for task, second in steps.items():
+        pathlib.Path(scene.path(task.name)).write_text(second)
+        task.signal(signal.SIGHUP)
+    before[task] = site.expect("unknown", "side", after=before[task])
+    hold_true(lambda: not site.answer("known"), 2, "no request for a port that is known as a side port")
+    pathlib.Path(gate).touch()
+    for task, answer in before.items():
+        site.expect(task.name, after=answer)
+
+
+@test(seconds=120)
 def test_auto_starts_a_worker_once_more_if_it_cannot_use_what_it_was_given(scene):
     site = Site(scene)
     port = free_port()

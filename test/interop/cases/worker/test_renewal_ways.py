@@ -15,6 +15,12 @@ def renew(app, version):
     check(app.versions() == {version}, f"{version} does not serve alone")
 
 
+def port_in(scene):
+    """Writes a free port into the file `port`, and returns the file's directory."""
+    pathlib.Path(scene.path("port")).write_text(str(free_port()))
+    return scene.dir
+
+
 def renew_on_new_port(app):
     websocket = app.websocket()
     renew(app, "v2")
@@ -60,6 +66,14 @@ def test_a_worker_renewed_by_a_broken_one_serves_on(scene):
         run(app.task, f"renew {app.task.name}", 1, [reason])
     websocket.check_echoes()
     renew(app, "v3")
+    app.load.finish()
+
+
+@test(seconds=120)
+def test_a_worker_renewed_on_another_port_of_its_own_fails_no_request(scene):
+    app = Application(scene, "--bind reuse --listen-elsewhere $(cat port)", dir=port_in(scene))
+    port_in(scene)
+    renew(app, "v2")
     app.load.finish()
 
 
