@@ -77,7 +77,8 @@ void ConfigWriter::prepare(std::function<void()> done) {
   prepared_ = std::move(done);
   // Ignore dry_run for the write before HAProxy's first start, because HAProxy needs the file.
   const bool dry_run = haproxy_.dry_run && core_ != nullptr;
-  sync_.emplace(ConfigSync::Options{haproxy_.server_prefix, [this](auto pool) { return options_of(pool); }, dry_run},
+  sync_.emplace(ConfigSync::Options{haproxy_.server_prefix, [this](auto pool) { return options_of(pool); }, dry_run,
+                                    haproxy_.mode == config::Mode::kRuntime},
                 Rng(reactor::entropy_u64()));
   timer_.at(loop_.now());
 }

@@ -200,6 +200,8 @@ Result<ConfigTemplate> ConfigTemplate::parse(std::string_view bytes, std::string
         name = take_word(rest);
       } else if (first == "default-server") {
         verification.on_default_server(rest);
+      } else if (first == "server-template") {
+        if (take_word(rest) == server_prefix) out.pools_with_slots_.push_back(name);
       } else if (trimmed(line).substr(0, 1) == "#" && line.find("shoal:") != std::string_view::npos) {
         near_miss = number;
       }
@@ -236,6 +238,10 @@ Result<ConfigTemplate> ConfigTemplate::parse(std::string_view bytes, std::string
 
 bool ConfigTemplate::has_pool(std::string_view pool) const {
   return std::any_of(markers_.begin(), markers_.end(), [pool](const Marker& m) { return m.pool == pool; });
+}
+
+bool ConfigTemplate::has_slots(std::string_view pool) const {
+  return std::find(pools_with_slots_.begin(), pools_with_slots_.end(), pool) != pools_with_slots_.end();
 }
 
 std::string ConfigTemplate::server_line(const FileServer& server, std::uint32_t id, std::string_view options,

@@ -60,6 +60,8 @@ class ConfigTemplate {
   [[nodiscard]] RenderedConfig render(std::vector<FileServer> servers, const OptionsOf& options) const;
 
   [[nodiscard]] bool has_pool(std::string_view pool) const;
+  /// Returns true if the backend has a `server-template` whose servers have shoal's prefix.
+  [[nodiscard]] bool has_slots(std::string_view pool) const;
   /// Returns the previously generated servers that parse() found below the markers.
   [[nodiscard]] const std::vector<FileServer>& found() const { return found_; }
 
@@ -79,6 +81,7 @@ class ConfigTemplate {
   std::string text_;
   std::vector<Marker> markers_;
   std::vector<FileServer> found_;
+  std::vector<std::string> pools_with_slots_;
 };
 
 /// Condenses the alerts in `said`, the output of `haproxy -c`, into one log line of at most `size_max` bytes. Locations

@@ -107,7 +107,10 @@ bool ConfigSync::begin(Instant now, std::vector<haproxy::FileServer> wanted) {
   due_ = now + kRefreshInterval;
   faults_.unmarked_backend.clear();
   std::erase_if(wanted, [&](const haproxy::FileServer& server) {
-    if (source.has_pool(server.pool.view())) return false;
+    // With a static `balance` algorithm, HAProxy can never raise the weight of a server that it loaded with weight 0.
+    // Without a line, the server gets a slot after the next reload, and the slot can be raised.
+    if (source.has_pool(server.pool.view()))
+      return server.weight == 0 && options_.uses_socket && source.has_slots(server.pool.view());
     const auto [backend, is_new] = backends_without_marker_.emplace(server.pool.view());
     faults_.unmarked_backend = *backend;
     if (is_new) events_.push_back({Event::Kind::kNoMarker, *backend});

@@ -30,6 +30,7 @@ class ConfigSync {
     std::string server_prefix;
     haproxy::ConfigTemplate::OptionsOf server_options;
     bool dry_run = false;
+    bool uses_socket = false;  // True if the sidecar changes servers through the runtime socket, and not by reloads.
   };
   enum class Check : std::uint8_t { kPassed, kRefused, kNoProgram };
   /// An error event has its message in `detail`, and is not repeated while that message stays the same.

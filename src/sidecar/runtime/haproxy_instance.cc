@@ -431,6 +431,7 @@ bool HaproxyInstance::plan_server(Instant now, std::uint32_t row, Reporter& repo
   // If the result of the server's last step is unknown, skip it. It is planned again once its row has been read.
   if (!server.used || server.retry.is_in_doubt()) return true;
   PlannedStep planned = choose_step(now, row, report);
+  if (planned.step == Step::kNone && slots_.must_give_way(server)) planned.step = Step::kDelete;
   ShareProgress::on_step(server, planned.step);
   if (planned.step == Step::kNone) server.dry_run_hash = 0;
   if (planned.step == Step::kNone && server.observed().present && server.retry.is_refused()) {

@@ -18,6 +18,13 @@ void retry_differently(Server& server) {
   server.retry.retry_at_once();
 }
 
+/// Returns true if the server's task seems to be gone. Such a server is kept only in case the task comes back.
+bool has_lost_task(const Server& server) {
+  const Cause cause = server.decision().cause;
+  return cause == Cause::kExited || cause == Cause::kFailed || cause == Cause::kSilent || cause == Cause::kKeyGone ||
+         cause == Cause::kTaken || cause == Cause::kSuperseded || cause == Cause::kUnclaimed;
+}
+
 }  // namespace
 
 bool SlotAllocator::uses_slots(std::uint32_t backend_number, const haproxy::Traits& traits) const {
@@ -88,6 +95,10 @@ bool SlotAllocator::on_row(const haproxy::BackendName& backend, const haproxy::S
   return true;
 }
 
+void SlotAllocator::on_own_line(Instant now, Server& server) {
+  if (server.slot.exists()) slots_.free(std::exchange(server.slot, SlotBinding{}).index(), now);
+}
+
 void SlotAllocator::end_table(Reporter& report) {
   has_read_ = true;
   if (slots_.count()) report.backends_changed();
@@ -136,12 +147,22 @@ std::uint32_t SlotAllocator::find_row_by_address(Instant now, const Slot& slot) 
     if (!has_another) return row;
   }
   if (slot.is_free()) return ServerTable::kNone;
-  if (slot.server != Slot::kNone) return slot.server;
-  const std::uint32_t row = table_.find_or_add(backend, slot_name(slot.number, registry_.server_prefix()));
+  const bool is_new = slot.server == Slot::kNone;
+  const std::uint32_t row =
+      is_new ? table_.find_or_add(backend, slot_name(slot.number, registry_.server_prefix())) : slot.server;
   // If the sidecar managed the previous HAProxy process too, it knows every slot that should be in use. This slot is
   // not among them, so do not wait for a task to claim it.
-  if (row != ServerTable::kNone && knows_all_used_) table_[row].task.abandon(now, true);
+  const bool is_needless = (is_new && knows_all_used_) || duplicates_own_line(slot, record);
+  if (row != ServerTable::kNone && is_needless) table_[row].task.abandon(now, true);
   return row;
+}
+
+/// Returns true if the task of `record` already has a server under its own name at the slot's address.
+bool SlotAllocator::duplicates_own_line(const Slot& slot, std::uint32_t record) const {
+  if (record == Registry::kNone) return false;
+  const Server* const own = table_.find_server(table_.backend_name(slot.pool).view(), registry_[record].server.view());
+  return own != nullptr && own->observed().present && !own->slot.exists() &&
+         same_place(own->observed().address, slot.row.address);
 }
 
 /// Assigns the slot to `row`. If another row owned the slot, that row's state moves to `row`, and it is erased.
@@ -173,6 +194,13 @@ void SlotAllocator::release(Instant now, Server& server) {
     if (waits && other.backend_number == server.backend_number) other.retry.retry_at_once();
   }
   schedule_.plan_all();
+}
+
+bool SlotAllocator::must_give_way(const Server& server) const {
+  if (!server.slot.exists() || !slots_.pool(server.backend_number).someone_waits) return false;
+  const Observed& observed = server.observed();
+  return server.decision().goal == Goal::kOut && has_lost_task(server) && observed.is_taken_out() && observed.drained &&
+         !server.saved.exists() && options_.may_change_haproxy();
 }
 
 std::uint32_t SlotAllocator::find_orphan(std::uint32_t record) const {
@@ -262,12 +290,13 @@ SlotAllocator::Assignment SlotAllocator::assign(Instant now, std::uint32_t row) 
     bind(free, row);
     return Assignment::kAssigned;
   }
-  slots_.pool(server.backend_number).someone_waits = true;
+  // Plan all servers again, so that the server of a lost task notices that it must give way.
+  if (!std::exchange(slots_.pool(server.backend_number).someone_waits, true)) schedule_.plan_all();
   for (std::uint32_t i = 0; i < slots_.size(); ++i) {
     const Slot& slot = slots_[i];
-    const bool is_draining =
-        slot.server != Slot::kNone && slot.in_maintenance() && !table_[slot.server].task.has_record();
-    if (is_draining && slot.pool == server.backend_number) return Assignment::kLater;  // This slot will soon be free.
+    if (slot.server == Slot::kNone || slot.pool != server.backend_number) continue;
+    const bool is_draining = slot.in_maintenance() && !table_[slot.server].task.has_record();
+    if (is_draining || must_give_way(table_[slot.server])) return Assignment::kLater;  // This slot will soon be free.
   }
   return Assignment::kNoSlot;
 }
@@ -301,19 +330,21 @@ bool SlotAllocator::on_static_balance(Server& server, std::uint64_t batch, const
 }
 
 bool SlotAllocator::on_fixed_weights(Server& server, std::uint64_t batch) {
-  if (!server.slot.exists()) return false;
   PoolNote& backend = slots_.pool(server.backend_number);
+  if (backend.slots == 0) return false;
   if (!std::exchange(backend.fixed_weights, true)) backend.fixed_batch = batch;
-  // The backend accepts only weight 0 and a slot's configured weight, as we learned in `fixed_batch`. A command from a
-  // later batch already respected that, so a retry cannot help.
+  // The backend accepts only weight 0 and a server's configured weight, as we learned in `fixed_batch`. A command from
+  // a later batch already respected that, so a retry cannot help.
   if (server.retry.last_batch() > backend.fixed_batch) return false;
   retry_differently(server);
   return true;
 }
 
 std::uint16_t SlotAllocator::allowed_weight(const Server& server, std::uint16_t weight) const {
-  if (!server.slot.exists() || weight == 0 || !slots_.pool(server.backend_number).fixed_weights) return weight;
-  const std::uint32_t configured = slots_[server.slot.index()].row.configured_weight;
+  if (weight == 0 || !slots_.pool(server.backend_number).fixed_weights) return weight;
+  const std::uint32_t configured = server.slot.exists()        ? slots_[server.slot.index()].row.configured_weight
+                                   : server.observed().present ? server.configured_weight()
+                                                               : 0;
   return configured == 0 ? weight : static_cast<std::uint16_t>(configured);
 }
 

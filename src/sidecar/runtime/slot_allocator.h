@@ -4,6 +4,9 @@
 // A server owns its slot from just before its address is written to the slot. After that, whatever HAProxy reports
 // about the slot applies to the server, which is managed like a dynamically added server.
 //
+// If shoal also writes haproxy.cfg, the next reload brings a `server` line under the server's own name. That line then
+// replaces the slot.
+//
 // A "mark" is a drain or maintenance that an operator has set on HAProxy's socket.
 #pragma once
 
@@ -39,6 +42,8 @@ class SlotAllocator {
   void begin_table();
   /// Returns false if the row does not describe a slot.
   [[nodiscard]] bool on_row(const haproxy::BackendName& backend, const haproxy::ServerRow& row);
+  /// Call this if the table lists the server under its own name. The server gives up its slot, if it has one.
+  void on_own_line(Instant now, Server& server);
   void end_table(Reporter& report);
   struct Match {
     std::uint32_t row = ServerTable::kNone;  // This is the ServerTable row of the server that owns the slot.
@@ -74,6 +79,8 @@ class SlotAllocator {
   /// Returns a message that says why assign() found no slot, and how to fix that.
   [[nodiscard]] FixedString<255> why_no_slot(const Server& server) const;
   void release(Instant now, Server& server);
+  /// Returns true if the server must release its slot before haproxy.grace is over, because another task waits for one.
+  [[nodiscard]] bool must_give_way(const Server& server) const;
 
   // The next four methods handle HAProxy's replies. `batch` is the number of the batch of commands being answered. A
   // result of true means that the error is handled, and the change will be retried at once in a different way.
@@ -91,6 +98,7 @@ class SlotAllocator {
  private:
   [[nodiscard]] std::uint32_t find_row_by_address(Instant now, const Slot& slot);
   [[nodiscard]] bool lacks_saved_address(const Slot& slot) const;
+  [[nodiscard]] bool duplicates_own_line(const Slot& slot, std::uint32_t record) const;
   void bind(std::uint32_t slot, std::uint32_t row);
 
   const Options& options_;

@@ -28,6 +28,7 @@ TableReader::Result TableReader::read_table(Instant now, std::string_view reply,
   for (haproxy::ServerRow shown; reader.next(shown);) {
     const std::uint32_t row = find_or_add_row(shown, report);
     if (row == ServerTable::kNone) continue;
+    slots_.on_own_line(now, table_[row]);
     on_present(now, row, shown, report);
     table_[row].observe_line(++line);
   }

@@ -35,6 +35,9 @@ std::uint32_t OldRequests::in_flight() const {
 
 void Server::copy_row(const haproxy::ServerRow& row) {
   id_ = row.id;
+  // A row of `show stat` lacks the configured weight, so it leaves the known value in place.
+  if (row.configured_weight > 0 || !observed_.present)
+    configured_weight_ = static_cast<std::uint16_t>(row.configured_weight);
   observed_.copy_from(row);
   observed_.is_slot = slot.exists();
 }

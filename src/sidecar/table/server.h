@@ -350,6 +350,8 @@ class Server {
   [[nodiscard]] bool is_listed() const { return is_listed_; }
   /// Returns the server's numeric id in HAProxy, or 0 if the id is unknown.
   [[nodiscard]] std::uint32_t id() const { return id_; }
+  /// Returns the weight that haproxy.cfg gives the server, or 0 if that weight is unknown.
+  [[nodiscard]] std::uint16_t configured_weight() const { return configured_weight_; }
   /// Returns the id that shoal requests in `add server` (see haproxy::ServerId), or 0 until shoal adds the server.
   [[nodiscard]] std::uint32_t preferred_id() const { return retry.id().value(); }
   // These two methods return the state in which the server was last seen, even if that was in an earlier process.
@@ -361,6 +363,7 @@ class Server {
 
   Observed observed_;
   std::uint32_t id_ = 0;
+  std::uint16_t configured_weight_ = 0;
   bool is_listed_ = false;
   bool was_in_rotation_ = false;
   bool was_enabled_ = false;

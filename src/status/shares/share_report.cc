@@ -8,6 +8,7 @@
 #include "base/safe_text.h"
 #include "haproxy/words.h"
 #include "sidecar/rotation/rollback_watch.h"
+#include "sidecar/table/former_servers.h"
 #include "sidecar/tasks/shared_failure.h"
 #include "sidecar/unnamed_versions.h"
 
@@ -43,6 +44,7 @@ class ShareReport {
     out_.counting_id = mix64(start_id + (found_ == nullptr ? 0 : found_->number)) & share::kVersionMax;
     read_proxies();
     count_tasks();
+    count_servers_without_task();
     for (std::size_t side = 0; side < rule_.shares.size(); ++side) add_side(static_cast<share::Side>(side));
     add_side(share::kOthers);
     if (found_ == nullptr) return std::move(out_);
@@ -111,6 +113,33 @@ class ShareReport {
     }
   }
 
+  /// Counts the servers that get requests although no task claims them. If a task has left such a server for another
+  /// port, the server counts for that task's version. Any other server may run any version.
+  void count_servers_without_task() {
+    const sidecar::Registry& registry = core_.registry();
+    const bool has_known_server = std::any_of(weights_.begin(), weights_.end(), [](auto sum) { return sum > 0; });
+    bool excludes_a_side = !rule_.empty() && rule_.wanted(share::kOthers) == 0;
+    for (share::Side side = 0; side < rule_.shares.size(); ++side) excludes_a_side |= rule_.wanted(side) == 0;
+    for (const sidecar::HaproxyInstance* const proxy : proxies_) {
+      const sidecar::ServerTable& table = proxy->table();
+      table.each_of_backend(table.backend_number(backend_), [&](std::uint32_t row) {
+        const sidecar::Server& server = table[row];
+        if (server.backend != backend_ || !server.gets_requests() || server.adoption.is_foreign()) return;
+        if (sidecar::task_of(server, registry) != nullptr) return;
+        if (const sidecar::TaskRecord* const moved = sidecar::moved_task_of(server, registry)) {
+          return add_serving(*moved, rule_.empty() ? share::kOthers : moved->group.side, server.observed().weight);
+        }
+        weights_[share::kOthers] += server.observed().weight;
+        add_serving_tag("");
+        unknown_server_ = "HAProxy sends requests to the server " +
+                          std::string(sidecar::name_in_haproxy(server, registry.server_prefix()).view()) +
+                          ", whose task and version are unknown";
+      });
+    }
+    // If no known server is in rotation, the unknown server stands in, as any version would under any rule.
+    if (excludes_a_side && has_known_server && out_.waits_for.empty()) out_.waits_for = unknown_server_;
+  }
+
   void count_backup(const sidecar::TaskRecord& task) {
     const sidecar::Server* const server = core_.instance(0).find(task);
     if (server != nullptr && server->decision().weight > 0 && !server->decision().is_idle_backup)
@@ -147,13 +176,17 @@ class ShareReport {
   }
 
   void add_serving(const sidecar::TaskRecord& task, share::Side side, std::uint32_t weight) {
-    constexpr std::size_t kTagsMax = 16;
     weights_[side] += weight;
     serving_[side] += weight > 0 ? 1 : 0;
-    if (weight == 0 || found_ == nullptr || out_.serving.size() == kTagsMax) return;
+    if (weight == 0 || found_ == nullptr) return;
     const std::string_view name = side < rule_.shares.size() ? rule_.shares[side].tag.view() : rule_.version_tag();
     const std::string_view value = core_.shares().tag_of(task, name);
-    const std::string tag = value.empty() ? "" : plain_text(std::string(name).append("=").append(value));
+    add_serving_tag(value.empty() ? "" : plain_text(std::string(name).append("=").append(value)));
+  }
+
+  void add_serving_tag(const std::string& tag) {
+    constexpr std::size_t kTagsMax = 16;
+    if (found_ == nullptr || out_.serving.size() == kTagsMax) return;
     if (std::find(out_.serving.begin(), out_.serving.end(), tag) == out_.serving.end()) out_.serving.push_back(tag);
   }
 
@@ -203,6 +236,7 @@ class ShareReport {
       out_.notes.push_back(note + receivers);
     }
     note_vacancies();
+    if (!unknown_server_.empty() && out_.waits_for.empty()) out_.notes.push_back(unknown_server_);
     if (out_.notes.empty() && out_.waits_for.empty()) note_weights();
     if (tasks_[share::kUndecided] > 0) {
       out_.notes.push_back("tasks whose tags from ECS are missing (" + std::to_string(tasks_[share::kUndecided]) +
@@ -296,6 +330,7 @@ class ShareReport {
   InlineVector<const sidecar::HaproxyInstance*, sidecar::Options::kProxiesMax> proxies_;
   SideSums tasks_{}, healthy_{}, serving_{}, weights_{}, unanswered_{}, ejected_{}, failing_{}, held_{};
   SideSums serving_backups_{};
+  std::string unknown_server_;  // This sentence names a server that gets requests and has no task, or is empty.
   std::uint32_t foreign_ = 0;
   bool has_slots_ = false;
 };

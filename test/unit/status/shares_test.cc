@@ -75,6 +75,29 @@ TEST_CASE_FIXTURE(TwoVersions, "a rolled-back version that serves is a warning")
   CHECK(findings.at(0).severity == admin::kWarning);
 }
 
+TEST_CASE_FIXTURE(TwoVersions, "a rule is not applied while a server without a task gets requests") {
+  test::FakeHaproxy::Server stray;
+  stray.name = "shoal-gone-1";
+  stray.id = 99;
+  stray.addr = "10.0.0.9";
+  stray.port = 8080;
+  stray.weight = 100;
+  stray.admin = 0;
+  REQUIRE(report_under("version=v2 100%").waits_for.empty());
+  haproxy().put("shoal", stray);
+  std::string waits_for;
+  std::vector<std::string> serving;
+  for (int i = 0; i < 1000 && test::FakeHaproxy::serves(*haproxy().find("shoal", stray.name)); ++i) {
+    run(1ms);
+    const admin::BackendShares shares = report_shares(now, *core, {}, "shoal", 1);
+    if (shares.serving.size() < 2) continue;
+    waits_for = shares.waits_for;
+    serving = shares.serving;
+  }
+  CHECK(waits_for == "HAProxy sends requests to the server shoal-gone-1, whose task and version are unknown");
+  CHECK(serving == std::vector<std::string>{"version=v2", ""});
+}
+
 TEST_CASE("until HAProxy answers, the written file says whether a backend exists") {
   sidecar::Options options = sidecar::Harness::default_options();
   options.reads_only = true;

@@ -72,6 +72,24 @@ def test_who_finds_no_free_slot_is_told_and_gets_the_next(scene):
 
 
 @test(seconds=90)
+def test_killed_tasks_give_their_slots_to_the_tasks_that_wait(scene):
+    haproxy = scene.haproxy(balance="static-rr", slots=3)
+    proxy = scene.sidecar(haproxy, more={"haproxy": {"grace": "10m"}})
+    held, first, second = (scene.task(proxy, name) for name in ("held", "first", "second"))
+    wait_served(haproxy, held, first, second)
+    proxy.command("maint", "held")
+    early = scene.task(proxy, "early")  # This task waits from before the kills, and the next one comes after them.
+    early.log.wait_for(r"all 3 slots of the backend `web` are taken", 15)
+    first.kill()
+    second.kill()
+    wait_served(haproxy, early)
+    wait_served(haproxy, scene.task(proxy, "late"))
+    scene.task(proxy, "surplus").log.wait_for(r"all 3 slots of the backend `web` are taken", 15)
+    proxy.command("ready", "held")
+    wait_served(haproxy, held)
+
+
+@test(seconds=90)
 def test_a_killed_sidecar_finds_its_slots_again_by_their_addresses(scene):
     haproxy = scene.haproxy(balance="static-rr", slots=6)
     proxy = scene.sidecar(haproxy, more={"node": {"name": None}})
