@@ -14,7 +14,7 @@ GROUPS = {
     "sanitized": 2, "sanitized-sims": 1, "arm64": 1, "debian13": 1,
     "twin-bookworm": 4, "twin-trixie": 4, "twin-sid": 4, "twin-experimental": 4,
     "pairs": 2, "zoo": 6, "platforms": 4, "variations": 1, "options": 2, "diffs": 1, "rollouts": 1, "deploys": 1,
-    "soak": 2, "chaos": 2, "chaos-standby": 2, "chaos-tokens": 2, "chaos-sid": 1,
+    "switches": 2, "soak": 2, "chaos": 2, "chaos-standby": 2, "chaos-tokens": 2, "chaos-sid": 1,
     "analyzer": 4, "fuzz": 10,
 }
 

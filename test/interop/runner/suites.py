@@ -16,7 +16,7 @@ SUBJECTS = {
     # These use the same setup as "main", but are slow, or need large packages or the binaries of earlier releases.
     "extra": """acme acme_challenges acme_recovery background chaos cut ecs examples first_https floor gvisor
         launchers look many_services mixed_cluster packaging page pairs passed_socket reference route_limits services
-        sidecar_killed twin_whole_file worker_environment zoo""",
+        sidecar_killed switch twin_whole_file worker_environment zoo""",
     # These run with the HAProxy, serf and etcd of Debian sid, because newer versions have more features to test, and
     # none of these tests is about a quirk of an old version.
     "newest": """acme_advice address_reuse config_advice config_reading cookies eject etcd_auth etcd_faults
@@ -38,8 +38,8 @@ SUBJECTS = {
 # `test/run --release` runs these suites, with whichever versions of the programs are installed.
 ORDINARY_HOMES = ("main", "extra", "newest", "sanitized", "release")
 CI_HOMES = (*ORDINARY_HOMES, "experimental", "platforms", "third-party")
-LONG_HOMES = ("long-deploys", "long-options", "long-pairs", "long-platforms", "long-rollouts", "long-twin",
-              "long-variations", "long-zoo")
+LONG_HOMES = ("long-deploys", "long-options", "long-pairs", "long-platforms", "long-rollouts", "long-switches",
+              "long-twin", "long-variations", "long-zoo")
 
 # These tests measure the release build's memory or allocations, or depend on its size.
 MEASURING = "footprint idle process_limits".split()
