@@ -41,11 +41,12 @@ def test_switch_keeps_the_site_up_through_good_and_bad_versions(scene):
     play(scene, SEED, rounds=1, has_slots=False)
 
 
-def long_form(offset):
+def add_long_form(offset):
     def run(scene):
         play(scene, SEED + offset, LONG_ROUNDS, has_slots=offset % 2 == 0)
-    return test(seconds=LONG_ROUNDS * SECONDS_PER_ROUND, home="long-switches")(run)
+    run.__name__ = f"test_switch_keeps_the_site_up_with_further_seed_{offset}"
+    globals()[run.__name__] = test(seconds=LONG_ROUNDS * SECONDS_PER_ROUND, home="long-switches")(run)
 
 
-globals().update({f"test_switch_keeps_the_site_up_with_further_seed_{offset}": long_form(offset)
-                  for offset in range(1, LONG_SEEDS + 1)})
+for further in range(1, LONG_SEEDS + 1):
+    add_long_form(further)
