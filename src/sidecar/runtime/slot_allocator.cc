@@ -331,7 +331,7 @@ bool SlotAllocator::on_static_balance(Server& server, std::uint64_t batch, const
 
 bool SlotAllocator::on_fixed_weights(Server& server, std::uint64_t batch) {
   PoolNote& backend = slots_.pool(server.backend_number);
-  if (backend.slots == 0) return false;
+  if (backend.slots == 0 || !server.is_in_haproxy()) return false;
   if (!std::exchange(backend.fixed_weights, true)) backend.fixed_batch = batch;
   // The backend accepts only weight 0 and a server's configured weight, as we learned in `fixed_batch`. A command from
   // a later batch already respected that, so a retry cannot help.

@@ -106,4 +106,24 @@ TEST_CASE_FIXTURE(Fixture, "A refused weight is tried again at once, unless it w
   CHECK(!slots.on_fixed_weights(table[row], 2));
 }
 
+TEST_CASE_FIXTURE(Fixture, "A server's own line replaces its slot, and keeps the weight that it was loaded with") {
+  read(fresh());
+  const std::uint32_t row = add_row(1);
+  REQUIRE(slots.assign(now, row) == Assignment::kAssigned);
+  haproxy::ServerRow line = shown_at(1);
+  line.configured_weight = 64;
+  slots.on_own_line(now, table[row]);
+  table[row].observe(now, line);
+  CHECK(name_in_haproxy(table[row], "shoal-") == table[row].name);
+  CHECK(slots.slots()[0].is_free());
+  CHECK(slots.on_fixed_weights(table[row], 1));
+  CHECK(slots.allowed_weight(table[row], 100) == 64);
+
+  // A slot that serves at the same address, as a state file can leave it, is not kept for a task to claim.
+  const std::uint32_t duplicate = read(shown_at(1));
+  REQUIRE(duplicate != ServerTable::kNone);
+  CHECK(duplicate != row);
+  CHECK(table[duplicate].task.is_superseded());
+}
+
 }  // namespace slot_allocator_test
