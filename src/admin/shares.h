@@ -92,7 +92,8 @@ struct BackendShares {
   std::optional<bool> is_in_maintenance{};  // This is set only if it is true.
   // This has the problem and the fix of each warning. It is not serialized, so only the sidecar itself has it.
   std::vector<std::pair<std::string, std::string>> problems_and_fixes{};
-  // This has the tag of each rolled-back version whose tasks still run, and their number. It is not serialized either.
+  // If `shoal deploy` manages the backend, this has the tag of each rolled-back version whose tasks still run, and
+  // their number. It is not serialized either.
   std::vector<std::pair<std::string, std::uint64_t>> rolled_back_tasks{};
 };
 

@@ -265,8 +265,9 @@ class ShareReport {
       }
       rolled_back += tasks_[side];
       if (serving_[side] + serving_backups_[side] == 0) {
+        // An operator who sets shares by hand may keep a version at 0% on purpose, but a deployment never does.
         const share::DeploymentRecord record(found_->census.memory().deployment);
-        if (tasks_[side] > 0 && !record.is_starting(rule_.shares[side]))
+        if (tasks_[side] > 0 && record.packed() != 0 && !record.is_starting(rule_.shares[side]))
           out_.rolled_back_tasks.emplace_back(share::tag_text(rule_.shares[side]), tasks_[side]);
         continue;
       }
